@@ -9,6 +9,7 @@
 #define IO_IO_H
 
 #include "io/cgroup.h"
+#include "io/channel.h"
 #include "io/config_store.h"
 #include "io/disk.h"
 #include "io/distrust.h"

@@ -9,6 +9,12 @@
  *   (LOOP-2) A turn looks once and calls each watch that is ready once. Without EVLOOP_ONCE
  *       libevent goes on as long as anything is ready: under load that turn would not end, and what
  *       it has to send would wait.
+ *   (LOOP-3) Rings that were used lately are warm: the loop looks at them each turn, and their
+ *       other ends wake it only while it sleeps. The rest ask for a wake-up all the time, so a turn
+ *       costs nothing for them, however many they are.
+ *   (LOOP-4) Bells are edge-triggered: a wake-up costs who is woken no call but the one he was in.
+ *   (LOOP-5) While rings have work, descriptors are looked at once in LOOK_US: such a turn makes no
+ *       system call.
  */
 #include "io/loop.h"
 
@@ -20,6 +26,13 @@
 #include <unistd.h>
 
 #include "io/file.h"
+#include "io/spin.h"
+
+#define WARM_US 2000  /* LOOP-3 */
+#define LOOK_US 30    /* LOOP-5 */
+#define BUSY_US 10000 /* over which the busy share is taken */
+
+enum loop_phase { PHASE_WORKING, PHASE_LOOKING, PHASE_SLEEPING };
 
 struct loop {
     struct event_base *base;
@@ -27,6 +40,14 @@ struct loop {
     uint64_t timer_at_us; /* UINT64_MAX: not armed */
     struct loop_watch signals;
     bool catches_signals, is_asked_to_stop;
+    enum loop_phase phase;
+    struct list warm;
+    uint64_t woken_us;
+    uint64_t looked_us; /* at the descriptors */
+    bool may_spin;
+    struct spin spin;
+    uint64_t counted_from_us, idle_us; /* of the busy share to come */
+    uint8_t busy_percent;
 };
 
 static uint64_t clock_read_us(clockid_t clock) {
@@ -64,6 +85,8 @@ struct loop *loop_open(void) {
     loop->timer = event_new(loop->base, -1, 0, loop_on_timer, loop);
     if (loop->timer == NULL) die("no memory for an event loop");
     loop->timer_at_us = UINT64_MAX;
+    loop->woken_us = loop->counted_from_us = clock_monotonic_us();
+    list_open(&loop->warm);
     return loop;
 }
 
@@ -90,22 +113,145 @@ static void loop_set_timer(struct loop *loop, uint64_t now_us, uint64_t until_us
     event_add(loop->timer, &left);
 }
 
-uint64_t loop_turn(struct loop *loop, uint64_t until_us) {
-    uint64_t now_us = until_us == UINT64_MAX || until_us == 0 ? 0 : clock_monotonic_us();
-    if (until_us <= now_us) {
-        event_base_loop(loop->base, EVLOOP_ONCE | EVLOOP_NONBLOCK); /* LOOP-2 */
-        return clock_monotonic_us();
+/* ---- rings ---- */
+
+void loop_ring_open(struct loop_ring *ring, struct loop *loop,
+                    void (*ready)(struct loop_ring *ring)) {
+    *ring = (struct loop_ring){.loop = loop, .ready = ready};
+}
+
+void loop_ring_watch(struct loop_ring *ring) {
+    ring->is_watched = true;
+    loop_ring_rouse(ring);
+}
+
+void loop_ring_rouse(struct loop_ring *ring) {
+    if (!ring->is_watched || list_holds(&ring->link)) return;
+    ring->used_us = ring->loop->woken_us;
+    list_push_last(&ring->loop->warm, &ring->link);
+}
+
+void loop_ring_ignore(struct loop_ring *ring) {
+    ring->is_watched = false;
+    if (list_holds(&ring->link)) list_remove(&ring->link);
+}
+
+static bool rings_have_work(const struct loop *loop) {
+    LIST_EACH(link, &loop->warm) {
+        if (ring_is_ready(&CONTAINER_OF(link, struct loop_ring, link)->ring)) return true;
+    }
+    return false;
+}
+
+/* LOOP-3 */
+static bool rings_may_sleep(struct loop *loop) {
+    LIST_EACH(link, &loop->warm) {
+        struct loop_ring *ring = CONTAINER_OF(link, struct loop_ring, link);
+        if (!ring_may_sleep(&ring->ring)) return false;
+        if (ring->used_us + WARM_US < loop->woken_us) list_remove(link);
+    }
+    return true;
+}
+
+/* Each once (LOOP-2); one may end the watch of any other. */
+static void rings_serve(struct loop *loop) {
+    struct list left;
+    list_open(&left);
+    list_append(&left, &loop->warm);
+    for (struct list_link *link; (link = list_pop_first(&left)) != NULL;) {
+        struct loop_ring *ring = CONTAINER_OF(link, struct loop_ring, link);
+        list_push_last(&loop->warm, link);
+        if (!ring_is_ready(&ring->ring)) continue;
+        ring->used_us = loop->woken_us;
+        ring->ready(ring);
+    }
+}
+
+/* ---- the turn ---- */
+
+/* Before the first watch of a turn is called, and behind the wait if none was. */
+static void loop_end_wait(struct loop *loop) {
+    if (loop->phase == PHASE_WORKING) return;
+    if (loop->phase == PHASE_SLEEPING) {
+        LIST_EACH(link, &loop->warm) {
+            ring_stay_awake(&CONTAINER_OF(link, struct loop_ring, link)->ring);
+        }
+    }
+    loop->phase = PHASE_WORKING;
+    loop->woken_us = loop->looked_us = clock_monotonic_us();
+}
+
+static void loop_look(struct loop *loop) {
+    event_base_loop(loop->base, EVLOOP_ONCE | EVLOOP_NONBLOCK); /* LOOP-2 */
+}
+
+/* True: something came before `until_us`. */
+static bool loop_spin(struct loop *loop, uint64_t until_us) {
+    loop->phase = PHASE_LOOKING;
+    do {
+        loop_look(loop);
+        if (loop->phase == PHASE_WORKING || rings_have_work(loop)) return true;
+    } while (clock_monotonic_us() < until_us);
+    return false;
+}
+
+static void loop_sleep(struct loop *loop, uint64_t now_us, uint64_t until_us) {
+    loop->phase = PHASE_SLEEPING;
+    if (now_us >= until_us || !rings_may_sleep(loop)) {
+        loop_look(loop);
+        return;
     }
     loop_set_timer(loop, now_us, until_us);
     /* NO_EXIT: a process that only waits for its own threads has no event armed at times. */
     event_base_loop(loop->base, EVLOOP_ONCE | EVLOOP_NO_EXIT_ON_EMPTY);
+}
+
+static void loop_wait(struct loop *loop, uint64_t now_us, uint64_t until_us) {
+    uint64_t spin_us = loop->may_spin ? MIN(spin_allowed_us(&loop->spin), until_us - now_us) : 0;
+    bool has_come = spin_us > 0 && loop_spin(loop, now_us + spin_us);
+    if (!has_come) loop_sleep(loop, now_us + spin_us, until_us);
+    loop_end_wait(loop);
+    uint64_t waited_us = loop->woken_us - now_us;
+    loop->idle_us += waited_us;
+    if (has_come)
+        spin_account(&loop->spin, waited_us, 0);
+    else
+        spin_account(&loop->spin, spin_us, MAX(waited_us - spin_us, (uint64_t)1));
+}
+
+static void loop_count_busy(struct loop *loop) {
+    uint64_t all_us = loop->woken_us - loop->counted_from_us;
+    if (all_us < BUSY_US) return;
+    loop->busy_percent = (uint8_t)(100 - 100 * loop->idle_us / all_us);
+    loop->counted_from_us = loop->woken_us;
+    loop->idle_us = 0;
+}
+
+uint64_t loop_turn(struct loop *loop, uint64_t until_us) {
+    uint64_t now_us = loop->woken_us = clock_monotonic_us();
+    bool has_work = rings_have_work(loop);
+    if (!has_work && now_us < until_us) {
+        loop_wait(loop, now_us, until_us);
+    } else if (!has_work || now_us >= loop->looked_us + LOOK_US) { /* LOOP-5 */
+        loop->looked_us = now_us;
+        loop_look(loop);
+    }
+    loop_count_busy(loop);
+    rings_serve(loop);
     return clock_monotonic_us();
 }
+
+uint64_t loop_woken_us(const struct loop *loop) { return loop->woken_us; }
+uint8_t loop_busy_percent(const struct loop *loop) { return loop->busy_percent; }
+void loop_allow_spinning(struct loop *loop) { loop->may_spin = true; }
+
+/* ---- descriptors ---- */
 
 /* Shape fixed by libevent. */
 static void loop_on_ready(evutil_socket_t fd, short what, void *argument) {
     (void)fd;
     struct loop_watch *watch = argument;
+    loop_end_wait(watch->loop);
     watch->ready(watch, what & EV_READ ? LOOP_READ : LOOP_WRITE);
 }
 
@@ -133,6 +279,13 @@ void loop_watch_want(struct loop_watch *watch, unsigned interest) {
         loop_watch_set(watch, &watch->read_event, EV_READ, interest & LOOP_READ);
     if (changed & LOOP_WRITE)
         loop_watch_set(watch, &watch->write_event, EV_WRITE, interest & LOOP_WRITE);
+}
+
+void loop_bell_open(struct loop_watch *watch, struct loop *loop, int fd,
+                    void (*ready)(struct loop_watch *watch, enum loop_interest what)) {
+    loop_watch_open(watch, loop, fd, ready);
+    watch->interest = LOOP_READ;
+    loop_watch_set(watch, &watch->read_event, EV_READ | EV_ET, LOOP_READ); /* LOOP-4 */
 }
 
 void loop_watch_close(struct loop_watch *watch) {

@@ -1,5 +1,6 @@
 io_sources = files(
     'cgroup.c',
+    'channel.c',
     'config_store.c',
     'disk.c',
     'distrust.c',
@@ -9,6 +10,7 @@ io_sources = files(
     'loop.c',
     'mailbox.c',
     'memory.c',
+    'ring.c',
     'rsa.c',
     'socket.c',
     'tls.c',

@@ -255,62 +255,87 @@ void socket_close(int fd) { close(fd); }
 
 /* ---- descriptors for others ---- */
 
-/* One byte with descriptors in its control message: bytes travel, descriptors go with them. */
-struct gift {
-    uint8_t byte;
+/* Bytes with descriptors in their control message. */
+struct parcel {
     struct iovec part;
     _Alignas(struct cmsghdr) char control[CMSG_SPACE(SOCKET_GIFT_MAX * sizeof(int))];
     struct msghdr message;
 };
 
-static void gift_wrap(struct gift *gift, size_t control_bytes) {
-    *gift = (struct gift){.byte = 1};
-    gift->part = (struct iovec){.iov_base = &gift->byte, .iov_len = 1};
-    gift->message = (struct msghdr){.msg_iov = &gift->part,
-                                    .msg_iovlen = 1,
-                                    .msg_control = gift->control,
-                                    .msg_controllen = control_bytes};
+static void parcel_open(struct parcel *parcel, void *memory, size_t size, uint32_t fd_count) {
+    *parcel = (struct parcel){.part = {.iov_base = memory, .iov_len = size}};
+    parcel->message = (struct msghdr){.msg_iov = &parcel->part,
+                                      .msg_iovlen = 1,
+                                      .msg_control = parcel->control,
+                                      .msg_controllen = CMSG_SPACE(fd_count * sizeof(int))};
+}
+
+void socket_gift_close(const struct socket_gift *gift) {
+    for (uint32_t i = 0; i < gift->count; i++)
+        if (gift->fds[i] >= 0) close(gift->fds[i]);
+}
+
+bool socket_is_unix(int fd) {
+    int domain;
+    socklen_t size = sizeof domain;
+    return getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 && domain == AF_UNIX;
+}
+
+enum status socket_send_gift(int fd, struct slice bytes, const struct socket_gift *gift) {
+    struct parcel parcel;
+    CHECK(bytes.size > 0 && gift->count > 0 && gift->count <= SOCKET_GIFT_MAX);
+    parcel_open(&parcel, (void *)(uintptr_t)bytes.data, bytes.size, gift->count);
+    struct cmsghdr *header = CMSG_FIRSTHDR(&parcel.message);
+    header->cmsg_level = SOL_SOCKET;
+    header->cmsg_type = SCM_RIGHTS;
+    header->cmsg_len = CMSG_LEN(gift->count * sizeof(int));
+    memcpy(CMSG_DATA(header), gift->fds, gift->count * sizeof(int));
+    ssize_t sent = sendmsg(fd, &parcel.message, MSG_NOSIGNAL);
+    return sent == (ssize_t)bytes.size ? STATUS_OK : STATUS_END;
+}
+
+enum status socket_receive_gift(int fd, void *memory, size_t size, size_t *size_out,
+                                struct socket_gift *gift_out) {
+    struct parcel parcel;
+    parcel_open(&parcel, memory, size, SOCKET_GIFT_MAX);
+    gift_out->count = 0;
+    ssize_t got = recvmsg(fd, &parcel.message, MSG_CMSG_CLOEXEC);
+    if (got < 0) return errno == EAGAIN || errno == EINTR ? STATUS_BUSY : STATUS_END;
+    const struct cmsghdr *header = CMSG_FIRSTHDR(&parcel.message);
+    if (header != NULL && header->cmsg_level == SOL_SOCKET && header->cmsg_type == SCM_RIGHTS) {
+        gift_out->count = (uint32_t)((header->cmsg_len - CMSG_LEN(0)) / sizeof(int));
+        memcpy(gift_out->fds, CMSG_DATA(header), gift_out->count * sizeof(int));
+    }
+    if (got == 0 || (parcel.message.msg_flags & MSG_CTRUNC) != 0) {
+        socket_gift_close(gift_out);
+        return STATUS_END;
+    }
+    *size_out = (size_t)got;
+    return STATUS_OK;
 }
 
 enum status socket_give(int fd, const int *given, uint32_t count) {
-    struct gift gift;
-    CHECK(count > 0 && count <= SOCKET_GIFT_MAX);
-    gift_wrap(&gift, CMSG_SPACE(count * sizeof *given));
-    struct cmsghdr *header = CMSG_FIRSTHDR(&gift.message);
-    header->cmsg_level = SOL_SOCKET;
-    header->cmsg_type = SCM_RIGHTS;
-    header->cmsg_len = CMSG_LEN(count * sizeof *given);
-    memcpy(CMSG_DATA(header), given, count * sizeof *given);
-    return sendmsg(fd, &gift.message, MSG_NOSIGNAL) == 1 ? STATUS_OK : STATUS_END;
-}
-
-/* Whatever came is ours; it is kept only when it is what was expected. */
-static enum status gift_open(struct gift *gift, int *taken_out, uint32_t count) {
-    struct cmsghdr *header = CMSG_FIRSTHDR(&gift->message);
-    bool is_gift = header != NULL && header->cmsg_level == SOL_SOCKET &&
-                   header->cmsg_type == SCM_RIGHTS && header->cmsg_len >= CMSG_LEN(sizeof(int));
-    if (!is_gift) return STATUS_UNAVAILABLE;
-    int fds[SOCKET_GIFT_MAX];
-    size_t came = (header->cmsg_len - CMSG_LEN(0)) / sizeof *fds;
-    memcpy(fds, CMSG_DATA(header), came * sizeof *fds);
-    if (came == count) {
-        memcpy(taken_out, fds, came * sizeof *fds);
-        return STATUS_OK;
-    }
-    for (size_t i = 0; i < came; i++) close(fds[i]);
-    return STATUS_UNAVAILABLE;
+    struct socket_gift gift = {.count = count};
+    CHECK(count <= SOCKET_GIFT_MAX);
+    memcpy(gift.fds, given, count * sizeof *given);
+    return socket_send_gift(fd, SLICE_LITERAL("\1"), &gift);
 }
 
 enum status socket_take(const char *address, uint32_t timeout_ms, int *taken_out, uint32_t count) {
-    struct gift gift;
+    struct socket_gift gift;
+    uint8_t byte;
+    size_t size;
     int fd;
-    enum status status = socket_connect(address, &fd);
-    if (status != STATUS_OK) return STATUS_UNAVAILABLE;
+    if (socket_connect(address, &fd) != STATUS_OK) return STATUS_UNAVAILABLE;
     struct pollfd wait = {.fd = fd, .events = POLLIN};
-    gift_wrap(&gift, sizeof gift.control);
-    bool is_there =
-        poll(&wait, 1, (int)timeout_ms) == 1 && recvmsg(fd, &gift.message, MSG_CMSG_CLOEXEC) == 1;
-    status = is_there ? gift_open(&gift, taken_out, count) : STATUS_UNAVAILABLE;
+    bool is_there = poll(&wait, 1, (int)timeout_ms) == 1 &&
+                    socket_receive_gift(fd, &byte, 1, &size, &gift) == STATUS_OK;
     close(fd);
-    return status;
+    if (!is_there) return STATUS_UNAVAILABLE;
+    if (gift.count != count) {
+        socket_gift_close(&gift);
+        return STATUS_UNAVAILABLE;
+    }
+    memcpy(taken_out, gift.fds, count * sizeof *taken_out);
+    return STATUS_OK;
 }

@@ -41,9 +41,22 @@ MUST_USE enum status socket_send(int fd, struct slice bytes, size_t *size_out);
 /* No more bytes from us; the peer reads what was sent. */
 void socket_close(int fd);
 
-/* Descriptors for another process of this host, at the other end of a unix socket. They stay open
- * here, too. END: it is gone. */
+/* Descriptors for another process of this host, at the other end of a unix socket. */
 #define SOCKET_GIFT_MAX 4
+struct socket_gift {
+    int fds[SOCKET_GIFT_MAX];
+    uint32_t count;
+};
+void socket_gift_close(const struct socket_gift *gift);
+bool socket_is_unix(int fd);
+/* They go with some bytes, few enough to be taken at once, and stay open here, too. END: the peer
+ * is gone, or takes none. */
+MUST_USE enum status socket_send_gift(int fd, struct slice bytes, const struct socket_gift *gift);
+/* As socket_receive; the descriptors that came with the bytes, mostly none, are the caller's. END
+ * also when some were lost. */
+MUST_USE enum status socket_receive_gift(int fd, void *memory, size_t size, size_t *size_out,
+                                         struct socket_gift *gift_out);
+/* For socket_take. */
 MUST_USE enum status socket_give(int fd, const int *given, uint32_t count);
 /* What is given to whoever connects to that unix socket. UNAVAILABLE: nobody is there, or says
  * nothing within timeout_ms, or gives another number of them. */

@@ -429,7 +429,9 @@ static void describe_configuration(const struct cluster_configuration *configura
 }
 
 void driver_describe(struct driver *driver, struct buffer *json) {
-    buffer_printf(json, "\"peers\":%u", peers_connected(driver->peers));
+    struct peers_count peers = peers_connected(driver->peers);
+    buffer_printf(json, "\"peers\":%u,\"peers_by_rings\":%u,\"busy_percent\":%u", peers.all,
+                  peers.by_rings, loop_busy_percent(driver->options.loop));
     describe_configuration(driver->configuration, json);
     for (uint32_t i = 0; i < driver->machine_count; i++) {
         struct driven *driven = &driver->machines[i];

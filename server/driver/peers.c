@@ -14,6 +14,8 @@
  *   (PEERS-4) Unsent bytes are bounded by UNSENT_BYTES_MAX: a peer that does not read is closed.
  *   (PEERS-5) The incarnation of a link is the newest that its frames named, that of this process
  *       the newest that it sent: a node has none before meta gave it one.
+ *   (PEERS-6) On one host, links that a storage node accepts go through shared memory from its
+ *       HELLO on (io/channel.h): all rows take these. The others have little to say.
  */
 #include "server/driver/peers.h"
 
@@ -27,9 +29,8 @@
 #define GREETING_US        5000000
 #define RETRY_US_MIN       5000
 #define RETRY_US_MAX       500000
-#define RECEIVE_BYTES      (256 * KIB)
+#define RECEIVE_BYTES      CHANNEL_RING_BYTES
 #define KEPT_BYTES_MAX     (1 * MIB)
-#define SEND_BYTES         (256 * KIB) /* more than this is sent before the turn's end */
 #define UNSENT_BYTES_MAX   (512 * MIB)
 
 enum { NODE_NUMBERS_MAX = 1024 };
@@ -53,7 +54,7 @@ struct link {
     struct machine machine;
     struct peers *peers;
     struct neighbour *peer; /* NULL: accepted and not greeted yet, or a tool */
-    struct loop_watch watch;
+    struct channel channel;
     struct list_link all, dirty;
     struct stream_bytes in, out;
     uint64_t greet_until_us;
@@ -79,6 +80,7 @@ struct peers {
     struct list neighbours; /* all that by_node has: few, of numbers far apart */
     struct neighbour *by_node[NODE_NUMBERS_MAX];
     uint8_t *secret;
+    uint64_t deadline_us; /* no greeting ends and no retry is due before */
 };
 
 struct listener {
@@ -140,7 +142,15 @@ static void link_greet(struct link *link) {
     link_encode(link, &hello);
 }
 
-static void link_on_ready(struct loop_watch *watch, enum loop_interest what);
+/* PEERS-6 */
+static void link_greet_back(struct link *link) {
+    bool has_rows = link->peers->options.role == ROLE_STORAGE && link->role != ROLE_TOOL;
+    link_greet(link);
+    if (has_rows && channel_hand_over(&link->channel, bytes_held(&link->out)) == STATUS_OK)
+        link->out.start = link->out.end;
+}
+
+static void link_on_ready(struct channel *channel, enum loop_interest what);
 
 static struct link *link_open(struct peers *peers, int fd, uint8_t first_state) {
     struct link *link = calloc(1, sizeof *link);
@@ -148,19 +158,22 @@ static struct link *link_open(struct peers *peers, int fd, uint8_t first_state) 
     machine_open(&link->machine, link_states, first_state);
     link->peers = peers;
     link->greet_until_us = clock_monotonic_us() + GREETING_US;
-    loop_watch_open(&link->watch, peers->options.loop, fd, link_on_ready);
-    loop_watch_want(&link->watch, first_state == CONNECTING ? LOOP_WRITE : LOOP_READ);
+    peers->deadline_us = MIN(peers->deadline_us, link->greet_until_us);
+    channel_open(&link->channel, peers->options.loop, fd,
+                 first_state == CONNECTING ? CHANNEL_CONNECTED : CHANNEL_ACCEPTED, link_on_ready);
+    channel_want(&link->channel, first_state == CONNECTING ? LOOP_WRITE : LOOP_READ);
     list_push_last(&peers->links, &link->all);
     return link;
 }
 
-static void peer_retry_later(struct neighbour *peer) {
+static void peer_retry_later(struct peers *peers, struct neighbour *peer) {
     peer->retry_at_us = clock_monotonic_us() + peer->retry_us;
+    peers->deadline_us = MIN(peers->deadline_us, peer->retry_at_us);
     peer->retry_us = MIN(2 * peer->retry_us, RETRY_US_MAX);
 }
 
 static void link_free(struct link *link) {
-    socket_close(link->watch.fd);
+    channel_close(&link->channel);
     free(link->in.data);
     free(link->out.data);
     free(link);
@@ -173,14 +186,13 @@ static void link_close(struct link *link) {
     bool was_open = link->machine.state == OPEN;
     uint32_t incarnation = link->incarnation;
     machine_move(&link->machine, CLOSED);
-    loop_watch_close(&link->watch);
     list_remove(&link->all);
     if (list_holds(&link->dirty)) list_remove(&link->dirty);
     link_free(link);
     if (peer == NULL) return;
     CHECK(peer->link == link);
     peer->link = NULL;
-    if (peer->is_connected_by_us) peer_retry_later(peer);
+    if (peer->is_connected_by_us) peer_retry_later(peers, peer);
     if (was_open)
         peers->options.changed(peers->options.context, peer->node, incarnation,
                                PEER_CLOSED); /* PEERS-3 */
@@ -215,7 +227,7 @@ static bool link_accept_hello(struct link *link, const struct hello *hello) {
         link->peer = peer;
     }
     machine_move(&link->machine, OPEN);
-    if (is_accepted) link_greet(link);
+    if (is_accepted) link_greet_back(link);
     if (link->peer == NULL) return true;
     link->peer->retry_us = RETRY_US_MIN;
     peers->options.changed(peers->options.context, hello->node, hello->incarnation,
@@ -278,10 +290,10 @@ static bool link_take_frames(struct link *link) {
 
 static void link_on_readable(struct link *link) {
     size_t got = 0;
-    uint8_t *room =
-        bytes_room(&link->in, link->machine.state == GREETING ? GREETING_BYTES_MAX : RECEIVE_BYTES);
+    bool is_brief = link->machine.state == GREETING && !channel_has_rings(&link->channel);
+    uint8_t *room = bytes_room(&link->in, is_brief ? GREETING_BYTES_MAX : RECEIVE_BYTES);
     enum status status =
-        socket_receive(link->watch.fd, room, link->in.capacity - link->in.end, &got);
+        channel_receive(&link->channel, room, link->in.capacity - link->in.end, &got);
     if (status == STATUS_BUSY) return;
     link->in.end += got;
     if (status == STATUS_OK && link_take_frames(link))
@@ -294,18 +306,18 @@ static void link_flush(struct link *link) {
     size_t sent = 0;
     struct slice unsent = bytes_held(&link->out);
     if (link->machine.state == CONNECTING || unsent.size == 0) return;
-    if (socket_send(link->watch.fd, unsent, &sent) == STATUS_END ||
+    if (channel_send(&link->channel, unsent, &sent) == STATUS_END ||
         unsent.size - sent > UNSENT_BYTES_MAX) { /* PEERS-4 */
         link_close(link);
         return;
     }
     link->out.start += sent;
     bytes_shrink(&link->out);
-    loop_watch_want(&link->watch, sent < unsent.size ? LOOP_READ | LOOP_WRITE : LOOP_READ);
+    channel_want(&link->channel, sent < unsent.size ? LOOP_READ | LOOP_WRITE : LOOP_READ);
 }
 
-static void link_on_ready(struct loop_watch *watch, enum loop_interest what) {
-    struct link *link = CONTAINER_OF(watch, struct link, watch);
+static void link_on_ready(struct channel *channel, enum loop_interest what) {
+    struct link *link = CONTAINER_OF(channel, struct link, channel);
     if (what == LOOP_READ) {
         link_on_readable(link);
         return;
@@ -314,12 +326,12 @@ static void link_on_ready(struct loop_watch *watch, enum loop_interest what) {
         link_flush(link);
         return;
     }
-    if (socket_error(watch->fd) != STATUS_OK) {
+    if (socket_error(channel->socket.fd) != STATUS_OK) {
         link_close(link);
         return;
     }
     machine_move(&link->machine, GREETING);
-    loop_watch_want(watch, LOOP_READ);
+    channel_want(channel, LOOP_READ);
     link_greet(link);
 }
 
@@ -327,7 +339,7 @@ static void peer_connect(struct peers *peers, struct neighbour *peer) {
     int fd;
     peer->retry_at_us = UINT64_MAX;
     if (socket_connect(peer->address, &fd) != STATUS_OK) {
-        peer_retry_later(peer);
+        peer_retry_later(peers, peer);
         return;
     }
     peer->link = link_open(peers, fd, CONNECTING);
@@ -365,11 +377,7 @@ void peers_close(struct peers *peers) {
         socket_close(listener->watch.fd);
         free(listener);
     }
-    LIST_EACH(place, &peers->links) {
-        struct link *link = CONTAINER_OF(place, struct link, all);
-        loop_watch_close(&link->watch);
-        link_free(link);
-    }
+    LIST_EACH(place, &peers->links) link_free(CONTAINER_OF(place, struct link, all));
     for (uint32_t i = 0; i < NODE_NUMBERS_MAX; i++) free(peers->by_node[i]);
     free(peers->secret);
     free(peers);
@@ -439,7 +447,9 @@ void peers_flush(struct peers *peers) {
 
 bool peers_has_unflushed(const struct peers *peers) { return !list_is_empty(&peers->dirty); }
 
-uint64_t peers_deadline_us(const struct peers *peers) {
+uint64_t peers_deadline_us(const struct peers *peers) { return peers->deadline_us; }
+
+static uint64_t peers_next_due_us(const struct peers *peers) {
     uint64_t deadline_us = UINT64_MAX;
     LIST_EACH(place, &peers->neighbours) {
         const struct neighbour *peer = CONTAINER_OF(place, struct neighbour, known);
@@ -464,13 +474,16 @@ void peers_on_deadline(struct peers *peers, uint64_t now_us) {
         if (!peer->is_connected_by_us || peer->link != NULL) continue;
         if (peer->retry_at_us <= now_us) peer_connect(peers, peer);
     }
+    peers->deadline_us = peers_next_due_us(peers);
 }
 
-uint32_t peers_connected(const struct peers *peers) {
-    uint32_t count = 0;
+struct peers_count peers_connected(const struct peers *peers) {
+    struct peers_count count = {0};
     LIST_EACH(place, &peers->links) {
         const struct link *link = CONTAINER_OF(place, struct link, all);
-        count += link->peer != NULL && link->machine.state == OPEN;
+        if (link->peer == NULL || link->machine.state != OPEN) continue;
+        count.all++;
+        count.by_rings += channel_has_rings(&link->channel);
     }
     return count;
 }

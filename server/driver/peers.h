@@ -45,6 +45,9 @@ bool peers_has_unflushed(const struct peers *peers);
 /* When peers_on_deadline wants to be called; UINT64_MAX: not. */
 uint64_t peers_deadline_us(const struct peers *peers);
 void peers_on_deadline(struct peers *peers, uint64_t now_us);
-uint32_t peers_connected(const struct peers *peers);
+struct peers_count {
+    uint32_t all, by_rings;
+};
+struct peers_count peers_connected(const struct peers *peers);
 
 #endif

@@ -8,7 +8,8 @@
  *   (DAEMON-2) A daemon ends as it would in a crash: what was acknowledged is on disk, the rest was
  *       not promised. So there is one way to start, and it is always exercised.
  *   (DAEMON-3) Only the loop is bound to processors. Threads take over what their maker may use, so
- *       it is bound when they are all there, and before it touches much memory.
+ *       it is bound when they are all there, and before it touches much memory. They are its
+ *       own, so it may spin there; a loop that is not bound never does.
  */
 #include "server/process/daemon.h"
 
@@ -69,7 +70,7 @@ void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
          .kind = SETTING_TEXT,
          .value = &options->processors,
          .what = "LIST",
-         .help = "where this node's loop runs, like 3,67; its other threads run anywhere"},
+         .help = "for this node's loop alone, like 3,67; its other threads run anywhere"},
     };
     memcpy(rows_out, rows, sizeof rows);
 }
@@ -178,11 +179,13 @@ static void daemon_tell_ready(struct daemon *daemon) { /* DAEMON-1 */
 
 static void daemon_bind(const struct daemon *daemon) { /* DAEMON-3 */
     const struct daemon_options *options = &daemon->options;
-    enum status status =
-        options->processors == NULL ? STATUS_OK : processors_bind(options->processors);
+    if (options->processors == NULL) return;
+    enum status status = processors_bind(options->processors);
     if (status == STATUS_INVALID)
         die("--processors takes numbers like 3,67, not %s", options->processors);
-    if (status != STATUS_OK)
+    if (status == STATUS_OK)
+        loop_allow_spinning(daemon->loop);
+    else
         say("%s is not bound: it may not run on processors %s", options->name, options->processors);
 }
 

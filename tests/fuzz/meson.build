@@ -8,6 +8,7 @@ fuzzers = {
     'program': row_dep,
     'protocol': protocol_dep,
     'record': storage_dep,
+    'ring': io_dep,
     'row': row_dep,
 }
 

@@ -1,6 +1,7 @@
 # Each name is a file test_<name>.c here and the tests of io/<name>.c.
 io_tests = [
     'cgroup',
+    'channel',
     'config_store',
     'disk',
     'distrust',
@@ -23,6 +24,7 @@ endforeach
 # Threads are tested by plain programs thread_<name>.c, which run under TSan as well: Criterion would run
 # nothing there.
 io_thread_tests = [
+    'channel',
     'life',
     'mailbox',
 ]

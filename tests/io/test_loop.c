@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "io/io.h"
+#include "io/spin.h"
 
 struct bell {
     struct loop_watch watch;
@@ -39,5 +40,35 @@ Test(loop, a_turn_calls_once_what_is_always_ready) {
         for (int i = 0; i < 2; i++) cr_assert_eq(bells[i].call_count, turn + 1);
     }
     for (int i = 0; i < 2; i++) bell_close(&bells[i]);
+    loop_close(loop);
+}
+
+/* So many waits of that length; how long was spun in all. */
+static uint64_t spin_through(struct spin *spin, uint32_t count, uint64_t wait_us) {
+    uint64_t all_us = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        uint64_t spun_us = MIN(wait_us, spin_allowed_us(spin));
+        spin_account(spin, spun_us, wait_us - spun_us);
+        all_us += spun_us;
+    }
+    return all_us;
+}
+
+Test(loop, spinning_lasts_as_long_as_it_pays) {
+    struct spin spin = {0};
+    cr_assert_eq(spin_through(&spin, 1000, 1000), 0, "long waits");
+    cr_assert_geq(spin_through(&spin, 1000, 10), 900 * 10, "short ones");
+    cr_assert_leq(spin_through(&spin, 1000, 1000), SPIN_CREDIT_US_MAX, "long ones again");
+    cr_assert_leq(spin_through(&spin, 1000, 2 * SPIN_GAIN_US), 1000 * 2, "dearer than wake-ups");
+}
+
+Test(loop, it_knows_how_busy_it_is) {
+    struct loop *loop = loop_open();
+    for (uint64_t end_us = clock_monotonic_us() + 20000; loop_woken_us(loop) < end_us;)
+        loop_turn(loop, 0);
+    cr_assert_eq(loop_busy_percent(loop), 100);
+    for (int i = 0; i < 20 && loop_busy_percent(loop) > 10; i++)
+        loop_turn(loop, clock_monotonic_us() + 20000);
+    cr_assert_leq(loop_busy_percent(loop), 10);
     loop_close(loop);
 }

@@ -167,6 +167,7 @@ Test(driver, machines_of_two_processes_reach_each_other_again_after_a_restart) {
             driver_turn(serving, clock_monotonic_us() + 500);
         }
         cr_assert_eq(toy.opened, (uint64_t)start);
+        cr_assert_eq(peers_connected(driver_peers(asking)).by_rings, 1);
         driver_close(serving);
     }
     driver_close(asking);
