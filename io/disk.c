@@ -17,6 +17,13 @@
  *   (IO-DISK-5) What is removed gives its room back in pieces, a commit of the file system each.
  *       The room of a checkpoint at once keeps the device busy for 30 to 70 ms, and the log's
  *       syncs waiting.
+ *   (IO-DISK-6) What is synced leaves the page cache, some way behind where writing goes on. Rows
+ *       are in memory once; logs and checkpoints would be there several times as large, to be freed
+ *       by the gigabyte when they are removed. See NOTES: The disk threads.
+ *   (IO-DISK-7) A small write into the page cache costs less than the two wake-ups that hand it to
+ *       the thread and back, so the loop may make it: into the file that the thread wrote last
+ *       (IO-DISK-2 holds), and while that writes nothing (order is kept). When one takes long all
+ *       the same, the thread gets them for AT_ONCE_REST times as long.
  */
 #include "io/disk.h"
 
@@ -35,13 +42,26 @@
 
 enum { OPEN_FILES_MAX = 3 }; /* one that is removed takes room as long as it is open */
 
-#define REMOVE_BYTES ((off_t)16 << 20) /* IO-DISK-5 */
+#define REMOVE_BYTES ((off_t)4 << 20)    /* IO-DISK-5 */
+#define CACHED_BYTES ((uint64_t)2 << 20) /* IO-DISK-6: so much stays, and so much goes at a time */
+
+enum { AT_ONCE_BYTES_MAX = 64 << 10, AT_ONCE_US_MAX = 1000, AT_ONCE_REST = 20 }; /* IO-DISK-7 */
 
 struct open_file {
     char name[DISK_NAME_BYTES_MAX]; /* empty: the place is free */
     int fd;
     bool needs_sync;
     uint64_t used_at;
+    uint64_t writing_at, cached_from; /* offsets (IO-DISK-6) */
+};
+
+/* IO-DISK-7 */
+struct at_once {
+    char name[DISK_NAME_BYTES_MAX]; /* that the thread wrote last */
+    int fd;                         /* the loop's own; -1: not opened yet */
+    uint64_t writing_at;
+    uint32_t thread_writes; /* submitted and not done */
+    uint64_t rest_until_us;
 };
 
 struct disk {
@@ -52,6 +72,7 @@ struct disk {
     struct life *life;
     char directory[PATH_MAX];
     int directory_fd;
+    struct at_once at_once; /* the loop's own */
     /* The thread's own from here on. */
     struct open_file files[OPEN_FILES_MAX];
     uint64_t use_count;
@@ -71,6 +92,14 @@ static void disk_sync_file(struct disk *disk, struct open_file *file) {
     file->needs_sync = false;
 }
 
+/* IO-DISK-6. Pages that are not on disk yet stay. */
+static void file_leave_cache(struct open_file *file) {
+    uint64_t from = (MAX(file->writing_at, CACHED_BYTES) / CACHED_BYTES - 1) * CACHED_BYTES;
+    if (file->name[0] != '\0' && from > file->cached_from)
+        (void)posix_fadvise(file->fd, 0, (off_t)from, POSIX_FADV_DONTNEED);
+    file->cached_from = from;
+}
+
 /* The syncs that the batch asked for, then its answers (IO-DISK-1). */
 static void disk_end_batch(struct disk *disk) {
     for (uint32_t i = 0; i < OPEN_FILES_MAX; i++) disk_sync_file(disk, &disk->files[i]);
@@ -82,6 +111,7 @@ static void disk_end_batch(struct disk *disk) {
         mail = mail->next;
         disk_answer(disk, job);
     }
+    for (uint32_t i = 0; i < OPEN_FILES_MAX; i++) file_leave_cache(&disk->files[i]);
 }
 
 static void disk_defer(struct disk *disk, struct disk_job *job) {
@@ -132,22 +162,28 @@ static struct open_file *disk_file(struct disk *disk, const char *name,
     }
     if (file->fd < 0) return NULL;
     snprintf(file->name, sizeof file->name, "%s", name);
+    file->writing_at = file->cached_from = 0;
     file->used_at = ++disk->use_count;
     return file;
+}
+
+static void disk_write_bytes(const struct disk *disk, int fd, const struct disk_job *job) {
+    size_t at = 0;
+    while (at < job->bytes.size) {
+        ssize_t written =
+            pwrite(fd, job->bytes.data + at, job->bytes.size - at, (off_t)(job->offset + at));
+        if (written < 0 && errno == EINTR) continue;
+        if (written <= 0) die("cannot write %s/%s", disk->directory, job->name); /* IO-DISK-4 */
+        at += (size_t)written;
+    }
 }
 
 /* Bytes that are being written belong to name.new until PUBLISH, if there is no such name yet. */
 static void disk_write(struct disk *disk, struct disk_job *job) {
     struct open_file *file = disk_file(disk, job->name, FILE_MAY_BE_CREATED);
     if (file == NULL) die("cannot open %s/%s", disk->directory, job->name);
-    size_t at = 0;
-    while (at < job->bytes.size) {
-        ssize_t written =
-            pwrite(file->fd, job->bytes.data + at, job->bytes.size - at, (off_t)(job->offset + at));
-        if (written < 0 && errno == EINTR) continue;
-        if (written <= 0) die("cannot write %s/%s", disk->directory, job->name); /* IO-DISK-4 */
-        at += (size_t)written;
-    }
+    disk_write_bytes(disk, file->fd, job);
+    file->writing_at = job->offset;
     if (job->kind == DISK_JOB_WRITE_SYNC) file->needs_sync = true;
     job->status = STATUS_OK;
 }
@@ -182,6 +218,7 @@ static enum status disk_sync(struct disk *disk, struct disk_job *job) {
     struct open_file *file = disk_file(disk, job->name, FILE_MUST_EXIST);
     if (file == NULL) return errno == ENOENT ? STATUS_NOT_FOUND : STATUS_CORRUPT;
     file->needs_sync = true;
+    file->writing_at = job->offset;
     return STATUS_OK;
 }
 
@@ -312,6 +349,41 @@ static void *disk_main(void *argument) {
     return NULL;
 }
 
+/* ---- on the loop's thread ---- */
+
+static bool job_writes(const struct disk_job *job) {
+    return job->kind == DISK_JOB_WRITE || job->kind == DISK_JOB_WRITE_SYNC;
+}
+
+static void at_once_forget(struct at_once *at_once) {
+    if (at_once->fd >= 0) close(at_once->fd);
+    at_once->fd = -1;
+    at_once->name[0] = '\0';
+}
+
+static void at_once_on_written(struct at_once *at_once, const struct disk_job *job) {
+    at_once->thread_writes--;
+    at_once->writing_at = job->offset;
+    if (strcmp(at_once->name, job->name) == 0) return;
+    at_once_forget(at_once);
+    memcpy(at_once->name, job->name, sizeof at_once->name);
+}
+
+bool disk_write_at_once(struct disk *disk, const struct disk_job *job) { /* IO-DISK-7 */
+    struct at_once *at_once = &disk->at_once;
+    if (job->kind != DISK_JOB_WRITE || job->bytes.size > AT_ONCE_BYTES_MAX) return false;
+    if (at_once->thread_writes > 0 || strcmp(at_once->name, job->name) != 0) return false;
+    uint64_t begin_us = clock_monotonic_us();
+    if (begin_us < at_once->rest_until_us) return false;
+    if (at_once->fd < 0) at_once->fd = openat(disk->directory_fd, job->name, O_WRONLY | O_CLOEXEC);
+    if (at_once->fd < 0) return false;
+    disk_write_bytes(disk, at_once->fd, job);
+    at_once->writing_at = job->offset;
+    uint64_t took_us = clock_monotonic_us() - begin_us;
+    if (took_us > AT_ONCE_US_MAX) at_once->rest_until_us = begin_us + AT_ONCE_REST * took_us;
+    return true;
+}
+
 static void disk_on_finished(struct loop_watch *watch, enum loop_interest what) {
     (void)what;
     struct disk *disk = CONTAINER_OF(watch, struct disk, watch);
@@ -319,6 +391,7 @@ static void disk_on_finished(struct loop_watch *watch, enum loop_interest what) 
     while (mail != NULL) {
         struct disk_job *job = CONTAINER_OF(mail, struct disk_job, mail);
         mail = mail->next;
+        if (job_writes(job)) at_once_on_written(&disk->at_once, job);
         job->done(job);
     }
 }
@@ -331,6 +404,7 @@ struct disk *disk_open(struct loop *loop, const char *directory, struct life *li
     if (disk->directory_fd < 0) die("cannot open the directory %s", directory);
     disk->unanswered_end = &disk->unanswered;
     disk->life = life;
+    disk->at_once.fd = -1;
     mailbox_open(&disk->requests);
     mailbox_open(&disk->finished);
     loop_watch_open(&disk->watch, loop, mailbox_fd(&disk->finished), disk_on_finished);
@@ -346,6 +420,7 @@ void disk_close(struct disk *disk) {
     loop_watch_close(&disk->watch);
     mailbox_close(&disk->requests);
     mailbox_close(&disk->finished);
+    at_once_forget(&disk->at_once);
     close(disk->directory_fd);
     free(disk);
 }
@@ -357,5 +432,8 @@ void disk_submit(struct disk *disk, struct disk_job *job) {
     job->size_read = 0;
     job->entries = NULL;
     job->entry_count = 0;
+    disk->at_once.thread_writes += job_writes(job);
+    if (job->kind == DISK_JOB_SYNC) /* IO-DISK-6: the thread has not seen all writes */
+        job->offset = strcmp(disk->at_once.name, job->name) == 0 ? disk->at_once.writing_at : 0;
     mailbox_post(&disk->requests, &job->mail);
 }

@@ -57,5 +57,8 @@ void disk_close(struct disk *disk);
 /* Jobs are begun in order; a sync covers the writes of its file that were submitted before. A file
  * is written through one disk alone; any may read it, or remove what nobody writes any more. */
 void disk_submit(struct disk *disk, struct disk_job *job);
+/* Instead of disk_submit, for a file that keeps its name. True: it was a small WRITE, and is made;
+ * done() is not called. It need not wait for a sync that is under way. False: submit it. */
+bool disk_write_at_once(struct disk *disk, const struct disk_job *job);
 
 #endif

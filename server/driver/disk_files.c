@@ -13,6 +13,7 @@
  *                                                 large files away lasts, too
  *
  * What has to follow an operation waits for its done event (STEP-1), so no order is lost.
+ * Small writes of the log that ask for no sync are mostly made at once, and reported in this turn.
  */
 #include "server/driver/disk_files.h"
 
@@ -27,6 +28,7 @@ struct disk_files {
     struct disk_files_options options;
     struct disk *lanes[LANE_COUNT];
     struct list idle; /* struct file_job that are not under way */
+    struct list made; /* at once, and not reported yet */
 };
 
 struct file_job {
@@ -103,6 +105,7 @@ struct disk_files *disk_files_open(const struct disk_files_options *options) {
     if (files == NULL) die("no memory for a disk");
     files->options = *options;
     list_open(&files->idle);
+    list_open(&files->made);
     directory_distrust(options->directory);
     for (int lane = 0; lane < LANE_COUNT; lane++)
         files->lanes[lane] = disk_open(options->loop, options->directory, options->life);
@@ -111,6 +114,7 @@ struct disk_files *disk_files_open(const struct disk_files_options *options) {
 
 void disk_files_close(struct disk_files *files) {
     for (int lane = 0; lane < LANE_COUNT; lane++) disk_close(files->lanes[lane]);
+    list_append(&files->idle, &files->made);
     for (struct list_link *link; (link = list_pop_first(&files->idle)) != NULL;)
         free(CONTAINER_OF(link, struct file_job, link));
     free(files);
@@ -162,5 +166,15 @@ void disk_files_submit(struct disk_files *files, const struct disk_op *op) {
         size_t size = strlen(job->name);
         if (op_is_before_publish(op)) snprintf(job->name + size, sizeof job->name - size, ".new");
     }
-    disk_submit(files->lanes[lane_of(op)], job);
+    enum lane lane = lane_of(op);
+    if (lane == LANE_LOG && disk_write_at_once(files->lanes[lane], job))
+        list_push_last(&files->made, &file_job->link);
+    else
+        disk_submit(files->lanes[lane], job);
+}
+
+bool disk_files_has_report(const struct disk_files *files) { return !list_is_empty(&files->made); }
+
+void disk_files_report(struct disk_files *files) {
+    disk_files_on_done(&CONTAINER_OF(list_pop_first(&files->made), struct file_job, link)->job);
 }

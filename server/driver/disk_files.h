@@ -22,6 +22,9 @@ struct disk_files *disk_files_open(const struct disk_files_options *options);
 void disk_files_close(struct disk_files *files);
 /* op->bytes is borrowed until it is done (STEP-2). */
 void disk_files_submit(struct disk_files *files, const struct disk_op *op);
+/* An operation was done within its submit, where nobody could be told: done() waits for this. */
+bool disk_files_has_report(const struct disk_files *files);
+void disk_files_report(struct disk_files *files);
 
 /* The name of a file in the directory, and back. NOT_FOUND: the name is none of ours. */
 void disk_file_name(const struct disk_file *file, char name_out[DISK_NAME_BYTES_MAX]);

@@ -3,7 +3,7 @@
  *   event (peer's frame, disk, store, deadline) -> step -> effects -> carried out at once:
  *       SEND to a machine here   -> queue of this turn, by pointer
  *       SEND to another process  -> bytes in that peer's buffer, sent at the end of the turn
- *       DISK, STORE              -> their threads; the answer is an event of a later turn
+ *       DISK, STORE              -> their threads; the answer is a later event
  *       STOP                     -> the process ends
  *
  *   (DRIVER-1) What steps produce in a turn dies at its end. Only when messages are left over for
@@ -327,6 +327,20 @@ static bool driver_deliver_letters(struct driver *driver) {
     return did_something;
 }
 
+static bool driven_has_report(const struct driven *driven) {
+    return driven->files != NULL && disk_files_has_report(driven->files);
+}
+
+static bool driver_report_disks(struct driver *driver) {
+    bool did_something = false;
+    for (uint32_t i = 0; i < driver->machine_count; i++) {
+        if (!driven_has_report(&driver->machines[i])) continue;
+        disk_files_report(driver->machines[i].files);
+        did_something = true;
+    }
+    return did_something;
+}
+
 static bool driver_step_deadlines(struct driver *driver) { /* DRIVER-2 */
     bool did_something = false;
     for (uint32_t i = 0; i < driver->machine_count; i++) {
@@ -345,7 +359,8 @@ static void driver_run(struct driver *driver) {
     uint64_t end_us = driver->now_us + TURN_US;
     bool goes_on = true;
     while (goes_on && driver->now_us < end_us) {
-        goes_on = driver_deliver_letters(driver);
+        goes_on = driver_report_disks(driver);
+        goes_on |= driver_deliver_letters(driver);
         if (driver->guest.run != NULL)
             goes_on |= driver->guest.run(driver->guest.context, driver->now_us);
         if (!goes_on && driver->letters == NULL) goes_on = driver_step_deadlines(driver);
@@ -358,8 +373,10 @@ static void driver_run(struct driver *driver) {
 static uint64_t driver_wake_at_us(struct driver *driver) {
     if (driver->letters != NULL || peers_has_unflushed(driver->peers)) return 0;
     uint64_t wake_at_us = peers_deadline_us(driver->peers);
-    for (uint32_t i = 0; i < driver->machine_count; i++)
-        wake_at_us = MIN(wake_at_us, driver->machines[i].deadline_us);
+    for (uint32_t i = 0; i < driver->machine_count; i++) {
+        const struct driven *driven = &driver->machines[i];
+        wake_at_us = MIN(wake_at_us, driven_has_report(driven) ? 0 : driven->deadline_us);
+    }
     if (driver->guest.deadline_us != NULL)
         wake_at_us = MIN(wake_at_us, driver->guest.deadline_us(driver->guest.context));
     return wake_at_us;

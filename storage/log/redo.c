@@ -22,6 +22,8 @@
  *       before their batch.
  *   (REDO-5) A change of a table is kept when it is synced, whatever the durability: the dictionary
  *       names it from then on, and a shard without it would serve nobody.
+ *   (REDO-6) No more than REDO_SYNC_US of records are written and not synced (D5): a sync begins a
+ *       little earlier, and when it is not done by then the next batch waits for it.
  *   - Where the room for batches comes from: redo_space.c.
  */
 #include "storage/log/redo_private.h"
@@ -31,6 +33,7 @@
 #define FILL_BYTES       ((size_t)64 * KIB) /* of a buffer at first; it grows on demand */
 #define NOTE_BYTES_MAX   (RECORD_HEADER_BYTES + 8)
 #define FILL_SPARE_BYTES (REDO_SLOTS_MAX * NOTE_BYTES_MAX + BATCH_SECTOR_BYTES)
+#define SYNC_LEAD_US     2000 /* REDO-6 */
 
 static_assert(BATCH_HEADER_BYTES < FILL_BYTES, "an empty buffer has its header");
 
@@ -70,14 +73,13 @@ static void fill_give(struct redo *redo, struct redo_fill *fill) {
 /* Room for `more` bytes, the notes and the padding. */
 static uint8_t *fill_reserve(struct redo *redo, size_t more) {
     struct redo_fill *fill = &redo->fills[redo->filling];
-    size_t needed = fill->size + more + FILL_SPARE_BYTES;
+    size_t needed = fill->size + more + FILL_SPARE_BYTES + REDO_PAGE_BYTES;
     if (needed > fill->capacity) {
         struct redo_fill old = *fill;
         fill_take(redo, fill, MAX(needed, 2 * old.capacity));
         memcpy(fill->bytes, old.bytes, old.size);
         fill_give(redo, &old);
     }
-    CHECK(fill->size + more + FILL_SPARE_BYTES <= fill->capacity);
     return fill->bytes + fill->size;
 }
 
@@ -144,7 +146,7 @@ struct redo *redo_open(struct arena *arena, const struct redo_options *options) 
     if (options->segment_bytes == 0) redo->options.segment_bytes = REDO_SEGMENT_BYTES;
     if (options->held_bytes == 0) redo->options.held_bytes = REDO_HELD_BYTES;
     uint32_t segment_bytes = redo->options.segment_bytes;
-    CHECK(segment_bytes >= REDO_SEGMENT_BYTES_MIN && segment_bytes % 4096 == 0);
+    CHECK(segment_bytes >= REDO_SEGMENT_BYTES_MIN && segment_bytes % REDO_PAGE_BYTES == 0);
     CHECK(segment_bytes / 4 + redo_record_bytes_max(redo) + BATCH_HEADER_BYTES + FILL_SPARE_BYTES <=
           segment_bytes);
     redo_map_open(&redo->map, arena, segment_bytes);
@@ -428,7 +430,7 @@ static void redo_write_batch(struct redo *redo, struct redo_fill *fill, uint64_t
                           .record_count = fill->record_count,
                           .store = redo->options.store,
                           .store_count = redo->options.store_count};
-    CHECK(batch_bytes(&batch) <= fill->capacity);
+    CHECK(batch_bytes(&batch) + REDO_PAGE_BYTES <= fill->capacity);
     batch_seal(&batch, fill->bytes);
     if (!redo_is_unsynced(redo)) redo->unsynced_us = redo->now_us;
     redo->write_us = redo->now_us;
@@ -436,12 +438,12 @@ static void redo_write_batch(struct redo *redo, struct redo_fill *fill, uint64_t
     redo->append_lsn = redo->writing_lsn = segment->end = batch_end(&batch);
     if (fill->record_count > 0) redo->record_lsn = redo->append_lsn;
     uint64_t offset = lsn - segment->number * redo->map.segment_bytes;
-    segment->file_bytes = MAX(segment->file_bytes, offset + batch_bytes(&batch));
     struct disk_op op = {.kind = kind,
                          .tag = redo_tag(REDO_TAG_WRITE, 0),
                          .file = redo_file(redo, segment->file_number),
                          .offset = offset,
-                         .bytes = slice_of(fill->bytes, batch_bytes(&batch))};
+                         .bytes =
+                             redo_space_take(segment, offset, fill->bytes, batch_bytes(&batch))};
     effects_disk(out, &op);
     redo_space_extend(redo, segment, out);
 }
@@ -468,6 +470,8 @@ static void redo_write(struct redo *redo, struct effects *out) {
 
 static void redo_flush_now(struct redo *redo, struct effects *out) {
     if (redo_is_writing(redo)) return; /* its done event flushes (D2) */
+    if (redo->syncing_lsn != 0 && redo->now_us >= redo->unsynced_us + REDO_SYNC_US)
+        return; /* REDO-6 */
     if (redo->fills[redo->filling].record_count > 0) {
         redo_write(redo, out);
     } else if (redo->is_sync_wanted) {
@@ -581,7 +585,7 @@ static uint64_t redo_sync_due_us(const struct redo *redo) {
     bool can = redo->lane.state == LANE_IDLE || redo->lane.state == LANE_WRITING;
     if (!can || redo->syncing_lsn != 0 || !redo_is_unsynced(redo)) return UINT64_MAX;
     CHECK(redo->unsynced_us <= redo->now_us);
-    return redo->unsynced_us + REDO_SYNC_US;
+    return redo->unsynced_us + REDO_SYNC_US - SYNC_LEAD_US;
 }
 
 static uint64_t redo_quiet_due_us(const struct redo *redo) {

@@ -11,6 +11,7 @@
 
 static_assert(REDO_SHARDS_MAX == REDO_SLOTS_MAX, "a slot for each shard");
 
+#define REDO_PAGE_BYTES   4096
 #define REDO_EXTEND_BYTES MIB /* of zeros in one write */
 
 /* What writes at the end of the log do; redo.c has the table. */
@@ -109,6 +110,9 @@ struct disk_file redo_file(const struct redo *redo, uint64_t file_number);
 /* Zeros behind the last batch, when they run out. */
 void redo_space_extend(struct redo *redo, struct redo_segment *segment, struct effects *out);
 void redo_space_on_extended(struct redo *redo);
+/* What to write for a batch at that offset of the file; behind `batch` there is room for a page. */
+struct slice redo_space_take(struct redo_segment *segment, uint64_t offset, uint8_t *batch,
+                             size_t size);
 /* Where a replay of this slot would begin, if it began a checkpoint now. */
 uint64_t redo_slot_replay_lsn(const struct redo *redo, const struct redo_slot *slot);
 /* A reader's part of redo_step. */

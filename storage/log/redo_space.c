@@ -4,9 +4,21 @@
  *
  *   (REDO-SPACE-1) Space ahead is written with zeros in larger pieces, so that syncing a batch
  *       changes no file size. Zeros never reach a place where a batch is or is being written.
+ *   (REDO-SPACE-2) A write that enters a page of the file fills it, with zeros behind the batch:
+ *       of a page that is not in memory, the system would read the rest from the disk first.
  *   - Trimmed files are used again (redo_map_keep_file), and have all their room.
  */
 #include "storage/log/redo_private.h"
+
+struct slice redo_space_take(struct redo_segment *segment, uint64_t offset, uint8_t *batch,
+                             size_t size) {
+    uint64_t end = offset + size, rest = -end % REDO_PAGE_BYTES;
+    segment->file_bytes = MAX(segment->file_bytes, end);
+    bool enters_page = size + rest >= REDO_PAGE_BYTES;
+    size_t zeros = enters_page ? MIN(rest, segment->file_bytes - end) : 0; /* REDO-SPACE-2 */
+    memset(batch + size, 0, zeros);
+    return slice_of(batch, size + zeros);
+}
 
 void redo_space_extend(struct redo *redo, struct redo_segment *segment, struct effects *out) {
     uint64_t start = segment->number * redo->map.segment_bytes;

@@ -70,6 +70,26 @@ Test(disk, a_missing_file_is_not_found) {
     world_close(&world);
 }
 
+/* IO-DISK-7 */
+Test(disk, the_loop_writes_where_that_overtakes_nothing) {
+    struct world world;
+    world_open(&world);
+    struct disk_job small = {
+        .kind = DISK_JOB_WRITE, .name = "a", .offset = 5, .bytes = SLICE_LITERAL("!")};
+    cr_assert_not(disk_write_at_once(world.disk, &small), "the file is not there");
+    disk_submit(world.disk, run(&world, DISK_JOB_WRITE, "a", "hello"));
+    cr_assert_not(disk_write_at_once(world.disk, &small), "the thread writes");
+    while (world.done_count < 2) loop_turn(world.loop, UINT64_MAX);
+    small.kind = DISK_JOB_WRITE_SYNC;
+    cr_assert_not(disk_write_at_once(world.disk, &small), "it is to be synced");
+    small.kind = DISK_JOB_WRITE;
+    cr_assert(disk_write_at_once(world.disk, &small));
+    struct disk_job *job = run(&world, DISK_JOB_READ, "a", "");
+    cr_assert(slice_equal(slice_of(job->read_bytes, job->size_read), SLICE_LITERAL("hello!")));
+    free(job->read_bytes);
+    world_close(&world);
+}
+
 /* IO-DISK-5: seen by somebody who has it open. */
 Test(disk, a_large_file_is_taken_away_in_pieces) {
     struct world world;
@@ -82,7 +102,7 @@ Test(disk, a_large_file_is_taken_away_in_pieces) {
     struct stat left;
     cr_assert_eq(fstat(fd, &left), 0);
     cr_assert_eq(left.st_nlink, 0);
-    cr_assert_leq(left.st_size, (off_t)16 << 20);
+    cr_assert_leq(left.st_size, (off_t)4 << 20);
     close(fd);
     world_close(&world);
 }
