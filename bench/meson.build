@@ -7,3 +7,7 @@ endforeach
 
 executable('bench_row', 'bench_row.c', dependencies: row_dep, build_by_default: false)
 executable('bench_parse', 'bench_parse.c', dependencies: sql_dep, build_by_default: false)
+
+# What bench/sysbench and bench/scaling start.
+executable('bench_canned', 'bench_canned.c', dependencies: io_dep)
+executable('bench_replay', 'bench_replay.c', dependencies: io_dep)

@@ -1,12 +1,13 @@
 """Servers for the benchmarks: each has a private data directory and listens on loopback only."""
+import json
 import os
+import re
 import socket
 import subprocess
 import sys
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-TICKS = os.sysconf("SC_CLK_TCK")
 
 
 def say(text):
@@ -33,15 +34,16 @@ def wait_port(port, seconds, process=None):
 
 
 def cpu_seconds(pids):
-    total = 0
-    for pid in pids:
-        try:
-            with open(f"/proc/{pid}/stat") as f:
-                fields = f.read().rsplit(")", 1)[1].split()
-            total += (int(fields[11]) + int(fields[12])) / TICKS
-        except FileNotFoundError:
-            raise RuntimeError(f"server process {pid} is gone") from None
-    return total
+    """{name: pid} -> {name: CPU time of all threads that the process has had}; the number is clock_getcpuclockid's."""
+    return {name: time.clock_gettime(~pid << 3 | 2) for name, pid in pids.items()}
+
+
+def cpu_since(pids, before):
+    return {name: now - before[name] for name, now in cpu_seconds(pids).items()}
+
+
+def execute(server, sql):
+    subprocess.run(["mariadb", "--no-defaults", "-h127.0.0.1", f"-P{server.port}", "-uroot", "-e", sql], check=True)
 
 
 class MariaDB:
@@ -88,7 +90,7 @@ class MariaDB:
         return self
 
     def pids(self):
-        return [p.pid for p in self.processes]
+        return {f"node{i + 1}": process.pid for i, process in enumerate(self.processes)}
 
     def stop(self):
         for process in reversed(self.processes):
@@ -113,17 +115,40 @@ class Tessera:
                               check=True, **options)
 
     def start(self):
-        self.port = free_port()
-        self.tool("up", "--port", str(self.port), "--background", *self.options, stdout=subprocess.DEVNULL)
+        said = self.tool("up", "--port", "0", "--background", *self.options, stdout=subprocess.PIPE, text=True).stdout
+        self.port = int(re.search(r"clients at [\d.]+:(\d+)", said).group(1))
         wait_port(self.port, 30)
         return self
 
     def pids(self):
-        import json
         status = json.loads(self.tool("status", "--json", stdout=subprocess.PIPE).stdout)
-        nodes = status["nodes"] if isinstance(status, dict) else status
-        return sorted({int(n["pid"]) for n in nodes if n.get("pid")})
+        return {node["name"]: int(node["pid"]) for node in status["nodes"] if node.get("pid")}
 
     def stop(self):
         subprocess.run([os.path.join(self.build, "server", "tessera"), "down", "--data", self.data],
                        stdout=subprocess.DEVNULL, check=False)
+
+
+class Canned(Tessera):
+    """A server that answers from precomputed packets (bench_canned.c); it has them from an embedded one behind it."""
+
+    def __init__(self, name, directory, build):
+        super().__init__(name, directory, build, ["--embedded"])
+        self.process = None
+
+    def start(self):
+        behind = super().start().port
+        self.port = free_port()
+        self.process = subprocess.Popen([os.path.join(self.build, "bench", "bench_canned"), f"127.0.0.1:{self.port}",
+                                         f"127.0.0.1:{behind}"], start_new_session=True)
+        wait_port(self.port, 30, self.process)
+        return self
+
+    def pids(self):
+        return {"canned": self.process.pid}
+
+    def stop(self):
+        if self.process is not None:
+            self.process.kill()
+            self.process.wait()
+        super().stop()

@@ -1,0 +1,113 @@
+/* bench_canned.c: how fast would a server be that does nothing?
+ *
+ *   bench_canned LISTEN_ADDRESS SERVER_ADDRESS
+ *
+ * It stands in front of a real server and hands everything on, but the first answer to each
+ * prepared statement of a connection is kept and given to all later executions. What is left is one
+ * recv and one send a statement: the bound that sockets and the client set for any server with one
+ * loop. For clients that only read, send short requests and wait for each answer, as sysbench does.
+ */
+#include <stdlib.h>
+
+#include "io/io.h"
+
+enum { COM_STMT_EXECUTE = 0x17, STATEMENTS_MAX = 256 };
+
+struct canned {
+    struct loop_watch listener;
+    const char *server_address;
+    struct heap heap;
+    uint8_t scratch[64 * KIB];
+};
+
+struct relay {
+    struct canned *canned;
+    struct loop_watch client, server;
+    struct arena relay_arena;
+    struct buffer answers[STATEMENTS_MAX]; /* by the statement's id */
+    struct buffer *recording;              /* NULL: what the server says now is not kept */
+};
+
+static void send_all(int fd, struct slice bytes) {
+    size_t sent;
+    while (bytes.size > 0 && socket_send(fd, bytes, &sent) != STATUS_END)
+        bytes = slice_part(bytes, sent, bytes.size);
+}
+
+static void relay_close(struct relay *relay) {
+    loop_watch_close(&relay->client);
+    loop_watch_close(&relay->server);
+    socket_close(relay->client.fd);
+    socket_close(relay->server.fd);
+    arena_close(&relay->relay_arena);
+    free(relay);
+}
+
+/* Empty: nothing came, and the relay may be gone. */
+static struct slice relay_receive(struct relay *relay, int fd) {
+    struct canned *canned = relay->canned;
+    size_t size = 0;
+    if (socket_receive(fd, canned->scratch, sizeof canned->scratch, &size) == STATUS_END)
+        relay_close(relay);
+    return slice_of(canned->scratch, size);
+}
+
+static struct buffer *relay_answer_of(struct relay *relay, struct slice request) {
+    if (request.size < 9 || request.data[3] != 0 || request.data[4] != COM_STMT_EXECUTE)
+        return NULL;
+    uint32_t id = load_le32(request.data + 5);
+    if (id >= STATEMENTS_MAX) die("more than %d statements of a connection", STATEMENTS_MAX);
+    return &relay->answers[id];
+}
+
+static void on_request(struct loop_watch *watch, enum loop_interest what) {
+    (void)what;
+    struct relay *relay = CONTAINER_OF(watch, struct relay, client);
+    struct slice request = relay_receive(relay, watch->fd);
+    if (request.size == 0) return;
+    struct buffer *answer = relay_answer_of(relay, request);
+    if (answer != NULL && answer->size > 0) {
+        send_all(relay->client.fd, buffer_slice(answer));
+        return;
+    }
+    relay->recording = answer;
+    send_all(relay->server.fd, request);
+}
+
+static void on_answer(struct loop_watch *watch, enum loop_interest what) {
+    (void)what;
+    struct relay *relay = CONTAINER_OF(watch, struct relay, server);
+    struct slice answer = relay_receive(relay, watch->fd);
+    if (answer.size == 0) return;
+    if (relay->recording != NULL) buffer_append(relay->recording, answer);
+    send_all(relay->client.fd, answer);
+}
+
+static void on_client(struct loop_watch *watch, enum loop_interest what) {
+    (void)what;
+    struct canned *canned = CONTAINER_OF(watch, struct canned, listener);
+    struct socket_peer from;
+    int client_fd, server_fd;
+    if (socket_accept(watch->fd, &client_fd, &from) != STATUS_OK) return;
+    struct relay *relay = calloc(1, sizeof *relay);
+    if (relay == NULL || socket_connect(canned->server_address, &server_fd) != STATUS_OK)
+        die("cannot connect to %s", canned->server_address);
+    relay->canned = canned;
+    arena_open(&relay->relay_arena, &canned->heap.source, 0);
+    for (int i = 0; i < STATEMENTS_MAX; i++) relay->answers[i] = buffer_of(&relay->relay_arena);
+    loop_watch_open(&relay->client, watch->loop, client_fd, on_request);
+    loop_watch_open(&relay->server, watch->loop, server_fd, on_answer);
+    loop_watch_want(&relay->client, LOOP_READ);
+    loop_watch_want(&relay->server, LOOP_READ);
+}
+
+int main(int argument_count, char **arguments) {
+    if (argument_count != 3) die("usage: bench_canned LISTEN_ADDRESS SERVER_ADDRESS");
+    struct canned canned = {.server_address = arguments[2]};
+    struct loop *loop = loop_open();
+    heap_open(&canned.heap);
+    loop_watch_open(&canned.listener, loop, socket_must_listen(arguments[1], SOCKET_OWNER),
+                    on_client);
+    loop_watch_want(&canned.listener, LOOP_READ);
+    for (;;) loop_turn(loop, UINT64_MAX);
+}
