@@ -50,11 +50,14 @@ static void ask_take_slot(struct asks *asks, struct ask *ask) {
     CHECK(asks->slots[slot] == NULL);
     asks->slots[slot] = ask;
     ask->id = ++asks->sequence << SLOT_BITS | slot;
+    ask->witness_link = (struct list_link){0};
+    ask->answer.header.kind = 0;
 }
 
-static void ask_give_slot(struct asks *asks, const struct ask *ask) {
+static void ask_give_slot(struct asks *asks, struct ask *ask) {
     uint32_t slot = (uint32_t)ask->id & (SLOT_COUNT_MAX - 1);
     CHECK(slot < asks->slot_count && asks->slots[slot] == ask);
+    if (list_holds(&ask->witness_link)) list_remove(&ask->witness_link);
     asks->slots[slot] = NULL;
     asks->free_slots[asks->free_count++] = slot;
 }
@@ -81,9 +84,8 @@ static enum message_kind answer_of(enum message_kind kind) {
     return MESSAGE_DONE;
 }
 
-struct message *ask_shard(struct cluster *cluster, struct ask *ask, enum message_kind kind,
-                          uint16_t shard) {
-    const struct route_shard *route = route_shard_find(&cluster->route, shard);
+static struct message *ask_replica(struct cluster *cluster, struct ask *ask, enum message_kind kind,
+                                   uint16_t shard, const struct route_shard *route) {
     ask->answer_kind = (uint8_t)answer_of(kind);
     ask->shard = shard;
     if (route == NULL || !route->is_reachable || cluster->incarnation == 0 ||
@@ -98,9 +100,20 @@ struct message *ask_shard(struct cluster *cluster, struct ask *ask, enum message
     ask->state = ASK_SENT;
     ask->node = route->node;
     ask->term = route->term;
+    ask->version = route->version;
     struct message *message = cluster_message_to_shard(cluster, kind, route);
     message->header.request_id = ask->id;
     return message;
+}
+
+struct message *ask_shard(struct cluster *cluster, struct ask *ask, enum message_kind kind,
+                          uint16_t shard) {
+    return ask_replica(cluster, ask, kind, shard, route_shard_find(&cluster->route, shard));
+}
+
+struct message *ask_backup(struct cluster *cluster, struct ask *ask, enum message_kind kind,
+                           const struct route_shard *backup) {
+    return ask_replica(cluster, ask, kind, backup->shard, backup);
 }
 
 /* To a node itself, not to one of its shards. */
@@ -172,6 +185,14 @@ static void ask_keep(struct ask *ask, const struct message *message) {
     }
 }
 
+/* CLUSTER-ASK-4 */
+static bool ask_settle(struct asks *asks, struct ask *ask) {
+    if (ask->answer.header.kind == 0 || list_holds(&ask->witness_link)) return false;
+    ask_give_slot(asks, ask);
+    ask->state = ASK_ANSWERED;
+    return true;
+}
+
 struct ask *ask_on_answer(struct cluster *cluster, const struct message *message) {
     struct asks *asks = &cluster->asks;
     uint32_t slot = (uint32_t)message->header.request_id & (SLOT_COUNT_MAX - 1);
@@ -180,13 +201,16 @@ struct ask *ask_on_answer(struct cluster *cluster, const struct message *message
     if (ask == NULL || ask->id != message->header.request_id) return NULL;
     uint8_t kind = message->header.kind;
     if (kind != ask->answer_kind && kind != MESSAGE_DONE) return NULL;
-    ask_give_slot(asks, ask);
     ask_keep(ask, message);
-    ask->state = ASK_ANSWERED;
-    return ask;
+    return ask_settle(asks, ask) ? ask : NULL;
 }
 
-static struct ask *ask_lose(struct asks *asks, struct ask *ask) {
+bool ask_on_proven(struct asks *asks, struct ask *ask) {
+    list_remove(&ask->witness_link);
+    return ask_settle(asks, ask);
+}
+
+struct ask *ask_lose(struct asks *asks, struct ask *ask) {
     ask_give_slot(asks, ask);
     ask->state = ASK_LOST;
     return ask;
@@ -208,6 +232,7 @@ struct ask *ask_next_outdated(struct cluster *cluster, uint32_t *cursor) {
         if (ask == NULL || ask->shard == 0) continue; /* meta has no term */
         const struct route_shard *route = route_shard_find(&cluster->route, ask->shard);
         if (route == NULL || route->term != ask->term) return ask_lose(asks, ask);
+        if (route->node != ask->node && route->version != ask->version) return ask_lose(asks, ask);
     }
     return NULL;
 }

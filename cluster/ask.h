@@ -8,7 +8,9 @@
  *       message is gone when the step ends.
  *   (CLUSTER-ASK-3) An ask is lost when the connection to its node closes, or when the shard has
  *       got another term: its node may be silent for long (paused, cut off) without being
- *       disconnected. Nobody knows whether it was done.
+ *       disconnected. Nobody knows whether it was done. One to a backup is lost with another
+ *       version, too: that is how a silent backup goes.
+ *   (CLUSTER-ASK-4) One that has witnesses counts as sent until they and the answer are there.
  *   - An ask that was sent must not move or die before it is answered, lost or forgotten.
  */
 #ifndef CLUSTER_ASK_H
@@ -19,6 +21,7 @@
 #include "wire/step.h"
 
 struct cluster;
+struct route_shard;
 
 enum ask_state { ASK_IDLE, ASK_SENT, ASK_ANSWERED, ASK_LOST };
 /* Whom the end of an ask concerns; cluster.c hands it on. */
@@ -29,11 +32,13 @@ struct ask {
     uint8_t state; /* enum ask_state */
     uint8_t owner; /* enum ask_owner */
     uint8_t answer_kind;
-    uint16_t node, shard;  /* shard 0: the node itself */
-    uint32_t term;         /* that the request was sent with */
-    struct waiter *waiter; /* ASK_OF_FIBER */
-    struct arena *arena;   /* of the answer's slices; NULL: none are kept */
-    struct message answer;
+    uint16_t node, shard;          /* shard 0: the node itself */
+    uint32_t term, version;        /* that the request was sent with */
+    struct waiter *waiter;         /* ASK_OF_FIBER */
+    struct arena *arena;           /* of the answer's slices; NULL: none are kept */
+    struct list_link witness_link; /* while it waits for them (CLUSTER-ASK-4) */
+    uint64_t witness_round;
+    struct message answer; /* of kind 0 until it has come */
 };
 
 struct asks {
@@ -51,6 +56,9 @@ void asks_close(struct asks *asks);
  * primary the ask is lost at once, and what is returned goes nowhere. */
 struct message *ask_shard(struct cluster *cluster, struct ask *ask, enum message_kind kind,
                           uint16_t shard);
+/* The same to one of its backups. */
+struct message *ask_backup(struct cluster *cluster, struct ask *ask, enum message_kind kind,
+                           const struct route_shard *backup);
 /* To the meta node. */
 struct message *ask_meta(struct cluster *cluster, struct ask *ask, enum message_kind kind);
 /* To another SQL daemon. */
@@ -60,8 +68,12 @@ struct message *ask_fellow(struct cluster *cluster, struct ask *ask, enum messag
 void ask_forget(struct cluster *cluster, struct ask *ask);
 
 /* The ask that this message answers, with the answer in it; NULL when it is no answer to
- * anything. */
+ * anything, or witnesses are still missing. */
 struct ask *ask_on_answer(struct cluster *cluster, const struct message *message);
+/* Its witnesses have spoken. True: it is answered. */
+bool ask_on_proven(struct asks *asks, struct ask *ask);
+/* Gives up one that is sent, and returns it. */
+struct ask *ask_lose(struct asks *asks, struct ask *ask);
 /* The next ask, from *cursor on, that was sent to `node` and is lost now; NULL at the
  * end (CLUSTER-ASK-3). */
 struct ask *ask_next_lost(struct cluster *cluster, uint16_t node, uint32_t *cursor);

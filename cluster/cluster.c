@@ -40,6 +40,8 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     random_open(&cluster->random, options->seed);
     route_open(&cluster->route, options->source);
     asks_open(&cluster->asks, options->source);
+    witnesses_open(&cluster->witnesses, options->source);
+    spread_open(&cluster->spread, options->source);
     schemas_open(&cluster->schemas, options->source);
     snapshots_open(&cluster->snapshots);
     marks_open(&cluster->marks);
@@ -65,6 +67,8 @@ void cluster_close(struct cluster *cluster) {
     statistics_close(cluster);
     map_close(&cluster->sequences);
     schemas_close(&cluster->schemas);
+    spread_close(&cluster->spread);
+    witnesses_close(&cluster->witnesses);
     asks_close(&cluster->asks);
     route_close(&cluster->route);
     struct arena arena = cluster->cluster_arena;
@@ -195,7 +199,8 @@ enum status cluster_wait_ready(struct cluster *cluster, struct waiter *waiter,
 
 /* ---- events ---- */
 
-static void on_ask_ended(struct cluster *cluster, struct ask *ask) {
+void cluster_on_ask_ended(struct cluster *cluster, struct ask *ask) {
+    if (ask->state == ASK_ANSWERED) cluster->shown = MAX(cluster->shown, ask->answer.header.shown);
     switch ((enum ask_owner)ask->owner) {
     case ASK_OF_FIBER: waiter_wake(ask->waiter); return;
     case ASK_OF_ENDING: ending_on_answer(ask); return;
@@ -207,10 +212,13 @@ static void on_ask_ended(struct cluster *cluster, struct ask *ask) {
 }
 
 static void on_answer(struct cluster *cluster, const struct message *message) {
+    spread_hear(&cluster->spread, &message->header, cluster->now_us);
+    if (message->header.kind == MESSAGE_VOUCHED) {
+        witness_on_vouched(cluster, message);
+        return;
+    }
     struct ask *ask = ask_on_answer(cluster, message);
-    if (ask == NULL) return; /* late */
-    cluster->shown = MAX(cluster->shown, message->header.shown);
-    on_ask_ended(cluster, ask);
+    if (ask != NULL) cluster_on_ask_ended(cluster, ask);
 }
 
 static void on_peer(struct cluster *cluster, const struct peer *peer) {
@@ -226,7 +234,8 @@ static void on_peer(struct cluster *cluster, const struct peer *peer) {
     } else {
         uint32_t cursor = 0;
         for (struct ask *ask; (ask = ask_next_lost(cluster, peer->node, &cursor)) != NULL;)
-            on_ask_ended(cluster, ask);
+            cluster_on_ask_ended(cluster, ask);
+        witness_review(cluster);
     }
     snapshot_on_configuration(cluster);
     endings_on_deadline(cluster);
@@ -257,7 +266,7 @@ static void cluster_begin_anew(struct cluster *cluster) {
         uint16_t node = configuration->nodes[i].node;
         for (struct ask *ask; (ask = ask_next_lost(cluster, node, &cursor)) != NULL;)
             if (ask->owner == ASK_OF_FIBER || ask->owner == ASK_OF_STATISTICS)
-                on_ask_ended(cluster, ask);
+                cluster_on_ask_ended(cluster, ask);
     }
     endings_forget(cluster);
     snapshot_forget(cluster);
@@ -270,7 +279,7 @@ static void cluster_begin_anew(struct cluster *cluster) {
 static void cluster_lose_outdated(struct cluster *cluster) {
     uint32_t cursor = 0;
     for (struct ask *ask; (ask = ask_next_outdated(cluster, &cursor)) != NULL;)
-        on_ask_ended(cluster, ask);
+        cluster_on_ask_ended(cluster, ask);
 }
 
 static void on_configuration(struct cluster *cluster, const struct message *message) {
@@ -282,6 +291,7 @@ static void on_configuration(struct cluster *cluster, const struct message *mess
         cluster_begin_anew(cluster);
     } else {
         cluster_lose_outdated(cluster);
+        witness_review(cluster);
         snapshot_on_configuration(cluster);
         mark_on_configuration(cluster);
         endings_on_deadline(cluster);
@@ -346,6 +356,7 @@ static void on_deadline(struct cluster *cluster) {
         cluster->retry_at_us = UINT64_MAX;
         endings_on_deadline(cluster);
     }
+    if (cluster->witnesses.look_at_us <= cluster->now_us) witness_review(cluster);
     snapshot_on_deadline(cluster);
     mark_on_deadline(cluster);
 }
@@ -353,7 +364,7 @@ static void on_deadline(struct cluster *cluster) {
 static void cluster_set_deadline(struct cluster *cluster) {
     uint64_t at_us = MIN(cluster->register_at_us, cluster->retry_at_us);
     at_us = MIN(at_us, MIN(cluster->snapshots.report_at_us, cluster->marks.report_at_us));
-    effects_deadline(cluster->out, at_us);
+    effects_deadline(cluster->out, MIN(at_us, cluster->witnesses.look_at_us));
 }
 
 void cluster_step(struct cluster *cluster, const struct event *event, struct effects *out) {
@@ -372,6 +383,7 @@ void cluster_bind(struct cluster *cluster, struct effects *out, uint64_t now_us)
     cluster->out = out;
     cluster->now_us = now_us;
     snapshot_on_turn(cluster);
+    witnesses_on_turn(&cluster->witnesses);
     cluster_set_deadline(cluster);
 }
 

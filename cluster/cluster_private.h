@@ -9,6 +9,8 @@
 #include "cluster/route.h"
 #include "cluster/schema.h"
 #include "cluster/snapshot.h"
+#include "cluster/spread.h"
+#include "cluster/witness.h"
 
 #define REQUEST_TIMEOUT_US 10000000 /* a request that finds no primary for so long is UNAVAILABLE */
 
@@ -24,6 +26,8 @@ struct cluster {
     uint64_t shown; /* largest timestamp that any answer showed (T4) */
     struct route route;
     struct asks asks;
+    struct witnesses witnesses;
+    struct spread spread;
     struct schemas schemas;
     struct snapshots snapshots;
     struct marks marks;
@@ -47,6 +51,8 @@ struct cluster {
 struct message *cluster_message(struct cluster *cluster, enum message_kind kind, uint16_t to_node);
 struct message *cluster_message_to_shard(struct cluster *cluster, enum message_kind kind,
                                          const struct route_shard *shard);
+/* It is answered or lost: whom it concerns is told. */
+void cluster_on_ask_ended(struct cluster *cluster, struct ask *ask);
 /* There is a connection to the meta node. */
 bool cluster_sees_meta(const struct cluster *cluster);
 /* Step me again by then: something could not be sent. */

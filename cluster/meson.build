@@ -22,8 +22,10 @@ cluster_sources = files(
     'shelf.c',
     'snapshot.c',
     'split.c',
+    'spread.c',
     'statistics.c',
     'txn.c',
+    'witness.c',
     'write.c',
 )
 

@@ -19,25 +19,30 @@ void route_close(struct route *route) {
     map_close(&route->open);
 }
 
-static bool node_is_live(const struct cluster_configuration *configuration, uint16_t node) {
-    const struct configuration_node *found = configuration_node_find(configuration, node);
-    return found != NULL && found->is_live;
+static bool node_is_reachable(const struct route *route, uint16_t node) {
+    const struct configuration_node *found = configuration_node_find(route->configuration, node);
+    return found != NULL && found->is_live && route_is_open(route, node);
 }
 
-static void route_fill_shards(struct route *route, struct arena *arena) {
-    const struct cluster_configuration *configuration = route->configuration;
-    route->shards = arena_array(arena, struct route_shard, configuration->shard_count);
-    for (uint32_t i = 0; i < configuration->shard_count; i++) {
-        const struct configuration_shard *shard = &configuration->shards[i];
-        bool is_open = map_find(&route->open, shard->primary) != NULL;
-        bool is_live = shard->primary != 0 && node_is_live(configuration, shard->primary);
-        route->shards[i] = (struct route_shard){.shard = shard->shard,
-                                                .node = shard->primary,
-                                                .incarnation = shard->primary_incarnation,
-                                                .term = shard->term,
-                                                .version = shard->version,
-                                                .is_reachable = is_live && is_open};
-    }
+static struct route_shard route_shard_of(const struct route *route,
+                                         const struct configuration_shard *shard) {
+    bool is_reachable = node_is_reachable(route, shard->primary);
+    bool has_all_backups = is_reachable && shard->replica_count > 1;
+    for (uint32_t i = 0; i < shard->replica_count && has_all_backups; i++)
+        has_all_backups = node_is_reachable(route, shard->replicas[i].node);
+    return (struct route_shard){.shard = shard->shard,
+                                .node = shard->primary,
+                                .incarnation = shard->primary_incarnation,
+                                .term = shard->term,
+                                .version = shard->version,
+                                .is_reachable = is_reachable,
+                                .has_all_backups = has_all_backups,
+                                .configured = shard};
+}
+
+static void route_fill_shards(struct route *route) {
+    for (uint32_t i = 0; i < route->configuration->shard_count; i++)
+        route->shards[i] = route_shard_of(route, &route->configuration->shards[i]);
 }
 
 static void route_fill_map(struct route_map *out, const struct configuration_map *map,
@@ -82,7 +87,8 @@ enum status route_take(struct route *route, struct slice bytes, uint64_t revisio
     if (!configuration_is_usable(configuration)) return STATUS_CORRUPT;
     route->arena_used = other;
     route->configuration = configuration;
-    route_fill_shards(route, arena);
+    route->shards = arena_array(arena, struct route_shard, configuration->shard_count);
+    route_fill_shards(route);
     route->maps = arena_array(arena, struct route_map, configuration->map_count);
     for (uint32_t i = 0; i < configuration->map_count; i++)
         route_fill_map(&route->maps[i], &configuration->maps[i], arena);
@@ -94,10 +100,7 @@ void route_on_peer(struct route *route, uint16_t node, enum peer_state state) {
         map_put(&route->open, node, route);
     else
         map_remove(&route->open, node);
-    if (route->configuration == NULL) return;
-    for (uint32_t i = 0; i < route->configuration->shard_count; i++)
-        if (route->shards[i].node == node && node_is_live(route->configuration, node))
-            route->shards[i].is_reachable = state == PEER_OPEN;
+    if (route->configuration != NULL) route_fill_shards(route);
 }
 
 const struct route_shard *route_shard_find(const struct route *route, uint16_t shard) {

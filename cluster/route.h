@@ -14,7 +14,9 @@ struct route_shard {
     uint16_t node; /* 0: no primary now */
     uint32_t incarnation;
     uint32_t term, version;
-    bool is_reachable; /* there is a primary, and a connection to it */
+    bool is_reachable;    /* there is a primary, and a connection to it */
+    bool has_all_backups; /* it has some, and each is reachable */
+    const struct configuration_shard *configured;
 };
 
 /* A bucket map with its shards counted: place is an index into shards. */
@@ -47,6 +49,13 @@ static inline bool route_is_open(const struct route *route, uint16_t node) {
 
 /* NULL: no such shard. */
 const struct route_shard *route_shard_find(const struct route *route, uint16_t shard);
+/* The way to one of its listed replicas instead, where has_all_backups. */
+static inline struct route_shard route_to_replica(const struct route_shard *shard, uint32_t place) {
+    struct route_shard replica = *shard;
+    replica.node = shard->configured->replicas[place].node;
+    replica.incarnation = shard->configured->replicas[place].incarnation;
+    return replica;
+}
 /* Whether every shard has a primary. */
 bool route_is_complete(const struct route *route);
 const struct route_map *route_map_of(const struct route *route, const struct table *table);

@@ -23,6 +23,8 @@
  *       again; SERIALIZABLE closes too much instead.
  *   (SCAN-8) A table with many partitions has many parts: where no order needs all of them, some
  *       are asked at a time.
+ *   (SCAN-9) A backup may be asked where the transaction has nothing in the shard (T11), for any
+ *       request of a part. Only its rows count: whatever else it says, the primary is asked.
  */
 #include "cluster/scan.h"
 
@@ -127,7 +129,8 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->lock_mode = (uint8_t)spec->lock_mode;
     read->wait_policy = (uint8_t)spec->wait_policy;
     read->lock_wait_ms = txn->options.lock_wait_ms;
-    read->flags = (uint8_t)(spec->flags | (part->has_keys ? READ_WITH_KEYS : 0));
+    read->flags =
+        (uint8_t)(spec->flags | part->replica_flag | (part->has_keys ? READ_WITH_KEYS : 0));
     read->position_kind = (uint8_t)spec->position_kind;
     read->row_limit = spec->row_limit == 0 ? 0 : spec->row_limit - scan->rows_given;
     read->byte_limit = ANSWER_BYTES_MAX;
@@ -145,6 +148,18 @@ static void part_forget_ask(struct scan_part *part) {
         ask_forget(txn->cluster, &part->ask);
 }
 
+/* SCAN-9 */
+static struct message *part_address(struct scan_part *part, const struct txn_shard *entry) {
+    struct cluster *cluster = part->scan->txn->cluster;
+    struct route_shard backup;
+    bool is_spread = entry == NULL && spread_choose(cluster, part->shard, &backup);
+    part->replica_flag = is_spread ? READ_AT_BACKUP : 0;
+    if (is_spread) return ask_backup(cluster, &part->ask, MESSAGE_READ, &backup);
+    struct message *message = ask_shard(cluster, &part->ask, MESSAGE_READ, part->shard);
+    if (part->scan->is_newest) witness_call(cluster, &part->ask, message);
+    return message;
+}
+
 static enum status part_ask(struct scan_part *part) {
     struct scan *scan = part->scan;
     struct txn *txn = scan->txn;
@@ -155,7 +170,7 @@ static enum status part_ask(struct scan_part *part) {
     } else {
         entry = txn_shard_find(txn, part->shard);
     }
-    struct message *message = ask_shard(txn->cluster, &part->ask, MESSAGE_READ, part->shard);
+    struct message *message = part_address(part, entry);
     part->has_keys = scan->merge == MERGE_BY_KEY || scan->merge == MERGE_UNDECIDED;
     part_fill_read(part, entry, message);
     txn->read_count++;
@@ -326,6 +341,11 @@ static enum status scan_repeat_at_snapshot(struct scan *scan) {
 
 static enum status part_refused(struct scan_part *part, enum status status) {
     struct scan *scan = part->scan;
+    if (part->replica_flag == READ_AT_BACKUP) { /* SCAN-9 */
+        spread_on_refusal(scan->txn->cluster, part->shard);
+        part->state = PART_IDLE;
+        return STATUS_OK;
+    }
     struct txn_refusal refusal = {&part->ask, status, scan_is_locking(scan)};
     struct txn_shard *entry = txn_shard_find(scan->txn, part->shard);
     if (refusal.is_counted && entry != NULL && refusal_is_taken(status)) entry->is_answered = true;

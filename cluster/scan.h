@@ -20,7 +20,8 @@ struct scan_part {
     uint16_t shard;
     uint16_t partition; /* place from 1; 0: the table has none */
     bool has_more;
-    bool has_keys; /* its rows bring them */
+    bool has_keys;        /* its rows bring them */
+    uint8_t replica_flag; /* of its last request: READ_AT_BACKUP or 0 */
     struct slice positions;
     uint32_t position_count;
     const uint32_t *ordinals; /* of its positions in the spec; NULL: the same */

@@ -50,6 +50,7 @@ static void snapshot_send(struct cluster *cluster) {
     if (count == 0) return;
     struct message *message = ask_shard(cluster, &snapshots->ask, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
     message->snapshot = (struct snapshot){cluster->incarnation, count};
+    witness_call(cluster, &snapshots->ask, message);
     list_append(&snapshots->asked, &snapshots->waiting);
     snapshots->unsent = snapshots->ask.state == ASK_SENT ? message : NULL;
     if (snapshots->ask.state == ASK_LOST) snapshot_again(cluster);

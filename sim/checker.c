@@ -122,6 +122,7 @@ void checker_look(struct checker *checker, uint16_t node, const struct message *
         *seen = (struct checker_store){0};
         if (store != NULL)
             *seen = (struct checker_store){.touched = store->touched,
+                                           .backup_reads = store->backup_reads,
                                            .pieces_read = store->pieces_read,
                                            .commits_held = store->commits_held,
                                            .serves = true};
@@ -129,6 +130,8 @@ void checker_look(struct checker *checker, uint16_t node, const struct message *
     }
     uint64_t touched = store->touched - seen->touched;
     seen->touched = store->touched;
+    checker->backup_reads += store->backup_reads - seen->backup_reads;
+    seen->backup_reads = store->backup_reads;
     checker->pieces_read += store->pieces_read - seen->pieces_read;
     seen->pieces_read = store->pieces_read;
     checker->commits_held += store->commits_held - seen->commits_held;

@@ -41,7 +41,7 @@ struct checker {
         uint32_t incarnation; /* 0: nobody has led in this term */
     } leaders[CHECKER_SHARDS_MAX][CHECKER_TERMS_MAX];
     struct checker_store {
-        uint64_t touched, pieces_read, commits_held;
+        uint64_t touched, backup_reads, pieces_read, commits_held;
         uint64_t garbage_since_us; /* CHECKER-6; 0: there is little */
         bool serves;
     } stores[CHECKER_NODES_MAX];
@@ -54,6 +54,7 @@ struct checker {
     uint64_t prepared;           /* PREPAREDs that said yes */
     uint16_t prepared_to;        /* the SQL daemon that the last one went to */
     uint64_t copies, copy_parts; /* full copies begun; their parts */
+    uint64_t backup_reads;       /* T11 */
     uint64_t pieces_read;        /* of logs on disk, for replicas that catch up */
     uint64_t commits_held;       /* for them */
 };

@@ -35,6 +35,9 @@ static const struct {
     [FAULT_RAISE_TO_COMMIT] = {"raise-to-commit", FOUND_STALE},
     [FAULT_OPEN_RANGES] = {"open-ranges", FOUND_TWICE},
     [FAULT_HIDE_HOSTS] = {"hide-hosts", FOUND_HOST},
+    [FAULT_FALSE_WITNESS] = {"false-witness", FOUND_STALE},
+    [FAULT_READ_UNCOVERED] = {"read-uncovered", FOUND_STALE},
+    [FAULT_PASS_PREPARES] = {"pass-prepares", FOUND_SNAPSHOT},
 };
 
 struct totals {
@@ -53,6 +56,7 @@ struct totals {
     T(aborts, "aborts")                                                                            \
     T(unknowns, "unknown")                                                                         \
     T(reads, "reads")                                                                              \
+    T(backup_reads, "requests that backups read")                                                  \
     T(snapshots, "snapshots")                                                                      \
     T(statements, "SQL statements")                                                                \
     T(errors, "SQL errors")                                                                        \

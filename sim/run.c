@@ -95,7 +95,8 @@ static void cut_for(struct run *run, uint32_t from, uint32_t to, uint64_t us) {
 
 /* One storage node and one SQL daemon that believes in it, apart from all others: an old primary
  * that can be reached. The daemon's clients watch it: one who wrote would wait for the others at
- * once and not see what it shows. */
+ * once and not see what it shows. Or the daemon lacks only meta, and can ask the new primary whether
+ * the old one still leads. */
 static void split_for(struct run *run, uint64_t us) {
     struct sim *sim = run->sim;
     const struct town_options *town = town_options(run->town);
@@ -103,13 +104,16 @@ static void split_for(struct run *run, uint64_t us) {
     uint32_t front = (uint32_t)random_below(&run->random, town->front_count);
     uint64_t island =
         BIT(town_process_of_store(run->town, store)) | BIT(town_process_of_front(run->town, front));
+    uint64_t bridge =
+        random_chance(&run->random, 0.4) ? BIT(town_process_of_front(run->town, front)) : 0;
     town_watch(run->town, front);
     run_until(run, sim_now(sim) + WATCH_US);
     for (int step = SIM_CUT; step >= SIM_HEAL; step--) {
         for (uint32_t a = 0; a < town_process_count(run->town); a++) {
             for (uint32_t b = 0; b < town_process_count(run->town); b++) {
                 bool is_between = ((island >> a) & 1) != ((island >> b) & 1);
-                if (is_between) sim_cut(sim, a, b, (enum sim_cut)step);
+                bool is_bridged = a != 0 && b != 0 && ((BIT(a) | BIT(b)) & bridge) != 0;
+                if (is_between && !is_bridged) sim_cut(sim, a, b, (enum sim_cut)step);
             }
         }
         if (step == SIM_CUT) run_until(run, sim_now(sim) + us);
@@ -315,6 +319,7 @@ void run_seed(const struct run_options *options, struct run_result *result_out) 
                                       .failovers = town_checker(run.town)->failovers,
                                       .copies = town_checker(run.town)->copies,
                                       .copy_parts = town_checker(run.town)->copy_parts,
+                                      .backup_reads = town_checker(run.town)->backup_reads,
                                       .pieces_read = town_checker(run.town)->pieces_read,
                                       .commits_held = town_checker(run.town)->commits_held,
                                       .checkpoints = counts->checkpoints,

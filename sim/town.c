@@ -117,8 +117,14 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
     return store_open(&options, now_us, out);
 }
 
+#define HOT_US 400000
+
+/* Steps take no time here, so nodes are said to be hot in turn: then backups read for them. */
 static void store_machine_step(void *machine, const struct event *event, struct effects *out) {
-    store_step(machine, event, out);
+    struct event told = *event;
+    if (event->kind == EVENT_MESSAGE)
+        told.busy_percent = (event->now_us / HOT_US + event->message->header.to_node) % 3 ? 0 : 100;
+    store_step(machine, &told, out);
 }
 
 /* ---- SQL daemons ---- */

@@ -11,6 +11,7 @@
 #include "storage/replica/backup.h"
 #include "storage/rows/fragment_private.h"
 #include "storage/store_private.h"
+#include "storage/txn/backup_read.h"
 #include "storage/txn/run.h"
 
 static struct inspect_version inspect_version_of(const struct version *version) {
@@ -256,6 +257,7 @@ bool inspect_store(const struct store *store, struct inspect_store *store_out) {
                                         .used_bytes = store->common.memory.used_bytes};
     for (uint32_t i = 0; i < store->shard_count; i++) {
         store_out->garbage_bytes += fragments_garbage_bytes(store->shards[i]->fragments);
+        store_out->backup_reads += backup_read_count(store->shards[i]);
         store_out->pieces_read += store->shards[i]->replication->gap_count;
         store_out->commits_held += store->shards[i]->replication->hold_count;
     }

@@ -66,6 +66,7 @@ struct inspect_store {
     uint64_t touched; /* cells of rows and indexes, taken or given so far: the work done */
     uint64_t memory_bytes, used_bytes;
     uint64_t garbage_bytes; /* of superseded versions */
+    uint64_t backup_reads;  /* requests that it has read as a backup (T11) */
     uint64_t pieces_read;   /* of the log on disk, for replicas that catch up */
     uint64_t commits_held;  /* times that commits waited for one */
 };

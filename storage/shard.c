@@ -12,6 +12,7 @@
 #include "storage/replica/backup.h"
 #include "storage/state/refusal.h"
 #include "storage/system/system_shard.h"
+#include "storage/txn/backup_read.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/chain.h"
 #include "storage/txn/coordinator.h"
@@ -60,6 +61,7 @@ struct shard *shard_open(struct store_common *store, uint16_t id) {
     shard->participants = participants_open(shard, shard_transaction_count(shard));
     shard->replication = replication_open(shard);
     shard->following = backup_open(shard);
+    shard->backup_reads = backup_reads_open(shard);
     shard->proof = proof_open(shard);
     shard->coordinator = coordinator_open(shard);
     if (id == SHARD_SYSTEM) shard->system = system_shard_open(shard);
@@ -74,6 +76,7 @@ void shard_close(struct shard *shard) {
     system_shard_close(shard->system);
     coordinator_close(shard->coordinator);
     proof_close(shard->proof);
+    backup_reads_close(shard->backup_reads);
     replication_close(shard);
     participants_close(shard->participants);
     chains_close(shard->chains);
@@ -109,6 +112,7 @@ void shard_settle(struct shard *shard, struct effects *out) {
     if (shard->log.is_apply_due) {
         (void)shard_log_apply(shard, out);
         backup_on_applied(shard);
+        backup_read_on_applied(shard);
     }
     if (!shard_leads(shard)) return;
     proof_send_proven(shard, out);
@@ -168,6 +172,7 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_NAMED_LOCK:
     case MESSAGE_FETCH:
     case MESSAGE_FENCE: system_on_message(shard, message, out); return;
+    case MESSAGE_COVER: backup_read_on_cover(shard, message, out); return;
     case MESSAGE_MARK: shard_on_mark(shard, message, out); return;
     case MESSAGE_STATISTICS: shard_on_statistics(shard, message, out); return;
     case MESSAGE_SCHEMA: shard_on_schema(shard, message, out); return;
@@ -185,6 +190,13 @@ static void shard_on_primary(struct shard *shard, const struct message *message,
     }
     backup_on_append(shard, message, out);
     shard_settle(shard, out);
+}
+
+static void shard_on_read(struct shard *shard, const struct message *message, struct effects *out) {
+    if (message->read.flags & READ_AT_BACKUP)
+        backup_read_on_request(shard, message, out);
+    else
+        shard_on_request(shard, message, out);
 }
 
 void shard_on_message(struct shard *shard, const struct message *message, struct effects *out) {
@@ -208,7 +220,10 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_VICTIM: wait_report_on_victim(shard, message, out); return;
     case MESSAGE_HORIZON: shard_on_horizon(shard, message); return;
     case MESSAGE_FENCED: shard_on_fenced(shard, message, out); return;
-    case MESSAGE_READ:
+    case MESSAGE_VOUCH: proof_on_vouch(shard, message, out); return;
+    case MESSAGE_COVERED: backup_read_on_covered(shard, message); return;
+    case MESSAGE_READ: shard_on_read(shard, message, out); return;
+    case MESSAGE_COVER:
     case MESSAGE_WRITE:
     case MESSAGE_CHANGE:
     case MESSAGE_ROLL_BACK:
@@ -244,6 +259,7 @@ void shard_turn_end(struct shard *shard, struct effects *out) {
     if (!shard_leads(shard) && shard->role.state != SHARD_IDLE) backup_on_kept(shard, out);
     participant_leave(shard);
     participant_rest(shard);
+    backup_read_work(shard, out);
     if (shard_leads(shard)) {
         participant_run(shard, out);
         participant_turn_end(shard, out);
@@ -280,6 +296,7 @@ void shard_on_peer(struct shard *shard, const struct peer *peer, struct effects 
 
 uint64_t shard_deadline(const struct shard *shard) {
     uint64_t earliest = MIN(backup_deadline(shard), replica_deadline(shard));
+    earliest = MIN(earliest, backup_read_deadline(shard));
     if (!shard_leads(shard)) return earliest;
     earliest = MIN(earliest, MIN(participant_deadline(shard), system_deadline(shard)));
     return MIN(earliest, MIN(shard_role_deadline(shard), wait_report_deadline(shard)));
@@ -287,6 +304,7 @@ uint64_t shard_deadline(const struct shard *shard) {
 
 void shard_on_deadline(struct shard *shard, struct effects *out) {
     backup_on_deadline(shard, out);
+    backup_read_work(shard, out);
     if (!shard_leads(shard)) return;
     replica_on_deadline(shard, out);
     participant_on_deadline(shard, out);

@@ -30,6 +30,9 @@ enum planted_fault {
     FAULT_RAISE_TO_COMMIT,   /* raise M to a commit timestamp (T3) */
     FAULT_OPEN_RANGES,       /* lock rows only, not what lies between them (X12) */
     FAULT_HIDE_HOSTS,        /* nodes do not tell meta which host they are on (R8) */
+    FAULT_FALSE_WITNESS,     /* a backup vouches for a term that it knows to be over (T10) */
+    FAULT_READ_UNCOVERED,    /* a backup reads what it has, without asking its primary (T11) */
+    FAULT_PASS_PREPARES,     /* a backup reads past undecided prepares (T11) */
     FAULT_COUNT
 };
 

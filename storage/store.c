@@ -20,6 +20,7 @@
 #include "storage/replica/backup.h"
 #include "storage/replica/replica.h"
 #include "storage/state/refusal.h"
+#include "storage/txn/backup_read.h"
 #include "storage/txn/coordinator.h"
 #include "storage/txn/participant.h"
 
@@ -407,6 +408,7 @@ static void store_step_recovered(struct store *store, const struct event *event,
 void store_step(struct store *store, const struct event *event, struct effects *out) {
     CHECK(event->now_us >= store->common.now_us);
     store->common.now_us = event->now_us;
+    if (event->kind == EVENT_MESSAGE) store->common.busy_percent = event->busy_percent;
     if (store->common.stop_reason != NULL) return; /* it has said so */
     if (store->common.is_recovered) {
         store_step_recovered(store, event, out);
@@ -445,6 +447,7 @@ static void shard_describe(const struct shard *shard, struct buffer *json) {
                   (unsigned long long)lock_count(shard->locks),
                   (unsigned long long)outcome_count(&shard->outcomes),
                   (unsigned long long)fragments_garbage_bytes(shard->fragments));
+    buffer_printf(json, "\"backup_reads\":%llu,", (unsigned long long)backup_read_count(shard));
     coordinator_describe(shard, json);
     buffer_printf(json, ",\"in_sync\":[");
     for (uint32_t i = 0; i < shard->configured.replica_count; i++)

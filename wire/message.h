@@ -17,7 +17,7 @@
 #include "wire/replicate.h"
 #include "wire/request.h"
 
-#define WIRE_VERSION 1
+#define WIRE_VERSION 2
 
 /* (number, NAME, struct and member name, FIELDS). Numbers are for ever; 62 and 63 were used
  * once. */
@@ -63,6 +63,10 @@
     M(65, JOINED, joined, JOINED_FIELDS)                                                           \
     M(66, COPY, copy, COPY_FIELDS)                                                                 \
     M(67, COPIED, copied, COPIED_FIELDS)                                                           \
+    M(68, VOUCH, vouch, VOUCH_FIELDS)                                                              \
+    M(69, VOUCHED, vouched, VOUCHED_FIELDS)                                                        \
+    M(70, COVER, cover, COVER_FIELDS)                                                              \
+    M(71, COVERED, covered, COVERED_FIELDS)                                                        \
     M(80, HELLO, hello, HELLO_FIELDS)                                                              \
     M(81, PEER, peer, PEER_FIELDS)                                                                 \
     M(82, REGISTER, register_node, REGISTER_FIELDS)                                                \
@@ -91,7 +95,9 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
  * shard 0 is the node itself (membership, meta, a SQL daemon's cluster handle).
  * request_id is chosen by the asker and comes back in the answer; 0 for messages without one.
  * term and config_version are of `shard`; map_version and schema_version of what the sender planned
- * with. shown is the largest timestamp that the sender has shown or been shown (T4). */
+ * with. shown is the largest timestamp that the sender has shown or been shown (T4).
+ * is_witnessed: the asker gets the word of the backups that (term, config_version) lists (T10).
+ * busy_percent: of a shard's answer, how busy its node has been lately (T11). */
 #define HEADER_FIELDS(F)                                                                           \
     F(u8, kind)                                                                                    \
     F(u8, wire_version)                                                                            \
@@ -99,8 +105,11 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
     F(u16, from_node)                                                                              \
     F(u16, to_node)                                                                                \
     F(u32, from_incarnation)                                                                       \
-    F(u32, to_incarnation) F(u32, term) F(u32, config_version) F(u32, map_version)                 \
-        F(u32, schema_version) F(u64, request_id) F(u64, shown) F(u64, fence) F(u64, reserved)
+    F(u32, to_incarnation)                                                                         \
+    F(u32, term)                                                                                   \
+    F(u32, config_version) F(u32, map_version) F(u32, schema_version) F(u64, request_id)           \
+        F(u64, shown) F(u64, fence) F(u8, is_witnessed) F(u8, busy_percent) F(u16, spare)          \
+            F(u32, reserved)
 MESSAGE_STRUCT(message_header, HEADER_FIELDS)
 
 #define MESSAGE_HEADER_BYTES 64

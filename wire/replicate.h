@@ -37,11 +37,25 @@
 #define COPY_FIELDS(F)   F(u64, part_number) F(u64, as_of_position) F(u8, last) F(bytes, items)
 #define COPIED_FIELDS(F) F(u8, status) F(u64, part_number)
 
+/* VOUCH: reader -> listed backup: is the header's term the newest that you know (T10)? VOUCHED:
+ * status OK says yes. */
+#define VOUCH_FIELDS(F)   F(u64, round)
+#define VOUCHED_FIELDS(F) F(u8, status) F(u64, round)
+
+/* COVER: backup -> primary: reads have come to me, at snapshots up to this one (T11). COVERED: all
+ * that they may see is in the log up to `position`. */
+#define COVER_FIELDS(F)   F(u64, snapshot)
+#define COVERED_FIELDS(F) F(u8, status) F(u64, position)
+
 MESSAGE_STRUCT(append, APPEND_FIELDS)
 MESSAGE_STRUCT(confirm, CONFIRM_FIELDS)
 MESSAGE_STRUCT(join, JOIN_FIELDS)
 MESSAGE_STRUCT(joined, JOINED_FIELDS)
 MESSAGE_STRUCT(copy, COPY_FIELDS)
 MESSAGE_STRUCT(copied, COPIED_FIELDS)
+MESSAGE_STRUCT(vouch, VOUCH_FIELDS)
+MESSAGE_STRUCT(vouched, VOUCHED_FIELDS)
+MESSAGE_STRUCT(cover, COVER_FIELDS)
+MESSAGE_STRUCT(covered, COVERED_FIELDS)
 
 #endif

@@ -53,6 +53,7 @@ enum read_flags {
     READ_WITH_KEYS = 32, /* each row is preceded by its key in the index: u16 size, key bytes */
     /* REPEATABLE READ and above: what locking scans pass is closed to new entries (X12) */
     READ_LOCK_RANGES = 64,
+    READ_AT_BACKUP = 128, /* a plain read without a transaction, sent to a listed backup (T11) */
 };
 
 /* READ: SQL daemon -> primary. snapshot 0 is a read of the newest committed versions (T8); with a
@@ -68,9 +69,11 @@ enum read_flags {
     F(u64, snapshot)                                                                               \
     F(u64, floor)                                                                                  \
     F(u32, table_id)                                                                               \
-    F(u16, index_id) F(u8, lock_mode) F(u8, wait_policy) F(u32, lock_wait_ms) F(u8, flags)         \
-        F(u8, position_kind) F(u32, row_limit) F(u32, byte_limit) F(bytes, program)                \
-            F(bytes, parameters) F(bytes, positions) F(bytes, resume)
+    F(u16, index_id)                                                                               \
+    F(u8, lock_mode)                                                                               \
+    F(u8, wait_policy) F(u32, lock_wait_ms) F(u8, flags) F(u8, position_kind) F(u32, row_limit)    \
+        F(u32, byte_limit) F(bytes, program) F(bytes, parameters) F(bytes, positions)              \
+            F(bytes, resume)
 
 enum rows_more {
     ROWS_MORE_NONE = 0,
@@ -125,9 +128,10 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
     F(u64, floor)                                                                                  \
     F(u32, table_id)                                                                               \
     F(u16, index_id)                                                                               \
-    F(u8, change_kind) F(u8, wait_policy) F(u32, lock_wait_ms) F(u8, flags) F(u8, commit_mode)     \
-        F(u8, position_kind) F(u32, row_limit) F(bytes, program) F(bytes, parameters)              \
-            F(bytes, positions) F(bytes, resume)
+    F(u8, change_kind)                                                                             \
+    F(u8, wait_policy)                                                                             \
+    F(u32, lock_wait_ms) F(u8, flags) F(u8, commit_mode) F(u8, position_kind) F(u32, row_limit)    \
+        F(bytes, program) F(bytes, parameters) F(bytes, positions) F(bytes, resume)
 
 /* WRITTEN: the answer to WRITE and CHANGE. On a refusal nothing of the request stays. error_detail:
  * ordinal of the op (WRITE) or of the assigned column (CHANGE). timestamp: of the commit, with

@@ -98,6 +98,7 @@ enum event_kind { EVENT_DEADLINE, EVENT_MESSAGE, EVENT_DISK_DONE, EVENT_STORE_DO
 struct event {
     uint64_t now_us; /* monotonic, the only clock there is */
     enum event_kind kind;
+    uint8_t busy_percent; /* EVENT_MESSAGE: of the time lately, in which this node did not wait */
     union {
         const struct message *message;
         struct disk_done disk_done;

@@ -166,6 +166,7 @@ static void driven_step(struct driven *driven, struct event *event) {
     if (driven->machine == NULL || driven->driver->stop_reason != NULL) return;
     driven_carry_out(driven); /* what was added outside of a step comes first */
     event->now_us = driven->driver->now_us;
+    event->busy_percent = loop_busy_percent(driven->driver->options.loop);
     driven->options.step(driven->machine, event, &driven->effects);
     driven->deadline_us = UINT64_MAX; /* DRIVER-4 */
     driven_carry_out(driven);

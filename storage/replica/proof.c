@@ -7,6 +7,8 @@
  *   (PROOF-2) The fence known when a round begins is proven when it ends (T9).
  *   (PROOF-3) While a backup is silent, answers pile up. Beyond what the queue takes, in numbers or
  *       bytes, who asks is told BUSY at once, and asks again.
+ *   (PROOF-4) Who asks the listed backups himself needs no round, unless somebody else is required:
+ *       that one may be listed by now, and lead.
  */
 #include "storage/replica/proof.h"
 
@@ -95,11 +97,32 @@ static void proof_hold(struct shard *shard, const struct message *answer, struct
 void proof_answer(struct shard *shard, const struct message *answer, enum answer_proof proof,
                   struct effects *out) {
     CHECK(answer->header.to_node != 0);
-    if (proof == ANSWER_PROVEN && !proof_is_trivial(shard)) {
+    bool is_witnessed = answer->header.is_witnessed && replica_requires_listed_only(shard);
+    if (proof == ANSWER_PROVEN && !proof_is_trivial(shard) && !is_witnessed) { /* PROOF-4 */
         proof_hold(shard, answer, out);
         return;
     }
     *effects_message(out, (enum message_kind)answer->header.kind) = *answer;
+}
+
+void proof_on_vouch(struct shard *shard, const struct message *message, struct effects *out) {
+    bool is_in_force = shard->role.state == SHARD_BACKUP && shard->term == message->header.term;
+    if (is_in_force || store_has_fault(shard->store, FAULT_FALSE_WITNESS))
+        shard_answer(shard, message, MESSAGE_VOUCHED, out)->vouched.round = message->vouch.round;
+    else
+        shard_refuse(shard, message, STATUS_OLD_TERM, out);
+}
+
+void proof_witness_own(const struct store_common *store, struct message *request) {
+    const struct configuration_shard *asked =
+        configuration_shard_find(store->configuration, request->header.shard);
+    if (asked == NULL || asked->replica_count != 2 || asked->primary == store->options.node) return;
+    const struct configuration_replica *own =
+        configuration_replica_find(asked, store->options.node);
+    if (own == NULL || own->incarnation != store->incarnation) return;
+    request->header.is_witnessed = 1;
+    request->header.term = asked->term;
+    request->header.config_version = asked->version;
 }
 
 void proof_wait(struct shard *shard, struct proof_waiter *waiter) {

@@ -27,6 +27,11 @@ bool proof_is_trivial(struct shard *shard);
 enum answer_proof { ANSWER_NOW, ANSWER_PROVEN };
 void proof_answer(struct shard *shard, const struct message *answer, enum answer_proof proof,
                   struct effects *out);
+/* On a backup: a reader who fetches the proof himself asks (cluster/witness.h). */
+void proof_on_vouch(struct shard *shard, const struct message *message, struct effects *out);
+/* For a request to a primary whose answer needs proof. Where this node is that shard's only backup
+ * it is the witness itself: nobody else could have taken over. */
+void proof_witness_own(const struct store_common *store, struct message *request);
 /* Queues it for the next round. */
 void proof_wait(struct shard *shard, struct proof_waiter *waiter);
 /* Something waits for a round that has not begun. */

@@ -100,6 +100,23 @@ uint64_t replica_required(const struct shard *shard) {
 
 bool replica_is_alone(const struct shard *shard) { return replica_required(shard) == 0; }
 
+bool replica_requires_listed_only(const struct shard *shard) {
+    const struct replication *replication = shard->replication;
+    for (uint32_t i = 0; i < replication->peer_count; i++) {
+        const struct replica_peer *peer = &replication->peers[i];
+        const struct configuration_replica *listed =
+            configuration_replica_find(&shard->configured, peer->node);
+        bool is_listed = listed != NULL && listed->incarnation == peer->incarnation;
+        if (replica_is_required(peer) && !is_listed) return false;
+    }
+    return true;
+}
+
+void replica_tell_soon(struct shard *shard) {
+    shard->replication->awaited = shard->log.appended;
+    store_want_turn_end(shard->store);
+}
+
 uint64_t replica_has(const struct replica_peer *peer) {
     return MAX(MAX(peer->confirmed, peer->held), peer->base);
 }
@@ -152,6 +169,7 @@ void replica_advance(struct shard *shard) {
      * (R4). */
     bool is_term_kept = shard->term_position != 0 && position >= shard->term_position;
     if (is_term_kept && position > shard->log.confirmed && pace_admits(shard)) {
+        if (shard->log.confirmed < replication->awaited) store_want_turn_end(shard->store);
         shard_log_confirm(shard, position);
         if (replication->peer_count > 0 && replication->tell_us == 0)
             replication->tell_us = shard->store->now_us + REPLICA_TELL_US;
@@ -242,6 +260,8 @@ static bool replica_is_due(const struct shard *shard, const struct replica_peer 
     if (peer->is_closed) return false;
     if (replica_is_required(peer) && peer->round_sent < replication->round) return true;
     if (!peer->is_matched) return peer->asked_us == 0;
+    if (replica_is_required(peer) && peer->told < MIN(shard->log.confirmed, replication->awaited))
+        return true;
     return peer->sent < shard->log.appended && replica_is_in_tail(shard, peer) &&
            replica_takes_records(peer);
 }

@@ -98,6 +98,7 @@ struct replication {
     struct replica_pace pace;
     uint64_t gap_count, hold_count; /* pieces of the log read for peers; commits held back */
     uint64_t tell_us;               /* when peers are told what is confirmed; 0: they know */
+    uint64_t awaited; /* a backup's readers wait to hear that this is confirmed (T11) */
     /* R7: this must be synced before the last backup is unlisted; 0: not begun */
     uint64_t sync_position;
 };
@@ -138,5 +139,9 @@ uint64_t replica_deadline(const struct shard *shard);
 uint64_t replica_required(const struct shard *shard);
 /* Nobody but this node is required: proofs and confirms need no message. */
 bool replica_is_alone(const struct shard *shard);
+/* The configuration in force lists everybody who is required. */
+bool replica_requires_listed_only(const struct shard *shard);
+/* Peers are told at once when what is appended now is confirmed. */
+void replica_tell_soon(struct shard *shard);
 
 #endif

@@ -25,6 +25,7 @@ enum request_wait {
     REQUEST_TRANSACTION, /* for an earlier request of its own transaction */
     REQUEST_MEMORY,      /* for what is being freed */
     REQUEST_ROLE,        /* for the take-over to end (X6) */
+    REQUEST_COVER,       /* for a backup to have all that it may see (T11) */
     REQUEST_RUNNING,
 };
 

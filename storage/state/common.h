@@ -24,7 +24,8 @@ struct store_common {
     uint32_t incarnation;                              /* of this node; 0: not registered */
     const struct cluster_configuration *configuration; /* the agent's; NULL: none yet */
     uint64_t now_us;                                   /* of the step that runs */
-    uint32_t step_rows; /* of work that each shard may do behind a step: STEP_ROWS_MAX by all */
+    uint32_t step_rows;   /* of work that each shard may do behind a step: STEP_ROWS_MAX by all */
+    uint8_t busy_percent; /* as the last message's event said */
     bool is_recovered;
     bool is_turn_end_wanted; /* step again when all messages of this turn are delivered */
     bool is_checkpoint_wanted;

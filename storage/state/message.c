@@ -30,6 +30,7 @@ struct message *shard_answer(struct shard *shard, const struct message *request,
     answer->header.schema_version = shard->schema.version_max;
     answer->header.shown = shard->times.decided_max;
     answer->header.fence = shard->times.fence_known;
+    answer->header.busy_percent = shard->store->busy_percent;
     return answer;
 }
 
@@ -47,6 +48,8 @@ void shard_refuse(struct shard *shard, const struct message *request, enum statu
 void shard_answer_open(const struct shard *shard, const struct message *request,
                        enum message_kind kind, struct message *answer_out) {
     CHECK(kind != 0);
+    bool is_witnessed = request->header.is_witnessed && request->header.term == shard->term &&
+                        request->header.config_version == shard->version;
     *answer_out = (struct message){.header = {
                                        .kind = (uint8_t)kind,
                                        .wire_version = WIRE_VERSION,
@@ -62,5 +65,7 @@ void shard_answer_open(const struct shard *shard, const struct message *request,
                                        .request_id = request->header.request_id,
                                        .shown = shard->times.decided_max,
                                        .fence = shard->times.fence_known,
+                                       .is_witnessed = is_witnessed,
+                                       .busy_percent = shard->store->busy_percent,
                                    }};
 }

@@ -22,7 +22,8 @@ uint8_t refusal_kind_of(const struct message *request) {
     case MESSAGE_SNAPSHOT: return MESSAGE_GIVEN;
     case MESSAGE_SEQUENCE: return MESSAGE_DRAWN;
     case MESSAGE_STATISTICS: return MESSAGE_COUNTED;
-    default: return 0; /* MARK, EDGES, INQUIRE, FENCE, FETCH are sent again by themselves */
+    case MESSAGE_VOUCH: return MESSAGE_VOUCHED;
+    default: return 0; /* who sends MARK, EDGES, INQUIRE, FENCE, FETCH, COVER has a deadline */
     }
 }
 
@@ -38,6 +39,8 @@ void refusal_set(struct message *answer, enum status status) {
     case MESSAGE_COUNTED: answer->counted.status = (uint8_t)status; return;
     case MESSAGE_FENCED: answer->fenced.status = (uint8_t)status; return;
     case MESSAGE_BRANCH_LIST: answer->branch_list.status = (uint8_t)status; return;
+    case MESSAGE_VOUCHED: answer->vouched.status = (uint8_t)status; return;
+    case MESSAGE_COVERED: answer->covered.status = (uint8_t)status; return;
     case MESSAGE_OUTCOME: answer->outcome.state = OUTCOME_UNKNOWN; return;
     default: UNREACHABLE();
     }

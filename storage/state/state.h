@@ -40,6 +40,7 @@ struct service;
 struct coordinator;
 struct system_shard;
 struct chains;
+struct backup_reads;
 
 /* The order is that of a life; what a message may do depends on comparisons like role >=
  * SHARD_PRIMARY. */
@@ -77,6 +78,7 @@ struct shard {
     struct service *service;
     struct replication *replication;
     struct following *following;
+    struct backup_reads *backup_reads;
     struct proof *proof;
     struct coordinator *coordinator;
     struct system_shard *system; /* NULL unless this is the system shard */

@@ -1,4 +1,5 @@
 sources = files(
+    'backup_read.c',
     'branch.c',
     'chain.c',
     'coordinator.c',

@@ -164,6 +164,7 @@ static enum status read_collected(struct position_scan *scan, struct read_answer
 static enum answer_proof read_proof(const struct run *run) {
     const struct read *read = &run->message->read;
     if (read->lock_mode != LOCK_NONE) return ANSWER_NOW; /* its commit proves it */
+    if (read->flags & READ_AT_BACKUP) return ANSWER_NOW; /* its cover was proven */
     if (read->snapshot == 0) return ANSWER_PROVEN;
     return run->message->header.fence > run->shard->times.fence_proven ? ANSWER_PROVEN : ANSWER_NOW;
 }

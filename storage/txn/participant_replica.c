@@ -479,4 +479,5 @@ void participant_turn_end(struct shard *shard, struct effects *out) {
     struct message *fetch = shard_message(shard, MESSAGE_FETCH, node, SHARD_SYSTEM, out);
     fetch->header.request_id = participants->floor_ask_id;
     fetch->fetch.from_shard = shard->id;
+    proof_witness_own(shard->store, fetch);
 }

@@ -11,6 +11,7 @@ cluster_tests = [
     'schema',
     'sequence',
     'snapshot',
+    'spread',
     'txn',
 ]
 

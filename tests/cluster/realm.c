@@ -47,6 +47,7 @@ static void node_carry_out(struct realm *realm, struct realm_node *node) {
 
 static void node_step(struct realm *realm, struct realm_node *node, struct event *event) {
     event->now_us = realm->now_us;
+    event->busy_percent = node->busy_percent;
     if (!node->is_up || node->stopped != NULL) return;
     node->deadline_us = UINT64_MAX;
     switch (node->kind) {

@@ -37,6 +37,7 @@ struct realm_node {
     uint64_t deadline_us;
     uint32_t life;
     uint32_t incarnation; /* as meta said; drivers know it from what passes by */
+    uint8_t busy_percent; /* that it is told to be */
     const char *stopped;
 };
 

@@ -1,0 +1,39 @@
+/* cluster/witness.h: a reader fetches the proof that a primary is one (T10) while it asks.
+ *
+ *     request, witnessed --> primary --answer--> kept until ..
+ *     VOUCH -------------> each listed backup --VOUCHED--> .. all have said: no later term here
+ *
+ * That is one round trip where the primary's own confirm round makes two.
+ *
+ *   (WITNESS-1) A round serves the asks that were made before its messages left: those of its turn.
+ *   (WITNESS-2) Rounds are of one configuration (term, version); the primary relies on them only if
+ *       that is its own, and it requires nobody else.
+ *   (WITNESS-3) When anything goes wrong, the asks that wait are lost, and for a while the primary
+ *       proves for itself. So witnesses that are out of reach make no shard unavailable.
+ */
+#ifndef CLUSTER_WITNESS_H
+#define CLUSTER_WITNESS_H
+
+#include "base/map.h"
+#include "cluster/ask.h"
+
+struct witnesses {
+    struct map panels; /* by shard */
+    struct list all;
+    uint64_t turn;
+    uint64_t look_at_us; /* for rounds that take too long */
+};
+
+void witnesses_open(struct witnesses *witnesses, struct chunk_source *source);
+void witnesses_close(struct witnesses *witnesses);
+/* What was sent so far may have left (WITNESS-1). */
+static inline void witnesses_on_turn(struct witnesses *witnesses) { witnesses->turn++; }
+
+/* For a request of ask_shard whose answer needs proof. Does nothing where there is no backup, or
+ * the primary is to prove (WITNESS-3). */
+void witness_call(struct cluster *cluster, struct ask *ask, struct message *request);
+void witness_on_vouched(struct cluster *cluster, const struct message *message);
+/* The configuration or a connection has changed, or look_at_us has come. */
+void witness_review(struct cluster *cluster);
+
+#endif

@@ -1,0 +1,230 @@
+/* backup_read.c: when do a backup's rows have all that a read must see? See backup_read.h.
+ *
+ *   reads:  arrived --COVER--> batch --covered--> ready --> answered      any --> refused
+ *   batch:  NONE -> ASKED -> APPLYING -> NONE                             one at a time
+ *
+ *   (BACKUP-READ-1) A batch is covered when the log is applied up to where the primary's ended
+ *       after its reads arrived, and every prepare up to there is decided. A backup has prepares
+ *       as bytes alone, so a reader would not notice one in its way (T7).
+ *   (BACKUP-READ-2) From then on nothing is committed at or below the batch's largest snapshot
+ *       (T2), so further reads up to that one need no message.
+ *   (BACKUP-READ-3) A newest read needs rows of one moment (T8): no record half applied, and no
+ *       undecided prepare, unless it reads a single key. Else it is to come again with a snapshot.
+ */
+#include "storage/txn/backup_read.h"
+
+#include "storage/replica/backup.h"
+#include "storage/txn/run.h"
+#include "wire/pack.h"
+
+#define PATIENCE_US 50000 /* with a batch, and with a prepare */
+#define READS_MAX   4096  /* that wait */
+#define STEP_READS  64
+
+enum { NONE, ASKED, APPLYING };
+
+static const struct machine_state states[] = {
+    [NONE] = {"none", TO(ASKED)},
+    [ASKED] = {"asked", TO(APPLYING) | TO(NONE)},
+    [APPLYING] = {"applying", TO(NONE)},
+};
+
+struct backup_reads {
+    struct request_queue queue;
+    struct list arrived, batch;
+    struct machine machine; /* of the batch */
+    uint32_t term;          /* that it was asked in */
+    uint64_t request_id, asked_us, snapshot, position;
+    uint64_t snapshot_covered; /* BACKUP-READ-2 */
+    uint64_t count;
+};
+
+struct backup_reads *backup_reads_open(struct shard *shard) {
+    struct backup_reads *reads = arena_new(&shard->store->store_arena, struct backup_reads);
+    request_queue_open(&reads->queue, shard->store->options.source, READS_MAX);
+    list_open(&reads->arrived);
+    list_open(&reads->batch);
+    machine_open(&reads->machine, states, NONE);
+    return reads;
+}
+
+void backup_reads_close(struct backup_reads *reads) { request_queue_close(&reads->queue); }
+
+uint64_t backup_read_count(const struct shard *shard) { return shard->backup_reads->count; }
+
+/* ---- one read ---- */
+
+static bool backup_serves(const struct shard *shard, uint32_t term) {
+    return shard->role.state == SHARD_BACKUP && shard->term == term &&
+           shard->configured.term == term && shard->configured.primary != 0 &&
+           backup_is_whole(shard) && participant_has_left(shard);
+}
+
+/* The oldest undecided prepare up to that position; NULL: none. */
+static const struct transaction *undecided_up_to(const struct shard *shard, uint64_t position) {
+    if (store_has_fault(shard->store, FAULT_PASS_PREPARES)) return NULL;
+    LIST_EACH(link, &shard->participants->transactions) {
+        const struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
+        if (txn->position <= position) return txn;
+    }
+    return NULL;
+}
+
+static bool read_is_of_one_key(const struct read *read) {
+    struct reader points = reader_of(read->positions);
+    struct slice key;
+    return read->index_id == 0 && read->position_kind == POSITION_POINTS &&
+           unpack_point(&points, &key) && reader_left(&points) == 0;
+}
+
+/* BACKUP-READ-3 */
+static bool rows_are_of_one_moment(const struct shard *shard, const struct read *read) {
+    return shard->log.applied >= MAX(shard->log.confirmed, shard->log.reach) &&
+           (undecided_up_to(shard, UINT64_MAX) == NULL || read_is_of_one_key(read));
+}
+
+static void read_run(struct shard *shard, const struct message *message, struct effects *out) {
+    struct run run = {.shard = shard, .message = message, .out = out};
+    if (!backup_serves(shard, message->header.term)) {
+        shard_refuse(shard, message, STATUS_WRONG_PRIMARY, out);
+    } else if (message->read.snapshot == 0 && !rows_are_of_one_moment(shard, &message->read)) {
+        shard_refuse(shard, message, STATUS_TOO_LARGE, out);
+    } else {
+        struct run_end end = participant_read(&run);
+        CHECK(end.result == RUN_DONE); /* no version is pending here */
+        shard->backup_reads->count++;
+    }
+}
+
+/* BACKUP-READ-2. A change of the table has no timestamp: its reader names it. */
+static bool read_is_covered(struct shard *shard, const struct message *message) {
+    const struct read *read = &message->read;
+    if (store_has_fault(shard->store, FAULT_READ_UNCOVERED)) return true;
+    if (read->snapshot == 0 || read->snapshot > shard->backup_reads->snapshot_covered) return false;
+    const struct table *table = schema_peek(&shard->schema, read->table_id);
+    return table != NULL && table->version >= message->header.schema_version;
+}
+
+/* False: it would wait in vain, or too many do. */
+static bool read_wait(struct shard *shard, const struct message *message) {
+    struct backup_reads *reads = shard->backup_reads;
+    const struct transaction *oldest = undecided_up_to(shard, UINT64_MAX);
+    if (oldest != NULL && shard->store->now_us > oldest->prepared_us + PATIENCE_US) return false;
+    struct request *request = request_take(&reads->queue, message);
+    if (request == NULL) return false;
+    request_wait_in(&reads->arrived, request, REQUEST_COVER);
+    store_want_turn_end(shard->store);
+    return true;
+}
+
+void backup_read_on_request(struct shard *shard, const struct message *message,
+                            struct effects *out) {
+    const struct read *read = &message->read;
+    if (read->lock_mode != LOCK_NONE || read->txn_number != 0 || read->snapshot > TIMESTAMP_MAX) {
+        shard_refuse(shard, message, STATUS_INVALID, out);
+    } else if (read_is_covered(shard, message)) {
+        shard->participants->work_left = STEP_ROWS_MAX;
+        read_run(shard, message, out);
+    } else if (!read_wait(shard, message)) {
+        shard_refuse(shard, message, STATUS_BUSY, out);
+    }
+}
+
+/* ---- the batch ---- */
+
+static void reads_refuse(struct shard *shard, struct list *list, struct effects *out) {
+    LIST_EACH(link, list) {
+        struct request *request = CONTAINER_OF(link, struct request, link);
+        shard_refuse(shard, request->message, STATUS_BUSY, out);
+        request_give(&shard->backup_reads->queue, request);
+    }
+}
+
+static void batch_ask(struct shard *shard, struct effects *out) {
+    struct backup_reads *reads = shard->backup_reads;
+    machine_move(&reads->machine, ASKED);
+    list_append(&reads->batch, &reads->arrived);
+    LIST_EACH(link, &reads->batch) {
+        const struct request *request = CONTAINER_OF(link, struct request, link);
+        reads->snapshot = MAX(reads->snapshot, request->message->read.snapshot);
+    }
+    reads->term = shard->term;
+    reads->asked_us = shard->store->now_us;
+    struct message *cover =
+        shard_message(shard, MESSAGE_COVER, shard->configured.primary, shard->id, out);
+    cover->header.request_id = ++reads->request_id;
+    cover->cover.snapshot = reads->snapshot;
+    proof_witness_own(shard->store, cover);
+}
+
+void backup_read_on_cover(struct shard *shard, const struct message *message, struct effects *out) {
+    struct message answer;
+    if (message->cover.snapshot > TIMESTAMP_MAX) return;
+    times_raise_snapshot(&shard->times, message->cover.snapshot); /* T2 */
+    shard_answer_open(shard, message, MESSAGE_COVERED, &answer);
+    answer.covered.position = shard->log.appended;
+    replica_tell_soon(shard);
+    proof_answer(shard, &answer, ANSWER_PROVEN, out);
+}
+
+void backup_read_on_covered(struct shard *shard, const struct message *message) {
+    struct backup_reads *reads = shard->backup_reads;
+    if (reads->machine.state != ASKED || message->header.request_id != reads->request_id) return;
+    if (message->covered.status != STATUS_OK || message->header.term != reads->term) return;
+    reads->position = message->covered.position;
+    machine_move(&reads->machine, APPLYING);
+    store_want_turn_end(shard->store);
+}
+
+void backup_read_on_applied(struct shard *shard) {
+    if (shard->backup_reads->machine.state == APPLYING) store_want_turn_end(shard->store);
+}
+
+/* BACKUP-READ-1 */
+static bool batch_is_covered(const struct shard *shard) {
+    const struct backup_reads *reads = shard->backup_reads;
+    return reads->machine.state == APPLYING && shard->log.applied >= reads->position &&
+           undecided_up_to(shard, reads->position) == NULL;
+}
+
+static void batch_settle(struct shard *shard, struct effects *out) {
+    struct backup_reads *reads = shard->backup_reads;
+    if (!backup_serves(shard, reads->term) || shard->store->now_us >= backup_read_deadline(shard)) {
+        machine_move(&reads->machine, NONE);
+        reads_refuse(shard, &reads->batch, out);
+        reads_refuse(shard, &reads->arrived, out);
+    } else if (batch_is_covered(shard)) {
+        machine_move(&reads->machine, NONE);
+        reads->snapshot_covered = reads->snapshot;
+        LIST_EACH(link, &reads->batch) {
+            request_make_ready(&reads->queue, CONTAINER_OF(link, struct request, link));
+        }
+    }
+}
+
+/* As a primary's: none begins when half of the step's work is done. */
+static void reads_run_ready(struct shard *shard, struct effects *out) {
+    struct request_queue *queue = &shard->backup_reads->queue;
+    uint32_t half = shard->store->step_rows / 2;
+    for (uint32_t i = 0; i < STEP_READS && shard->participants->work_left > half; i++) {
+        struct request *request = request_next_ready(queue);
+        if (request == NULL) break;
+        read_run(shard, request->message, out);
+        request_give(queue, request);
+    }
+    if (!list_is_empty(&queue->ready)) store_want_turn_end(shard->store);
+}
+
+void backup_read_work(struct shard *shard, struct effects *out) {
+    struct backup_reads *reads = shard->backup_reads;
+    if (list_is_empty(&reads->queue.all)) return;
+    if (reads->machine.state != NONE) batch_settle(shard, out);
+    if (!backup_serves(shard, shard->term)) reads_refuse(shard, &reads->arrived, out);
+    if (reads->machine.state == NONE && !list_is_empty(&reads->arrived)) batch_ask(shard, out);
+    reads_run_ready(shard, out);
+}
+
+uint64_t backup_read_deadline(const struct shard *shard) {
+    const struct backup_reads *reads = shard->backup_reads;
+    return reads->machine.state == NONE ? UINT64_MAX : reads->asked_us + PATIENCE_US;
+}
