@@ -19,7 +19,8 @@ void machine_trace(struct machine *machine, struct trace *trace, const char *nam
     machine->id = id;
 }
 
-static _Noreturn void refuse_move(const struct machine *machine, uint8_t to) {
+static __attribute__((noinline)) _Noreturn void refuse_move(const struct machine *machine,
+                                                            uint8_t to) {
     char fact[128];
     snprintf(fact, sizeof(fact), "%s may move to state %u", machine->states[machine->state].name,
              (unsigned)to);
@@ -30,6 +31,8 @@ void machine_move(struct machine *machine, uint8_t to) {
     const struct machine_state *from = &machine->states[machine->state];
     if (to >= 64 || (from->moves & BIT(to)) == 0) refuse_move(machine, to);
     CHECK(machine->states[to].name != NULL);
-    trace_move(machine->trace, machine->name, machine->id, from->name, machine->states[to].name);
+    if (machine->trace != NULL)
+        trace_move(machine->trace, machine->name, machine->id, from->name,
+                   machine->states[to].name);
     machine->state = to;
 }

@@ -82,10 +82,10 @@ static inline void message_print_u64(struct buffer *b, const char *n, message_u6
         FIELDS(MESSAGE_ADD_SIZE)                                                                   \
         return size;                                                                               \
     }                                                                                              \
-    void struct_name##_encode(struct writer *writer, const struct struct_name *message) {          \
+    void struct_name##_encode(struct writer *restrict writer, const struct struct_name *message) { \
         FIELDS(MESSAGE_ENCODE_FIELD)                                                               \
     }                                                                                              \
-    void struct_name##_decode(struct reader *reader, struct struct_name *message_out) {            \
+    void struct_name##_decode(struct reader *restrict reader, struct struct_name *message_out) {   \
         FIELDS(MESSAGE_DECODE_FIELD)                                                               \
     }                                                                                              \
     void struct_name##_print(struct buffer *buffer, const struct struct_name *message) {           \

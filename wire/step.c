@@ -18,8 +18,8 @@ void effects_clear(struct effects *effects) {
 
 static struct effect *effects_add(struct effects *effects, enum effect_kind kind) {
     if (effects->count == effects->capacity) {
-        uint32_t capacity = MAX(8u, effects->capacity * 2);
-        struct effect *list = arena_array(effects->arena, struct effect, capacity);
+        uint32_t capacity = MAX(2u, effects->capacity * 2);
+        struct effect *list = arena_alloc(effects->arena, capacity * sizeof *list);
         if (effects->count > 0) memcpy(list, effects->list, effects->count * sizeof *list);
         effects->list = list;
         effects->capacity = capacity;

@@ -27,8 +27,10 @@ enum lane { LANE_READS, LANE_LOG, LANE_REST, LANE_COUNT };
 struct disk_files {
     struct disk_files_options options;
     struct disk *lanes[LANE_COUNT];
-    struct list idle; /* struct file_job that are not under way */
-    struct list made; /* at once, and not reported yet */
+    struct list idle;       /* struct file_job that are not under way */
+    struct list made;       /* at once, and not reported yet */
+    struct disk_file named; /* last, mostly the log's: printing costs a tenth of a small write */
+    char name[DISK_NAME_BYTES_MAX];
 };
 
 struct file_job {
@@ -152,6 +154,12 @@ static enum lane lane_of(const struct disk_op *op) {
     return op->file.kind == DISK_LOG && op->kind != DISK_REMOVE ? LANE_LOG : LANE_REST;
 }
 
+static const char *name_of(struct disk_files *files, const struct disk_file *file) {
+    if (memcmp(&files->named, file, sizeof *file) != 0) disk_file_name(file, files->name);
+    files->named = *file;
+    return files->name;
+}
+
 void disk_files_submit(struct disk_files *files, const struct disk_op *op) {
     struct file_job *file_job = file_job_take(files);
     file_job->op = *op;
@@ -162,7 +170,7 @@ void disk_files_submit(struct disk_files *files, const struct disk_op *op) {
     job->size = op->size;
     job->bytes = op->bytes;
     if (op->kind != DISK_LIST) {
-        disk_file_name(&op->file, job->name);
+        memcpy(job->name, name_of(files, &op->file), sizeof job->name);
         size_t size = strlen(job->name);
         if (op_is_before_publish(op)) snprintf(job->name + size, sizeof job->name - size, ".new");
     }

@@ -151,10 +151,24 @@ static bool skip_blank(struct lexer *lexer) {
 
 /* ---- Quoted things ---- */
 
+/* Towards the next quote or backslash, eight bytes at a time (Mycroft's test for a zero byte). */
+static void skip_plain(struct lexer *lexer, uint8_t quote) {
+    const uint64_t ones = UINT64_C(0x0101010101010101);
+    const uint8_t *at = lexer->at;
+    for (; lexer->end - at >= 8; at += 8) {
+        uint64_t quotes = load_le64(at) ^ ones * quote, slashes = load_le64(at) ^ ones * '\\';
+        uint64_t found = (((quotes - ones) & ~quotes) | ((slashes - ones) & ~slashes)) & ones << 7;
+        if (found == 0) continue;
+        at += __builtin_ctzll(found) / 8;
+        break;
+    }
+    lexer->at = at;
+}
+
 /* From the opening quote to behind the closing one. Adds to *flags; false when there is no end. */
 static bool scan_quoted(struct lexer *lexer, int with_backslash, uint8_t *flags) {
     uint8_t quote = *lexer->at++;
-    while (lexer->at < lexer->end) {
+    for (skip_plain(lexer, quote); lexer->at < lexer->end; skip_plain(lexer, quote)) {
         uint8_t byte = *lexer->at++;
         if (byte == quote) {
             if (peek(lexer, 0) != quote || lexer->at == lexer->end) return true;

@@ -49,12 +49,22 @@ static bool is_text_column(const struct column_type *type) {
     return column_kind_is_text(type->kind) || type->kind == COLUMN_ENUM || type->kind == COLUMN_SET;
 }
 
+/* Whether the client is to be told another collation than the column's. */
+static bool has_other_collation(const struct column_type *type, uint16_t collation) {
+    return is_text_column(type) && type->collation != collation &&
+           collation_charset(type->collation)->id != CHARSET_BINARY;
+}
+
 const struct result_column *charset_sink_describe(const struct session *session,
                                                   const struct result_column *columns,
                                                   uint32_t count, struct arena *arena) {
     uint8_t to = results_charset(session);
     if (to == CHARSET_BINARY) return columns;
     uint16_t collation = charset_find(to)->collation_default;
+    bool are_right = is_same(CHARSET_UTF8MB4, to);
+    for (uint32_t i = 0; i < count && are_right; i++)
+        are_right = !has_other_collation(&columns[i].type, collation);
+    if (are_right) return columns;
     struct result_column *copies = arena_array(arena, struct result_column, count);
     for (uint32_t i = 0; i < count; i++) {
         struct slice *const names[] = {&copies[i].schema, &copies[i].table,
@@ -63,9 +73,7 @@ const struct result_column *charset_sink_describe(const struct session *session,
         copies[i] = columns[i];
         for (size_t n = 0; n < ARRAY_COUNT(names); n++)
             *names[n] = text_for_client(session, CHARSET_UTF8MB4, *names[n], arena);
-        bool is_text = is_text_column(&columns[i].type) &&
-                       collation_charset(columns[i].type.collation)->id != CHARSET_BINARY;
-        if (is_text) copies[i].type.collation = collation;
+        if (has_other_collation(&columns[i].type, collation)) copies[i].type.collation = collation;
     }
     return copies;
 }

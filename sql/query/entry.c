@@ -22,20 +22,32 @@
 
 #define NORMALISED_TEXT_MAX  (16 * KIB)
 #define NORMALISED_COUNT_MAX 2048
+#define LITERALS_FEW         32
 #define SIZES_US             1000000
 
 /* ---- normalising ---- */
 
+/* Most texts have few literals: room for all that one may have is taken when it has more. */
+static bool text_normalise(struct slice text, uint32_t mode, struct arena *arena,
+                           struct normalised *normalised) {
+    if (parse_normalise(text, mode, normalised)) return true;
+    if (normalised->literal_count < normalised->literal_capacity) return false;
+    normalised->literal_capacity = (uint32_t)MIN(text.size / 2 + 1, (size_t)NORMALISED_COUNT_MAX);
+    normalised->literals =
+        arena_alloc(arena, normalised->literal_capacity * sizeof(struct literal));
+    return parse_normalise(text, mode, normalised);
+}
+
 bool query_normalise(struct session *session, struct slice text, struct arena *arena,
                      struct query *query_out) {
     if (text.size > NORMALISED_TEXT_MAX) return false;
-    struct normalised normalised = {
-        .key_capacity = text.size + 16,
-        .literal_capacity = (uint32_t)MIN(text.size / 2 + 1, (size_t)NORMALISED_COUNT_MAX)};
-    normalised.key = arena_alloc(arena, normalised.key_capacity);
-    normalised.literals = arena_array(arena, struct literal, normalised.literal_capacity);
+    struct literal few[LITERALS_FEW];
+    struct normalised normalised = {.key = arena_alloc(arena, text.size + 16),
+                                    .key_capacity = text.size + 16,
+                                    .literals = few,
+                                    .literal_capacity = LITERALS_FEW};
     uint32_t mode = session->settings->parse_mode;
-    if (!parse_normalise(text, mode, &normalised)) return false;
+    if (!text_normalise(text, mode, arena, &normalised)) return false;
     struct value *values = arena_array(arena, struct value, normalised.literal_count);
     for (uint32_t i = 0; i < normalised.literal_count; i++) {
         const struct literal *literal = &normalised.literals[i];
