@@ -247,15 +247,13 @@ static void agent_on_beat(struct store *store, const struct message *message, st
 static void agent_beat(struct store *store, struct effects *out) {
     CHECK(store->common.incarnation != 0);
     struct agent *agent = &store->agent;
-    agent->beat_us = store->common.now_us + AGENT_BEAT_US;
-    agent->beat_sequence++;
-    struct message *message =
-        agent_message(store, MESSAGE_BEAT, store->common.options.meta_node, out);
-    message->beat.sequence = agent->beat_sequence;
+    /* On the grid of the clock, so that the nodes of a host are awake together. */
+    agent->beat_us = (store->common.now_us / AGENT_BEAT_US + 1) * AGENT_BEAT_US;
+    const struct beat unasked = {.answer = 1};
+    agent_message(store, MESSAGE_BEAT, store->common.options.meta_node, out)->beat = unasked;
     for (uint32_t i = 0; i < agent->peer_count; i++) {
         struct agent_peer *peer = &agent->peers[i];
-        message = agent_message(store, MESSAGE_BEAT, peer->node, out);
-        message->beat.sequence = agent->beat_sequence;
+        agent_message(store, MESSAGE_BEAT, peer->node, out)->beat = unasked;
         bool is_late = store->common.now_us >= peer->heard_us + AGENT_SUSPECT_US &&
                        store->common.now_us >= peer->suspected_us + AGENT_SUSPECT_US;
         if (is_late) agent_suspect(store, peer, SUSPECT_SILENT, out);

@@ -10,7 +10,7 @@
  *       once it is in the log, on disk (R6).
  *   (AGENT-3) A configuration that gives this node a later incarnation than ours ends the process
  *       (STOP).
- *   (AGENT-4) Beats go to meta and to the nodes of the group every BEAT_US and are answered; a node
+ *   (AGENT-4) Beats go to meta and to the nodes of the group every BEAT_US, unanswered; a node
  *       that misses SUSPECT_US, or whose process is proved dead, is reported to meta.
  *   (AGENT-5) A configuration that overtakes REGISTERED is not taken. So the node goes on
  *       registering until it has one: meta sends it again to who registers again.
@@ -47,7 +47,6 @@ struct agent {
     struct arena arenas[2];
     uint32_t arena_used;
     uint64_t register_us, beat_us; /* when next; UINT64_MAX: not */
-    uint64_t beat_sequence;
     struct agent_peer peers[AGENT_PEERS_MAX];
     uint32_t peer_count;
 };

@@ -43,8 +43,8 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
 #define CONFIGURATION_FIELDS(F) F(u64, revision) F(bytes, configuration)
 #define KNOWN_FIELDS(F)         F(u16, node) F(u64, revision)
 
-/* BEAT: node <-> meta and node <-> node: alive at the sender's time now_us; answered by the
- * receiver's own BEAT. */
+/* BEAT: node <-> meta and node <-> node: I am alive. With answer 0 the receiver is asked for his
+ * own, with the same sequence; what nobody has asked for has answer 1 and sequence 0. */
 #define BEAT_FIELDS(F) F(u64, sequence) F(u8, answer)
 
 /* SUSPECT: node -> meta: I cannot reach that incarnation (proof 1: it is dead). */
