@@ -241,7 +241,6 @@ uint64_t loop_turn(struct loop *loop, uint64_t until_us) {
     return clock_monotonic_us();
 }
 
-uint64_t loop_woken_us(const struct loop *loop) { return loop->woken_us; }
 uint8_t loop_busy_percent(const struct loop *loop) { return loop->busy_percent; }
 void loop_allow_spinning(struct loop *loop) { loop->may_spin = true; }
 

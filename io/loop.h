@@ -43,8 +43,6 @@ void loop_close(struct loop *loop);
  * does not wait), then calls the watches that are ready. Returns the time after the wait. */
 uint64_t loop_turn(struct loop *loop, uint64_t until_us);
 
-/* When the wait of this turn ended. */
-uint64_t loop_woken_us(const struct loop *loop);
 /* Of the last 10 ms or so, the share in which it did not wait: 0 to 100. */
 uint8_t loop_busy_percent(const struct loop *loop);
 /* The thread has a processor to itself: it may spin before it sleeps (io/spin.h). */

@@ -141,6 +141,7 @@ static void driver_note(struct slice text) {
 
 void driven_carry_out(struct driven *driven) {
     struct effects *effects = &driven->effects;
+    if (effects->count == 0 && effects->deadline_us == UINT64_MAX) return;
     for (uint32_t i = 0; i < effects->count; i++) {
         const struct effect *effect = &effects->list[i];
         switch (effect->kind) {
@@ -172,11 +173,11 @@ static void driven_step(struct driven *driven, struct event *event) {
     driven_carry_out(driven);
 }
 
-static void driver_deliver(void *context, const struct message *message) {
+static void driver_deliver(void *context, const struct message *message, uint64_t now_us) {
     struct driver *driver = context;
     struct driven *driven = driver_find(driver, message->header.to_node);
     if (driven == NULL) return; /* an old address book: the sender will learn */
-    driver->now_us = clock_monotonic_us();
+    driver->now_us = now_us;
     driver_learn(driver, message);
     struct event event = {.kind = EVENT_MESSAGE, .message = message};
     driven_step(driven, &event);
@@ -358,21 +359,20 @@ static bool driver_step_deadlines(struct driver *driver) { /* DRIVER-2 */
  * over (DRIVER-3). */
 static void driver_run(struct driver *driver) {
     uint64_t end_us = driver->now_us + TURN_US;
-    bool goes_on = true;
-    while (goes_on && driver->now_us < end_us) {
-        goes_on = driver_report_disks(driver);
+    while (driver->now_us < end_us) {
+        bool goes_on = driver_report_disks(driver);
         goes_on |= driver_deliver_letters(driver);
         if (driver->guest.run != NULL)
             goes_on |= driver->guest.run(driver->guest.context, driver->now_us);
         if (!goes_on && driver->letters == NULL) goes_on = driver_step_deadlines(driver);
-        if (driver->stop_reason != NULL) return;
+        if (driver->stop_reason != NULL || !goes_on) return;
         driver->now_us = clock_monotonic_us();
     }
-    if (goes_on) driver_step_deadlines(driver); /* a long statement leaves no turn without work */
+    driver_step_deadlines(driver); /* a long statement leaves no turn without work */
 }
 
 static uint64_t driver_wake_at_us(struct driver *driver) {
-    if (driver->letters != NULL || peers_has_unflushed(driver->peers)) return 0;
+    if (driver->letters != NULL || peers_has_work(driver->peers)) return 0;
     uint64_t wake_at_us = peers_deadline_us(driver->peers);
     for (uint32_t i = 0; i < driver->machine_count; i++) {
         const struct driven *driven = &driver->machines[i];
@@ -396,7 +396,9 @@ static void driver_forget_turn(struct driver *driver) {
 }
 
 void driver_turn(struct driver *driver, uint64_t until_us) {
-    driver->now_us = loop_turn(driver->options.loop, MIN(until_us, driver_wake_at_us(driver)));
+    until_us = MIN(until_us, driver_wake_at_us(driver));
+    peers_work_off(driver->peers);
+    driver->now_us = loop_turn(driver->options.loop, until_us);
     if (peers_deadline_us(driver->peers) <= driver->now_us)
         peers_on_deadline(driver->peers, driver->now_us);
     driver_run(driver);

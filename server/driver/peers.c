@@ -16,6 +16,8 @@
  *       the newest that it sent: a node has none before meta gave it one.
  *   (PEERS-6) On one host, links that a storage node accepts go through shared memory from its
  *       HELLO on (io/channel.h): all rows take these. The others have little to say.
+ *   (PEERS-7) A link's frames get SLICE_US of a turn. The rest is its backlog, and nothing more is
+ *       received meanwhile: so answers leave, and other links are heard, behind a hundred scans.
  */
 #include "server/driver/peers.h"
 
@@ -27,6 +29,7 @@
 
 #define GREETING_BYTES_MAX 1024
 #define GREETING_US        5000000
+#define SLICE_US           1000
 #define RETRY_US_MIN       5000
 #define RETRY_US_MAX       500000
 #define RECEIVE_BYTES      CHANNEL_RING_BYTES
@@ -55,7 +58,7 @@ struct link {
     struct peers *peers;
     struct neighbour *peer; /* NULL: accepted and not greeted yet, or a tool */
     struct channel channel;
-    struct list_link all, dirty;
+    struct list_link all, dirty, backlog;
     struct stream_bytes in, out;
     uint64_t greet_until_us;
     uint32_t incarnation; /* PEERS-5 */
@@ -76,7 +79,7 @@ struct neighbour {
 struct peers {
     struct peers_options options;
     uint32_t incarnation; /* of this process, for HELLO (PEERS-5) */
-    struct list listeners, links, dirty;
+    struct list listeners, links, dirty, backlogs;
     struct list neighbours; /* all that by_node has: few, of numbers far apart */
     struct neighbour *by_node[NODE_NUMBERS_MAX];
     uint8_t *secret;
@@ -188,6 +191,7 @@ static void link_close(struct link *link) {
     machine_move(&link->machine, CLOSED);
     list_remove(&link->all);
     if (list_holds(&link->dirty)) list_remove(&link->dirty);
+    if (list_holds(&link->backlog)) list_remove(&link->backlog);
     link_free(link);
     if (peer == NULL) return;
     CHECK(peer->link == link);
@@ -253,7 +257,7 @@ static void link_answer_tool(struct link *link, const struct message *ask) {
 }
 
 /* One whole frame; false closes the link. */
-static bool link_take_frame(struct link *link, struct slice frame) {
+static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_us) {
     struct message message;
     if (message_decode(frame, &message) != STATUS_OK) return false;
     if (link->machine.state == GREETING)
@@ -267,13 +271,13 @@ static bool link_take_frame(struct link *link, struct slice frame) {
         message.header.kind == MESSAGE_HELLO)
         return false;
     if (message.header.from_incarnation != 0) link->incarnation = message.header.from_incarnation;
-    link->peers->options.deliver(link->peers->options.context, &message);
+    link->peers->options.deliver(link->peers->options.context, &message, now_us);
     return true;
 }
 
-/* All whole frames that are there; false closes the link. */
+/* The whole frames that are there, as long as its slice lasts; false closes the link. */
 static bool link_take_frames(struct link *link) {
-    for (;;) {
+    for (uint64_t end_us = UINT64_MAX;;) {
         size_t size;
         struct slice held = bytes_held(&link->in);
         if (message_frame(held, &size) != STATUS_OK) return false;
@@ -283,12 +287,26 @@ static bool link_take_frames(struct link *link) {
             if (size > held.size) bytes_room(&link->in, size - held.size);
             return true;
         }
-        if (!link_take_frame(link, slice_part(held, 0, size))) return false;
+        uint64_t now_us = clock_monotonic_us();
+        if (now_us >= end_us) { /* PEERS-7 */
+            list_push_last(&link->peers->backlogs, &link->backlog);
+            return true;
+        }
+        end_us = MIN(end_us, now_us + SLICE_US);
+        if (!link_take_frame(link, slice_part(held, 0, size), now_us)) return false;
         link->in.start += size;
     }
 }
 
+static void link_work(struct link *link) {
+    if (link_take_frames(link))
+        bytes_shrink(&link->in);
+    else
+        link_close(link);
+}
+
 static void link_on_readable(struct link *link) {
+    if (list_holds(&link->backlog)) return; /* PEERS-7 */
     size_t got = 0;
     bool is_brief = link->machine.state == GREETING && !channel_has_rings(&link->channel);
     uint8_t *room = bytes_room(&link->in, is_brief ? GREETING_BYTES_MAX : RECEIVE_BYTES);
@@ -296,8 +314,8 @@ static void link_on_readable(struct link *link) {
         channel_receive(&link->channel, room, link->in.capacity - link->in.end, &got);
     if (status == STATUS_BUSY) return;
     link->in.end += got;
-    if (status == STATUS_OK && link_take_frames(link))
-        bytes_shrink(&link->in);
+    if (status == STATUS_OK)
+        link_work(link);
     else
         link_close(link);
 }
@@ -365,6 +383,7 @@ struct peers *peers_open(const struct peers_options *options) {
     list_open(&peers->listeners);
     list_open(&peers->links);
     list_open(&peers->dirty);
+    list_open(&peers->backlogs);
     list_open(&peers->neighbours);
     return peers;
 }
@@ -445,7 +464,17 @@ void peers_flush(struct peers *peers) {
         link_flush(CONTAINER_OF(place, struct link, dirty));
 }
 
-bool peers_has_unflushed(const struct peers *peers) { return !list_is_empty(&peers->dirty); }
+void peers_work_off(struct peers *peers) {
+    struct list backlogs;
+    list_open(&backlogs);
+    list_append(&backlogs, &peers->backlogs);
+    for (struct list_link *place; (place = list_pop_first(&backlogs)) != NULL;)
+        link_work(CONTAINER_OF(place, struct link, backlog));
+}
+
+bool peers_has_work(const struct peers *peers) {
+    return !list_is_empty(&peers->dirty) || !list_is_empty(&peers->backlogs);
+}
 
 uint64_t peers_deadline_us(const struct peers *peers) { return peers->deadline_us; }
 

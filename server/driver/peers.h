@@ -20,7 +20,7 @@ struct peers_options {
     struct slice secret;
     void *context;
     /* A message came; it is valid during the call. */
-    void (*deliver)(void *context, const struct message *message);
+    void (*deliver)(void *context, const struct message *message, uint64_t now_us);
     /* A connection to a node opened or closed. */
     void (*changed)(void *context, uint16_t node, uint32_t incarnation, enum peer_state state);
     /* A tool asks for the state of this process: JSON object members. */
@@ -41,7 +41,10 @@ void peers_learn(struct peers *peers, const struct cluster_configuration *config
 void peers_send(struct peers *peers, const struct message *message);
 /* One send for each connection that has something to send. */
 void peers_flush(struct peers *peers);
-bool peers_has_unflushed(const struct peers *peers);
+/* Delivers some of what has come and had no room in its turn. */
+void peers_work_off(struct peers *peers);
+/* One of these two has something to do. */
+bool peers_has_work(const struct peers *peers);
 /* When peers_on_deadline wants to be called; UINT64_MAX: not. */
 uint64_t peers_deadline_us(const struct peers *peers);
 void peers_on_deadline(struct peers *peers, uint64_t now_us);

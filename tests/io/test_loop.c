@@ -64,8 +64,8 @@ Test(loop, spinning_lasts_as_long_as_it_pays) {
 
 Test(loop, it_knows_how_busy_it_is) {
     struct loop *loop = loop_open();
-    for (uint64_t end_us = clock_monotonic_us() + 20000; loop_woken_us(loop) < end_us;)
-        loop_turn(loop, 0);
+    for (uint64_t end_us = clock_monotonic_us() + 20000; loop_turn(loop, 0) < end_us;) {}
+    loop_turn(loop, 0);
     cr_assert_eq(loop_busy_percent(loop), 100);
     for (int i = 0; i < 20 && loop_busy_percent(loop) > 10; i++)
         loop_turn(loop, clock_monotonic_us() + 20000);

@@ -231,3 +231,36 @@ Test(driver, a_machine_that_is_never_silent_takes_no_more_memory_and_others_have
     driver_close(driver);
     world_close(&world);
 }
+
+/* Takes half a millisecond for each answer. */
+static void slow_step(void *machine, const struct event *event, struct effects *out) {
+    if (event->kind != EVENT_MESSAGE || event->message->header.kind != MESSAGE_BEAT) return;
+    while (clock_monotonic_us() < event->now_us + 500) {}
+    effects_answer(out, event->message, MESSAGE_BEAT)->beat.answer = 1;
+    ++*(uint64_t *)machine;
+}
+
+/* PEERS-7 */
+Test(driver, the_first_answers_leave_before_a_long_queue_is_worked_off) {
+    struct world world;
+    struct asker asker = {.wanted = 100};
+    struct driven *driven;
+    uint64_t served = 0;
+    world_open(&world);
+    struct driver *asking = world_driver(&world, NODE_ASKER, "secret");
+    struct driver *serving = world_driver(&world, NODE_TOY, "secret");
+    const struct machine_options options = {.node = NODE_TOY, .step = slow_step, .name = "slow"};
+    cr_assert_eq(driver_add(serving, &options, &driven), STATUS_OK);
+    driven_start(driven, &served);
+    peers_accept_on(driver_peers(serving), socket_must_listen(world.address, SOCKET_OWNER));
+    asker_start(asking, &asker);
+    peers_add(driver_peers(asking), NODE_TOY, slice_of_text(world.address));
+    while (asker.answered < asker.wanted) {
+        driver_turn(asking, 0);
+        driver_turn(serving, 0);
+        cr_assert_leq(served, asker.answered + 10);
+    }
+    driver_close(asking);
+    driver_close(serving);
+    world_close(&world);
+}
