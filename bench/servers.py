@@ -1,7 +1,6 @@
 """Servers for the benchmarks: each has a private data directory and listens on loopback only."""
 import json
 import os
-import re
 import socket
 import subprocess
 import sys
@@ -115,14 +114,16 @@ class Tessera:
                               check=True, **options)
 
     def start(self):
-        said = self.tool("up", "--port", "0", "--background", *self.options, stdout=subprocess.PIPE, text=True).stdout
-        self.port = int(re.search(r"clients at [\d.]+:(\d+)", said).group(1))
+        self.tool("up", "--port", "0", "--background", *self.options, stdout=subprocess.DEVNULL)
+        self.port = int(self.status()["clients"].rsplit(":", 1)[1])
         wait_port(self.port, 30)
         return self
 
+    def status(self):
+        return json.loads(self.tool("status", "--json", stdout=subprocess.PIPE).stdout)
+
     def pids(self):
-        status = json.loads(self.tool("status", "--json", stdout=subprocess.PIPE).stdout)
-        return {node["name"]: int(node["pid"]) for node in status["nodes"] if node.get("pid")}
+        return {node["name"]: int(node["pid"]) for node in self.status()["nodes"] if node.get("pid")}
 
     def stop(self):
         subprocess.run([os.path.join(self.build, "server", "tessera"), "down", "--data", self.data],

@@ -10,7 +10,7 @@
 
 #define LOOK_US   10000
 #define SILENT_US 100000 /* who has said nothing for so long had nothing to do for us */
-#define REST_US   500000
+#define REST_US   50000  /* after a refusal */
 
 enum { PARTS = 16, PARTS_MAX = 12, HOT_PERCENT = 80, MARGIN_PERCENT = 10 };
 

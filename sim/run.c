@@ -95,8 +95,8 @@ static void cut_for(struct run *run, uint32_t from, uint32_t to, uint64_t us) {
 
 /* One storage node and one SQL daemon that believes in it, apart from all others: an old primary
  * that can be reached. The daemon's clients watch it: one who wrote would wait for the others at
- * once and not see what it shows. Or the daemon lacks only meta, and can ask the new primary whether
- * the old one still leads. */
+ * once and not see what it shows. Or the daemon lacks only meta, and can ask the new primary
+ * whether the old one still leads. */
 static void split_for(struct run *run, uint64_t us) {
     struct sim *sim = run->sim;
     const struct town_options *town = town_options(run->town);

@@ -17,8 +17,8 @@
 #include "storage/txn/run.h"
 #include "wire/pack.h"
 
-#define PATIENCE_US 50000 /* with a batch, and with a prepare */
-#define READS_MAX   4096  /* that wait */
+#define PATIENCE_US 100000 /* with a batch, and with a prepare */
+#define READS_MAX   4096   /* that wait */
 #define STEP_READS  64
 
 enum { NONE, ASKED, APPLYING };

@@ -1,4 +1,4 @@
-/* Facts of what backups do for readers: they are witnesses (T10), and read for a hot primary (T11). */
+/* Facts of what backups do for readers: be witnesses (T10), and read for a hot primary (T11). */
 #include <criterion/criterion.h>
 
 #include "storage/inspect.h"
@@ -98,8 +98,8 @@ Test(spread, backups_read_while_their_primary_alone_is_hot) {
     cr_assert_eq(work_with_busy(50, 50), 0);
 }
 
-Test(spread, a_backup_without_cover_reads_nothing_and_is_left_alone) {
+Test(spread, a_backup_without_cover_reads_nothing_and_the_primary_answers) {
     lost_kind = MESSAGE_COVERED;
     cr_assert_eq(work_with_busy(100, 20), 0);
-    cr_assert_eq(sent[MESSAGE_COVER], 1);
+    cr_assert(sent[MESSAGE_COVER] > 0 && sent[MESSAGE_COVER] <= 6, "it rests after each refusal");
 }

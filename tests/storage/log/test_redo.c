@@ -43,6 +43,27 @@ Test(redo, replicated_is_kept_when_written_and_synced_within_ten_milliseconds) {
     world_close(world);
 }
 
+/* REDO-6 */
+Test(redo, batches_go_on_beside_a_sync_until_it_is_late) {
+    struct world *world = fresh(2);
+    redo_set_durability(world->redo, WORLD_SHARD(1), DURABILITY_REPLICATED);
+    for (uint64_t late_us = 0; late_us <= REDO_SYNC_US; late_us += REDO_SYNC_US) {
+        world_append(world, 1, 100);
+        world_flush(world);
+        while (world_disk_step(world)) {}
+        world->now_us = redo_deadline_us(world->redo);
+        world_poke(world); /* the sync begins */
+        uint64_t lsn = redo_appended_lsn(world->redo);
+        world->now_us += late_us;
+        world_append(world, 1, 100);
+        world_flush(world);
+        cr_assert_eq(redo_appended_lsn(world->redo) > lsn, late_us == 0);
+        world_settle(world);
+    }
+    cr_assert_eq(redo_synced_position(world->redo, WORLD_SHARD(1)), 4);
+    world_close(world);
+}
+
 /* REDO-5, and the simulator's wide world, seed 6331: all replicas lost power, and one shard did not
  * know a table any more that the dictionary named. */
 Test(redo, a_change_of_a_table_is_kept_when_it_is_synced) {
