@@ -22,6 +22,8 @@
 #include "cluster/local.h"
 #include "cluster/refusal.h"
 #include "cluster/txn.h"
+#include "row/key_list.h"
+#include "row/text/collation.h"
 
 #define GROUP_BYTES_MAX MIB
 #define GROUP_OPS_MAX   1000
@@ -161,6 +163,40 @@ static void batch_add_hidden(struct write_batch *batch, uint32_t index,
     batch_add(batch, index, &new_op);
 }
 
+static void batch_add_key(struct write_batch *batch, uint32_t index, enum write_kind kind,
+                          struct slice key) {
+    const struct hidden_table *hidden = &batch->entry->hidden[index];
+    const struct value value = value_of_string(key, COLLATION_BINARY);
+    struct buffer entry = buffer_of(batch->arena);
+    struct batch_op op = {.kind = kind};
+    enum status status = row_encode(hidden->layout, &value, &entry, &op.row);
+    CHECK(status == STATUS_OK); /* KEY-LIST-1 bounds the key */
+    op.key = op.partition = key_bytes(hidden->key, op.row, batch->arena);
+    batch_add(batch, index, &op);
+}
+
+/* Of a multi-valued index: the keys that only the old row has go, those of only the new one come.
+ * Such an index is made with its table, so it is always public. */
+static void batch_add_keys(struct write_batch *batch, uint32_t index,
+                           const struct row_write *write) {
+    const struct index_definition *definition = &batch->spec->table->definition->indexes[index];
+    const struct key_layout *layout = batch->spec->table->index_keys[index];
+    struct key_list_reader before = key_list_of(SLICE_EMPTY), after = before;
+    if (write->kind != ROW_INSERT)
+        before = key_list_of_unique(definition, layout, write->old_row, batch->arena);
+    if (write->kind != ROW_DELETE)
+        after = key_list_of_unique(definition, layout, write->row, batch->arena);
+    struct key_list_item gone, come;
+    bool has_gone = key_list_next(&before, &gone), has_come = key_list_next(&after, &come);
+    while (has_gone || has_come) {
+        int order = has_gone && has_come ? slice_compare(gone.key, come.key) : has_come - has_gone;
+        if (order < 0) batch_add_key(batch, index, WRITE_DELETE, gone.key);
+        if (order > 0) batch_add_key(batch, index, WRITE_INSERT, come.key);
+        if (order <= 0) has_gone = key_list_next(&before, &gone);
+        if (order >= 0) has_come = key_list_next(&after, &come);
+    }
+}
+
 /* A row's ops, all for the partition at hand. */
 static void batch_add_row(struct write_batch *batch, const struct row_write *write) {
     struct batch_op op;
@@ -186,8 +222,13 @@ static void batch_add_row(struct write_batch *batch, const struct row_write *wri
     }
     if (!batch->entry->has_unique) return;
     const struct table_definition *definition = batch->spec->table->definition;
-    for (uint32_t i = 1; i < definition->index_count; i++)
-        if (definition->indexes[i].kind == INDEX_UNIQUE) batch_add_hidden(batch, i, write);
+    for (uint32_t i = 1; i < definition->index_count; i++) {
+        if (definition->indexes[i].kind != INDEX_UNIQUE) continue;
+        if (index_is_multi_valued(&definition->indexes[i]))
+            batch_add_keys(batch, i, write);
+        else
+            batch_add_hidden(batch, i, write);
+    }
 }
 
 /* ---- partitions ---- */

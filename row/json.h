@@ -103,6 +103,9 @@ size_t json_double_text(char *out, double d);
 /* NULL below numbers, strings, objects, arrays, booleans; <0, 0, >0. Numbers go by number, strings
  * by their bytes, arrays by their first difference, objects by that of their members. */
 int json_compare(const struct json *a, const struct json *b);
+/* A number as the same value for all that equal it: an integer, else a decimal without trailing
+ * zeros, else a double. */
+struct value json_number_value(const struct json *json, struct arena *arena);
 /* The same of two normal texts; equal ones have one hash. */
 int json_text_compare(struct slice a, struct slice b);
 uint64_t json_text_hash(struct slice text, uint64_t seed);

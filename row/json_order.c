@@ -5,7 +5,8 @@
  * same structure, so nothing is kept but how deep that is.
  *
  *   (JSON-ORDER-1) Equal numbers are equal in whatever kind and text they stand: 1, 1.0, 1.00. So
- *       a hash takes numbers by their value and everything else by its bytes.
+ *       a hash takes numbers by their value and everything else by its bytes. All digits count; a
+ *       double stands for its shortest decimal text.
  *   (JSON-ORDER-2) Rows may come from a damaged disk: each step of a walk looks for the text's end
  *       and moves on, whatever the bytes are.
  */
@@ -42,12 +43,13 @@ static enum json_class class_of(const struct json *json) {
 
 struct number {
     struct value value;
-    struct decimal decimal; /* that it may point to */
+    struct slice text; /* of a DOUBLE that may be rounded; else empty */
 };
 
 static void number_of_text(struct slice text, struct number *out) {
     int64_t i;
     uint64_t u;
+    out->text = SLICE_EMPTY;
     if (text_parse_i64(text, &i) == STATUS_OK) {
         out->value = value_of_int(i);
     } else if (text_parse_u64(text, &u) == STATUS_OK) {
@@ -56,10 +58,12 @@ static void number_of_text(struct slice text, struct number *out) {
         double d;
         enum status status = text_to_double(text, &d);
         out->value = value_of_double(status == STATUS_INVALID ? 0 : d);
+        out->text = text;
     }
 }
 
 static void number_of(const struct json *json, struct number *out) {
+    out->text = SLICE_EMPTY;
     if (json->kind == JSON_INT)
         out->value = value_of_int(json->i);
     else if (json->kind == JSON_UINT)
@@ -70,11 +74,40 @@ static void number_of(const struct json *json, struct number *out) {
         number_of_text(json->text, out);
 }
 
+/* False: no decimal holds it. */
+static bool number_decimal(const struct number *number, struct decimal *out) {
+    uint8_t memory[VALUE_TEXT_BYTES_MAX];
+    struct slice text = number->text.size > 0 ? number->text : value_text(&number->value, memory);
+    return decimal_from_text(text, out) == STATUS_OK;
+}
+
+/* Rounding keeps the order, so digits are looked at only where the doubles are equal. */
 static int compare_numbers(const struct number *a, const struct number *b) {
     int order;
     enum status status = value_compare(&a->value, &b->value, &order);
     CHECK(status == STATUS_OK);
-    return order;
+    if (order != 0 || (a->value.kind == b->value.kind && slice_equal(a->text, b->text)))
+        return order;
+    struct decimal x, y;
+    bool has_x = number_decimal(a, &x), has_y = number_decimal(b, &y);
+    return has_x && has_y ? decimal_compare(&x, &y) : has_y - has_x;
+}
+
+struct value json_number_value(const struct json *json, struct arena *arena) {
+    struct number number;
+    struct decimal decimal;
+    number_of(json, &number);
+    if (number.value.kind != VALUE_DOUBLE || !number_decimal(&number, &decimal))
+        return number.value;
+    uint8_t digits[DECIMAL_TEXT_BYTES_MAX];
+    struct slice text = slice_of(digits, decimal_to_text(&decimal, digits));
+    while (decimal.scale > 0 && digits[text.size - 1] == '0') text.size--;
+    if (digits[text.size - 1] == '.') text.size--;
+    number_of_text(text, &number);
+    if (number.value.kind != VALUE_DOUBLE) return number.value;
+    enum status status = decimal_from_text(text, &decimal);
+    CHECK(status == STATUS_OK);
+    return value_of_decimal(&decimal, arena);
 }
 
 /* ---- trees ---- */

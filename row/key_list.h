@@ -13,9 +13,12 @@
 
 #include "base/arena.h"
 #include "base/limits.h"
+#include "row/key.h"
 
 /* What an entry of an inverted index begins with; then the key, then the row's primary key. */
 enum { KEY_LIST_MARK_EMPTY = 0 /* of a row without keys */, KEY_LIST_MARK_KEY = 1 };
+
+#define KEY_LIST_KEY_BYTES_MAX (KEY_ENCODED_BYTES_MAX - 1) /* the mark takes one */
 
 struct key_list_item {
     struct slice key; /* not empty */
@@ -31,7 +34,14 @@ static inline struct key_list_reader key_list_of(struct slice list) {
 }
 /* False at the end. */
 bool key_list_next(struct key_list_reader *list, struct key_list_item *item_out);
-/* Appends an item; the keys come in their order, KEY_BYTES_MAX long at most. */
+/* Appends an item; the keys come in their order, KEY_LIST_KEY_BYTES_MAX long at most. */
 void key_list_add(struct buffer *list, const struct key_list_item *item);
+
+/* The range of entries whose keys lie in `keys`. */
+struct key_range key_list_entries(struct key_range keys, struct arena *arena);
+/* A row's keys in a multi-valued index with this key layout; none when any part is NULL. */
+struct key_list_reader key_list_of_unique(const struct index_definition *index,
+                                          const struct key_layout *layout, struct slice row,
+                                          struct arena *arena);
 
 #endif

@@ -129,6 +129,10 @@ static bool is_listed(const uint16_t *columns, uint16_t count, uint16_t column) 
 /* The columns of the hidden table: the index's, then those of the base's primary key. */
 static uint16_t unique_columns(const struct table_definition *table, uint32_t index,
                                uint16_t *columns) {
+    if (index_is_multi_valued(&table->indexes[index])) {
+        columns[0] = index_list_column(&table->indexes[index]);
+        return 1;
+    }
     const struct index_definition *lists[] = {&table->indexes[index], table_primary(table)};
     uint16_t count = 0;
     for (size_t list = 0; list < ARRAY_COUNT(lists); list++) {
@@ -138,6 +142,25 @@ static uint16_t unique_columns(const struct table_definition *table, uint32_t in
         }
     }
     return count;
+}
+
+/* The hidden table's primary key; `base` as unique_columns gives it. */
+static struct index_definition *unique_primary(const struct index_definition *unique,
+                                               const uint16_t *base, uint16_t count,
+                                               struct arena *arena) {
+    struct index_part *parts = arena_array(arena, struct index_part, unique->part_count);
+    struct index_definition *primary = arena_new(arena, struct index_definition);
+    *primary = (struct index_definition){
+        .name = SLICE_LITERAL("PRIMARY"), .kind = INDEX_PRIMARY, .part_count = 1, .parts = parts};
+    if (index_is_multi_valued(unique)) return primary;
+    primary->part_count = unique->part_count;
+    for (uint16_t i = 0; i < unique->part_count; i++) {
+        parts[i] = unique->parts[i];
+        for (uint16_t j = 0; j < count; j++) {
+            if (base[j] == unique->parts[i].column) parts[i].column = j;
+        }
+    }
+    return primary;
 }
 
 struct table_definition *table_of_unique_index(const struct table_definition *table, uint32_t index,
@@ -154,18 +177,7 @@ struct table_definition *table_of_unique_index(const struct table_definition *ta
         columns[i] = (struct column_definition){.name = from->name, .type = from->type};
         columns[i].type.flags |= COLUMN_NOT_NULL; /* a key with a NULL has no entry */
     }
-    struct index_part *parts = arena_array(arena, struct index_part, unique->part_count);
-    for (uint16_t i = 0; i < unique->part_count; i++) {
-        parts[i] = unique->parts[i];
-        for (uint16_t j = 0; j < count; j++) {
-            if (base[j] == unique->parts[i].column) parts[i].column = j;
-        }
-    }
-    struct index_definition *primary = arena_new(arena, struct index_definition);
-    *primary = (struct index_definition){.name = SLICE_LITERAL("PRIMARY"),
-                                         .kind = INDEX_PRIMARY,
-                                         .part_count = unique->part_count,
-                                         .parts = parts};
+    const struct index_definition *primary = unique_primary(unique, base, count, arena);
     *base_columns_out = base;
     struct table_definition *hidden = arena_new(arena, struct table_definition);
     *hidden = (struct table_definition){
@@ -181,7 +193,7 @@ struct table_definition *table_of_unique_index(const struct table_definition *ta
         .collation_weights_version = table->collation_weights_version,
         .column_count = count,
         .index_count = 1,
-        .partition_part_count = unique->part_count,
+        .partition_part_count = primary->part_count,
         .columns = columns,
         .indexes = primary,
     };
@@ -232,6 +244,9 @@ static bool part_legal(const struct table_definition *table, const struct index_
                        uint8_t index_kind) {
     if (part->column >= table->column_count) return false;
     const struct column_type *type = &table->columns[part->column].type;
+    if (part->flags == INDEX_PART_ARRAY)
+        return part->prefix_chars == 0 &&
+               (index_kind == INDEX_UNIQUE || index_kind == INDEX_ORDERED);
     if ((part->flags & ~INDEX_PART_DESCENDING) != 0) return false;
     if (part->prefix_chars != 0 && !column_kind_is_string(type->kind)) return false;
     if (part->prefix_chars > INDEX_KEY_BYTES_MAX) return false;
@@ -247,9 +262,11 @@ static bool index_legal(const struct table_definition *table, uint32_t place) {
     if (index->part_count == 0 || index->part_count > INDEX_PART_COUNT_MAX) return false;
     for (uint16_t i = 0; i < index->part_count; i++) {
         if (!part_legal(table, &index->parts[i], index->kind)) return false;
+        if ((index->parts[i].flags & INDEX_PART_ARRAY) && index_array_part(index) != i)
+            return false;
     }
-    if (index->kind == INDEX_INVERTED &&
-        table->columns[index->parts[0].column].type.kind != COLUMN_LONGBLOB)
+    if (index_has_key_list(index) &&
+        table->columns[index_list_column(index)].type.kind != COLUMN_LONGBLOB)
         return false;
     return text_legal(index->comment);
 }

@@ -74,7 +74,12 @@ enum index_state {
     INDEX_WRITE_ONLY = 2,
     INDEX_BACKFILL = 3,
 };
-enum index_part_flag { INDEX_PART_DESCENDING = 1 };
+enum index_part_flag {
+    INDEX_PART_DESCENDING = 1,
+    /* CAST(.. AS type ARRAY), of one part at most: the UNIQUE or ORDERED index is multi-valued. The
+     * part's hidden column lists the row's whole keys (row/key_list.h), and each has an entry. */
+    INDEX_PART_ARRAY = 2,
+};
 
 struct index_part {
     uint16_t column;       /* index into columns */
@@ -92,6 +97,24 @@ struct index_definition {
     uint64_t hidden_table_id; /* UNIQUE: the table that holds its entries; 0 otherwise */
     struct slice comment;
 };
+
+/* The part that makes the index multi-valued, or -1. */
+static inline int32_t index_array_part(const struct index_definition *index) {
+    for (int32_t i = 0; i < index->part_count; i++)
+        if (index->parts[i].flags & INDEX_PART_ARRAY) return i;
+    return -1;
+}
+static inline bool index_is_multi_valued(const struct index_definition *index) {
+    return index_array_part(index) >= 0;
+}
+/* A row has several entries, which one column lists: FULLTEXT and multi-valued indexes. */
+static inline bool index_has_key_list(const struct index_definition *index) {
+    return index->kind == INDEX_INVERTED || index_is_multi_valued(index);
+}
+static inline uint16_t index_list_column(const struct index_definition *index) {
+    int32_t part = index_array_part(index);
+    return index->parts[part < 0 ? 0 : part].column;
+}
 
 /* A condition that the table's rows meet. */
 struct check_definition {
@@ -213,7 +236,8 @@ uint32_t table_visible_column_count(const struct table_definition *table);
 void table_add_row_id(struct table_definition *table, struct arena *arena);
 /* The hidden table of a UNIQUE index: its columns are the index's columns, then the base's primary
  * key columns that are not among them; its primary key the index's parts. A row whose key holds a
- * NULL has no entry there. *base_columns_out[i] is the base column of hidden column i. */
+ * NULL has no entry there. *base_columns_out[i] is the base column of hidden column i. That of a
+ * multi-valued index has one column, which holds one key of the list. */
 struct table_definition *table_of_unique_index(const struct table_definition *table, uint32_t index,
                                                struct arena *arena,
                                                const uint16_t **base_columns_out);

@@ -94,6 +94,11 @@ MUST_USE enum status bind_expression(const struct bind_input *input, const struc
 MUST_USE enum status bind_row_expression(const struct bind_input *input,
                                          const struct table_definition *definition,
                                          struct slice text, struct expr **expr_out);
+/* The elements' type of CAST(.. AS type ARRAY); 1235 for one that no index takes. */
+MUST_USE enum status bind_array_type(const struct ast_type *ast, struct arena *arena,
+                                     struct diagnostics *diagnostics, struct column_type *type_out);
+/* 1235 for such a cast that is no key part. */
+MUST_USE enum status bind_refuse_array(struct diagnostics *diagnostics);
 /* The value of a literal: digits or the string's bytes in `text`, borrowed. For lifted ones: what
  * the parameter is. */
 struct value bind_literal_value(enum ast_literal_kind kind, uint64_t integer, struct slice text,

@@ -1,4 +1,4 @@
-/* bound.c: names of bound columns, for messages and EXPLAIN. */
+/* bound.c: look-ups in a bound table. */
 #include "sql/bind/bound.h"
 
 struct slice bound_column_name(const struct bound_table *table, uint32_t column) {
@@ -12,4 +12,10 @@ struct slice bound_column_name(const struct bound_table *table, uint32_t column)
     case BOUND_CTE: return table->column_names[column];
     }
     UNREACHABLE();
+}
+
+const struct bound_array *bound_array_of(const struct bound_table *table, uint32_t index) {
+    const struct bound_array *array = table->arrays;
+    while (array != NULL && array->index != index) array = array->next;
+    return array;
 }

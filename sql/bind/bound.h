@@ -83,6 +83,15 @@ struct bound_cte {
     const struct slice *column_names;
 };
 
+/* A multi-valued index whose array a condition may search. */
+struct bound_array {
+    uint32_t index; /* place in definition->indexes */
+    const struct expr *document;
+    struct column_type element;
+    const struct key_layout *keys; /* the index's, with an element in place of the array */
+    const struct bound_array *next;
+};
+
 struct bound_table {
     enum bound_table_kind kind;
     uint32_t number; /* unique in the statement, from 0, in order of appearance */
@@ -101,6 +110,7 @@ struct bound_table {
     const struct slice *column_names;       /* DERIVED, VIEW, CTE, JSON */
     const struct column_type *column_types; /* JSON */
     struct bound_column **columns;          /* BOUND-1 */
+    const struct bound_array *arrays;       /* BASE */
     enum lock_mode lock_mode; /* FOR UPDATE, FOR SHARE, or of UPDATE and DELETE targets */
     enum wait_policy wait_policy;
     const struct partition_set *partitions; /* PARTITION (p0, ..) in FROM; NULL: all */
@@ -114,6 +124,8 @@ struct bound_table {
 static inline bool bound_is_temporary(const struct bound_table *table) {
     return table->base != NULL && (table->base->definition->options & TABLE_TEMPORARY) != 0;
 }
+/* NULL: no condition can use the index. */
+const struct bound_array *bound_array_of(const struct bound_table *table, uint32_t index);
 struct slice bound_column_name(const struct bound_table *table, uint32_t column);
 
 enum bound_from_kind { FROM_TABLE, FROM_JOIN };

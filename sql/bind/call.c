@@ -54,6 +54,7 @@ static enum status call_scalar(struct binder *binder, const struct function *fun
     number_state(binder, expr);
     struct function_call call = bind_call_of(binder, expr);
     *out = expr;
+    if (function->flags & FUNCTION_IS_TRUTH) bind_array_search(binder, expr);
     return function->resolve(&call);
 }
 

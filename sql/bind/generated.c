@@ -30,6 +30,16 @@ static bool has_generated(const struct table_definition *definition) {
     return false;
 }
 
+static enum status bind_generated_value(struct binder *binder, const struct table_definition *table,
+                                        uint32_t column, struct expr **out) {
+    for (uint32_t i = 1; i < table->index_count; i++) {
+        const struct index_definition *index = &table->indexes[i];
+        if (index_is_multi_valued(index) && index_list_column(index) == column)
+            return bind_array_keys(binder, table, index, out);
+    }
+    return bind_stored_text(binder, table->columns[column].default_text, out);
+}
+
 enum status bind_generated(struct binder *binder, struct bound_table *table, uint8_t *changed,
                            struct bound_generated *out) {
     const struct table_definition *definition = table->base->definition;
@@ -42,7 +52,7 @@ enum status bind_generated(struct binder *binder, struct bound_table *table, uin
         const struct column_definition *column = &definition->columns[i];
         struct expr *value;
         if ((column->options & COLUMN_GENERATED) == 0) continue;
-        status = bind_stored_text(binder, column->default_text, &value);
+        status = bind_generated_value(binder, definition, i, &value);
         if (status != STATUS_OK) break;
         const struct bound_assignment set = {i, value};
         *BIND_PUSH(binder->arena, &out->all, &out->all_count) = set;
@@ -89,6 +99,7 @@ enum status bind_row_expression(const struct bind_input *input,
 static bool is_indexed(const struct table_definition *definition, uint32_t column) {
     for (uint32_t i = 0; i < definition->index_count; i++) {
         const struct index_definition *index = &definition->indexes[i];
+        if (index_has_key_list(index) && index_list_column(index) == column) return false;
         for (uint32_t p = 0; p < index->part_count; p++)
             if (index->parts[p].column == column) return true;
     }
@@ -123,15 +134,15 @@ static struct bind_computed *computed_of(struct binder *binder, const struct bou
     return made;
 }
 
-/* The column's expression over the table's own columns; NULL: another one than the statement's. */
-static const struct expr *bind_about_table(struct binder *binder, struct bound_table *table,
-                                           uint32_t column) {
+const struct bind_computed *bind_computed_of(struct binder *binder, struct bound_table *table,
+                                             uint32_t column) {
     struct bind_computed *computed = computed_of(binder, table, column);
     struct scope scope;
     struct expr *bound;
-    bool is_known = computed->expr != NULL || computed->ast == NULL;
-    if (is_known || !is_read(table, computed->ast)) return computed->expr;
     const struct ast_expr *ast = computed->ast;
+    if (computed->expr != NULL) return computed;
+    if (ast == NULL || !is_read(table, ast)) return NULL;
+    if (ast_is_array_cast(ast)) ast = ast->args[0];
     scope_open(binder, &scope, NULL);
     scope.tables = &table;
     scope.table_count = 1;
@@ -139,7 +150,7 @@ static const struct expr *bind_about_table(struct binder *binder, struct bound_t
     scope_close(binder, &scope);
     if (status != STATUS_OK) return NULL;
     computed->expr = bound;
-    return bound;
+    return computed;
 }
 
 /* Does the column hold just what the expression gives? */
@@ -152,9 +163,7 @@ static bool keeps_values(const struct column_type *column, const struct expr *ex
            column_type_is_unsigned(column) == column_type_is_unsigned(type);
 }
 
-/* The statement's expression with the values that its parameters have now, where the column's has
- * constants of the same value: then the plan is for these values alone. */
-static struct expr *with_values(struct binder *binder, struct expr *expr, const struct expr *own) {
+struct expr *bind_with_values(struct binder *binder, struct expr *expr, const struct expr *own) {
     const struct value *parameters = binder->input->parameters;
     if (expr->kind == EXPR_PARAMETER && own->kind == EXPR_CONSTANT && parameters != NULL) {
         const struct value *value = &parameters[expr->ordinal];
@@ -170,7 +179,7 @@ static struct expr *with_values(struct binder *binder, struct expr *expr, const 
     *copy = *expr;
     copy->args = args;
     for (uint32_t i = 0; i < expr->arg_count; i++)
-        args[i] = with_values(binder, expr->args[i], own->args[i]);
+        args[i] = bind_with_values(binder, expr->args[i], own->args[i]);
     return copy;
 }
 
@@ -182,10 +191,11 @@ static struct expr *column_for(struct binder *binder, struct bound_table *table,
         bool is_candidate = (column->options & COLUMN_GENERATED) != 0 &&
                             keeps_values(&column->type, expr) && is_indexed(definition, i);
         if (!is_candidate) continue;
-        const struct expr *own = bind_about_table(binder, table, i);
-        if (own == NULL) continue;
+        const struct bind_computed *computed = bind_computed_of(binder, table, i);
+        if (computed == NULL) continue;
+        const struct expr *own = computed->expr;
         uint8_t is_for_values = binder->statement->is_for_values;
-        if (expr_equal(own, with_values(binder, expr, own)))
+        if (expr_equal(own, bind_with_values(binder, expr, own)))
             return bind_column_of(binder, table, i);
         binder->statement->is_for_values = is_for_values;
     }

@@ -1,4 +1,5 @@
 sources = files(
+    'array.c',
     'bind.c',
     'bound.c',
     'call.c',

@@ -579,7 +579,8 @@ static struct column_type text_cast_type(const struct expr *arg, const struct co
 }
 
 enum status bind_cast(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
-    if (ast->cast.is_array || ast->cast.has_time_zone) {
+    if (ast->cast.is_array) return bind_refuse_array(binder->diagnostics);
+    if (ast->cast.has_time_zone) {
         return diagnostics_unsupported(binder->diagnostics, "CAST of this form");
     }
     struct expr *arg;

@@ -384,6 +384,18 @@ MUST_USE enum status bind_generated(struct binder *binder, struct bound_table *t
 /* The generated column that an index has for the expression; the expression itself when there is
  * none, or where no index matters. */
 struct expr *bind_indexed(struct binder *binder, struct expr *expr);
+/* The expression of a generated column, or what it casts to an array, over the table's own columns;
+ * NULL: the statement does not read them. */
+const struct bind_computed *bind_computed_of(struct binder *binder, struct bound_table *table,
+                                             uint32_t column);
+/* The statement's expression with the values that its parameters have now, where `own` has
+ * constants of the same value: then the plan is for these values alone. */
+struct expr *bind_with_values(struct binder *binder, struct expr *expr, const struct expr *own);
+/* bind/array.c: what a row that is written has in the list of a multi-valued index. */
+MUST_USE enum status bind_array_keys(struct binder *binder, const struct table_definition *table,
+                                     const struct index_definition *index, struct expr **out);
+/* When the call searches an array, its table gets to know its multi-valued indexes. */
+void bind_array_search(struct binder *binder, struct expr *call);
 /* Of an UPDATE's target, when all its assignments are known. */
 MUST_USE enum status bind_target_generated(struct binder *binder, struct bound_target *target);
 

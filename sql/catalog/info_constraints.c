@@ -13,8 +13,8 @@
 /* Primary and unique keys; a hidden row id is none. */
 static bool is_constraint(const struct table_definition *definition, uint32_t place) {
     const struct index_definition *index = &definition->indexes[place];
-    if (index->state != INDEX_PUBLIC || index->kind == INDEX_ORDERED) return false;
-    return index->kind == INDEX_UNIQUE || table_row_id_column(definition) < 0;
+    if (index->state != INDEX_PUBLIC) return false;
+    return index->kind == INDEX_UNIQUE || (place == 0 && table_row_id_column(definition) < 0);
 }
 
 /* ---- KEY_COLUMN_USAGE ---- */

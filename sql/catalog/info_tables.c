@@ -378,9 +378,9 @@ static enum status row_of_part(struct info_row *row, const struct table *base, u
     info_text(row, index->name);
     put_part(row, definition, index, part);
     const struct table_statistics *statistics = is_read(row, 1) ? statistics_of(row, base) : NULL;
-    info_uint(row, statistics == NULL ? 0
-                   : is_full_text     ? statistics->rows
-                                      : statistics->distinct[place]);
+    info_uint(row, statistics == NULL          ? 0
+                   : index_has_key_list(index) ? statistics->rows
+                                               : statistics->distinct[place]);
     if (index->parts[part].prefix_chars == 0)
         info_null(row);
     else

@@ -8,6 +8,7 @@
 static bool index_begins_with(const struct index_definition *index, const uint16_t *columns,
                               uint16_t count) {
     if (index->part_count < count || index->state != INDEX_PUBLIC) return false;
+    if (index_has_key_list(index)) return false;
     for (uint16_t i = 0; i < count; i++)
         if (index->parts[i].column != columns[i] || index->parts[i].prefix_chars != 0) return false;
     return true;

@@ -123,6 +123,8 @@ static enum status check_node(const struct expression_check *check, const struct
     case AST_EXPR_ASSIGN:
     case AST_EXPR_SYSTEM_VARIABLE: return refuse(check, check->use->variable);
     case AST_EXPR_CALL: return check_call(check, expr);
+    case AST_EXPR_CAST:
+        if (expr->cast.is_array) return bind_refuse_array(check->table->diagnostics);
     }
     return STATUS_OK;
 }
@@ -183,15 +185,33 @@ static enum status check_column(struct ddl_table *table, const struct table_defi
 
 /* ---- key parts ---- */
 
+/* Of CAST(document AS type ARRAY); empty: the text is another expression. */
+static struct slice array_document(struct ddl_table *table, struct slice text) {
+    struct parse_input input = {.text = text};
+    struct parse_result result;
+    struct buffer document = buffer_of(table->arena);
+    if (parse_expression(table->arena, &input, &result) == STATUS_OK &&
+        ast_is_array_cast(result.expr))
+        ast_print_expr(&document, result.expr->args[0]);
+    return buffer_slice(&document);
+}
+
 /* The column gets the type that the expression has now. */
 static enum status check_part(struct ddl_table *table, const struct table_definition *old,
                               struct slice key, struct column_definition *column) {
     const struct expression_check check = {table, old, &of_key, ddl_text(table, key), COLUMNS_MAX};
     struct expr *bound;
     if (ddl_full_text_made(column)) return STATUS_OK;
-    enum status status = check_text(&check, column->default_text);
-    if (status == STATUS_OK) status = bind_text(table, column->default_text, &bound);
+    struct slice document = array_document(table, column->default_text);
+    struct slice text = document.size > 0 ? document : column->default_text;
+    enum status status = check_text(&check, text);
+    if (status == STATUS_OK) status = bind_text(table, text, &bound);
     if (status != STATUS_OK) return status;
+    if (document.size > 0) {
+        column->type = (struct column_type){
+            .kind = COLUMN_LONGBLOB, .length = UINT32_MAX, .collation = COLLATION_BINARY};
+        return STATUS_OK;
+    }
     column->type = ddl_stored_type(&bound->type);
     if (column->type.kind == COLUMN_JSON)
         return diagnostics_error(table->diagnostics,
@@ -233,6 +253,10 @@ enum status ddl_expressions_check(struct ddl_table *table, const struct table_de
         status = check_column(table, old, i);
     for (uint32_t i = 0; i < table->index_count; i++) {
         const struct index_definition *index = &table->indexes[i];
+        bool is_unique_list = index->kind == INDEX_UNIQUE && index_is_multi_valued(index);
+        if (status == STATUS_OK && is_unique_list && ddl_is_temporary(&table->definition))
+            return diagnostics_unsupported(table->diagnostics,
+                                           "a unique multi-valued index of a temporary table");
         for (uint32_t p = 0; p < index->part_count && status == STATUS_OK; p++) {
             if (!ddl_part_is_expression(&index->parts[p])) continue;
             uint32_t number = index->parts[p].column - EXPRESSION_PLACE;

@@ -92,6 +92,24 @@ static enum status part_make(struct ddl_table *table, const struct ast_key *key,
     return part_prefix(table, &table->columns[place], ast->length, &out->prefix_chars);
 }
 
+/* Part `at` is CAST(.. AS type ARRAY); the type of its elements. */
+static enum status part_array(struct ddl_table *table, const struct ast_key_part *ast,
+                              struct index_part *parts, uint32_t at, struct column_type *type_out) {
+    struct diagnostics *diagnostics = table->diagnostics;
+    if (ast->has_order)
+        return diagnostics_error(diagnostics, ER_WRONG_USAGE, "multi-valued index",
+                                 "explicit index order");
+    for (uint32_t i = 0; i < at; i++)
+        if (parts[i].flags & INDEX_PART_ARRAY)
+            return diagnostics_unsupported(diagnostics,
+                                           "more than one multi-valued key part per index");
+    parts[at].flags = INDEX_PART_ARRAY;
+    enum status status = bind_array_type(ast->expr->cast.type, table->arena, diagnostics, type_out);
+    if (status != STATUS_OK || column_type_key_bytes(type_out, 0) > 0) return status;
+    return diagnostics_error(diagnostics, ER_WRONG_KEY_COLUMN_FUNCTIONAL_INDEX,
+                             ddl_text(table, ddl_part_column(table, &parts[at])->default_text));
+}
+
 static enum status parts_make(struct ddl_table *table, const struct ast_key *key,
                               struct index_part **out) {
     uint64_t bytes = 0;
@@ -99,14 +117,19 @@ static enum status parts_make(struct ddl_table *table, const struct ast_key *key
         return diagnostics_error(table->diagnostics, ER_TOO_MANY_KEY_PARTS, KEY_PARTS_MAX);
     struct index_part *parts = arena_array(table->arena, struct index_part, key->parts.count);
     for (uint32_t i = 0; i < key->parts.count; i++) {
-        enum status status = part_make(table, key, &key->parts.items[i], &parts[i]);
+        const struct ast_key_part *ast = &key->parts.items[i];
+        enum status status = part_make(table, key, ast, &parts[i]);
         if (status != STATUS_OK) return status;
         const struct column_definition *column = ddl_part_column(table, &parts[i]);
         for (uint32_t j = 0; j < i; j++)
             if (parts[j].column == parts[i].column)
                 return diagnostics_error(table->diagnostics, ER_DUP_FIELDNAME,
                                          ddl_text(table, column->name));
-        bytes += column_type_key_bytes(&column->type, parts[i].prefix_chars);
+        struct column_type type = column->type;
+        if (ast->expr != NULL && ast_is_array_cast(ast->expr))
+            status = part_array(table, ast, parts, i, &type);
+        if (status != STATUS_OK) return status;
+        bytes += column_type_key_bytes(&type, parts[i].prefix_chars);
     }
     if (bytes > KEY_BYTES_MAX)
         return diagnostics_error(table->diagnostics, ER_TOO_LONG_KEY, KEY_BYTES_MAX);

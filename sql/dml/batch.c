@@ -16,7 +16,7 @@
 
 #define BATCH_ROWS_MAX        1000
 #define BATCH_BYTES_MAX       ((size_t)1 << 20)
-#define BATCH_WORDS_BYTES_MAX ((size_t)1 << 17) /* with a full-text index */
+#define BATCH_LISTS_BYTES_MAX ((size_t)1 << 17) /* with a full-text or multi-valued index */
 #define PIECE_FIRST           8                 /* rows that are tried behind a duplicate */
 
 void dml_batch_open(struct dml_batch *batch, struct execution *execution,
@@ -32,16 +32,16 @@ void dml_batch_add(struct dml_batch *batch, const struct row_write *write) {
     batch->bytes += write->row.size + write->old_row.size;
 }
 
-/* Each word of a row is an entry of its own, and a shard takes a batch in one step. */
-static bool has_words(const struct table *table) {
+/* Each word or element of a row is an entry of its own, and a shard takes a batch in one step. */
+static bool has_key_lists(const struct table *table) {
     for (uint32_t i = 1; i < table->definition->index_count; i++)
-        if (table->definition->indexes[i].kind == INDEX_INVERTED) return true;
+        if (index_has_key_list(&table->definition->indexes[i])) return true;
     return false;
 }
 
 bool dml_batch_is_full(const struct dml_batch *batch) {
     if (batch->count >= BATCH_ROWS_MAX || batch->bytes >= BATCH_BYTES_MAX) return true;
-    return batch->bytes >= BATCH_WORDS_BYTES_MAX && has_words(batch->table);
+    return batch->bytes >= BATCH_LISTS_BYTES_MAX && has_key_lists(batch->table);
 }
 
 /* ---- duplicates ---- */
@@ -52,6 +52,7 @@ static void print_key(struct execution *execution, const struct txn_error *error
     for (uint32_t i = 0; i < index->part_count; i++) {
         uint32_t column = index->parts[i].column;
         struct value value = row_value(error->table->layout, error->row, column, execution->arena);
+        if (index->parts[i].flags & INDEX_PART_ARRAY) value = dml_array_shown(execution, error);
         struct slice text =
             value_is_null(&value)
                 ? SLICE_LITERAL("NULL")

@@ -283,6 +283,17 @@ static enum status check_row(struct insertion *insertion, const struct value *co
     return dml_check_row(insertion->execution, &insertion->plan->checks, insertion->values);
 }
 
+static enum status encode(struct insertion *insertion, struct slice *row_out) {
+    const struct table *table = insertion->table;
+    struct buffer bytes = buffer_of(insertion->batch.arena);
+    enum status status = STATUS_OK;
+    if (insertion->plan->generated.count > 0)
+        status = dml_arrays_complete(table, insertion->values, insertion->execution->eval->arena);
+    buffer_reserve(&bytes, row_size_max(table->layout, insertion->values));
+    if (status == STATUS_OK) status = row_encode(table->layout, insertion->values, &bytes, row_out);
+    return status == STATUS_OK ? STATUS_OK : exec_refused(insertion->execution, status);
+}
+
 static enum status finish_row(struct insertion *insertion) {
     bool is_given =
         insertion->counter_column >= 0 && insertion->is_given[insertion->counter_column];
@@ -305,10 +316,8 @@ static enum status finish_row(struct insertion *insertion) {
         if (value_to_uint(own, &number) == STATUS_OK) insertion->last_counter = number;
     }
     struct row_write write = {.kind = ROW_INSERT};
-    struct buffer bytes = buffer_of(insertion->batch.arena);
-    buffer_reserve(&bytes, row_size_max(insertion->table->layout, insertion->values));
-    status = row_encode(insertion->table->layout, insertion->values, &bytes, &write.row);
-    if (status != STATUS_OK) return exec_refused(insertion->execution, status);
+    status = encode(insertion, &write.row);
+    if (status != STATUS_OK) return status;
     status = dml_check_partition(insertion->execution, insertion->plan->table, write.row);
     if (status == STATUS_OK) dml_batch_add(&insertion->batch, &write);
     return status == STATUS_END ? STATUS_OK : status;
@@ -343,10 +352,7 @@ static enum status redraw_row(struct insertion *insertion, struct row_write *wri
     if (status == STATUS_OK) status = fit_generated(insertion, generated);
     if (status != STATUS_OK) return status;
     insertion->last_counter = generated;
-    struct buffer bytes = buffer_of(insertion->batch.arena);
-    buffer_reserve(&bytes, row_size_max(insertion->table->layout, insertion->values));
-    status = row_encode(insertion->table->layout, insertion->values, &bytes, &write->row);
-    return status == STATUS_OK ? STATUS_OK : exec_refused(insertion->execution, status);
+    return encode(insertion, &write->row);
 }
 
 /* They follow each other, as those of before did. */

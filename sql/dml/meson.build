@@ -1,4 +1,5 @@
 sources = files(
+    'array.c',
     'batch.c',
     'check.c',
     'copy.c',

@@ -91,6 +91,9 @@ static enum status encode(struct execution *execution, struct dml_update *update
     enum status generated = dml_generate(execution, table->definition, update->generated,
                                          update->on_null, update->values);
     if (generated != STATUS_OK) return generated;
+    if (update->generated->all_count > 0)
+        generated = dml_arrays_complete(table, update->values, execution->eval->arena);
+    if (generated != STATUS_OK) return exec_refused(execution, generated);
     struct buffer bytes = buffer_of(execution->arena);
     buffer_reserve(&bytes, row_size_max(layout, update->values));
     enum status status = row_encode(layout, update->values, &bytes, &update->row);

@@ -77,6 +77,17 @@ MUST_USE enum status dml_check_row(struct execution *execution, const struct bou
 MUST_USE enum status dml_check_partition(struct execution *execution,
                                          const struct bound_table *table, struct slice row);
 
+/* ---- multi-valued indexes (dml/array.c) ---- */
+
+/* Last before a row is encoded: its lists of keys get what their indexes' other parts hold now.
+ * TOO_LARGE and INVALID as row_encode. */
+MUST_USE enum status dml_arrays_complete(const struct table *table, struct value *values,
+                                         struct arena *arena);
+/* The spec's positions become those of all rows that have a key in common with this one. */
+void dml_array_positions(struct slice row, struct arena *arena, struct scan_spec *spec);
+/* The array of the row that was refused, for the message. */
+struct value dml_array_shown(struct execution *execution, const struct txn_error *error);
+
 /* ---- triggers (dml/trigger.c) ---- */
 
 /* Triggers run for this statement: rows are written one by one. */

@@ -398,6 +398,8 @@ static enum status child_update(struct dml_relations *relations, const struct re
             parent == NULL ? value_null()
                            : row_value(relations->table->layout, parent->row,
                                        relation->parent_columns[i], arena);
+    enum status status = dml_arrays_complete(relation->child, values, arena);
+    if (status != STATUS_OK) return status;
     struct buffer bytes = buffer_of(arena);
     buffer_reserve(&bytes, row_size_max(layout, values));
     write->kind = ROW_UPDATE;

@@ -6,7 +6,7 @@
  *
  *   (DML-SETTLE-1) The old row may be gone when it is read (deleted meanwhile): the insert is tried
  *       again.
- *   (DML-SETTLE-2) A new row may meet several old ones, one an index: REPLACE goes on until the
+ *   (DML-SETTLE-2) A new row may meet several old ones, one a key: REPLACE goes on until the
  *       insert succeeds.
  *   (DML-SETTLE-3) ON DUPLICATE KEY UPDATE changes the first one met; if that meets another, it is
  *       error 1062.
@@ -21,19 +21,25 @@ enum dml_duplicate insertion_on_duplicate(const struct bound_insert *plan) {
     return plan->is_ignore ? DUPLICATE_IGNORE : DUPLICATE_ERROR;
 }
 
+static void key_position(struct slice row, struct arena *arena, struct scan_spec *spec) {
+    struct buffer key = buffer_of(arena), positions = buffer_of(arena);
+    key_of_row(spec->table->index_keys[spec->index], row, &key);
+    scan_add_point(&positions, buffer_slice(&key));
+    spec->position_kind = POSITION_POINTS;
+    spec->positions = buffer_slice(&positions);
+    spec->position_count = 1;
+}
+
 /* NOT_FOUND: (DML-SETTLE-1). The row's bytes are in the execution's arena. */
 static enum status read_old_row(struct insertion *insertion, struct slice row, uint32_t index,
                                 struct slice *old_out) {
     struct execution *execution = insertion->execution;
-    struct buffer key = buffer_of(execution->arena), positions = buffer_of(execution->arena);
-    key_of_row(insertion->table->index_keys[index], row, &key);
-    scan_add_point(&positions, buffer_slice(&key));
-    struct scan_spec spec = {.table = insertion->table,
-                             .index = index,
-                             .position_kind = POSITION_POINTS,
-                             .positions = buffer_slice(&positions),
-                             .position_count = 1,
-                             .lock_mode = LOCK_EXCLUSIVE};
+    struct scan_spec spec = {
+        .table = insertion->table, .index = index, .lock_mode = LOCK_EXCLUSIVE};
+    if (index_is_multi_valued(&insertion->table->definition->indexes[index]))
+        dml_array_positions(row, execution->arena, &spec);
+    else
+        key_position(row, execution->arena, &spec);
     struct scan *scan;
     enum status status = scan_open(execution->context->txn, &spec, execution->arena, &scan);
     if (status != STATUS_OK) return exec_refused(execution, status);

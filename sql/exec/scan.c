@@ -83,7 +83,7 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
                              .locks_ranges = 1,
                              .is_collected = plan->is_grouped || plan->is_top,
                              .flags = scan_flags(plan),
-                             .order = run->order,
+                             .order = plan->path->array != NULL ? SCAN_ANY_ORDER : run->order,
                              .extent = SCAN_PART};
     if (plan->is_whole_statement && execution->context->statement_extent) {
         spec.extent = SCAN_WHOLE_STATEMENT;

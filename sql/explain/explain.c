@@ -57,6 +57,7 @@ bool explain_is_point(const struct access_path *path) {
 bool explain_is_reference(const struct access_path *path) {
     for (uint32_t i = 0; i < path->part_count; i++) {
         if (!path->parts[i].is_points || path->parts[i].interval_count != 1) return false;
+        if (path->parts[i].intervals[0].flags & ACCESS_SEVERAL) return false;
     }
     return path->part_count > 0;
 }

@@ -94,8 +94,10 @@ static void print_index(struct report *report, const struct plan_scan *scan,
     if (path->part_count == 0) return;
     begin(report, "used_key_parts", '[');
     for (uint32_t i = 0; i < path->part_count; i++) {
-        uint32_t column = definition->indexes[path->index].parts[i].column;
-        put_text(report, NULL, definition->columns[column].name);
+        const struct column_definition *column =
+            &definition->columns[definition->indexes[path->index].parts[i].column];
+        put_text(report, NULL,
+                 column->options & COLUMN_HIDDEN ? column->default_text : column->name);
     }
     end(report, ']');
     put_text(report, "key_length",

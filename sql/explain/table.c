@@ -39,7 +39,9 @@ uint32_t explain_key_bytes(const struct access_path *path) {
     for (uint32_t i = 0; i < path->part_count; i++) {
         const struct index_part *part = &definition->indexes[path->index].parts[i];
         const struct column_type *type = &definition->columns[part->column].type;
-        bytes += key_part_bytes(type, part->prefix_chars) + (column_type_is_nullable(type) ? 1 : 0);
+        bytes += column_type_is_nullable(type) ? 1 : 0;
+        if (part->flags & INDEX_PART_ARRAY) type = &path->array->element;
+        bytes += key_part_bytes(type, part->prefix_chars);
     }
     return bytes;
 }

@@ -134,7 +134,7 @@ struct expr {
         };
         struct { /* CALL */
             const struct function *function;
-            const struct json_column *json_column; /* of JSON_VALUE; NULL: of others */
+            const struct json_column *json_column; /* of JSON_VALUE and casts to arrays */
         };
         struct slice name; /* VARIABLE, ROUTINE; CAST_BESIDE: of the operation */
     };

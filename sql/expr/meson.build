@@ -13,6 +13,7 @@ sources = files(
     'function_read.c',
     'in_set.c',
     'json_args.c',
+    'json_array_key.c',
     'json_column.c',
     'json_path.c',
     'json_table.c',

@@ -366,7 +366,7 @@ struct ast_key *build_index_head(struct parser *p, int kind, const struct key_na
 struct key_name *build_key_name(struct parser *p, struct slice name, int method);
 struct ast_key_part *build_key_part(struct parser *p, struct slice column, uint64_t length);
 struct ast_key_parts *build_key_parts(struct parser *p, struct ast_key_parts *list,
-                                      const struct ast_key_part *part, int descending);
+                                      const struct ast_key_part *part);
 struct ast_reference *build_reference(struct parser *p, const struct ast_name *table,
                                       const struct ast_identifiers *columns);
 struct ast_option *build_option(struct parser *p, int kind, struct slice value);

@@ -159,11 +159,10 @@ struct ast_key_part *build_key_part(struct parser *p, struct slice column, uint6
 }
 
 struct ast_key_parts *build_key_parts(struct parser *p, struct ast_key_parts *list,
-                                      const struct ast_key_part *part, int descending) {
+                                      const struct ast_key_part *part) {
     if (list == NULL) list = build_new(p, struct ast_key_parts);
     struct ast_key_part *added = build_push(p, list, sizeof(*added));
     *added = *part;
-    added->descending = descending;
     return list;
 }
 

@@ -351,6 +351,9 @@ struct ast_type {
     struct ast_identifiers values; /* of ENUM and SET */
 };
 
+static inline bool ast_is_array_cast(const struct ast_expr *expr) {
+    return expr->kind == AST_EXPR_CAST && expr->cast.is_array;
+}
 /* The operator or word of an expression kind, lower case; never NULL. */
 const char *ast_expr_text(enum ast_expr_kind kind);
 /* "SECOND", "DAY_HOUR" ...; never NULL. */

@@ -35,6 +35,7 @@ struct ast_key_part {
     uint32_t length;       /* of a prefix; 0: whole */
     struct ast_expr *expr; /* functional part: column is empty */
     bool descending;
+    bool has_order; /* ASC or DESC is written */
 };
 
 struct ast_key_parts {

@@ -5,6 +5,7 @@
  *   c IN (e, ..)                     points
  *   c < e, c BETWEEN e AND f, ..     one range
  *   c LIKE 'abc%'                    one range
+ *   e MEMBER OF (c) and its kin      points, of the array part of a multi-valued index
  *   any of these OR any of these     the list of both, when all are about the same column
  *   (c, d) IN ((e, f), ..)           points; those of two parts of one index go in pairs
  *   (a = e AND b = f) OR (..) OR ..  a path of its own for each arm; so is (a, b) > (e, f), which
@@ -14,11 +15,15 @@
  *       order. Text must be compared in the column's own collation.
  *   (ACCESS-5) Of several conjuncts about one part, points win over ranges; two half-open ranges
  *       are joined into one. What is not taken stays a filter.
+ *   (ACCESS-6) A multi-valued index serves only where its array is searched: a row with an empty
+ *       array has no entry under its other parts. All conditions stay filters.
  */
 #include "sql/plan/access.h"
 
 #include "row/text/collation.h"
 #include "sql/expr/full_text.h"
+#include "sql/expr/json_array_key.h"
+#include "sql/plan/cost.h"
 
 /* ---- one conjunct ---- */
 
@@ -177,6 +182,27 @@ static bool find_like(const struct access_input *input, const struct expr *expr,
     return true;
 }
 
+static bool find_elements(const struct access_input *input, const struct expr *expr,
+                          uint32_t column, struct found *found) {
+    const struct bound_array *array = input->table->arrays;
+    while (array != NULL &&
+           index_list_column(&input->table->base->definition->indexes[array->index]) != column)
+        array = array->next;
+    for (uint32_t document = 0; array != NULL && document < 2; document++) {
+        enum array_search search = json_array_search(expr, document);
+        if (search == ARRAY_SEARCH_NONE) continue;
+        const struct expr *wanted = expr->args[1 - document];
+        if (!json_array_is_same(array->document, expr->args[document]) || !is_known(wanted, input))
+            continue;
+        uint8_t flags = search == ARRAY_MEMBER_OF ? 0 : ACCESS_SEVERAL;
+        found_add(found, input,
+                  (struct access_interval){
+                      .low = wanted, .high = wanted, .flags = flags, .search = expr});
+        return true;
+    }
+    return false;
+}
+
 /* All that one condition says about one column; false: nothing that an index could use. */
 static bool find_intervals(const struct access_input *input, const struct expr *expr,
                            uint32_t column, struct found *found) {
@@ -187,6 +213,7 @@ static bool find_intervals(const struct access_input *input, const struct expr *
     case EXPR_BETWEEN: return find_between(input, expr, column, found);
     case EXPR_IS_NULL: return find_null(input, expr, column, found);
     case EXPR_LIKE: return find_like(input, expr, column, found);
+    case EXPR_CALL: return find_elements(input, expr, column, found);
     case EXPR_OR: break;
     default: return false;
     }
@@ -363,9 +390,47 @@ static struct access_path *path_from(const struct access_input *input, uint32_t 
     return path;
 }
 
+#define ELEMENT_SHARE 50.0 /* one in so many rows is supposed to have an element */
+
+/* Shards count no different keys of such an index, so each part is judged by itself. */
+static void array_estimate(struct access_path *path, const struct access_input *input) {
+    const struct index_definition *index = &path->table->definition->indexes[path->index];
+    const struct table_statistics *statistics = input->statistics;
+    double rows = statistics == NULL ? ROWS_SUPPOSED : MAX(1.0, (double)statistics->rows);
+    double scale = MAX(1.0, ROWS_SUPPOSED / rows), left = rows * scale;
+    for (uint32_t i = 0; i < path->used_columns; i++) {
+        double values = index->kind == INDEX_UNIQUE ? rows * scale : ELEMENT_SHARE;
+        if ((index->parts[i].flags & INDEX_PART_ARRAY) == 0)
+            values = scale * distinct_values(path->table, statistics, index->parts[i].column, rows);
+        left *= MIN(0.5, path->parts[i].interval_count / values);
+    }
+    path->weight = MAX(1.0, left);
+    path->rows = MAX(1.0, left / scale);
+}
+
+/* ACCESS-6 */
+static void path_take_array(struct access_path *path, const struct access_input *input,
+                            uint32_t part) {
+    path->covered = 0;
+    if (path->part_count > part) {
+        path->kind = ACCESS_RANGE;
+        path->array = bound_array_of(input->table, path->index);
+        array_estimate(path, input);
+        return;
+    }
+    path->kind = ACCESS_FULL;
+    path->part_count = path->used_columns = 0;
+    path_slots(path, input);
+    path_estimate(path, input);
+}
+
 static struct access_path *path_of_parts(const struct access_input *input, uint32_t index) {
     struct access_path *path = path_from(input, index, 0);
-    path_estimate(path, input);
+    int32_t array_part = index_array_part(&input->base->definition->indexes[index]);
+    if (array_part >= 0)
+        path_take_array(path, input, (uint32_t)array_part);
+    else
+        path_estimate(path, input);
     return path;
 }
 
@@ -390,6 +455,7 @@ static struct access_input arm_input(const struct access_input *input, struct ex
 
 static void path_add_arm(struct access_path *path, struct access_path *arm, uint32_t slot_words) {
     path->arms[path->arm_count++] = arm;
+    path->array = arm->array;
     path->rows += arm->rows;
     path->weight += arm->weight;
     if (arm->kind != ACCESS_POINT) path->kind = ACCESS_RANGE;
@@ -539,7 +605,7 @@ struct access_path *access_best(const struct access_input *input) {
 struct access_path *access_behind_first(const struct access_input *input, uint32_t index) {
     const struct index_definition *definition = &input->base->definition->indexes[index];
     bool is_usable = index_is_allowed(input, definition) && definition->part_count > 1 &&
-                     definition->kind != INDEX_INVERTED;
+                     !index_has_key_list(definition);
     struct access_path *path = is_usable ? path_from(input, index, 1) : NULL;
     if (path == NULL || path->part_count < 2) return NULL;
     path->skips = 1;
@@ -547,7 +613,8 @@ struct access_path *access_behind_first(const struct access_input *input, uint32
 }
 
 bool access_is_batched(const struct access_path *path) {
-    if (path->arm_count > 0 || path->match != NULL || path->skips) return false;
+    if (path->arm_count > 0 || path->match != NULL || path->array != NULL || path->skips)
+        return false;
     for (uint32_t i = 0; i < path->part_count; i++)
         if (!path->parts[i].is_points || path->parts[i].interval_count != 1) return false;
     return true;

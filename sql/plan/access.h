@@ -30,11 +30,13 @@ enum access_interval_flag {
     ACCESS_NULL_SAFE = 8, /* <=>: NULL is a point as well */
     ACCESS_LIKE = 16,     /* low is a LIKE pattern */
     ACCESS_NOT_NULL = 32, /* no bounds: all values but NULL */
+    ACCESS_SEVERAL = 64,  /* of a search: low is a document, which may have several elements */
 };
 struct access_interval {
     const struct expr *low, *high; /* NULL: no bound; the same expression twice: a point */
     uint8_t flags;
-    uint16_t escape; /* LIKE */
+    uint16_t escape;           /* LIKE */
+    const struct expr *search; /* of an array part: the condition; the point is one of its args */
 };
 
 bool access_interval_is_point(const struct access_interval *interval);
@@ -76,6 +78,7 @@ struct access_path {
     /* Or the entries of a search's words in an inverted index; of MATCH .. > x, where a row without
      * them may do, the comparison. */
     const struct expr *match, *match_above;
+    const struct bound_array *array; /* of a multi-valued index, unless it is read as a whole */
 };
 
 /* Paths whose size depends on values. */
@@ -115,7 +118,7 @@ bool access_share(const struct access_path *path, const struct access_input *inp
 bool access_is_batched(const struct access_path *path);
 /* Its entries have no order of rows. */
 static inline bool access_is_inverted(const struct access_path *path) {
-    return path->table->definition->indexes[path->index].kind == INDEX_INVERTED;
+    return index_has_key_list(&path->table->definition->indexes[path->index]);
 }
 
 /* POINT: the key is `lower`. Else keys from lower to below upper. */

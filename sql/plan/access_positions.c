@@ -11,6 +11,7 @@
 
 #include "row/convert.h"
 #include "sql/expr/full_text.h"
+#include "sql/expr/json_array_key.h"
 #include "sql/plan/access.h"
 
 #define POINTS_A_TURN 4096
@@ -24,6 +25,8 @@ struct maker {
     struct value *values; /* of the points chosen so far, one a part */
     struct access_position *positions;
     uint32_t count, capacity;
+    uint32_t element_count; /* that searches of an array have wanted so far */
+    bool is_whole; /* a search of an array that positions do not narrow, or too many would */
 };
 
 static void maker_add(struct maker *maker, const struct access_position *position) {
@@ -194,16 +197,41 @@ static enum status point_value(struct maker *maker, uint32_t part,
     return STATUS_OK;
 }
 
+static enum status make_part(struct maker *maker, uint32_t part, uint32_t place);
+
+/* A point for each element that a search of the array wants. */
+static enum status make_elements(struct maker *maker, uint32_t part,
+                                 const struct access_interval *interval) {
+    uint32_t document = interval->search->args[0] == interval->low ? 1 : 0;
+    struct array_wanted wanted;
+    enum status status = json_array_wanted(interval->search, document, maker->context, &wanted);
+    maker->is_whole |= wanted.is_any;
+    for (uint32_t i = 0; i < wanted.count && status == STATUS_OK && !maker->is_whole; i++) {
+        bool has_key = json_array_element(&maker->path->array->element, &wanted.items[i],
+                                          maker->arena, &maker->values[part]);
+        if (has_key && part + 1 == maker->path->part_count)
+            add_point(maker, part + 1);
+        else if (has_key)
+            status = make_part(maker, part + 1, 0);
+        maker->is_whole = MAX(maker->count, ++maker->element_count) > ACCESS_POSITIONS_MAX;
+        if (status == STATUS_OK && maker->element_count % POINTS_A_TURN == 0)
+            status = expr_pause(maker->context);
+    }
+    return status;
+}
+
 /* `place`: of the point that the part before has. */
 static enum status make_part(struct maker *maker, uint32_t part, uint32_t place) {
     const struct access_part *intervals = &maker->path->parts[part];
     bool is_last = part + 1 == maker->path->part_count;
     uint32_t from = intervals->is_paired ? place : 0;
     uint32_t to = intervals->is_paired ? place + 1 : intervals->interval_count;
-    for (uint32_t i = from; i < to; i++) {
+    for (uint32_t i = from; i < to && !maker->is_whole; i++) {
         const struct access_interval *interval = &intervals->intervals[i];
         enum status status;
-        if (intervals->is_points) {
+        if (interval->search != NULL) {
+            status = make_elements(maker, part, interval);
+        } else if (intervals->is_points) {
             bool is_empty;
             status = point_value(maker, part, interval, &is_empty);
             if (status == STATUS_OK && !is_empty && is_last) add_point(maker, part + 1);
@@ -305,6 +333,21 @@ static enum status make_path(struct maker *maker, const struct access_path *path
     return status;
 }
 
+/* Ranges of a multi-valued index's keys become those of its entries. */
+static void positions_to_entries(struct maker *maker) {
+    if (maker->is_whole) {
+        maker->count = 0;
+        maker_add(maker, &(struct access_position){.has_no_upper = true});
+        return;
+    }
+    for (uint32_t i = 0; i < maker->count; i++) {
+        struct access_position *at = &maker->positions[i];
+        struct key_range range =
+            key_list_entries((struct key_range){at->lower, at->upper}, maker->arena);
+        *at = (struct access_position){range.lower, range.upper, at->has_no_upper};
+    }
+}
+
 enum status access_find(const struct access_path *path, struct eval_context *context,
                         struct arena *arena, struct access_list *out) {
     struct maker maker = {.kind = path->kind,
@@ -318,8 +361,10 @@ enum status access_find(const struct access_path *path, struct eval_context *con
         const struct table_definition *definition = path->table->definition;
         maker.values =
             arena_array(arena, struct value, definition->indexes[path->index].part_count);
+        if (path->array != NULL) maker.keys = path->array->keys;
         enum status status = make_path(&maker, path);
         if (status != STATUS_OK) return status;
+        if (path->array != NULL) positions_to_entries(&maker);
     }
     positions_join(&maker);
     out->items = maker.positions;

@@ -27,7 +27,8 @@ static bool column_is_plain(const struct table_definition *table, uint32_t colum
     if (definition->type.kind == COLUMN_TIMESTAMP || definition->options != 0) return false;
     for (uint32_t i = 0; i < table->index_count; i++) {
         const struct index_definition *index = &table->indexes[i];
-        if (index->kind != INDEX_ORDERED && index_has_column(index, column)) return false;
+        bool is_of_shards = index->kind == INDEX_ORDERED && !index_is_multi_valued(index);
+        if (!is_of_shards && index_has_column(index, column)) return false;
     }
     const struct partitioning *partitioning = table->partitioning;
     for (uint32_t i = 0; partitioning != NULL && i < partitioning->column_count; i++)

@@ -25,6 +25,7 @@ static const struct index_part *entry_part(const struct table_definition *defini
 enum path_order plan_path_order(const struct access_path *path, uint32_t column, uint32_t *part) {
     const struct table_definition *definition = path->table->definition;
     const struct index_definition *index = &definition->indexes[path->index];
+    if (access_is_inverted(path)) return PATH_UNORDERED;
     while (*part < index->part_count && index->parts[*part].column != column &&
            part_is_single(path, *part))
         ++*part;

@@ -30,7 +30,7 @@ struct fragment_schema *fragment_schema_make(const struct table_definition *defi
     schema->definition = definition;
     schema->row = row_layout_of_table(definition, arena);
     for (uint32_t i = 0; i < count; i++) {
-        if (definition->indexes[i].kind == INDEX_INVERTED) continue;
+        if (index_has_key_list(&definition->indexes[i])) continue;
         parts[i] = key_layout_of_index(definition, i, schema->row, KEY_INDEX_PARTS, arena);
         entries[i] = parts[i];
         if (i > 0)

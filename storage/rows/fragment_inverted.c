@@ -18,7 +18,7 @@
 static struct inverted_keys keys_of(const struct fragment *fragment, uint32_t index,
                                     struct slice row) {
     const struct fragment_schema *schema = fragment->schema;
-    uint32_t column = schema->definition->indexes[index].parts[0].column;
+    uint32_t column = index_list_column(&schema->definition->indexes[index]);
     struct value list = row_value(schema->row, row, column, fragment->owner->arena);
     bool is_list = list.kind == VALUE_STRING;
     return (struct inverted_keys){.list = key_list_of(is_list ? value_slice(&list) : SLICE_EMPTY)};

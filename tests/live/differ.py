@@ -3,6 +3,7 @@
 
     indexes  a condition with and without indexes, ascending and descending, with LIMIT, as SELECT, UPDATE and DELETE, in joins
              (nets/indexes.py)
+    arrays   searches and changes of JSON arrays with and without a multi-valued index (nets/arrays.py)
     sqlite   generated queries and changes, against SQLite (nets/agreed.py)
     windows  generated window functions, against SQLite (nets/windows.py)
     rules    the same queries with rules of the planner switched off (nets/rules.py)
@@ -21,6 +22,7 @@ import pymysql
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "nets"), os.path.join(HERE, "lib")]
 from agreed import Agreed  # noqa: E402
+from arrays import Arrays  # noqa: E402
 from indexes import Difference, Indexes  # noqa: E402
 from known import KnownAnswers  # noqa: E402
 from large import Large  # noqa: E402
@@ -28,7 +30,7 @@ from live import Cluster  # noqa: E402
 from rules import Rules  # noqa: E402
 from windows import Windows  # noqa: E402
 
-NETS = (Indexes, Agreed, Rules, Large, Windows)
+NETS = (Indexes, Agreed, Rules, Large, Windows, Arrays)
 KNOWN = os.path.join(HERE, "nets", "differ.known")
 SHOWN_MAX = 20  # differences of a net
 

@@ -153,8 +153,12 @@ key_option ::= INVISIBLE. { p->key->visible = AST_NO; }
 key_option ::= ENGINE_ATTRIBUTE equal_opt text.
 key_option ::= SECONDARY_ENGINE_ATTRIBUTE equal_opt text.
 %type key_parts {struct ast_key_parts *}
-key_parts(A) ::= key_part(K) direction(D). { A = build_key_parts(p, NULL, K, D); }
-key_parts(A) ::= key_parts(A) COMMA key_part(K) direction(D). { build_key_parts(p, A, K, D); }
+key_parts(A) ::= ordered_part(K). { A = build_key_parts(p, NULL, K); }
+key_parts(A) ::= key_parts(A) COMMA ordered_part(K). { build_key_parts(p, A, K); }
+%type ordered_part {struct ast_key_part *}
+ordered_part(A) ::= key_part(A).
+ordered_part(A) ::= key_part(A) ASC. { A->has_order = true; }
+ordered_part(A) ::= key_part(A) DESC. { A->has_order = A->descending = true; }
 %type key_part {struct ast_key_part *}
 key_part(A) ::= ident(N). { A = build_key_part(p, N, 0); }
 key_part(A) ::= ident(N) LP number(L) RP. { A = build_key_part(p, N, L); }
