@@ -217,7 +217,7 @@ struct bound_window {
     uint32_t partition_count;
     struct bound_order *order;
     uint32_t order_count;
-    uint8_t is_range;  /* else the edges count rows */
+    uint8_t unit;      /* enum ast_frame_unit */
     uint8_t has_frame; /* one was written */
     struct bound_edge start, end;
 };

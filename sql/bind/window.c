@@ -98,13 +98,13 @@ static enum status check_distance(struct binder *binder, const struct bound_wind
                                   const struct bound_edge *edge) {
     struct diagnostics *diagnostics = binder->diagnostics;
     const struct expr *distance = edge->distance;
-    if (!window->is_range && edge->has_unit)
+    if (window->unit != AST_FRAME_RANGE && edge->has_unit)
         return diagnostics_error(diagnostics, ER_WINDOW_ROWS_INTERVAL_USE, window->name);
     bool is_constant = (distance->flags & EXPR_STATEMENT_CONSTANT) != 0 ||
                        distance->kind == EXPR_CONSTANT || distance->kind == EXPR_PARAMETER;
     if (!is_constant || (distance->flags & EXPR_HAS_SUBQUERY) != 0)
         return diagnostics_error(diagnostics, ER_WINDOW_RANGE_BOUND_NOT_CONSTANT, window->name);
-    if (!window->is_range) return STATUS_OK;
+    if (window->unit != AST_FRAME_RANGE) return STATUS_OK;
     const struct expr *key = window->order_count == 1 ? window->order[0].expr : NULL;
     if (key == NULL || (!is_temporal(key) && !is_numeric(key)))
         return diagnostics_error(diagnostics, ER_WINDOW_RANGE_FRAME_ORDER_TYPE, window->name);
@@ -141,15 +141,13 @@ static enum status check_kinds(struct binder *binder, const struct ast_frame *as
 
 static enum status bind_frame(struct binder *binder, const struct ast_frame *ast,
                               struct bound_window *window) {
-    window->is_range = 1;
+    window->unit = AST_FRAME_RANGE;
     window->start.kind = AST_BOUND_UNBOUNDED_PRECEDING;
     window->end.kind = AST_BOUND_CURRENT_ROW;
     if (ast == NULL) return STATUS_OK;
-    if (ast->unit == AST_FRAME_GROUPS)
-        return diagnostics_unsupported(binder->diagnostics, "GROUPS");
     if (ast->is_excluding) return diagnostics_unsupported(binder->diagnostics, "EXCLUDE");
     window->has_frame = 1;
-    window->is_range = ast->unit == AST_FRAME_RANGE;
+    window->unit = (uint8_t)ast->unit;
     enum status status = check_kinds(binder, ast, window->name);
     if (status == STATUS_OK) status = bind_edge(binder, &ast->start, window, &window->start);
     if (status == STATUS_OK) status = bind_edge(binder, &ast->end, window, &window->end);
@@ -207,7 +205,7 @@ static bool edges_equal(const struct bound_edge *a, const struct bound_edge *b) 
 
 static bool windows_equal(const struct bound_window *a, const struct bound_window *b) {
     bool is_same = a->partition_count == b->partition_count && a->order_count == b->order_count &&
-                   a->is_range == b->is_range && a->has_frame == b->has_frame &&
+                   a->unit == b->unit && a->has_frame == b->has_frame &&
                    edges_equal(&a->start, &b->start) && edges_equal(&a->end, &b->end);
     for (uint32_t i = 0; is_same && i < a->partition_count; i++) {
         is_same = expr_equal(a->partition[i], b->partition[i]);
@@ -489,7 +487,7 @@ enum side { SIDE_START, SIDE_END };
 
 static enum status finish_edge(struct binder *binder, const struct bound_window *window,
                                enum side side, struct bound_edge *edge) {
-    if (!window->is_range || edge->distance == NULL) return STATUS_OK;
+    if (window->unit != AST_FRAME_RANGE || edge->distance == NULL) return STATUS_OK;
     const struct bound_order *order = &window->order[0];
     bool is_descending = order->is_descending != 0;
     bool is_forward = (edge->kind == AST_BOUND_FOLLOWING) != is_descending;

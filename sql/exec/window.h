@@ -63,7 +63,7 @@ struct window_place {
 struct window_frame {
     const struct bound_window *window;
     uint64_t from, to;
-    uint64_t start_rows, end_rows; /* ROWS with a distance */
+    uint64_t start_rows, end_rows; /* ROWS and GROUPS with a distance */
     struct decimal limit;          /* RANGE: what a large one's value points to */
     struct window_cursor start, end;
 };

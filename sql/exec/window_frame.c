@@ -1,6 +1,7 @@
 /* exec/window_frame.c: which rows of the partition are in a row's frame?
  *
- * ROWS counts. RANGE ends at peers, or where the order key is further away than the distance: from
+ * ROWS counts rows, GROUPS groups of peers.
+ * RANGE ends at peers, or where the order key is further away than the distance: from
  * the row at hand a limit is computed once, and each row behind the edge's old place is compared
  * with it. Edges only rise, so all rows together are looked at twice.
  *
@@ -38,7 +39,7 @@ static enum status distance_open(struct execution *execution, const struct bound
     int order = -1;
     if (!value_is_number(&value) || value_compare(&value, &zero, &order) != STATUS_OK || order < 0)
         return tell_illegal(execution, window);
-    if (window->is_range) return STATUS_OK;
+    if (window->unit == AST_FRAME_RANGE) return STATUS_OK;
     if (value.kind != VALUE_INT && value.kind != VALUE_UINT) return tell_illegal(execution, window);
     *rows_out = value.u;
     return STATUS_OK;
@@ -47,9 +48,10 @@ static enum status distance_open(struct execution *execution, const struct bound
 enum status window_frame_open(struct window_frame *frame, struct execution *execution,
                               struct window_rows *rows, const struct bound_window *window) {
     *frame = (struct window_frame){.window = window};
-    bool starts_at_limit = window->is_range && window->start.distance != NULL;
-    bool ends_at_limit = window->is_range && (window->end.distance != NULL ||
-                                              window->end.kind == AST_BOUND_CURRENT_ROW);
+    bool looks_at_rows = window->unit != AST_FRAME_ROWS;
+    bool starts_at_limit = looks_at_rows && window->start.distance != NULL;
+    bool ends_at_limit = looks_at_rows && (window->end.distance != NULL ||
+                                           window->end.kind == AST_BOUND_CURRENT_ROW);
     if (starts_at_limit) window_cursor_open(rows, &frame->start);
     if (ends_at_limit) window_cursor_open(rows, &frame->end);
     enum status status = distance_open(execution, window, &window->start, &frame->start_rows);
@@ -167,18 +169,38 @@ static uint64_t row_behind(uint64_t number, uint64_t distance) {
     return distance > UINT64_MAX - 1 - number ? UINT64_MAX - 1 : number + distance;
 }
 
+/* GROUPS with a distance: the edge moves to the first row of a group, or to the partition's end. */
+static enum status edge_to_group(struct window_frame *frame, struct execution *execution,
+                                 struct window_rows *rows, const struct window_place *place,
+                                 enum side side) {
+    bool is_start = side == SIDE_START;
+    uint8_t kind = is_start ? frame->window->start.kind : frame->window->end.kind;
+    uint64_t distance = is_start ? frame->start_rows : frame->end_rows;
+    uint64_t group = window_row_peers(place->row) + (is_start ? 0 : 1);
+    group = kind == AST_BOUND_PRECEDING ? row_before(group, distance) : row_behind(group, distance);
+    struct window_cursor *cursor = is_start ? &frame->start : &frame->end;
+    for (uint64_t *edge = is_start ? &frame->from : &frame->to;; ++*edge) {
+        const struct packed_row *row;
+        enum status status = window_row(rows, execution, cursor, *edge, &row);
+        if (status != STATUS_OK || row == NULL || window_row_peers(row) >= group) return status;
+    }
+}
+
 static enum status start_move(struct window_frame *frame, struct execution *execution,
                               struct window_rows *rows, const struct window_place *place) {
     const struct bound_window *window = frame->window;
     switch ((enum ast_bound_kind)window->start.kind) {
     case AST_BOUND_CURRENT_ROW:
-        frame->from = window->is_range ? place->first_peer : place->number;
+        frame->from = window->unit != AST_FRAME_ROWS ? place->first_peer : place->number;
         return STATUS_OK;
     case AST_BOUND_PRECEDING:
     case AST_BOUND_FOLLOWING: break;
     default: return STATUS_OK;
     }
-    if (window->is_range) return edge_to_limit(frame, execution, rows, place, SIDE_START);
+    if (window->unit == AST_FRAME_GROUPS)
+        return edge_to_group(frame, execution, rows, place, SIDE_START);
+    if (window->unit == AST_FRAME_RANGE)
+        return edge_to_limit(frame, execution, rows, place, SIDE_START);
     bool is_before = window->start.kind == AST_BOUND_PRECEDING;
     frame->from = is_before ? row_before(place->number, frame->start_rows)
                             : row_behind(place->number, frame->start_rows);
@@ -190,9 +212,11 @@ static enum status end_move(struct window_frame *frame, struct execution *execut
     const struct bound_window *window = frame->window;
     uint64_t to = place->number + 1, count;
     bool has_distance = window->end.distance != NULL;
-    if (window->is_range && has_distance)
+    if (window->unit == AST_FRAME_GROUPS && has_distance)
+        return edge_to_group(frame, execution, rows, place, SIDE_END);
+    if (window->unit == AST_FRAME_RANGE && has_distance)
         return edge_to_limit(frame, execution, rows, place, SIDE_END);
-    if (window->is_range && window->end.kind == AST_BOUND_CURRENT_ROW)
+    if (window->unit != AST_FRAME_ROWS && window->end.kind == AST_BOUND_CURRENT_ROW)
         return edge_to_peers(frame, execution, rows, place);
     if (window->end.kind == AST_BOUND_PRECEDING) to = row_before(to, frame->end_rows);
     if (window->end.kind == AST_BOUND_FOLLOWING) to = row_behind(to, frame->end_rows);

@@ -129,9 +129,11 @@ class Windows:
 
     def window(self, is_framed):
         """For what sees a frame; equal rows may stand in any order."""
-        way = self.chance.choice(("plain", "rows", "rows", "range"))
+        way = self.chance.choice(("plain", "rows", "rows", "range", "groups"))
         if way == "plain" or not is_framed:
             return self.partition() + self.keys(False)
+        if way == "groups":
+            return self.partition() + self.keys(False) + self.frame("GROUPS", self.chance.choice((4, 40)))
         if way == "rows":
             return self.partition() + self.keys(True) + self.frame("ROWS", self.chance.choice((4, 40, 400)))
         order = self.chance.choice(("a", "b", "c", "id", "a + b")) + self.chance.choice(("", " DESC"))
