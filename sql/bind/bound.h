@@ -107,6 +107,7 @@ struct bound_table {
     uint8_t has_own_name;                   /* a table or view without AS */
     uint8_t is_nullable;                    /* on the inner side of an outer join */
     uint32_t column_count;                  /* all but the row id; names find the visible ones */
+    uint32_t hidden_count;                  /* DERIVED: of these, the last (BIND-MATCH-3) */
     const struct slice *column_names;       /* DERIVED, VIEW, CTE, JSON */
     const struct column_type *column_types; /* JSON */
     struct bound_column **columns;          /* BOUND-1 */

@@ -8,6 +8,8 @@
  *       (1191).
  *   (BIND-MATCH-2) SELECT .. WHERE MATCH .. of one table gives the most relevant rows first, as
  *       long as nobody asks for another order.
+ *   (BIND-MATCH-3) A view or derived table that has a row for each row of its FROM passes the words
+ *       on, as one more column that no name finds. Others have no index (1214).
  */
 #include "sql/bind/private.h"
 #include "sql/expr/full_text.h"
@@ -17,19 +19,37 @@ static enum status tell_arguments(struct binder *binder, const char *what) {
     return diagnostics_error(binder->diagnostics, ER_WRONG_ARGUMENTS, what);
 }
 
-/* All are columns of one table; *table_out. */
-static enum status bind_columns(struct binder *binder, const struct ast_expr *ast,
-                                struct expr **columns, struct bound_table **table_out) {
-    enum status status = bind_exprs(binder, ast->args + 1, ast->arg_count - 1, columns);
-    if (status != STATUS_OK) return status;
-    for (uint32_t i = 0; i + 1 < ast->arg_count; i++) {
-        bool is_column = columns[i]->kind == EXPR_COLUMN && columns[i]->table != NULL;
-        if (!is_column || columns[i]->table != columns[0]->table)
-            return tell_arguments(binder, "MATCH");
+/* NULL: they are not all columns of one table. */
+static struct bound_table *table_of(struct expr *const *columns, uint32_t count) {
+    for (uint32_t i = 0; i < count; i++)
+        if (columns[i]->kind != EXPR_COLUMN || columns[i]->table != columns[0]->table) return NULL;
+    return (struct bound_table *)(uintptr_t)columns[0]->table;
+}
+
+/* BIND-MATCH-3 */
+static bool passes_words(const struct bound_table *table) {
+    if (table->kind != BOUND_DERIVED || table->query->arm_count != 1) return false;
+    const struct bound_select *select = table->query->arms[0].select;
+    return select != NULL && !select->is_grouped && !select->is_distinct &&
+           select->window_call_count == 0 && table->query->limit == NULL &&
+           !table->query->is_correlated && table->query->outer_slot_count == 0;
+}
+
+/* The columns become those of the stored table that they come from; *table_out. */
+static enum status find_stored(struct binder *binder, struct expr **columns, uint32_t count,
+                               struct bound_table **table_out) {
+    for (;;) {
+        const struct bound_table *table = *table_out = table_of(columns, count);
+        if (table == NULL) return tell_arguments(binder, "MATCH");
+        if (table->kind == BOUND_BASE) return STATUS_OK;
+        if (table->kind == BOUND_CTE)
+            return diagnostics_unsupported(binder->diagnostics,
+                                           "MATCH of a common table expression's columns");
+        if (!passes_words(table))
+            return diagnostics_error(binder->diagnostics, ER_TABLE_CANT_HANDLE_FT);
+        for (uint32_t i = 0; i < count; i++)
+            columns[i] = table->query->items[columns[i]->column].expr;
     }
-    *table_out = (struct bound_table *)(uintptr_t)columns[0]->table;
-    if ((*table_out)->kind == BOUND_BASE) return STATUS_OK;
-    return diagnostics_unsupported(binder->diagnostics, "MATCH of a view's or subquery's columns");
 }
 
 static bool has_column(struct expr *const *columns, uint32_t count, uint32_t column) {
@@ -92,10 +112,47 @@ static enum status bind_search(struct binder *binder, const struct ast_expr *ast
     return status == STATUS_OK ? search_add(binder, match, number_out) : status;
 }
 
+/* A copy of the list with a zeroed member more, at `at`. */
+static void *with_gap(struct arena *arena, const void *list, uint32_t count, uint32_t at,
+                      size_t size) {
+    uint8_t *longer = arena_alloc_zeroed(arena, (count + 1) * size);
+    memcpy(longer, list, at * size);
+    memcpy(longer + (at + 1) * size, (const uint8_t *)list + at * size, (count - at) * size);
+    return longer;
+}
+
+/* (BIND-MATCH-3) The derived table's column that is `words` of its block. */
+static uint32_t pass_on(struct binder *binder, struct bound_table *table, struct expr *words) {
+    struct bound_select *select = table->query->arms[0].select;
+    struct arena *arena = binder->arena;
+    uint32_t at = table->column_count;
+    for (uint32_t i = at - table->hidden_count; i < at; i++)
+        if (expr_equal(select->items[i].expr, words)) return i;
+    select->items =
+        with_gap(arena, select->items, at + select->hidden_item_count, at, sizeof *select->items);
+    select->items[at].expr = words;
+    bind_finish_item(binder, &select->items[at]);
+    table->query->items = select->items;
+    table->columns = with_gap(arena, table->columns, at, at, sizeof *table->columns);
+    table->column_names = with_gap(arena, table->column_names, at, at, sizeof *table->column_names);
+    table->column_count = table->query->column_count = select->item_count = at + 1;
+    table->hidden_count++;
+    return at;
+}
+
+/* Column `list` of the stored table, as a column of the table that `text` is one of. */
+static struct expr *words_beside(struct binder *binder, struct expr *text, uint32_t list) {
+    struct bound_table *table = table_of(&text, 1);
+    if (table->kind == BOUND_BASE) return bind_column_of(binder, table, list);
+    struct expr *inner = words_beside(binder, table->query->items[text->column].expr, list);
+    return bind_column_of(binder, table, pass_on(binder, table, inner));
+}
+
 /* The row's words; a subquery may ask for those of a block around it. */
-static struct expr *words_of(struct binder *binder, struct bound_table *table, uint32_t index) {
-    const struct index_definition *definition = &table->base->definition->indexes[index];
-    struct expr *words = bind_column_of(binder, table, definition->parts[0].column);
+static struct expr *words_of(struct binder *binder, struct expr *text,
+                             const struct index_definition *index) {
+    const struct bound_table *table = text->table;
+    struct expr *words = words_beside(binder, text, index_list_column(index));
     for (const struct scope *scope = binder->scope; scope != NULL; scope = scope->outer)
         for (uint32_t i = 0; i < scope->table_count; i++)
             if (scope->tables[i] == table) bind_note_outer(binder, scope, words->slot);
@@ -106,12 +163,15 @@ enum status bind_match(struct binder *binder, const struct ast_expr *ast, struct
     uint32_t count = ast->arg_count - 1;
     struct expr **args = arena_array(binder->arena, struct expr *, count + 1);
     struct bound_table *table = NULL;
-    enum status status = bind_columns(binder, ast, args + 1, &table);
+    struct expr **stored = arena_array(binder->arena, struct expr *, count);
+    enum status status = bind_exprs(binder, ast->args + 1, count, args + 1);
+    memcpy(stored, args + 1, count * sizeof *stored);
+    if (status == STATUS_OK) status = find_stored(binder, stored, count, &table);
     if (status != STATUS_OK) return status;
     const struct table_definition *definition = table->base->definition;
     uint32_t index = 0;
     while (index < definition->index_count &&
-           !is_index_of(&definition->indexes[index], args + 1, count))
+           !is_index_of(&definition->indexes[index], stored, count))
         index++;
     if (index == definition->index_count)
         return diagnostics_error(binder->diagnostics, ER_FT_MATCHING_KEY_NOT_FOUND);
@@ -119,7 +179,7 @@ enum status bind_match(struct binder *binder, const struct ast_expr *ast, struct
     uint16_t number = 0;
     status = bind_search(binder, ast, &match, &number);
     if (status != STATUS_OK) return status;
-    args[0] = words_of(binder, table, index);
+    args[0] = words_of(binder, args[1], &definition->indexes[index]);
     status = bind_function(binder, "MATCH", args, count + 1, out);
     if (status == STATUS_OK) (*out)->operation = number;
     return status;
@@ -156,12 +216,16 @@ static void add_key(struct binder *binder, const struct bound_table *table,
     }
 }
 
+static bool has_no_order(const struct bound_table *table) {
+    return table->kind == BOUND_BASE || (passes_words(table) && table->query->order_count == 0);
+}
+
 const struct ast_orders *bind_match_order(struct binder *binder, const struct ast_select *ast,
                                           const struct bound_select *select) {
     const struct ast_orders *none = NULL;
     bool is_plain = binder->statement->match_count > 0 && ast->where != NULL &&
                     binder->select_depth == 1 && binder->statement->kind == BOUND_QUERY &&
-                    select->table_count == 1 && select->tables[0]->kind == BOUND_BASE &&
+                    select->table_count == 1 && has_no_order(select->tables[0]) &&
                     select->group_count == 0 && select->aggregate_count == 0 &&
                     select->window_call_count == 0 && !select->is_distinct;
     if (!is_plain) return none;
@@ -170,6 +234,6 @@ const struct ast_orders *bind_match_order(struct binder *binder, const struct as
     struct ast_orders *orders = arena_new(binder->arena, struct ast_orders);
     orders->items = arena_array(binder->arena, struct ast_order, INDEX_PART_COUNT_MAX + 1);
     orders->items[orders->count++] = (struct ast_order){.expr = match, .descending = true};
-    add_key(binder, select->tables[0], orders);
+    if (select->tables[0]->kind == BOUND_BASE) add_key(binder, select->tables[0], orders);
     return orders;
 }

@@ -55,7 +55,7 @@ int32_t bound_find_column(const struct bound_table *table, struct slice name) {
     if (table->kind == BOUND_VIRTUAL) {
         return table_find_column(table->virtual_table->definition, name);
     }
-    for (uint32_t i = 0; i < table->column_count; i++) {
+    for (uint32_t i = 0; i < table->column_count - table->hidden_count; i++) {
         if (slice_equal_nocase(table->column_names[i], name)) return (int32_t)i;
     }
     return -1;

@@ -108,7 +108,8 @@ static void star_column(struct binder *binder, struct bound_select *select,
 }
 
 static bool is_shown(const struct bound_table *table, uint32_t column) {
-    if (table->column_names != NULL) return true; /* no base table */
+    if (table->column_names != NULL) /* no base table */
+        return column < table->column_count - table->hidden_count;
     const struct table_definition *definition =
         table->kind == BOUND_BASE ? table->base->definition : table->virtual_table->definition;
     return (definition->columns[column].options & (COLUMN_INVISIBLE | COLUMN_HIDDEN)) == 0;
