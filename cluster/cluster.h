@@ -84,6 +84,14 @@ struct table {
     const struct table *partition_index; /* the rule's columns as the only index of a table */
 };
 
+/* Of the definitions that this SQL daemon keeps decoded (CLUSTER-SCHEMA-3). */
+struct schema_counts {
+    uint64_t opened, closed;
+    uint64_t hits;      /* look-ups of one that was open */
+    uint64_t overflows; /* times that all were closed, because they were too many */
+};
+struct schema_counts schema_counts(const struct cluster *cluster);
+
 struct schema *schema_hold(struct cluster *cluster);
 void schema_release(struct cluster *cluster, struct schema *schema);
 uint32_t schema_version(const struct schema *schema);

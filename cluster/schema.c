@@ -85,18 +85,22 @@ static struct schema_table *table_open(const struct schema *schema, struct slice
     entry->table.partitions = partition_rule_of(definition, layout, &arena);
     if (entry->table.partitions != NULL)
         entry->table.partition_index = partition_index_open(&entry->table, &arena);
+    entry->counts = &schema->schemas->counts;
+    entry->counts->opened++;
     entry->table_arena = arena;
     return entry;
 }
 
 void schema_table_close(struct schema_table *table) {
     struct arena arena = table->table_arena; /* it lives in it */
+    table->counts->closed++;
     arena_close(&arena);
 }
 
 /* NULL: nobody here can read its definition. */
 static const struct table *entry_table(const struct schema *schema, struct schema_entry *entry) {
     if (entry == NULL) return NULL;
+    schema->schemas->counts.hits += entry->table != NULL;
     if (entry->table == NULL) {
         entry->table = table_open(schema, entry->bytes);
         schema->schemas->opened_count++;
@@ -322,6 +326,7 @@ static void table_remove(struct schema *schema, struct schema_entry *entry) {
 
 /* CLUSTER-SCHEMA-3 The tables that are open, closed. */
 static void schemas_begin_anew(struct schemas *schemas) {
+    schemas->counts.overflows++;
     const struct schema *old = schemas->newest;
     struct schema *schema = schema_copy(schemas, old, old->version);
     struct shelf_place place = {0};
@@ -419,6 +424,10 @@ enum status schemas_take(struct schemas *schemas, const struct dictionary *dicti
 }
 
 /* ---- as sql sees it ---- */
+
+struct schema_counts schema_counts(const struct cluster *cluster) {
+    return cluster->schemas.counts;
+}
 
 struct schema *schema_hold(struct cluster *cluster) {
     struct schemas *schemas = &cluster->schemas;

@@ -32,6 +32,7 @@ struct schema_table {
     struct table table;          /* what others see */
     struct hidden_table *hidden; /* by place in definition->indexes */
     bool has_unique;
+    struct schema_counts *counts;
     struct arena table_arena;
 };
 void schema_table_close(struct schema_table *table);
@@ -55,6 +56,7 @@ struct schemas {
     uint32_t partial_next;  /* part */
     uint32_t opened_count;  /* tables opened in the newest one since it was begun anew */
     uint32_t reported_version, reported_in_use;
+    struct schema_counts counts;
 };
 
 void schemas_open(struct schemas *schemas, struct chunk_source *source);

@@ -36,7 +36,7 @@ enum status info_global_variables(struct info_row *row) {
 
 /* ---- counters, of one SQL daemon or of all ---- */
 
-enum { COUNTERS_MAX = TALLY_COUNT + 40 };
+enum { COUNTERS_MAX = TALLY_COUNT + 60 };
 
 enum counter_sum { COUNTER_ADDS, COUNTER_GREATEST };
 struct counter {
@@ -54,7 +54,6 @@ static uint32_t put_connections(const struct sql_server *server, struct counter 
         {"Bytes_sent", counters->bytes_sent, COUNTER_ADDS},
         {"Connections", counters->connections, COUNTER_ADDS},
         {"Max_used_connections", counters->max_used_connections, COUNTER_ADDS},
-        {"Open_tables", counters->opens, COUNTER_ADDS},
         {"Prepared_stmt_count", server->prepared_count, COUNTER_ADDS},
         {"Queries", counters->questions, COUNTER_ADDS},
         {"Questions", counters->questions, COUNTER_ADDS},
@@ -88,6 +87,43 @@ static uint32_t put_executions(const struct sql_server *server, struct counter *
     return ARRAY_COUNT(list);
 }
 
+static uint32_t put_handlers(const struct sql_server *server, struct counter *out) {
+    const struct exec_counts *executed = &server->executed;
+    const struct transaction_counts *transactions = &server->transactions;
+    const struct counter list[] = {
+        {"Handler_commit", transactions->commits, COUNTER_ADDS},
+        {"Handler_delete", executed->rows_deleted, COUNTER_ADDS},
+        {"Handler_prepare", transactions->prepares, COUNTER_ADDS},
+        {"Handler_read_first", executed->whole_reads, COUNTER_ADDS},
+        {"Handler_read_key", executed->keys_read, COUNTER_ADDS},
+        {"Handler_rollback", transactions->rollbacks, COUNTER_ADDS},
+        {"Handler_savepoint", transactions->savepoints, COUNTER_ADDS},
+        {"Handler_savepoint_rollback", transactions->savepoint_rollbacks, COUNTER_ADDS},
+        {"Handler_update", executed->rows_updated, COUNTER_ADDS},
+        {"Handler_write", executed->rows_inserted, COUNTER_ADDS},
+    };
+    memcpy(out, list, sizeof list);
+    return ARRAY_COUNT(list);
+}
+
+/* An open table is its decoded definition, which all sessions share. */
+static uint32_t put_tables(const struct sql_server *server, struct counter *out) {
+    const struct schema_counts tables = schema_counts(server->options.cluster);
+    const struct counter list[] = {
+        {"Open_table_definitions", tables.opened - tables.closed, COUNTER_ADDS},
+        {"Open_tables", tables.opened - tables.closed, COUNTER_ADDS},
+        {"Opened_table_definitions", tables.opened, COUNTER_ADDS},
+        {"Opened_tables", tables.opened, COUNTER_ADDS},
+        {"Table_locks_immediate", server->transactions.tables_passed, COUNTER_ADDS},
+        {"Table_locks_waited", server->transactions.tables_waited, COUNTER_ADDS},
+        {"Table_open_cache_hits", tables.hits, COUNTER_ADDS},
+        {"Table_open_cache_misses", tables.opened, COUNTER_ADDS},
+        {"Table_open_cache_overflows", tables.overflows, COUNTER_ADDS},
+    };
+    memcpy(out, list, sizeof list);
+    return ARRAY_COUNT(list);
+}
+
 static uint32_t put_server(const struct sql_server *server, struct counter *out) {
     const struct plan_cache_counts plans = plan_cache_counts(server->plans);
     uint64_t since_us = MIN(server->wall_us, server->counters.started_wall_us);
@@ -110,6 +146,8 @@ static uint32_t counters_of(const struct sql_server *server, struct counter out[
         out[count] = (struct counter){.number = server->tallies[count]};
     count += put_connections(server, out + count);
     count += put_executions(server, out + count);
+    count += put_handlers(server, out + count);
+    count += put_tables(server, out + count);
     count += put_server(server, out + count);
     CHECK(count <= COUNTERS_MAX);
     return count;

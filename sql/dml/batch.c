@@ -84,10 +84,22 @@ enum status dml_duplicate_error(struct execution *execution, const struct txn_er
                                   duplicate_text(execution, error, shown));
 }
 
+void dml_count_rows(struct execution *execution, enum row_write_kind kind, uint64_t count) {
+    struct exec_counts *counts = execution->context->counts;
+    if (counts == NULL) return;
+    switch (kind) {
+    case ROW_INSERT: counts->rows_inserted += count; return;
+    case ROW_UPDATE: counts->rows_updated += count; return;
+    case ROW_DELETE: counts->rows_deleted += count; return;
+    }
+}
+
 static enum status batch_write(struct dml_batch *batch, const struct write_spec *spec,
                                struct arena *arena) {
     const struct dml_sending sending = {batch->execution->context->txn, batch->relations, arena};
-    return dml_send(&sending, spec);
+    enum status status = dml_send(&sending, spec);
+    if (status == STATUS_OK) dml_count_rows(batch->execution, spec->writes[0].kind, spec->count);
+    return status;
 }
 
 /* IGNORE leaves out what foreign keys refuse. */

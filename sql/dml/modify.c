@@ -430,6 +430,9 @@ static enum status modify_pushed(struct modification *modification) {
     if (status != STATUS_OK) return exec_refused(execution, status);
     modification->matched = changed.matched;
     modification->changed = changed.changed;
+    exec_count_read(execution, plan->path, spec.position_count);
+    dml_count_rows(execution, spec.kind == CHANGE_DELETE ? ROW_DELETE : ROW_UPDATE,
+                   changed.changed);
     return STATUS_OK;
 }
 

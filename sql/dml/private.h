@@ -140,4 +140,7 @@ MUST_USE enum status dml_write_one(struct dml_batch *batch, const struct row_wri
 MUST_USE enum status dml_duplicate_error(struct execution *execution, const struct txn_error *error,
                                          struct slice shown);
 
+/* For SHOW STATUS. */
+void dml_count_rows(struct execution *execution, enum row_write_kind kind, uint64_t count);
+
 #endif

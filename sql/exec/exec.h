@@ -30,6 +30,8 @@ struct exec_counts {
     uint64_t scans, ranges, full_joins, range_joins;
     uint64_t sort_scans, sort_ranges, sort_rows, sort_merges;
     uint64_t kept_tables, tables_on_disk, files;
+    uint64_t keys_read, whole_reads; /* keys and ranges, and whole indexes, that scans ask for */
+    uint64_t rows_inserted, rows_updated, rows_deleted;
 };
 
 struct exec_context {

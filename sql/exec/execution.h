@@ -188,4 +188,8 @@ static inline bool exec_join_gives_alone(const struct plan_join *join) {
     return join->kind == JOIN_LEFT || join->kind == JOIN_ANTI;
 }
 
+/* For SHOW STATUS. */
+void exec_count_read(struct execution *execution, const struct access_path *path,
+                     uint32_t position_count);
+
 #endif

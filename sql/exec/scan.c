@@ -69,6 +69,14 @@ static uint8_t scan_flags(const struct plan_scan *plan) {
            (plan->is_one_enough ? READ_ONE_OF_EACH : 0);
 }
 
+void exec_count_read(struct execution *execution, const struct access_path *path,
+                     uint32_t position_count) {
+    struct exec_counts *counts = execution->context->counts;
+    if (counts == NULL) return;
+    counts->keys_read += position_count;
+    counts->whole_reads += path->kind == ACCESS_FULL;
+}
+
 enum status exec_scan_start(struct execution *execution, const struct plan_scan *plan,
                             const struct scan_run *run, struct scan **scan_out) {
     struct buffer parameters = buffer_of(run->arena);
@@ -97,6 +105,7 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
     spec.parameters = buffer_slice(&parameters);
     if (status == STATUS_OK) status = pushed_limit(execution, plan, &spec.row_limit);
     if (status != STATUS_OK) return status;
+    exec_count_read(execution, plan->path, spec.position_count);
     status = scan_open(execution->context->txn, &spec, run->arena, scan_out);
     return status == STATUS_OK ? STATUS_OK : exec_refused(execution, status);
 }

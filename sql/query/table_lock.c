@@ -180,6 +180,7 @@ static enum status wait_for(struct session *session, const struct table_access *
     uint64_t since_us = session->waiter->now_us;
     uint64_t limit_us = (uint64_t)session->settings->table_lock_wait_s * 1000000;
     if (!is_blocked(session, access)) return STATUS_OK;
+    session->server->transactions.tables_waited++;
     if (session->transaction->is_running) limit_us = 0; /* the statement around holds the version */
     while (is_blocked(session, access)) {
         if (session->waiter->now_us - since_us >= limit_us)
@@ -223,8 +224,8 @@ enum status table_lock_pass(struct session *session, const struct table_access *
 
 enum status table_lock_pass_accesses(struct session *session, const struct bound_statement *bound) {
     const uint32_t changes = NEED_INSERT | NEED_UPDATE | NEED_DELETE;
-    if (locks_of(session) == NULL) return STATUS_OK;
-    for (uint32_t i = 0; i < bound->access_count; i++) {
+    bool has_locks = locks_of(session) != NULL;
+    for (uint32_t i = 0; has_locks && i < bound->access_count; i++) {
         const struct bound_access *need = &bound->accesses[i];
         const struct table_access access = {.database = need->schema,
                                             .table = need->table,
@@ -234,6 +235,7 @@ enum status table_lock_pass_accesses(struct session *session, const struct bound
         enum status status = table_lock_pass(session, &access);
         if (status != STATUS_OK) return status;
     }
+    session->server->transactions.tables_passed += bound->access_count;
     return STATUS_OK;
 }
 

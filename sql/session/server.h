@@ -25,6 +25,13 @@ struct trigger_row;
 struct routine_host;
 struct table_lock_list;
 
+/* For SHOW STATUS. */
+struct transaction_counts {
+    uint64_t commits, rollbacks, prepares, savepoints, savepoint_rollbacks;
+    uint64_t tables_passed,
+        tables_waited; /* a statement's tables, by whether LOCK TABLES held it up */
+};
+
 struct sql_server {
     struct sql_server_options options;
     struct chunk_source *source;
@@ -37,6 +44,7 @@ struct sql_server {
     uint64_t statement_bytes_max;
     uint64_t tallies[TALLY_COUNT + 1]; /* statements, for SHOW STATUS */
     struct exec_counts executed;
+    struct transaction_counts transactions;
     uint32_t prepared_count;
 
     struct variable_store globals;    /* settings.c: what differs from the list's defaults */

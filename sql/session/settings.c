@@ -166,6 +166,8 @@ static void settings_load(struct session *session) {
     settings->tracks_schema = number_of(session, VARIABLE_session_track_schema) != 0;
     settings->tracks_state = number_of(session, VARIABLE_session_track_state_change) != 0;
     settings->max_execution_ms = (uint32_t)number_of(session, VARIABLE_max_execution_time);
+    settings->long_query_us =
+        (uint64_t)(settings_read(session, AST_SCOPE_NONE, VARIABLE_long_query_time).d * 1e6);
     settings->wait_timeout_s = (uint32_t)number_of(session, VARIABLE_wait_timeout);
     settings->table_lock_wait_s = (uint32_t)number_of(session, VARIABLE_lock_wait_timeout);
     settings->interactive_timeout_s = (uint32_t)number_of(session, VARIABLE_interactive_timeout);

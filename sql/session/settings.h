@@ -34,7 +34,8 @@ struct settings {
     uint32_t wait_timeout_s, interactive_timeout_s;
     uint32_t table_lock_wait_s; /* lock_wait_timeout */
     uint32_t rules_off;         /* bits of enum plan_rule: optimizer_switch, tessera_switch */
-    uint64_t keep_bytes;        /* tmp_table_size: of an operator, before it writes files */
+    uint64_t long_query_us;
+    uint64_t keep_bytes; /* tmp_table_size: of an operator, before it writes files */
     uint64_t select_limit, auto_increment_increment, auto_increment_offset;
     uint64_t group_concat_bytes_max, packet_bytes_max, cte_rounds_max;
     int64_t fixed_now_us;         /* SET timestamp; 0: the clock */

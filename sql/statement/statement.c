@@ -247,6 +247,9 @@ void statement_announce_more(struct session *session, enum more_results more) {
 }
 
 void statement_end_keeping(struct session *session) {
+    uint64_t slow_at_us = session->command->since_wall_us + session->settings->long_query_us;
+    if (session->server->wall_us > slow_at_us && session->command->kind != COMMAND_SLEEPS)
+        session->server->counters.slow_queries++;
     CHECK(session->frame == &session->lowest);
     if (session->schema != NULL) schema_release(session_cluster(session), session->schema);
     session->schema = NULL;
