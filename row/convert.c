@@ -339,10 +339,11 @@ static enum status date_time_of(const struct conversion *c, int64_t *packed_out)
         }
         return status;
     }
+    case VALUE_JSON:
     case VALUE_STRING: {
         struct temporal_parsed parsed;
         enum status status =
-            temporal_parse_date_time(value_slice(c->value), FSP_MAX, flags, &parsed);
+            temporal_parse_date_time(value_scalar_text(c->value), FSP_MAX, flags, &parsed);
         *packed_out = parsed.packed;
         if (parsed.offset_minutes == TEMPORAL_OFFSET_NONE) return status;
         struct interval offset = {0, 0, -(int64_t)parsed.offset_minutes * 60 * US_PER_SECOND};
@@ -406,8 +407,9 @@ static enum status to_time(const struct conversion *c, struct value *out) {
         us = (((int64_t)t.hour * 60 + t.minute) * 60 + t.second) * US_PER_SECOND + t.microsecond;
         break;
     case VALUE_TIMESTAMP: us = c->value->i % US_PER_DAY; break;
+    case VALUE_JSON:
     case VALUE_STRING:
-        status = temporal_parse_time(value_slice(c->value), FSP_MAX, flags, &us);
+        status = temporal_parse_time(value_scalar_text(c->value), FSP_MAX, flags, &us);
         break;
     default:
         status = split_number(c->value, &number, &fraction);

@@ -181,8 +181,7 @@ uint64_t value_hash(const struct value *value, uint64_t seed) {
     return hash_pair(seed, bits); /* VALUE-1 */
 }
 
-/* The text that a STRING or JSON counts as in numeric contexts. */
-static struct slice number_slice(const struct value *value) {
+struct slice value_scalar_text(const struct value *value) {
     struct slice text = value_slice(value);
     return value->kind == VALUE_JSON ? json_number_text(text) : text;
 }
@@ -263,7 +262,7 @@ enum status value_to_decimal(const struct value *value, struct decimal *out) {
         return STATUS_OK;
     }
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
-        return decimal_from_text(number_slice(value), out);
+        return decimal_from_text(value_scalar_text(value), out);
     }
     if (number_classes[value->kind] == NUMBER_DOUBLE) return decimal_from_double(value->d, out);
     *out = number_decimal(value);
@@ -278,7 +277,7 @@ enum status value_to_double(const struct value *value, double *out) {
         return STATUS_OK;
     }
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
-        return text_to_double(number_slice(value), out);
+        return text_to_double(value_scalar_text(value), out);
     }
     *out = number_double(value);
     return STATUS_OK;
@@ -329,7 +328,7 @@ static struct decimal temporal_rounded(const struct value *value) {
 enum status value_to_int(const struct value *value, int64_t *out) {
     CHECK(value->kind != VALUE_NULL);
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
-        return text_to_int(number_slice(value), out);
+        return text_to_int(value_scalar_text(value), out);
     }
     if (is_temporal(value)) {
         struct decimal decimal = temporal_rounded(value);
@@ -351,7 +350,7 @@ enum status value_to_int(const struct value *value, int64_t *out) {
 enum status value_to_uint(const struct value *value, uint64_t *out) {
     CHECK(value->kind != VALUE_NULL);
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
-        return text_to_uint(number_slice(value), out);
+        return text_to_uint(value_scalar_text(value), out);
     }
     if (is_temporal(value)) {
         struct decimal decimal = temporal_rounded(value);

@@ -178,4 +178,7 @@ MUST_USE enum status value_to_decimal(const struct value *value, struct decimal 
 void value_encode(const struct value *value, struct buffer *out);
 struct value value_decode(struct reader *reader, struct arena *arena);
 
+/* The text that a STRING or JSON counts as where a number, date or time is wanted. */
+struct slice value_scalar_text(const struct value *value);
+
 #endif

@@ -13,9 +13,7 @@ static bool contains(struct json_walk *walk, const struct json *whole, const str
 static bool array_contains(struct json_walk *walk, const struct json *whole,
                            const struct json *wanted) {
     for (uint32_t i = 0; i < whole->count && json_goes_on(walk); i++) {
-        const struct json *item = &whole->items[i];
-        bool is_of_list = item->kind == JSON_ARRAY && wanted->kind != JSON_ARRAY;
-        if (!is_of_list && contains(walk, item, wanted)) return true;
+        if (contains(walk, &whole->items[i], wanted)) return true;
     }
     return false;
 }

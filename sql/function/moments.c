@@ -24,7 +24,7 @@
 
 static struct slice shown(struct eval_context *context, const struct value *value) {
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
-        struct slice text = value_slice(value);
+        struct slice text = value_scalar_text(value);
         return slice_part(text, 0, charset_fitting(CHARSET_UTF8MB4, text, SHOWN_BYTES));
     }
     return value_text(value, arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX));
@@ -223,7 +223,8 @@ static bool is_date_like(const struct value *value) {
     case VALUE_DATE:
     case VALUE_DATETIME:
     case VALUE_TIMESTAMP: return true;
-    case VALUE_STRING: return looks_like_date(value_slice(value));
+    case VALUE_JSON:
+    case VALUE_STRING: return looks_like_date(value_scalar_text(value));
     case VALUE_INT:
     case VALUE_UINT:
     case VALUE_DOUBLE:

@@ -63,7 +63,7 @@ static void put_collation(struct buffer *out, const struct table_definition *def
 
 static void put_default(struct buffer *out, const struct column_definition *column,
                         struct arena *arena) {
-    bool is_long = column_kind_is_blob(column->type.kind) || column->type.kind == COLUMN_JSON;
+    bool is_long = column_kind_is_blob(column->type.kind);
     switch ((enum default_kind)column->default_kind) {
     case DEFAULT_NONE: return;
     case DEFAULT_NOW:
