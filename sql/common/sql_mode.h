@@ -23,7 +23,8 @@ enum sql_mode {
     SQL_MODE_HIGH_NOT_PRECEDENCE = 1 << 29,
     SQL_MODE_NO_ENGINE_SUBSTITUTION = 1 << 30,
 };
-/* PAD_CHAR_TO_FULL_LENGTH and TIME_TRUNCATE_FRACTIONAL are bits 31 and 32 of MySQL's 64-bit mode:
- * too high for an enum's int, so they have no name here and cannot be switched on. */
+/* Too high for an enum's int. */
+#define SQL_MODE_PAD_CHAR_TO_FULL_LENGTH  (1ull << 31) /* cannot be switched on */
+#define SQL_MODE_TIME_TRUNCATE_FRACTIONAL (1ull << 32)
 
 #endif

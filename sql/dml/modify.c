@@ -16,6 +16,7 @@
  *       row that the first wrote.
  *   (DML-MODIFY-4) A row whose bytes stay the same is matched, not changed, and not written.
  */
+#include "row/convert.h"
 #include "row/text/collation.h"
 #include "sql/dml/reference.h"
 
@@ -414,6 +415,30 @@ static enum status value_refused(struct modification *modification, enum status 
     return dml_refused_value(execution, &table->columns[column], status);
 }
 
+/* Shards know no sql_mode: they take zero dates, and round fractions. Would the session store the
+ * same? */
+static bool is_stored_alike(struct eval_context *eval, const struct expr *expr,
+                            const struct column_type *type) {
+    if ((expr->flags & EXPR_STATEMENT_CONSTANT) == 0)
+        return expr->type.kind == type->kind && expr->type.scale <= type->scale;
+    const struct convert_options options = {.temporal_flags = eval->temporal_flags};
+    struct value given, here, there;
+    if (expr_eval(expr, eval, &given) != STATUS_OK) return false;
+    return value_convert(&given, type, &options, eval->arena, &here) == STATUS_OK &&
+           value_convert(&given, type, NULL, eval->arena, &there) == STATUS_OK && here.i == there.i;
+}
+
+static bool dates_are_stored_alike(struct eval_context *eval, const struct bound_target *target) {
+    for (uint32_t i = 0; i < target->assignment_count; i++) {
+        const struct bound_assignment *set = &target->assignments[i];
+        const struct column_type *type =
+            &target->table->base->definition->columns[set->column].type;
+        if (column_kind_is_temporal(type->kind) && !is_stored_alike(eval, set->value, type))
+            return false;
+    }
+    return true;
+}
+
 /* UNSUPPORTED: not this way. */
 static enum status modify_pushed(struct modification *modification) {
     struct execution *execution = modification->execution;
@@ -421,6 +446,8 @@ static enum status modify_pushed(struct modification *modification) {
     bool is_strict =
         (execution->eval->mode & EVAL_STRICT) != 0 || modification->plan->bound->is_delete;
     if (plan == NULL || !is_strict || dml_has_triggers(execution)) return STATUS_UNSUPPORTED;
+    if (!dates_are_stored_alike(execution->eval, &modification->plan->bound->targets[0]))
+        return STATUS_UNSUPPORTED;
     struct change_spec spec;
     enum status status = change_spec_fill(execution, plan, &spec);
     if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;

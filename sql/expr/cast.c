@@ -346,6 +346,15 @@ enum status expr_eval_cast(const struct expr *expr, struct eval_context *context
 
 #define FOLDED_BYTES_MAX 4096 /* what is longer is made when it is asked for */
 
+/* Would TIME_TRUNCATE_FRACTIONAL give another value? */
+static bool is_rounded_up(const struct expr *expr, struct eval_context *context,
+                          const struct value *value) {
+    struct value cut;
+    if (value->kind != VALUE_TIME && value->kind != VALUE_DATETIME) return false;
+    context->temporal_flags |= TEMPORAL_TRUNCATE_FRACTION;
+    return expr_eval(expr, context, &cut) != STATUS_OK || cut.i != value->i;
+}
+
 struct expr *expr_fold(struct arena *arena, struct expr *expr) {
     static const struct session_facts no_facts;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
@@ -367,6 +376,7 @@ struct expr *expr_fold(struct arena *arena, struct expr *expr) {
     struct value value;
     enum status status = expr_eval(expr, &context, &value);
     if (status != STATUS_OK || diagnostics.warning_count > 0) return expr;
+    if (is_rounded_up(expr, &context, &value)) return expr;
     struct expr *constant = expr_constant(arena, value, &expr->type);
     constant->coercibility = expr->coercibility;
     constant->collation = expr->collation;

@@ -106,6 +106,8 @@ static void load_modes(struct session *session) {
     settings->temporal_flags = (mode & SQL_MODE_NO_ZERO_IN_DATE ? TEMPORAL_NO_ZERO_IN_DATE : 0u) |
                                (mode & SQL_MODE_NO_ZERO_DATE ? TEMPORAL_NO_ZERO_DATE : 0u) |
                                (mode & SQL_MODE_ALLOW_INVALID_DATES ? TEMPORAL_ALLOW_INVALID : 0u);
+    if (mode & SQL_MODE_TIME_TRUNCATE_FRACTIONAL)
+        settings->temporal_flags |= TEMPORAL_TRUNCATE_FRACTION;
 }
 
 static void load_charsets(struct session *session) {

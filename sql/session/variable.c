@@ -273,9 +273,6 @@ static uint64_t sql_mode_expand(uint64_t bits) {
     return bits;
 }
 
-/* Modes that MySQL has and this server does not follow. */
-#define SQL_MODES_MISSING ((uint64_t)3 << 31)
-
 static enum status accept_set(const struct accept *accept, const struct value *value,
                               struct value *out) {
     const char *words = accept->info->words;
@@ -297,10 +294,8 @@ static enum status accept_set(const struct accept *accept, const struct value *v
     if (bits >> word_count(words) != 0) return refuse_value(accept, value);
     if (accept->variable == VARIABLE_sql_mode) {
         bits = sql_mode_expand(bits);
-        if (bits & SQL_MODES_MISSING)
-            return diagnostics_unsupported(
-                accept->diagnostics,
-                "sql_mode PAD_CHAR_TO_FULL_LENGTH or TIME_TRUNCATE_FRACTIONAL");
+        if (bits & SQL_MODE_PAD_CHAR_TO_FULL_LENGTH)
+            return diagnostics_unsupported(accept->diagnostics, "sql_mode PAD_CHAR_TO_FULL_LENGTH");
     }
     *out = set_value(words, bits, accept->arena);
     return STATUS_OK;
