@@ -92,7 +92,9 @@ enum status ddl_reference_add(struct ddl_table *table, const struct ast_key *key
     struct slice database;
     bool has_match =
         ast->match != AST_REFERENCE_MATCH_UNSET && ast->match != AST_REFERENCE_MATCH_SIMPLE;
-    if (has_match) return diagnostics_unsupported(table->diagnostics, "MATCH FULL and PARTIAL");
+    if (has_match && key->parts.count > 1) /* of one column, all kinds mean the same */
+        diagnostics_warn_text(table->diagnostics, ER_NOT_SUPPORTED_YET,
+                              "MATCH FULL and PARTIAL are checked as MATCH SIMPLE, as in InnoDB");
     if (table->reference_count == TABLE_REFERENCE_MAX)
         return diagnostics_unsupported(table->diagnostics, "so many FOREIGN KEYs");
     enum status status = name_reference(table, key->constraint, &made);
