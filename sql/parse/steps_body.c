@@ -463,7 +463,8 @@ static void take_plain(struct steps_parser *r) {
     check_allowed(r, statement);
     statement->source = slice_of(from, (size_t)(part.content_end - from));
     bool has_rows = statement->kind == AST_SELECT || statement->kind == AST_SHOW ||
-                    statement->kind == AST_DESCRIBE || statement->kind == AST_EXPLAIN;
+                    statement->kind == AST_DESCRIBE ||
+                    (statement->kind == AST_EXPLAIN && statement->explain->into.size == 0);
     if (has_rows && part.targets.count == 0) r->routine->has_result_set = true;
     bool is_prepared = statement->kind == AST_SELECT || statement->kind == AST_INSERT ||
                        statement->kind == AST_REPLACE || statement->kind == AST_UPDATE ||

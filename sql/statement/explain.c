@@ -4,7 +4,9 @@
  */
 #include "sql/explain/explain.h"
 #include "sql/catalog/privilege.h"
+#include "sql/query/answer.h"
 #include "sql/session/plan_cache.h"
+#include "sql/session/user_variable.h"
 #include "sql/statement/statement.h"
 
 static enum explain_format default_format(struct session *session) {
@@ -70,6 +72,48 @@ static enum status explain_connection(struct session *session, const struct ast_
     return status;
 }
 
+/* ---- INTO, FOR SCHEMA ---- */
+
+static enum status check_into(struct diagnostics *diagnostics, const struct ast_explain *explain) {
+    if (explain->format == AST_EXPLAIN_DEFAULT)
+        return diagnostics_error(diagnostics, ER_EXPLAIN_INTO_IMPLICIT_FORMAT_NOT_SUPPORTED);
+    if (explain->format != AST_EXPLAIN_JSON)
+        return diagnostics_error(diagnostics, ER_EXPLAIN_INTO_FORMAT_NOT_SUPPORTED,
+                                 explain->format == AST_EXPLAIN_TREE ? "TREE" : "TRADITIONAL");
+    if (explain->statement != NULL) return STATUS_OK;
+    return diagnostics_error(diagnostics, ER_EXPLAIN_INTO_FOR_CONNECTION_NOT_SUPPORTED);
+}
+
+static enum status run_into(struct session *session, const struct query *query,
+                            struct slice variable) {
+    struct frame *frame = session->frame;
+    struct result_sink *sink = frame->sink;
+    struct recorder recorder;
+    recorder_open(&recorder, frame->arena, 1);
+    frame->sink = &recorder.sink;
+    enum status status = query_run(session, query);
+    frame->sink = sink;
+    frame->answer->has_rows = 0;
+    if (status != STATUS_OK) return status;
+    CHECK(recorder.row_count == 1);
+    return user_variable_set(session, variable, &recorder.rows[0][0]);
+}
+
+static enum status run_in_schema(struct session *session, const struct ast_explain *explain,
+                                 const struct query *query) {
+    struct frame *frame = session->frame;
+    struct slice database = frame->database, named = explain->schema;
+    if (named.size > 0) {
+        enum status status = use_check(session, named);
+        if (status != STATUS_OK) return status;
+        frame->database = named;
+    }
+    enum status status = explain->into.size > 0 ? run_into(session, query, explain->into)
+                                                : query_run(session, query);
+    frame->database = database;
+    return status;
+}
+
 enum status explain_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_explain *explain = statement->explain;
     const struct query query = {.text = explain->statement != NULL ? explain->statement->source
@@ -81,12 +125,13 @@ enum status explain_run(struct session *session, const struct ast_statement *sta
                                 .explain = format_of(session, explain),
                                 .is_explained = !explain->is_analyze,
                                 .is_analyzed = explain->is_analyze};
-    if (explain->into.size > 0 || explain->schema.size > 0)
-        return diagnostics_unsupported(session->frame->diagnostics, "EXPLAIN INTO and FOR SCHEMA");
+    enum status status =
+        explain->into.size > 0 ? check_into(session->frame->diagnostics, explain) : STATUS_OK;
+    if (status != STATUS_OK) return status;
     if (explain->is_analyze && explain->statement == NULL)
         return diagnostics_unsupported(session->frame->diagnostics,
                                        "EXPLAIN ANALYZE FOR CONNECTION");
     if (explain->statement == NULL) return explain_connection(session, explain, query.explain);
-    enum status status = explain->is_analyze ? analyze_check(session, explain) : STATUS_OK;
-    return status == STATUS_OK ? query_run(session, &query) : status;
+    if (explain->is_analyze) status = analyze_check(session, explain);
+    return status == STATUS_OK ? run_in_schema(session, explain, &query) : status;
 }

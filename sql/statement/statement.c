@@ -362,14 +362,19 @@ enum status do_run(struct session *session, const struct ast_statement *statemen
     return STATUS_OK;
 }
 
-enum status use_run(struct session *session, const struct ast_statement *statement) {
-    struct slice name = statement->use->database;
+enum status use_check(struct session *session, struct slice name) {
     bool is_there = catalog_is_virtual(name) || schema_has_database(session->schema, name);
     if (!is_there)
         return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                                  arena_text(session->frame->arena, name));
-    if (!privilege_any_in_database(session, name))
-        return privilege_check_database(session, PRIVILEGES_ALL, name);
+    if (privilege_any_in_database(session, name)) return STATUS_OK;
+    return privilege_check_database(session, PRIVILEGES_ALL, name);
+}
+
+enum status use_run(struct session *session, const struct ast_statement *statement) {
+    struct slice name = statement->use->database;
+    enum status status = use_check(session, name);
+    if (status != STATUS_OK) return status;
     database_use(session, name);
     if (session->settings->tracks_schema) answer_track(session, 1, SLICE_EMPTY, name);
     return STATUS_OK;

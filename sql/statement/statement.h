@@ -54,4 +54,7 @@ void prepared_close_all(struct session *session);
 void handler_open_part(struct session *session);
 void handler_close_part(struct session *session);
 
+/* May the session select this database? 1044, 1049. */
+MUST_USE enum status use_check(struct session *session, struct slice name);
+
 #endif

@@ -126,8 +126,9 @@ explain_word ::= DESC.
 statement ::= explain_word table_name(N). { build_describe(p, N, NULL); }
 statement ::= explain_word table_name(N) ident_or_text(C). { build_describe(p, N, &C); }
 statement ::= explain_word explain_options explainable. { build_explain(p, 0); }
+statement ::= explain_word explain_options FOR DATABASE ident(N) explainable. { p->explain.schema = N; build_explain(p, 0); }
 statement ::= explain_word explain_options FOR CONNECTION number(N). { build_explain(p, N); }
-explain_options ::= .
+explain_options ::= explain_into.
 explain_options ::= explain_format explain_into.
 explain_options ::= ANALYZE. { p->explain.is_analyze = true; }
 explain_options ::= ANALYZE explain_format explain_into. { p->explain.is_analyze = true; }
