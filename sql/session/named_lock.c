@@ -60,8 +60,9 @@ static enum status call_sleep(struct session *session, const struct waiting_call
 static enum status lock_name(struct session *session, const struct value *arg,
                              struct slice *name_out) {
     struct arena *arena = session->frame->arena;
-    bool is_text = arg->kind == VALUE_STRING;
-    struct slice name = is_text ? value_slice(arg) : SLICE_EMPTY;
+    struct slice name = value_is_null(arg)
+                            ? SLICE_EMPTY
+                            : value_text(arg, arena_alloc(arena, VALUE_TEXT_BYTES_MAX));
     size_t chars = charset_length(CHARSET_UTF8MB4, name);
     if (chars == 0 || chars > LOCK_NAME_CHARS_MAX)
         return diagnostics_error(session->frame->diagnostics, ER_USER_LOCK_WRONG_NAME,

@@ -275,8 +275,7 @@ enum status show_run(struct session *session, const struct ast_statement *statem
     case AST_SHOW_PROFILES: return show_profiles(session);
     case AST_SHOW_PRIVILEGES: return show_privileges(session);
     case AST_SHOW_BINARY_LOGS:
-        return diagnostics_error_text(session->frame->diagnostics, ER_FEATURE_DISABLED,
-                                      "You are not using binary logging");
+        return diagnostics_error(session->frame->diagnostics, ER_NO_BINARY_LOGGING);
     }
     return diagnostics_unsupported(
         session->frame->diagnostics,
