@@ -175,7 +175,8 @@ static bool scan_leaves_for_later(struct position_scan *scan, const struct fragm
     const struct fragment_ranges ranges = {scan->range, scan->reader};
     uint32_t *left = &scan->run->shard->participants->work_left;
     if (!scan->is_inverted) return false;
-    if (reader_left(&scan->reader) > 0)
+    bool is_of_one_key = row->entry.size == scan->range.lower.size + row->key.size;
+    if (reader_left(&scan->reader) > 0 || !is_of_one_key)
         *left -= (uint32_t)MIN(*left, row->row.size / KEYS_BYTES_A_ROW);
     return fragment_comes_again(scan->table->fragment, scan->ordinal, row, &ranges);
 }
