@@ -199,14 +199,8 @@ static enum status rows_of_tls(struct info_row *row) {
     return info_emit(row);
 }
 
-enum status info_session_status(struct info_row *row) {
-    struct counter counters[COUNTERS_MAX];
-    uint32_t count = counters_of(row->session->server, counters);
-    enum status status = rows_of_counters(row, counters, count);
-    return status == STATUS_OK ? rows_of_tls(row) : status;
-}
-
-enum status info_global_status(struct info_row *row) {
+/* Of all SQL daemons, with GLOBAL or without: nothing is counted for one session. */
+enum status info_status(struct info_row *row) {
     struct counter counters[COUNTERS_MAX];
     struct consult_answers answers;
     uint32_t count = counters_of(row->session->server, counters);

@@ -97,7 +97,7 @@ def sqlalchemy(port):
 
 def main():
     cases = Cases()
-    with Cluster("--storage", "2", "--replicas", "2") as cluster:
+    with Cluster("--storage", "2", "--replicas", "2", "--sql", "4") as cluster:
         cluster.mysql("CREATE DATABASE site")
         set_up(cluster.port)
         cases.run("Django's migrations, forward and back", migrate)

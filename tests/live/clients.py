@@ -124,7 +124,7 @@ def isql(c):
 
 def main():
     cases = Cases()
-    with Cluster("--storage", "2", "--replicas", "2") as c:
+    with Cluster("--storage", "2", "--replicas", "2", "--sql", "4") as c:
         c.mysql("create database live")
         cases.run("mysql: status", cli_status, c)
         cases.run("mysql: a session", cli_session, c)

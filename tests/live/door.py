@@ -63,7 +63,7 @@ def sees_all(c):
         listed = {row[0] for row in ask(them[0], "SHOW PROCESSLIST")}
         expect(ids <= listed, f"{ids - listed} are not listed")
         expect(len(ids) == len(them), "two connections have one id")
-        count = int(ask(them[0], "SHOW GLOBAL STATUS LIKE 'Threads_connected'")[0][1])
+        count = int(ask(them[0], "SHOW STATUS LIKE 'Threads_connected'")[0][1])
         expect(count >= len(ids), f"{count} threads are connected")
 
 
