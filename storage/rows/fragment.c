@@ -331,6 +331,10 @@ void fragment_read_ahead(const struct fragment *fragment, const struct fragment_
     if (fragment->hash.group_count > 0) hash_index_fetch(&fragment->hash, key->hash);
 }
 
+void fragment_read_row_ahead(const struct fragment *fragment, uint64_t hash) {
+    if (fragment->hash.group_count > 0) hash_index_fetch_row(&fragment->hash, hash);
+}
+
 /* ---- write ---- */
 
 /* What a write has taken so far. */

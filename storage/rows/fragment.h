@@ -24,6 +24,7 @@
 
 #include "row/key.h"
 #include "row/key_list.h"
+#include "storage/rows/ordered_index.h"
 #include "storage/rows/version.h"
 #include "wire/pack.h"    /* struct pack_range */
 #include "wire/request.h" /* enum write_kind, enum range_flags */
@@ -139,6 +140,8 @@ MUST_USE enum version_found fragment_read(const struct fragment *fragment,
 /* For a list of keys: asks the processor to fetch what fragment_read will need. Call it a few keys
  * ahead. */
 void fragment_read_ahead(const struct fragment *fragment, const struct fragment_key *key);
+/* Some time after that, with the key's hash: the same for its row. */
+void fragment_read_row_ahead(const struct fragment *fragment, uint64_t hash);
 
 struct fragment_write {
     struct fragment_key key;
@@ -230,7 +233,8 @@ struct fragment_scan {
     uint32_t range_flags; /* enum range_flags; byte order of whole entry keys */
     struct slice lower, upper;
     struct version_view view;
-    struct slice resume; /* entry key behind which to go on; empty: from the begin */
+    struct slice resume;                /* entry key behind which to go on; empty: from the begin */
+    const struct ordered_cursor *begin; /* what fragment_seek found for the range; or NULL */
 };
 struct fragment_row {
     struct slice key;             /* primary key */
@@ -250,6 +254,17 @@ struct fragment_batch {
     struct slice resume; /* out: entry key of the last entry passed or returned */
     uint32_t writer;     /* out: MUST_WAIT for it, then go on from resume */
 };
+/* Where some ranges begin, going forward. Short ranges are mostly cache misses, of a leaf and of
+ * rows; found together these overlap. Good until the fragment is changed. */
+#define FRAGMENT_SEEKS_MAX 16
+struct fragment_seeks {
+    struct ordered_cursor begins[FRAGMENT_SEEKS_MAX];
+    uint32_t count;
+};
+/* Of the first packed ranges, as many as there is room for. */
+void fragment_seek(const struct fragment *fragment, uint32_t index, struct reader ranges,
+                   struct fragment_seeks *seeks_out);
+
 enum scan_result { SCAN_MORE, SCAN_END, SCAN_MUST_WAIT };
 /* Rows come with any result. */
 MUST_USE enum scan_result fragment_scan_next(const struct fragment_scan *scan,

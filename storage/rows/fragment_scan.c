@@ -1,7 +1,8 @@
 /* fragment_scan.c: rows in the order of an index, as a reader sees them.
  *
  * A scan keeps no place in the tree from call to call, only the key of the last entry that it has
- * passed: rows, and whole nodes, may come and go between calls.
+ * passed: rows, and whole nodes, may come and go between calls. Within one, entries are taken a
+ * leaf at a time, so that their rows are on their way into the cache before they are looked at.
  *
  *   from --> (entry > resume, or >= lower) ... entry ... (end of range) -->      forward
  *
@@ -16,79 +17,61 @@
  */
 #include "storage/rows/fragment_private.h"
 
-enum { FETCH_AHEAD = 8 };
+enum { SEEK_ROWS_FETCHED = 4 };
 
-struct scan_bounds {
-    bool has_begin, has_end;
-    struct ordered_point begin, end; /* by direction */
-};
-
-static struct ordered_point lower_point(const struct fragment_scan *scan) {
-    bool is_open = (scan->range_flags & RANGE_LOWER_OPEN) != 0;
-    CHECK((scan->range_flags & RANGE_LOWER_NONE) == 0);
-    return ordered_point_of(scan->lower, is_open ? ORDERED_AFTER : ORDERED_BEFORE);
+static struct ordered_point lower_point(struct slice lower, uint32_t flags) {
+    if ((flags & RANGE_LOWER_NONE) != 0) return ordered_point_of(SLICE_EMPTY, ORDERED_BEFORE);
+    return ordered_point_of(lower,
+                            (flags & RANGE_LOWER_OPEN) != 0 ? ORDERED_AFTER : ORDERED_BEFORE);
 }
 
-static struct ordered_point upper_point(const struct fragment_scan *scan) {
-    CHECK((scan->range_flags & RANGE_UPPER_NONE) == 0);
-    if ((scan->range_flags & RANGE_UPPER_OPEN) != 0)
-        return ordered_point_of(scan->upper, ORDERED_BEFORE);
-    if ((scan->range_flags & RANGE_UPPER_PREFIX) != 0)
-        return ordered_point_of(scan->upper, ORDERED_AFTER_PREFIX);
-    return ordered_point_of(scan->upper, ORDERED_AFTER);
+static struct ordered_point upper_point(struct slice upper, uint32_t flags) {
+    if ((flags & RANGE_UPPER_NONE) != 0) return ordered_point_of(SLICE_EMPTY, ORDERED_AFTER_PREFIX);
+    if ((flags & RANGE_UPPER_OPEN) != 0) return ordered_point_of(upper, ORDERED_BEFORE);
+    return ordered_point_of(upper, (flags & RANGE_UPPER_PREFIX) != 0 ? ORDERED_AFTER_PREFIX
+                                                                     : ORDERED_AFTER);
 }
 
-static void scan_bounds_forward(const struct fragment_scan *scan, struct scan_bounds *bounds) {
-    bounds->has_begin = true;
-    CHECK(scan->direction == SCAN_FORWARD);
-    if (scan->resume.size > 0)
-        bounds->begin = ordered_point_of(scan->resume, ORDERED_AFTER);
-    else if ((scan->range_flags & RANGE_LOWER_NONE) == 0)
-        bounds->begin = lower_point(scan);
-    else
-        bounds->has_begin = false;
-    bounds->has_end = (scan->range_flags & RANGE_UPPER_NONE) == 0;
-    if (bounds->has_end) bounds->end = upper_point(scan);
-}
-
-static void scan_bounds_backward(const struct fragment_scan *scan, struct scan_bounds *bounds) {
-    bounds->has_begin = true;
-    CHECK(scan->direction == SCAN_BACKWARD);
-    if (scan->resume.size > 0)
-        bounds->begin = ordered_point_of(scan->resume, ORDERED_BEFORE);
-    else if ((scan->range_flags & RANGE_UPPER_NONE) == 0)
-        bounds->begin = upper_point(scan);
-    else
-        bounds->has_begin = false;
-    bounds->has_end = (scan->range_flags & RANGE_LOWER_NONE) == 0;
-    if (bounds->has_end) bounds->end = lower_point(scan);
-}
-
-static bool scan_seek(const struct fragment_scan *scan, const struct scan_bounds *bounds,
-                      struct ordered_cursor *cursor) {
+/* To the first entry that the call looks at. */
+static bool scan_seek(const struct fragment_scan *scan, struct ordered_cursor *cursor) {
     CHECK(scan->index < scan->fragment->index_count);
     const struct ordered_index *tree = &scan->fragment->indexes[scan->index].tree;
-    if (scan->direction == SCAN_FORWARD)
-        return bounds->has_begin ? ordered_seek_right(tree, &bounds->begin, cursor)
-                                 : ordered_seek_first(tree, cursor);
-    return bounds->has_begin ? ordered_seek_left(tree, &bounds->begin, cursor)
-                             : ordered_seek_last(tree, cursor);
-}
-
-static bool scan_is_inside(const struct fragment_scan *scan, const struct scan_bounds *bounds,
-                           const struct ordered_cursor *cursor) {
-    if (!bounds->has_end) return true;
-    bool is_left = ordered_is_left(cursor, &bounds->end);
-    return scan->direction == SCAN_FORWARD ? is_left : !is_left;
-}
-
-static bool scan_advance(const struct fragment_scan *scan, struct ordered_cursor *cursor) {
-    if (scan->direction == SCAN_FORWARD) {
-        ordered_fetch(cursor, FETCH_AHEAD);
-        return ordered_next(cursor);
+    const bool resumes = scan->resume.size > 0;
+    if (scan->direction == SCAN_BACKWARD) {
+        const struct ordered_point point = resumes ? ordered_point_of(scan->resume, ORDERED_BEFORE)
+                                                   : upper_point(scan->upper, scan->range_flags);
+        return ordered_seek_left(tree, &point, cursor);
     }
-    ordered_fetch(cursor, -FETCH_AHEAD);
-    return ordered_previous(cursor);
+    if (scan->begin != NULL && !resumes) {
+        CHECK(scan->begin->index == tree);
+        *cursor = *scan->begin;
+        return cursor->leaf != MEMORY_NONE;
+    }
+    const struct ordered_point point = resumes ? ordered_point_of(scan->resume, ORDERED_AFTER)
+                                               : lower_point(scan->lower, scan->range_flags);
+    return ordered_seek_right(tree, &point, cursor);
+}
+
+void fragment_seek(const struct fragment *fragment, uint32_t index, struct reader ranges,
+                   struct fragment_seeks *seeks_out) {
+    CHECK(fragment->state == FRAGMENT_OPEN && index < fragment->index_count);
+    struct ordered_point begins[FRAGMENT_SEEKS_MAX], ends[FRAGMENT_SEEKS_MAX];
+    struct pack_range range;
+    uint32_t count = 0;
+    for (; count < FRAGMENT_SEEKS_MAX && unpack_range(&ranges, &range); count++) {
+        begins[count] = lower_point(range.lower, range.flags);
+        ends[count] = upper_point(range.upper, range.flags);
+    }
+    seeks_out->count = count;
+    if (count == 0) return;
+    ordered_seek_many(&fragment->indexes[index].tree, begins, count, seeks_out->begins);
+    struct ordered_run run;
+    run.step = 1;
+    for (uint32_t i = 0; i < count; i++) {
+        run.end = &ends[i];
+        if (seeks_out->begins[i].leaf != MEMORY_NONE)
+            ordered_run_read(&seeks_out->begins[i], SEEK_ROWS_FETCHED, &run);
+    }
 }
 
 /* FRAGMENT-SCAN-1 */
@@ -115,9 +98,9 @@ static bool row_is_open(const struct fragment_scan *scan, uint32_t row) {
     return version_is_pending(newest) && version_writer(newest) != scan->view.writer;
 }
 
-static void batch_add(const struct fragment_scan *scan, struct fragment_batch *batch,
-                      const struct ordered_cursor *cursor, const struct version_read *read) {
-    const struct row_anchor *anchor = row_at(fragment_memory(scan->fragment), ordered_row(cursor));
+static inline void batch_add(const struct fragment_scan *scan, struct fragment_batch *batch,
+                             const struct ordered_cursor *cursor, const struct row_anchor *anchor,
+                             const struct version_read *read) {
     CHECK(batch->row_count < batch->row_capacity);
     struct fragment_row *row = &batch->rows[batch->row_count++];
     *row = (struct fragment_row){.key = row_key(anchor)};
@@ -134,24 +117,37 @@ static void batch_add(const struct fragment_scan *scan, struct fragment_batch *b
     row->position = read->position;
 }
 
+/* The only version of its row, committed before the view: so are most, and all is known of them. */
+static bool version_is_settled(const struct version *version, const struct version_view *view) {
+    return !version_is_pending(version) && !version_is_deletion(version) &&
+           version_older(version) == MEMORY_NONE && version_timestamp(version) <= view->snapshot;
+}
+
 /* One entry; false: its row is to be waited for. */
 static bool scan_visit(const struct fragment_scan *scan, struct fragment_batch *batch,
-                       const struct ordered_cursor *cursor) {
+                       const struct ordered_cursor *cursor, uint32_t row) {
     const struct fragment *fragment = scan->fragment;
-    uint32_t row = ordered_row(cursor);
-    struct version_read read = {0};
     CHECK(row != MEMORY_NONE);
-    if (scan->want == SCAN_CANDIDATES && row_is_open(scan, row)) {
-        batch_add(scan, batch, cursor, &read);
+    const struct row_anchor *anchor = row_at(fragment_memory(fragment), row);
+    const struct version *newest = version_at(fragment_memory(fragment), anchor->newest);
+    if (version_is_settled(newest, &scan->view)) {
+        const struct version_read seen = {.version = newest,
+                                          .timestamp = version_timestamp(newest),
+                                          .position = version_position(newest)};
+        batch_add(scan, batch, cursor, anchor, &seen);
         return true;
     }
-    uint32_t newest = row_at(fragment_memory(fragment), row)->newest;
-    switch (version_find(&fragment->owner->writers, newest, &scan->view, &read)) {
+    struct version_read read = {0};
+    if (scan->want == SCAN_CANDIDATES && row_is_open(scan, row)) {
+        batch_add(scan, batch, cursor, anchor, &read);
+        return true;
+    }
+    switch (version_find(&fragment->owner->writers, anchor->newest, &scan->view, &read)) {
     case VERSION_ABSENT: return true;
     case VERSION_MUST_WAIT: batch->writer = read.writer; return false;
     case VERSION_VISIBLE:
         if (scan_entry_is_of(scan, cursor, row, read.version))
-            batch_add(scan, batch, cursor, &read);
+            batch_add(scan, batch, cursor, anchor, &read);
         return true;
     }
     UNREACHABLE();
@@ -170,6 +166,37 @@ static void scan_set_resume(const struct fragment_scan *scan, struct fragment_ba
     batch->resume = buffer_slice(&key);
 }
 
+static bool batch_is_full(const struct fragment_batch *batch) {
+    return batch->row_count == batch->row_capacity || batch->examined == batch->examine_max ||
+           (batch->bytes_max > 0 && batch->bytes >= batch->bytes_max);
+}
+
+/* From the cursor on, a leaf at a time. *last_out: the last entry that is done with, if any. */
+static enum scan_result scan_walk(const struct fragment_scan *scan, struct fragment_batch *batch,
+                                  struct ordered_cursor cursor, struct ordered_cursor *last_out) {
+    const bool is_forward = scan->direction == SCAN_FORWARD;
+    const uint32_t flags = scan->range_flags;
+    const struct ordered_point end =
+        is_forward ? upper_point(scan->upper, flags) : lower_point(scan->lower, flags);
+    struct ordered_run run;
+    run.step = is_forward ? 1 : -1;
+    run.end = (flags & (is_forward ? RANGE_UPPER_NONE : RANGE_LOWER_NONE)) != 0 ? NULL : &end;
+    last_out->index = cursor.index;
+    do {
+        /* One more than there is room for tells MORE from END. */
+        ordered_run_read(&cursor, batch->row_capacity - batch->row_count + 1, &run);
+        for (uint32_t i = 0; i < run.count; i++) {
+            if (i > 0) cursor.at += (uint32_t)run.step;
+            if (batch_is_full(batch)) return SCAN_MORE;
+            if (!scan_visit(scan, batch, &cursor, run.rows[i])) return SCAN_MUST_WAIT;
+            batch->examined++;
+            last_out->leaf = cursor.leaf;
+            last_out->at = cursor.at;
+        }
+    } while (!run.has_ended && (is_forward ? ordered_next(&cursor) : ordered_previous(&cursor)));
+    return SCAN_END;
+}
+
 enum scan_result fragment_scan_next(const struct fragment_scan *scan,
                                     struct fragment_batch *batch) {
     CHECK(scan->fragment->state == FRAGMENT_OPEN);
@@ -177,29 +204,9 @@ enum scan_result fragment_scan_next(const struct fragment_scan *scan,
     batch->row_count = batch->examined = 0;
     batch->bytes = 0;
     batch->writer = WRITER_NONE;
-    struct scan_bounds bounds;
     struct ordered_cursor cursor, last = {0};
-    if (scan->direction == SCAN_FORWARD)
-        scan_bounds_forward(scan, &bounds);
-    else
-        scan_bounds_backward(scan, &bounds);
-    enum scan_result result = SCAN_END;
-    bool more = scan_seek(scan, &bounds, &cursor);
-    while (more && scan_is_inside(scan, &bounds, &cursor)) {
-        bool is_full = batch->row_count == batch->row_capacity ||
-                       (batch->bytes_max > 0 && batch->bytes >= batch->bytes_max);
-        if (is_full || batch->examined == batch->examine_max) {
-            result = SCAN_MORE;
-            break;
-        }
-        if (!scan_visit(scan, batch, &cursor)) {
-            result = SCAN_MUST_WAIT;
-            break;
-        }
-        batch->examined++;
-        last = cursor;
-        more = scan_advance(scan, &cursor);
-    }
+    enum scan_result result =
+        scan_seek(scan, &cursor) ? scan_walk(scan, batch, cursor, &last) : SCAN_END;
     scan_set_resume(scan, batch, &last);
     return result;
 }

@@ -214,6 +214,19 @@ void hash_index_fetch(const struct hash_index *index, uint64_t hash) {
     __builtin_prefetch(group_at(index, group_of(index, hash)));
 }
 
+void hash_index_fetch_row(const struct hash_index *index, uint64_t hash) {
+    CHECK(index->group_count > 0);
+    const struct hash_group *group = group_at(index, group_of(index, hash));
+    for (uint32_t from = 0; from <= 8; from += 8) {
+        uint64_t matches = group_match(group, tag_of(hash), from);
+        if (matches == 0) continue;
+        const uint8_t *row =
+            memory_at(index->memory, group->rows[from + (uint32_t)__builtin_ctzll(matches) / 8]);
+        __builtin_prefetch(row);
+        __builtin_prefetch(row + 64);
+    }
+}
+
 /* ---- growth ---- */
 
 static enum status hash_index_grow_root(struct hash_index *index, enum memory_need need) {

@@ -29,6 +29,8 @@ MUST_USE bool hash_index_close(struct hash_index *index, uint32_t budget);
 uint32_t hash_index_find(const struct hash_index *index, struct slice key, uint64_t hash);
 /* Starts to fetch the lines that hash_index_find will read. */
 void hash_index_fetch(const struct hash_index *index, uint64_t hash);
+/* Some time after that: starts to fetch the row that probably has the key. */
+void hash_index_fetch_row(const struct hash_index *index, uint64_t hash);
 /* The key must not be there. FULL: nothing has changed. */
 MUST_USE enum status hash_index_insert(struct hash_index *index, uint64_t hash, uint32_t row,
                                        enum memory_need need);

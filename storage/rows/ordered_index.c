@@ -513,11 +513,64 @@ bool ordered_key_equals(const struct ordered_cursor *cursor, struct slice key) {
                                key);
 }
 
-void ordered_fetch(const struct ordered_cursor *cursor, int32_t ahead) {
+/* ---- many at once ---- */
+
+enum { LINE_BYTES = 64, ROW_FETCHED_BYTES = 3 * LINE_BYTES };
+static_assert(ORDERED_ROOM_BYTES / ORDERED_SLOT_BYTES <= ORDERED_RUN_MAX, "a run holds a leaf");
+
+/* Always inline: a function that only prefetches counts as having no effect, and is dropped. */
+__attribute__((always_inline)) static inline void cell_fetch(const struct ordered_index *index,
+                                                             uint32_t cell, size_t bytes) {
+    const uint8_t *memory = memory_at(index->memory, cell);
+    for (size_t at = 0; at < bytes; at += LINE_BYTES) __builtin_prefetch(memory + at);
+}
+
+void ordered_run_read(const struct ordered_cursor *cursor, uint32_t count_max,
+                      struct ordered_run *run) {
+    const struct ordered_index *index = cursor->index;
     const struct ordered_node *leaf = cursor_leaf(cursor);
-    int64_t at = (int64_t)cursor->at + ahead;
-    if (at < 0 || at >= leaf->slot_count) return;
-    __builtin_prefetch(memory_at(cursor->index->memory, leaf->slots[at].child));
+    const struct ordered_slot *first = cursor_slot(cursor);
+    const bool is_rising = run->step > 0;
+    const uint32_t in_leaf = is_rising ? leaf->slot_count - cursor->at : cursor->at + 1;
+    const uint32_t wanted = MIN(count_max, in_leaf);
+    uint32_t count = 0;
+    for (; count < wanted; count++) {
+        const struct ordered_slot *slot = is_rising ? first + count : first - count;
+        if (run->end != NULL &&
+            ordered_slot_is_left(index->memory, leaf, slot, run->end) != is_rising)
+            break;
+        run->rows[count] = slot->child;
+        cell_fetch(index, slot->child, ROW_FETCHED_BYTES);
+    }
+    run->count = count;
+    run->has_ended = count < wanted;
+    uint32_t neighbour = is_rising ? leaf->next : leaf->previous;
+    if (count == in_leaf && neighbour != MEMORY_NONE)
+        cell_fetch(index, neighbour, ORDERED_NODE_BYTES);
+}
+
+/* The leaf itself is not touched. */
+static uint32_t leaf_of(const struct ordered_index *index, const struct ordered_point *point) {
+    uint32_t at = index->root;
+    for (uint32_t level = index->level_count; level > 1; level--) {
+        const struct ordered_node *node = node_at(index, at);
+        at = ordered_node_child(node, ordered_node_search_child(index->memory, node, point));
+    }
+    return at;
+}
+
+void ordered_seek_many(const struct ordered_index *index, const struct ordered_point *points,
+                       uint32_t count, struct ordered_cursor *cursors_out) {
+    for (uint32_t i = 0, last = MEMORY_NONE; i < count; last = cursors_out[i++].leaf) {
+        cursors_out[i] =
+            (struct ordered_cursor){.index = index, .leaf = leaf_of(index, &points[i])};
+        if (cursors_out[i].leaf != last) cell_fetch(index, cursors_out[i].leaf, ORDERED_NODE_BYTES);
+    }
+    for (uint32_t i = 0; i < count && index->root != MEMORY_NONE; i++) {
+        struct ordered_cursor *cursor = &cursors_out[i];
+        cursor->at = ordered_node_search(index->memory, cursor_leaf(cursor), &points[i]);
+        if (!cursor_settle_right(cursor)) cursor->leaf = MEMORY_NONE;
+    }
 }
 
 /* ---- verification ---- */

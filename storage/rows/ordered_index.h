@@ -81,8 +81,23 @@ bool ordered_is_left(const struct ordered_cursor *cursor, const struct ordered_p
 void ordered_key(const struct ordered_cursor *cursor, struct buffer *out);
 /* Whether the entry's key is `key`. */
 bool ordered_key_equals(const struct ordered_cursor *cursor, struct slice key);
-/* Starts to fetch the row of the entry `ahead` places on in this leaf, if there is one. */
-void ordered_fetch(const struct ordered_cursor *cursor, int32_t ahead);
+
+/* Entries that follow each other in one leaf. */
+#define ORDERED_RUN_MAX 64
+struct ordered_run {
+    int32_t step;                    /* 1: to the right; -1: to the left */
+    const struct ordered_point *end; /* NULL: none */
+    uint32_t count;                  /* out */
+    bool has_ended;                  /* out: the entry behind them is beyond `end` */
+    uint32_t rows[ORDERED_RUN_MAX];  /* out */
+};
+/* Up to `count_max` entries from the cursor's on; starts to fetch their rows. */
+void ordered_run_read(const struct ordered_cursor *cursor, uint32_t count_max,
+                      struct ordered_run *run);
+/* ordered_seek_right for each point, with the cache misses of their leaves overlapped. A cursor
+ * that has no entry gets the leaf MEMORY_NONE. */
+void ordered_seek_many(const struct ordered_index *index, const struct ordered_point *points,
+                       uint32_t count, struct ordered_cursor *cursors_out);
 
 /* CHECKs every node: order, levels, links, space. For tests and the simulator. */
 void ordered_index_verify(const struct ordered_index *index);

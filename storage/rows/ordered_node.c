@@ -19,10 +19,9 @@
 
 uint64_t ordered_head_of(struct slice key, uint8_t filler) {
     if (key.size >= ORDERED_HEAD_BYTES) return load_be64(key.data);
-    uint8_t bytes[ORDERED_HEAD_BYTES];
-    memset(bytes, filler, sizeof(bytes));
-    if (key.size > 0) memcpy(bytes, key.data, key.size);
-    return load_be64(bytes);
+    uint64_t head = filler * UINT64_C(0x0101010101010101) >> 8 * key.size;
+    for (size_t i = 0; i < key.size; i++) head |= (uint64_t)key.data[i] << (56 - 8 * i);
+    return head;
 }
 
 uint32_t ordered_tail_bytes(size_t key_size) {

@@ -13,7 +13,7 @@
 #include "storage/txn/participant_scan.h"
 
 #define SCAN_BATCH_ROWS 64
-#define POINTS_AHEAD    8
+#define POINTS_AHEAD    16
 
 enum status position_scan_program(struct position_scan *scan, struct slice program_bytes,
                                   struct slice parameters, const struct program **program_out) {
@@ -96,8 +96,8 @@ static bool scan_is_spent(struct position_scan *scan) {
 }
 
 /* A row that is visible, and locked if it has to be. */
-static enum scan_stop scan_judge(struct position_scan *scan, struct slice key, struct slice row,
-                                 bool *kept_out) {
+static inline enum scan_stop scan_judge(struct position_scan *scan, struct slice key,
+                                        struct slice row, bool *kept_out) {
     CHECK(key.size > 0);
     *kept_out = true;
     if (scan->has_filter) {
@@ -232,23 +232,28 @@ static enum scan_stop scan_point(struct position_scan *scan, struct slice key_by
     UNREACHABLE();
 }
 
-/* Many points are as many cache misses: the next ones are fetched while one is read. */
-static void point_read_ahead(const struct position_scan *scan, struct reader *ahead) {
+/* Many points are twice as many cache misses, of the hash index and of rows: those of the next
+ * points overlap. */
+static void points_read_ahead(const struct position_scan *scan) {
+    uint64_t hashes[POINTS_AHEAD];
+    uint32_t count = 0;
+    struct reader ahead = scan->reader;
     struct slice key;
-    if (!unpack_point(ahead, &key) || key.size > KEY_ENCODED_BYTES_MAX) return;
-    const struct fragment_key later = fragment_key_of(key);
-    fragment_read_ahead(scan->table->fragment, &later);
+    while (count < POINTS_AHEAD && unpack_point(&ahead, &key) &&
+           key.size <= KEY_ENCODED_BYTES_MAX) {
+        const struct fragment_key later = fragment_key_of(key);
+        fragment_read_ahead(scan->table->fragment, &later);
+        hashes[count++] = later.hash;
+    }
+    for (uint32_t i = 0; i < count; i++) fragment_read_row_ahead(scan->table->fragment, hashes[i]);
 }
 
 static enum scan_stop scan_points(struct position_scan *scan) {
     struct slice key;
-    struct reader ahead = scan->reader;
-    (void)unpack_point(&ahead, &key);
-    for (uint32_t i = 1; i < POINTS_AHEAD; i++) point_read_ahead(scan, &ahead);
-    while (true) {
+    for (uint32_t done = 0;; done++) {
         struct reader before = scan->reader;
         if (!unpack_point(&scan->reader, &key)) break;
-        point_read_ahead(scan, &ahead);
+        if (done % POINTS_AHEAD == 0) points_read_ahead(scan);
         if (key.size == 0) return scan_fail(scan, STATUS_INVALID);
         bool has_row = key.size <= KEY_ENCODED_BYTES_MAX; /* no row has a longer one */
         enum scan_stop stop = SCAN_STOP_NONE;
@@ -288,7 +293,7 @@ static enum scan_stop scan_batch_rows(struct position_scan *scan,
         enum scan_stop stop = SCAN_STOP_NONE;
         if (is_locking)
             stop = scan_locked_key(scan, row->key, row->entry);
-        else if (!scan_leaves_for_later(scan, row))
+        else if (!scan->is_inverted || !scan_leaves_for_later(scan, row))
             stop = scan_judge(scan, row->key, row->row, &kept);
         if (stop == SCAN_STOP_NONE && scan->has_enough) return SCAN_STOP_NONE;
         if (stop != SCAN_STOP_NONE) {
@@ -314,7 +319,7 @@ static uint32_t scan_batch_size(const struct position_scan *scan) {
 
 /* Some rows of the range; *done_out: it has no more. */
 static enum scan_stop scan_range_some(struct position_scan *scan, const struct pack_range *range,
-                                      bool *done_out) {
+                                      const struct ordered_cursor *begin, bool *done_out) {
     struct fragment_row rows[SCAN_BATCH_ROWS];
     uint32_t *left = &scan->run->shard->participants->work_left;
     struct fragment_scan fragment_scan = {
@@ -327,6 +332,7 @@ static enum scan_stop scan_range_some(struct position_scan *scan, const struct p
         .upper = range->upper,
         .view = scan->view,
         .resume = buffer_slice(&scan->entry),
+        .begin = begin,
     };
     struct fragment_batch batch = {.rows = rows,
                                    .row_capacity = MAX(1u, scan_batch_size(scan)),
@@ -354,13 +360,14 @@ static bool scan_next_range(struct position_scan *scan, struct pack_range *range
 }
 
 /* NONE: all of it is passed. */
-static enum scan_stop scan_range(struct position_scan *scan, const struct pack_range *range) {
+static enum scan_stop scan_range(struct position_scan *scan, const struct pack_range *range,
+                                 const struct ordered_cursor *begin) {
     bool done = false;
     scan->has_met = scan->has_enough = false;
     while (!done) {
         bool is_spent = scan->run->shard->participants->work_left == 0;
         if (is_spent && scan->has_progress) return SCAN_STOP_FULL;
-        enum scan_stop stop = scan_range_some(scan, range, &done);
+        enum scan_stop stop = scan_range_some(scan, range, begin, &done);
         if (stop != SCAN_STOP_NONE) return stop;
     }
     return SCAN_STOP_NONE;
@@ -374,14 +381,36 @@ static bool scan_closes_range(const struct position_scan *scan) {
     return is_asked && (scan->position_kind == POSITION_RANGES || !scan->has_met);
 }
 
+/* The beginnings of the ranges behind the one at hand. */
+struct ranges_ahead {
+    struct fragment_seeks seeks;
+    uint32_t taken;
+};
+
+/* Where the next range begins; NULL: it will seek. Only a plain read leaves the trees alone. */
+static const struct ordered_cursor *scan_next_begin(const struct position_scan *scan,
+                                                    struct ranges_ahead *ahead) {
+    bool may_seek = scan->lock_mode == LOCK_NONE && scan->position_kind == POSITION_RANGES &&
+                    (scan->flags & READ_DESCENDING) == 0 && reader_left(&scan->reader) > 0;
+    if (!may_seek) return NULL;
+    if (ahead->taken == ahead->seeks.count) {
+        fragment_seek(scan->table->fragment, scan->ordinal, scan->reader, &ahead->seeks);
+        ahead->taken = 0;
+    }
+    return ahead->taken < ahead->seeks.count ? &ahead->seeks.begins[ahead->taken++] : NULL;
+}
+
 static enum scan_stop scan_ranges(struct position_scan *scan) {
     CHECK(scan->table->fragment != NULL);
     struct pack_range range;
-    while (scan_next_range(scan, &range)) {
+    struct ranges_ahead ahead;
+    ahead.taken = ahead.seeks.count = 0;
+    const struct ordered_cursor *begin = NULL;
+    for (; scan_next_range(scan, &range); begin = scan_next_begin(scan, &ahead)) {
         scan->range = range;
         bool is_point = scan->position_kind == POSITION_POINTS;
         if (is_point && range.lower.size == 0) return scan_fail(scan, STATUS_INVALID);
-        enum scan_stop stop = scan_range(scan, &range);
+        enum scan_stop stop = scan_range(scan, &range, begin);
         if (scan_closes_range(scan)) {
             enum status status = position_scan_close_range(scan, &range, stop);
             if (status != STATUS_OK) return scan_fail(scan, status);

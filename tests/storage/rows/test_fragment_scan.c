@@ -53,6 +53,37 @@ Test(fragment_scan, a_prefix_range_has_all_rows_of_the_value) {
     test_table_close(&table);
 }
 
+/* Even values from 0 to 398 have three rows each, over many leaves. */
+Test(fragment_scan, ranges_that_are_sought_together_have_their_rows) {
+    struct test_table table;
+    struct fragment_row room[ROOM];
+    struct fragment_batch batch = {0};
+    struct fragment_seeks seeks;
+    test_table_open(&table, 4 << 20, 2);
+    for (uint32_t id = 1; id <= 600; id++) put(&table, id, id, (int32_t)id % 200 * 2);
+    for (int32_t first = -3; first < 420; first += FRAGMENT_SEEKS_MAX) {
+        struct buffer ranges = buffer_of(&table.scratch);
+        for (int32_t i = 0; i <= FRAGMENT_SEEKS_MAX; i++) {
+            struct slice key = k_prefix(&table, first + i);
+            pack_range(&ranges, &(struct pack_range){RANGE_UPPER_PREFIX, key, key});
+        }
+        fragment_seek(table.fragment, TEST_INDEX_K, reader_of(buffer_slice(&ranges)), &seeks);
+        cr_assert_eq(seeks.count, FRAGMENT_SEEKS_MAX);
+        for (int32_t k = first; k < first + FRAGMENT_SEEKS_MAX; k++) {
+            struct fragment_scan equal = {.index = TEST_INDEX_K,
+                                          .range_flags = RANGE_UPPER_PREFIX,
+                                          .upper = k_prefix(&table, k),
+                                          .view = version_view_newest(),
+                                          .begin = &seeks.begins[k - first]};
+            cr_assert_eq(scan(&table, &equal, &batch, room), SCAN_END);
+            cr_assert_eq(batch.row_count, k >= 0 && k < 400 && k % 2 == 0 ? 3 : 0);
+            for (uint32_t i = 0; i < batch.row_count; i++)
+                cr_assert_eq(test_k(&table, room[i].row), k);
+        }
+    }
+    test_table_close(&table);
+}
+
 Test(fragment_scan, an_old_entry_leads_only_the_snapshot_that_has_it) {
     struct test_table table;
     struct fragment_row room[ROOM];
