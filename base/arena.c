@@ -164,9 +164,8 @@ char *arena_printf(struct arena *arena, const char *format, ...) {
     return text;
 }
 
-void buffer_reserve(struct buffer *buffer, size_t more) {
+void buffer_grow(struct buffer *buffer, size_t more) {
     CHECK(more <= SIZE_MAX / 4 && buffer->size <= SIZE_MAX / 4);
-    if (more <= buffer->capacity - buffer->size) return;
     size_t capacity = MAX(buffer->size + more, 2 * buffer->capacity);
     capacity = MAX(capacity, (size_t)BUFFER_BYTES_MIN);
     uint8_t *data = arena_alloc(buffer->arena, capacity);

@@ -101,8 +101,12 @@ struct buffer {
 static inline struct buffer buffer_of(struct arena *arena) {
     return (struct buffer){arena, NULL, 0, 0};
 }
+/* What buffer_reserve does when there is no room. */
+void buffer_grow(struct buffer *buffer, size_t more);
 /* Room for `more` bytes behind size; size is not changed. */
-void buffer_reserve(struct buffer *buffer, size_t more);
+static inline void buffer_reserve(struct buffer *buffer, size_t more) {
+    if (more > buffer->capacity - buffer->size) buffer_grow(buffer, more);
+}
 void buffer_append(struct buffer *buffer, struct slice bytes);
 void buffer_append_byte(struct buffer *buffer, uint8_t byte);
 void buffer_printf(struct buffer *buffer, const char *format, ...) PRINTF_LIKE(2, 3);

@@ -255,7 +255,7 @@ static bool operate_quickly(enum arithmetic_op op, const struct value *a, const 
     if (!is_small(a) || !is_small(b)) return false;
     if (a->kind == VALUE_INT && b->kind == VALUE_INT) {
         if (!operate_wrapped(op, x, y, &result)) return false;
-        *out = value_of_int(result);
+        value_put(out, value_head_of(VALUE_INT, 0), (uint64_t)result);
         return true;
     }
     uint32_t a_scale = a->kind == VALUE_INT ? 0 : a->scale;
@@ -267,7 +267,7 @@ static bool operate_quickly(enum arithmetic_op op, const struct value *a, const 
     if (scale > DECIMAL_SCALE_MAX || !operate_wrapped(op, x, y, &result)) return false;
     const int64_t limit = INT64_C(1000000000000000000);
     if (result <= -limit || result >= limit) return false;
-    *out = (struct value){.kind = VALUE_DECIMAL, .scale = (uint8_t)scale, .i = result};
+    value_put(out, value_head_of(VALUE_DECIMAL, (uint8_t)scale), (uint64_t)result);
     return true;
 }
 

@@ -125,6 +125,11 @@ static bool code_legal(const struct program *program, uint32_t place,
     case PROGRAM_IS_NOT_NULL:
     case PROGRAM_IS_TRUE:
     case PROGRAM_IS_FALSE:
+    case PROGRAM_YEAR:
+    case PROGRAM_QUARTER:
+    case PROGRAM_MONTH:
+    case PROGRAM_DAY:
+    case PROGRAM_DATE:
     case PROGRAM_NEGATE:
     case PROGRAM_BIT_NOT: return a_legal && dst_legal(program, code);
     case PROGRAM_IN:

@@ -79,12 +79,17 @@ static inline program_operand operand_column(uint32_t index) {
     O(RIGHT, 31)     /* the last b */                                                              \
     O(SUBSTRING, 32) /* those from the b-th on, from behind when negative; at most d, if any */    \
     O(LOWER, 33)                                                                                   \
-    O(UPPER, 34)
+    O(UPPER, 34)                                                                                   \
+    O(YEAR, 35) /* dst = that part of a, a DATE or DATETIME */                                     \
+    O(QUARTER, 36)                                                                                 \
+    O(MONTH, 37)                                                                                   \
+    O(DAY, 38)                                                                                     \
+    O(DATE, 39)
 
 #define PROGRAM_OP_ENUM(name, number) PROGRAM_##name = (number),
 enum program_op { PROGRAM_OP_LIST(PROGRAM_OP_ENUM) };
 #undef PROGRAM_OP_ENUM
-#define PROGRAM_OP_COUNT 35
+#define PROGRAM_OP_COUNT 40
 
 /* The list of what is computed when; each has its own stretch of code. */
 enum program_section {
@@ -132,7 +137,7 @@ program_operand program_emit_compare(struct program_builder *builder, enum progr
 /* AND, OR, XOR. */
 program_operand program_emit_logic(struct program_builder *builder, enum program_op op,
                                    program_operand a, program_operand b);
-/* NOT, IS_*, NEGATE, BIT_NOT. */
+/* NOT, IS_*, NEGATE, BIT_NOT, YEAR to DATE. */
 program_operand program_emit_unary(struct program_builder *builder, enum program_op op,
                                    program_operand a);
 program_operand program_emit_arithmetic(struct program_builder *builder, enum arithmetic_op op,

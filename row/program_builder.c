@@ -92,7 +92,7 @@ program_operand program_emit_logic(struct program_builder *builder, enum program
 program_operand program_emit_unary(struct program_builder *builder, enum program_op op,
                                    program_operand a) {
     CHECK((op >= PROGRAM_NOT && op <= PROGRAM_IS_FALSE) || op == PROGRAM_NEGATE ||
-          op == PROGRAM_BIT_NOT);
+          op == PROGRAM_BIT_NOT || (op >= PROGRAM_YEAR && op <= PROGRAM_DATE));
     return emit_result(builder, (struct program_code){.op = (uint8_t)op, .a = a});
 }
 

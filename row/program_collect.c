@@ -48,6 +48,7 @@ struct collected {
     struct group **slots;
     uint32_t slot_count, group_count;
     struct group *first, **last;
+    struct group *recent[VALUE_FINGERPRINTS]; /* found without making a key */
     struct kept_row **rows;
     uint64_t row_count, row_capacity;
     uint64_t next; /* of program_next */
@@ -107,8 +108,8 @@ static enum status group_find(struct program_run *run, struct group **out) {
     const struct program *program = run->program;
     c->scratch_key.size = 0;
     for (uint32_t i = 0; i < program->group_count; i++) {
-        struct column_type type = *program_type(program, program->outputs[i].type);
-        enum status status = key_append_value(&type, &run->output_values[i], 0, &c->scratch_key);
+        const struct column_type *type = program_type(program, program->outputs[i].type);
+        enum status status = key_append_value(type, &run->output_values[i], 0, &c->scratch_key);
         if (status != STATUS_OK) return status;
     }
     struct slice key = buffer_slice(&c->scratch_key);
@@ -231,21 +232,34 @@ static enum status accumulate(struct program_run *run, const struct program_aggr
     UNREACHABLE();
 }
 
+/* The group of the row at hand. Keys that are identical with a group's fit their types already. */
+static enum status group_of_row(struct program_run *run, struct group **out) {
+    const struct program *program = run->program;
+    struct value *keys = run->output_values;
+    for (uint32_t i = 0; i < program->group_count; i++)
+        keys[i] = *program_operand_value(run, program->outputs[i].operand, &keys[i]);
+    struct group **recent =
+        &collected_of(run)->recent[values_fingerprint(keys, program->group_count)];
+    *out = *recent;
+    if (*out != NULL && values_are_identical((*out)->keys, keys, program->group_count))
+        return STATUS_OK;
+    for (uint32_t i = 0; i < program->group_count; i++) {
+        const struct value key = keys[i];
+        enum status status =
+            program_value_as(run, program_type(program, program->outputs[i].type), &key, &keys[i]);
+        if (status == STATUS_UNSUPPORTED) return status;
+        program_warn(run, status);
+    }
+    enum status status = group_find(run, recent);
+    *out = *recent;
+    return status;
+}
+
 static enum status collect_group(struct program_run *run, struct slice row) {
     const struct program *program = run->program;
-    enum status status = program_run_section(run, SECTION_OUTPUT, row);
-    for (uint32_t i = 0; i < program->group_count && status == STATUS_OK; i++) {
-        struct value place;
-        const struct value *value = program_operand_value(run, program->outputs[i].operand, &place);
-        status = program_value_as(run, program_type(program, program->outputs[i].type), value,
-                                  &run->output_values[i]);
-        if (status != STATUS_UNSUPPORTED) {
-            program_warn(run, status);
-            status = STATUS_OK;
-        }
-    }
     struct group *group = NULL;
-    if (status == STATUS_OK) status = group_find(run, &group);
+    enum status status = program_run_section(run, SECTION_OUTPUT, row);
+    if (status == STATUS_OK) status = group_of_row(run, &group);
     for (uint32_t i = 0; i < program->aggregate_count && status == STATUS_OK; i++) {
         const struct program_aggregate *item = &program->aggregates[i];
         struct value place = value_of_int(1);

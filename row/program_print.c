@@ -84,9 +84,10 @@ static void print_in(struct printer *printer, struct buffer *out, const struct p
     buffer_printf(out, ")");
 }
 
-static void print_text(struct printer *printer, struct buffer *out,
+static void print_call(struct printer *printer, struct buffer *out,
                        const struct program_code *code) {
-    static const char *const names[] = {"left", "right", "substring", "lower", "upper"};
+    static const char *const names[] = {"left", "right",   "substring", "lower", "upper",
+                                        "year", "quarter", "month",     "day",   "date"};
     buffer_printf(out, "%s(", names[code->op - PROGRAM_LEFT]);
     print_operand(printer, out, code->a);
     const program_operand more[] = {code->b, code->d};
@@ -116,7 +117,7 @@ static struct slice expression_text(struct printer *printer, const struct progra
         return buffer_slice(&text);
     }
     if (code->op >= PROGRAM_LEFT) {
-        print_text(printer, &text, code);
+        print_call(printer, &text, code);
         return buffer_slice(&text);
     }
     if (code->op == PROGRAM_CAST) {

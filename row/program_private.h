@@ -12,6 +12,7 @@
 #define ROW_PROGRAM_PRIVATE_H
 
 #include "row/program.h"
+#include "row/row_parts.h"
 #include "row/text/collation.h"
 
 #define PROGRAM_VERSION 1
@@ -68,7 +69,7 @@ struct program_run {
     struct value *registers;
     struct value *row_values;    /* SECTION_ASSIGN works on these instead of the row; else NULL */
     struct value *output_values; /* one for each column of the output */
-    struct slice row;
+    struct row_parts row;
     struct collected *collected;
     uint64_t limit;
     uint32_t warning_count;
@@ -80,9 +81,16 @@ struct program_run {
 /* Runs the code of a section on the row; registers hold the results. */
 MUST_USE enum status program_run_section(struct program_run *run, enum program_section section,
                                          struct slice row);
+const struct value *program_column_value(struct program_run *run, uint32_t column,
+                                         struct value *place);
 /* The operand's value after that; *place may be used for it. */
-const struct value *program_operand_value(struct program_run *run, program_operand operand,
-                                          struct value *place);
+static inline const struct value *
+program_operand_value(struct program_run *run, program_operand operand, struct value *place) {
+    uint32_t index = operand & 0x3fff;
+    if (operand < OPERAND_PARAM) return &run->registers[index];
+    if (operand < OPERAND_COLUMN) return &run->params[index];
+    return program_column_value(run, index, place);
+}
 /* The value as the type stores it, converted when it is not already. NULL passes. */
 MUST_USE enum status program_value_as(struct program_run *run, const struct column_type *type,
                                       const struct value *value, struct value *out);

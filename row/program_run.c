@@ -9,8 +9,7 @@
  */
 #include "row/program_private.h"
 #include "row/sieve.h"
-
-#include "row/row_private.h"
+#include "row/temporal.h"
 
 void program_warn(struct program_run *run, enum status status) {
     if (status == STATUS_OK) return;
@@ -18,13 +17,10 @@ void program_warn(struct program_run *run, enum status status) {
     run->warning_count++;
 }
 
-const struct value *program_operand_value(struct program_run *run, program_operand operand,
-                                          struct value *place) {
-    uint32_t index = operand & 0x3fff;
-    if ((operand & 0xc000) == OPERAND_REGISTER) return &run->registers[index];
-    if ((operand & 0xc000) == OPERAND_PARAM) return &run->params[index];
-    if (run->row_values != NULL) return &run->row_values[index];
-    *place = row_value(run->program->input, run->row, index, run->scratch);
+const struct value *program_column_value(struct program_run *run, uint32_t column,
+                                         struct value *place) {
+    if (run->row_values != NULL) return &run->row_values[column];
+    row_read(run->program->input, &run->row, column, run->scratch, place);
     return place;
 }
 
@@ -38,43 +34,64 @@ enum status program_value_as(struct program_run *run, const struct column_type *
 /* --- operations --- */
 
 /* 0 or 1 */
-static struct value truth(int is_true) { return value_of_int(is_true); }
+static struct value truth(int is_true) {
+    struct value value;
+    value_put(&value, value_head_of(VALUE_INT, 0), (uint64_t)is_true);
+    return value;
+}
+
+static int truth_in(const struct value *value) {
+    if (value->kind == VALUE_NULL) return -1;
+    return value->kind == VALUE_INT ? value->i != 0 : value_truth(value);
+}
 
 static struct value truth_of(int three_valued) {
-    return three_valued < 0 ? value_null() : value_of_int(three_valued);
+    return three_valued < 0 ? value_null() : truth(three_valued);
 }
 
 static bool order_satisfies(uint8_t op, int order) {
-    switch (op) {
-    case PROGRAM_EQ:
-    case PROGRAM_NULL_SAFE_EQ: return order == 0;
-    case PROGRAM_NE: return order != 0;
-    case PROGRAM_LT: return order < 0;
-    case PROGRAM_LE: return order <= 0;
-    case PROGRAM_GT: return order > 0;
-    default: return order >= 0;
-    }
+    enum { LESS = 1, EQUAL = 2, GREATER = 4 };
+    static const uint8_t orders[] = {
+        [PROGRAM_EQ] = EQUAL,
+        [PROGRAM_NE] = LESS | GREATER,
+        [PROGRAM_LT] = LESS,
+        [PROGRAM_LE] = LESS | EQUAL,
+        [PROGRAM_GT] = GREATER,
+        [PROGRAM_GE] = GREATER | EQUAL,
+        [PROGRAM_NULL_SAFE_EQ] = EQUAL,
+    };
+    return (orders[op] >> ((order >= 0) + (order > 0)) & 1) != 0;
 }
 
 static uint16_t known_collation(const struct program_code *code) {
     return code->c == COLLATION_NONE ? COLLATION_BINARY : code->c;
 }
 
-static enum status compare(const struct program_code *code, const struct value *a,
-                           const struct value *b, struct value *out) {
-    int order;
-    if (a->kind == VALUE_INT && b->kind == VALUE_INT) {
-        order = (a->i > b->i) - (a->i < b->i);
-        *out = truth(order_satisfies(code->op, order));
-        return STATUS_OK;
-    }
+/* Neither is NULL. */
+static inline enum status order_of(const struct program_code *code, const struct value *a,
+                                   const struct value *b, int *order_out) {
+    if (value_orders_by_int(a, b))
+        *order_out = (a->i > b->i) - (a->i < b->i);
+    else if (a->kind == VALUE_STRING && b->kind == VALUE_STRING)
+        *order_out = collation_compare(known_collation(code), value_slice(a), value_slice(b));
+    else
+        return value_compare_under(a, b, known_collation(code), order_out);
+    return STATUS_OK;
+}
+
+/* *truth_out: 1, 0, or -1 for NULL. */
+static enum status compare(struct program_run *run, const struct program_code *code,
+                           int *truth_out) {
+    struct value a_place, b_place;
+    const struct value *a = program_operand_value(run, code->a, &a_place);
+    const struct value *b = program_operand_value(run, code->b, &b_place);
     if (a->kind == VALUE_NULL || b->kind == VALUE_NULL) {
-        bool safe = code->op == PROGRAM_NULL_SAFE_EQ;
-        *out = safe ? truth(a->kind == b->kind) : value_null();
+        *truth_out = code->op == PROGRAM_NULL_SAFE_EQ ? a->kind == b->kind : -1;
         return STATUS_OK;
     }
-    enum status status = value_compare_under(a, b, known_collation(code), &order);
-    *out = truth(order_satisfies(code->op, order));
+    int order;
+    enum status status = order_of(code, a, b, &order);
+    *truth_out = order_satisfies(code->op, order);
     return status;
 }
 
@@ -102,7 +119,7 @@ static enum status in_list(struct program_run *run, const struct program_code *c
             has_null = true;
             continue;
         }
-        enum status status = value_compare_under(a, &list[i], known_collation(code), &order);
+        enum status status = order_of(code, a, &list[i], &order);
         if (status != STATUS_OK) return status;
         if (order == 0) {
             *out = truth(true);
@@ -225,37 +242,42 @@ static struct value changed_text(struct program_run *run, const struct program_c
                            collation);
 }
 
-static bool jumps(uint8_t op, const struct value *a) {
-    bool is_plain = a->kind == VALUE_INT && op == PROGRAM_JUMP_UNLESS_TRUE; /* the commonest */
-    if (is_plain) return a->i == 0;
+/* --- parts of dates --- */
+
+static struct value date_part(uint8_t op, const struct value *a) {
+    if (a->kind != VALUE_DATE && a->kind != VALUE_DATETIME) return value_null();
+    const struct date_time t = temporal_unpack(a->i);
     switch (op) {
-    case PROGRAM_JUMP_IF_TRUE: return value_truth(a) > 0;
-    case PROGRAM_JUMP_IF_FALSE: return value_truth(a) == 0;
-    case PROGRAM_JUMP_UNLESS_TRUE: return value_truth(a) <= 0;
+    case PROGRAM_YEAR: return value_of_int(t.year);
+    case PROGRAM_QUARTER: return value_of_int((t.month + 2) / 3);
+    case PROGRAM_MONTH: return value_of_int(t.month);
+    case PROGRAM_DAY: return value_of_int(t.day);
+    default: return value_of_temporal(VALUE_DATE, temporal_date_of(a->i), 0);
+    }
+}
+
+/* --- instructions --- */
+
+static bool jumps(uint8_t op, const struct value *a) {
+    switch (op) {
+    case PROGRAM_JUMP_IF_TRUE: return truth_in(a) > 0;
+    case PROGRAM_JUMP_IF_FALSE: return truth_in(a) == 0;
+    case PROGRAM_JUMP_UNLESS_TRUE: return truth_in(a) <= 0;
     case PROGRAM_JUMP_IF_NULL: return a->kind == VALUE_NULL;
     default: return a->kind != VALUE_NULL;
     }
 }
 
-/* Everything but jumps. */
+/* Everything but comparisons and jumps. */
 static enum status operate(struct program_run *run, const struct program_code *code) {
     struct value a_place, b_place, *dst = &run->registers[code->dst];
     const struct value *a = program_operand_value(run, code->a, &a_place), *b;
     switch ((enum program_op)code->op) {
-    case PROGRAM_EQ:
-    case PROGRAM_NE:
-    case PROGRAM_LT:
-    case PROGRAM_LE:
-    case PROGRAM_GT:
-    case PROGRAM_GE:
-    case PROGRAM_NULL_SAFE_EQ:
-        b = program_operand_value(run, code->b, &b_place);
-        return compare(code, a, b, dst);
     case PROGRAM_AND:
     case PROGRAM_OR:
     case PROGRAM_XOR:
         b = program_operand_value(run, code->b, &b_place);
-        *dst = logic(code->op, value_truth(a), value_truth(b));
+        *dst = logic(code->op, truth_in(a), truth_in(b));
         return STATUS_OK;
     case PROGRAM_ARITHMETIC:
         b = program_operand_value(run, code->b, &b_place);
@@ -275,20 +297,32 @@ static enum status operate(struct program_run *run, const struct program_code *c
     case PROGRAM_SUBSTRING:
     case PROGRAM_LOWER:
     case PROGRAM_UPPER: *dst = changed_text(run, code, a); return STATUS_OK;
+    case PROGRAM_YEAR:
+    case PROGRAM_QUARTER:
+    case PROGRAM_MONTH:
+    case PROGRAM_DAY:
+    case PROGRAM_DATE: *dst = date_part(code->op, a); return STATUS_OK;
     case PROGRAM_MOVE: *dst = *a; return STATUS_OK;
     case PROGRAM_NOT: {
-        int is_true = value_truth(a);
+        int is_true = truth_in(a);
         *dst = truth_of(is_true < 0 ? -1 : !is_true);
         return STATUS_OK;
     }
     case PROGRAM_IS_NULL: *dst = truth(a->kind == VALUE_NULL); return STATUS_OK;
     case PROGRAM_IS_NOT_NULL: *dst = truth(a->kind != VALUE_NULL); return STATUS_OK;
-    case PROGRAM_IS_TRUE: *dst = truth(value_truth(a) > 0); return STATUS_OK;
-    case PROGRAM_IS_FALSE: *dst = truth(value_truth(a) == 0); return STATUS_OK;
+    case PROGRAM_IS_TRUE: *dst = truth(truth_in(a) > 0); return STATUS_OK;
+    case PROGRAM_IS_FALSE: *dst = truth(truth_in(a) == 0); return STATUS_OK;
     case PROGRAM_NEGATE: return settle(run, value_negate(a, run->scratch, dst));
     case PROGRAM_BIT_NOT: return settle(run, value_bit_not(a, dst));
     case PROGRAM_CAST: return cast(run, code, a, dst);
     case PROGRAM_STORE: return store(run, code, a);
+    case PROGRAM_EQ:
+    case PROGRAM_NE:
+    case PROGRAM_LT:
+    case PROGRAM_LE:
+    case PROGRAM_GT:
+    case PROGRAM_GE:
+    case PROGRAM_NULL_SAFE_EQ:
     case PROGRAM_JUMP:
     case PROGRAM_JUMP_IF_TRUE:
     case PROGRAM_JUMP_IF_FALSE:
@@ -303,22 +337,32 @@ enum status program_run_section(struct program_run *run, enum program_section se
                                 struct slice row) {
     const struct program *program = run->program;
     struct program_section_range range = program->sections[section];
-    run->row = row;
+    run->row = row_open(program->input, row.data);
     if (range.start == range.end) return STATUS_OK;
     memset(run->registers, 0, program->register_count * sizeof(struct value));
-    for (uint32_t at = range.start; at < range.end;) {
-        const struct program_code *code = &program->code[at++];
-        if (code->op == PROGRAM_JUMP) {
-            at = code->d;
+    const struct program_code *first = program->code, *end = first + range.end;
+    enum status status = STATUS_OK;
+    for (const struct program_code *next = first + range.start;
+         next < end && status == STATUS_OK;) {
+        const struct program_code *code = next++;
+        if (code->op >= PROGRAM_EQ && code->op <= PROGRAM_NULL_SAFE_EQ) {
+            int is_true;
+            status = compare(run, code, &is_true);
+            run->registers[code->dst] = truth_of(is_true);
+            /* Most of a filter is such pairs: the jump need not wait for the register. */
+            if (next < end && next->op == PROGRAM_JUMP_UNLESS_TRUE && next->a == code->dst)
+                next = is_true > 0 ? next + 1 : first + next->d;
+        } else if (code->op == PROGRAM_JUMP) {
+            next = first + code->d;
         } else if (code->op > PROGRAM_JUMP && code->op <= PROGRAM_JUMP_IF_NOT_NULL) {
             struct value place;
-            if (jumps(code->op, program_operand_value(run, code->a, &place))) at = code->d;
+            if (jumps(code->op, program_operand_value(run, code->a, &place)))
+                next = first + code->d;
         } else {
-            enum status status = operate(run, code);
-            if (status != STATUS_OK) return status;
+            status = operate(run, code);
         }
     }
-    return STATUS_OK;
+    return status;
 }
 
 /* --- a run --- */
@@ -365,7 +409,7 @@ enum status program_accepts(struct program_run *run, struct slice row, bool *acc
     if (status != STATUS_OK) return status;
     struct value place;
     const struct value *condition = program_operand_value(run, program->filter, &place);
-    *accepts_out = condition->kind == VALUE_INT ? condition->i != 0 : value_truth(condition) > 0;
+    *accepts_out = truth_in(condition) > 0;
     return STATUS_OK;
 }
 

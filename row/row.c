@@ -16,11 +16,10 @@
 #include "row/row.h"
 
 #include "row/convert.h"
-#include "row/row_private.h"
+#include "row/row_parts.h"
 #include "row/temporal.h"
 #include "row/text/collation.h"
 
-#define ROW_WIDE             0x8000u
 #define ROW_NARROW_BYTES_MAX 65535u
 #define PROJECT_STACK_COUNT  64
 #define YEAR_BASE            1900
@@ -232,9 +231,16 @@ static struct value integer_value(const struct row_column *column, uint64_t inte
     UNREACHABLE();
 }
 
-/* The value of a fixed-width column at its place. */
-static struct value fixed_value(const struct row_column *column, const uint8_t *at,
-                                struct arena *arena) {
+/* Of a large decimal's place. False: the coefficient is not that of an inline one (VALUE-2). */
+static bool small_coefficient(const uint8_t *at, uint32_t width, int64_t *out) {
+    const int64_t limit = INT64_C(1000000000000000000);
+    *out = (int64_t)load_le64(at);
+    uint8_t sign = *out < 0 ? 0xff : 0;
+    return *out > -limit && *out < limit && at[8] == sign && memcmp(at + 8, at + 9, width - 9) == 0;
+}
+
+struct value row_fixed_value(const struct row_column *column, const uint8_t *at,
+                             struct arena *arena) {
     if (row_read_is_integer(column->read)) {
         uint64_t integer = row_load_uint(at, column->width);
         bool is_signed = row_read_is_signed(column->read);
@@ -255,6 +261,8 @@ static struct value fixed_value(const struct row_column *column, const uint8_t *
         memcpy(&value.d, at, sizeof(value.d));
         return value;
     case READ_DECIMAL_LARGE: {
+        value.kind = VALUE_DECIMAL;
+        if (small_coefficient(at, column->width, &value.i)) return value;
         struct decimal decimal;
         enum status status = decimal_load(at, column->width, column->scale, &decimal);
         CHECK(status == STATUS_OK); /* ROW-3 */
@@ -263,6 +271,20 @@ static struct value fixed_value(const struct row_column *column, const uint8_t *
     case READ_BINARY: return value_of_string(slice_of(at, column->width), column->collation);
     case READ_NULL: return value_null();
     default: UNREACHABLE();
+    }
+}
+
+/* Most columns are a few bytes, for which a call costs more than the copy. */
+static inline void copy_short(uint8_t *to, const uint8_t *from, size_t size) {
+    if (size > 8) {
+        memcpy(to, from, size);
+    } else if (size >= 4) {
+        store_le32(to, load_le32(from));
+        store_le32(to + size - 4, load_le32(from + size - 4));
+    } else if (size > 0) {
+        to[0] = from[0];
+        to[size / 2] = from[size / 2];
+        to[size - 1] = from[size - 1];
     }
 }
 
@@ -280,6 +302,11 @@ static void store_fixed(const struct row_column *column, const struct value *val
     }
     case READ_DOUBLE: memcpy(at, &value->d, sizeof(value->d)); return;
     case READ_DECIMAL_LARGE: {
+        if (value->size == 0) {
+            store_le64(at, value->u);
+            memset(at + 8, value->i < 0 ? 0xff : 0, column->width - 8u);
+            return;
+        }
         struct decimal decimal = value_decimal(value);
         decimal_store(&decimal, at, column->width);
         return;
@@ -293,62 +320,13 @@ static void store_fixed(const struct row_column *column, const struct value *val
     }
 }
 
-/* --- places in a row --- */
-
-struct row_parts {
-    uint32_t count;
-    bool wide;
-    const uint8_t *nulls, *fixed, *ends, *variable;
-};
-
-static inline uint32_t null_bytes(uint32_t null_count) { return (null_count + 7) / 8; }
-
-static inline struct row_parts row_open(const struct row_layout *layout, const uint8_t *data) {
-    struct row_parts parts;
-    uint32_t header = load_le16(data);
-    parts.count = header & (ROW_WIDE - 1);
-    parts.wide = (header & ROW_WIDE) != 0;
-    const struct row_column *sums = &layout->columns[parts.count];
-    parts.nulls = data + ROW_HEADER_BYTES;
-    parts.fixed = parts.nulls + null_bytes(sums->null_before);
-    parts.ends = parts.fixed + sums->fixed_before;
-    parts.variable = parts.ends + ((size_t)sums->variable_before << (parts.wide ? 2 : 1));
-    return parts;
-}
-
-static inline uint32_t row_end(const struct row_parts *parts, uint32_t index) {
-    return parts->wide ? load_le32(parts->ends + 4 * (size_t)index)
-                       : load_le16(parts->ends + 2 * (size_t)index);
-}
-
-static inline struct slice variable_bytes(const struct row_parts *parts, uint32_t index) {
-    uint32_t from = index == 0 ? 0 : row_end(parts, index - 1);
-    return slice_of(parts->variable + from, row_end(parts, index) - from);
-}
-
-static inline bool null_bit(const struct row_column *column, const uint8_t *nulls) {
-    return column->is_nullable &&
-           (nulls[column->null_before / 8] >> column->null_before % 8 & 1) != 0;
-}
-
 /* --- reading --- */
 
 static struct value parts_value(const struct row_layout *layout, const struct row_parts *parts,
                                 uint32_t index, struct arena *arena) {
-    const struct row_column *column = &layout->columns[index];
-    if (index >= parts->count) return column->absent_value;
-    if (null_bit(column, parts->nulls)) return value_null();
-    if (column->read == READ_INT && column->width == 4) { /* the commonest, inline */
-        return value_of_int((int32_t)load_le32(parts->fixed + column->fixed_before));
-    }
-    if (!row_read_is_variable(column->read)) {
-        return fixed_value(column, parts->fixed + column->fixed_before, arena);
-    }
-    struct slice bytes = variable_bytes(parts, column->variable_before);
-    return (struct value){.kind = column->read == READ_STRING ? VALUE_STRING : VALUE_JSON,
-                          .collation = column->collation,
-                          .size = (uint32_t)bytes.size,
-                          .bytes = bytes.data};
+    struct value value;
+    row_read(layout, parts, index, arena, &value);
+    return value;
 }
 
 struct value row_value(const struct row_layout *layout, struct slice row, uint32_t column,
@@ -369,8 +347,15 @@ void row_values(const struct row_layout *layout, struct slice row, struct arena 
                 struct value *values) {
     struct row_parts parts = row_open(layout, row.data);
     for (uint32_t i = 0; i < layout->column_count; i++) {
-        values[i] = parts_value(layout, &parts, i, arena);
+        row_read(layout, &parts, i, arena, &values[i]);
     }
+}
+
+void row_scatter(const struct row_layout *layout, struct slice row, const uint32_t *places,
+                 struct arena *arena, struct value *values) {
+    struct row_parts parts = row_open(layout, row.data);
+    for (uint32_t i = 0; i < layout->column_count; i++)
+        if (places[i] != UINT32_MAX) row_read(layout, &parts, i, arena, &values[places[i]]);
 }
 
 bool row_stored_bytes(const struct row_layout *layout, struct slice row, uint32_t index,
@@ -561,12 +546,53 @@ enum status row_encode(const struct row_layout *layout, const struct value *valu
     return STATUS_OK;
 }
 
+/* A projection as a copy of stored bytes. False, and nothing is appended, when ROW-1 may ask for
+ * more: a column is absent, the last one is NULL, or the result is wide. */
+static bool project_bytes(const struct row_layout *layout, const struct row_parts *parts,
+                          const uint16_t *columns, const struct row_layout *projected,
+                          struct buffer *out) {
+    const uint32_t count = projected->column_count;
+    const size_t fixed = ROW_HEADER_BYTES + null_bytes(projected->null_count);
+    const size_t ends = fixed + projected->fixed_bytes;
+    const size_t variable = ends + 2 * (size_t)projected->variable_count;
+    size_t size = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (columns[i] >= parts->count) return false;
+        const struct row_column *from = &layout->columns[columns[i]];
+        if (row_read_is_variable(from->read))
+            size += variable_bytes(parts, from->variable_before).size;
+    }
+    if (count == 0 || size > ROW_NARROW_BYTES_MAX) return false;
+    if (null_bit(&layout->columns[columns[count - 1]], parts->nulls)) return false;
+    buffer_reserve(out, variable + size);
+    uint8_t *data = out->data + out->size, *nulls = data + ROW_HEADER_BYTES;
+    out->size += variable + size;
+    store_le16(data, (uint16_t)count);
+    for (size_t i = 0, end = 0; i < count; i++) {
+        const struct row_column *from = &layout->columns[columns[i]], *to = &projected->columns[i];
+        if (to->is_nullable && to->null_before % 8 == 0) nulls[to->null_before / 8] = 0;
+        if (null_bit(from, parts->nulls))
+            nulls[to->null_before / 8] |= (uint8_t)(1u << to->null_before % 8);
+        if (row_read_is_variable(from->read)) {
+            struct slice bytes = variable_bytes(parts, from->variable_before);
+            copy_short(data + variable + end, bytes.data, bytes.size);
+            end += bytes.size;
+            put_end(data + ends, to->variable_before, end, 2);
+        } else {
+            copy_short(data + fixed + to->fixed_before, parts->fixed + from->fixed_before,
+                       from->width);
+        }
+    }
+    return true;
+}
+
 void row_project(const struct row_layout *layout, struct slice row, const uint16_t *columns,
                  const struct row_layout *projected, struct buffer *out) {
     struct value few[PROJECT_STACK_COUNT], *values = few;
     uint32_t count = projected->column_count;
-    if (count > PROJECT_STACK_COUNT) values = arena_array(out->arena, struct value, count);
     struct row_parts parts = row_open(layout, row.data);
+    if (project_bytes(layout, &parts, columns, projected, out)) return;
+    if (count > PROJECT_STACK_COUNT) values = arena_array(out->arena, struct value, count);
     for (uint32_t i = 0; i < count; i++) {
         CHECK(columns[i] < layout->column_count);
         values[i] = parts_value(layout, &parts, columns[i], out->arena);

@@ -80,6 +80,9 @@ bool row_is_null(const struct row_layout *layout, struct slice row, uint32_t col
 /* Reads all columns into values[column_count]. */
 void row_values(const struct row_layout *layout, struct slice row, struct arena *arena,
                 struct value *values);
+/* Reads column i into values[places[i]]; UINT32_MAX: it is not wanted. */
+void row_scatter(const struct row_layout *layout, struct slice row, const uint32_t *places,
+                 struct arena *arena, struct value *values);
 /* The bytes of a column as stored, for copying and for comparing whether an update changed it.
  * Empty for NULL; absent columns give false. */
 bool row_stored_bytes(const struct row_layout *layout, struct slice row, uint32_t column,

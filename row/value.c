@@ -42,6 +42,10 @@ bool value_is_number(const struct value *value) {
            value->kind == VALUE_YEAR || value->kind == VALUE_BIT;
 }
 
+static bool has_bytes(const struct value *value) {
+    return value->kind == VALUE_STRING || value->kind == VALUE_JSON;
+}
+
 struct value value_copy(const struct value *value, struct arena *arena) {
     struct value copy = *value;
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
@@ -56,8 +60,7 @@ struct value value_copy(const struct value *value, struct arena *arena) {
 
 uint32_t value_twin(const struct value *values, uint32_t at) {
     const struct value *value = &values[at];
-    bool has_bytes = value->kind == VALUE_STRING || value->kind == VALUE_JSON;
-    if (!has_bytes || value->size < LONG_BYTES) return at;
+    if (!has_bytes(value) || value->size < LONG_BYTES) return at;
     for (uint32_t i = 0; i < at; i++) {
         bool is_twin = values[i].kind == value->kind && values[i].size == value->size &&
                        values[i].bytes == value->bytes;
@@ -69,8 +72,9 @@ uint32_t value_twin(const struct value *values, uint32_t at) {
 void values_copy(const struct value *values, uint32_t count, struct value *out,
                  struct arena *arena) {
     for (uint32_t i = 0; i < count; i++) {
-        uint32_t twin = value_twin(values, i);
         out[i] = values[i];
+        if (values[i].size == 0 && !has_bytes(&values[i])) continue;
+        uint32_t twin = value_twin(values, i);
         if (twin < i)
             out[i].bytes = out[twin].bytes;
         else
@@ -110,6 +114,17 @@ static struct decimal number_decimal(const struct value *value) {
     }
 }
 
+/* The coefficient of a signed integer or an inline decimal at no smaller a scale than its own;
+ * false: it is neither, or the result is too large. */
+static bool coefficient_at(const struct value *value, uint8_t scale, int64_t *out) {
+    if (value->kind != VALUE_INT && (value->kind != VALUE_DECIMAL || value->size != 0))
+        return false;
+    *out = value->i;
+    for (uint8_t own = value->kind == VALUE_INT ? 0 : value->scale; own < scale; own++)
+        if (__builtin_mul_overflow(*out, 10, out)) return false;
+    return true;
+}
+
 static int compare_numbers(const struct value *a, const struct value *b) {
     uint8_t x = number_classes[a->kind], y = number_classes[b->kind];
     if (x == NUMBER_DOUBLE || y == NUMBER_DOUBLE) {
@@ -117,9 +132,9 @@ static int compare_numbers(const struct value *a, const struct value *b) {
         return ORDER(v, w);
     }
     if (x == NUMBER_DECIMAL || y == NUMBER_DECIMAL) {
-        if (x == y && a->size == 0 && b->size == 0 && a->scale == b->scale) {
-            return ORDER(a->i, b->i);
-        }
+        uint8_t scale = MAX(a->scale, b->scale);
+        int64_t i, k;
+        if (coefficient_at(a, scale, &i) && coefficient_at(b, scale, &k)) return ORDER(i, k);
         struct decimal v = number_decimal(a), w = number_decimal(b);
         return decimal_compare(&v, &w);
     }
@@ -153,11 +168,15 @@ enum status value_compare_under(const struct value *a, const struct value *b, ui
 }
 
 enum status value_compare(const struct value *a, const struct value *b, int *order_out) {
-    uint16_t collation = collation_find(a->collation) != NULL ? a->collation : COLLATION_BINARY;
+    bool is_known = a->kind == VALUE_STRING && collation_find(a->collation) != NULL;
+    uint16_t collation = is_known ? a->collation : COLLATION_BINARY;
     return value_compare_under(a, b, collation, order_out);
 }
 
 int value_compare_total(const struct value *a, const struct value *b, uint16_t collation) {
+    if (value_orders_by_int(a, b)) return ORDER(a->i, b->i);
+    if (a->kind == VALUE_STRING && b->kind == VALUE_STRING)
+        return collation_compare(collation, value_slice(a), value_slice(b));
     if (a->kind == VALUE_NULL || b->kind == VALUE_NULL) {
         return (a->kind != VALUE_NULL) - (b->kind != VALUE_NULL);
     }
@@ -179,6 +198,30 @@ uint64_t value_hash(const struct value *value, uint64_t seed) {
     uint64_t bits;
     memcpy(&bits, &number, sizeof(bits));
     return hash_pair(seed, bits); /* VALUE-1 */
+}
+
+bool values_are_identical(const struct value *a, const struct value *b, uint32_t count) {
+    for (uint32_t i = 0; i < count; i++) {
+        if (value_head(&a[i]) != value_head(&b[i])) return false;
+        if (has_bytes(&a[i])) {
+            if (!slice_equal(value_slice(&a[i]), value_slice(&b[i]))) return false;
+        } else if (a[i].u != b[i].u || (a[i].kind == VALUE_DECIMAL && a[i].size != 0)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+uint32_t values_fingerprint(const struct value *values, uint32_t count) {
+    uint64_t mixed = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct value *value = &values[i];
+        uint64_t bits = has_bytes(value) ? value->size : value->u;
+        if (has_bytes(value) && value->size > 0)
+            bits = bits << 16 | (uint64_t)value->bytes[0] << 8 | value->bytes[value->size - 1];
+        mixed = (mixed + bits) * UINT64_C(0x9e3779b97f4a7c15);
+    }
+    return (uint32_t)(mixed / (UINT64_MAX / VALUE_FINGERPRINTS + 1));
 }
 
 struct slice value_scalar_text(const struct value *value) {

@@ -89,6 +89,23 @@ static inline struct value value_of_temporal(enum value_kind kind, int64_t i, ui
     return (struct value){.kind = (uint8_t)kind, .scale = fsp, .i = i};
 }
 
+/* All but the last 8 bytes, as one word. */
+static inline uint64_t value_head(const struct value *value) {
+    uint64_t head;
+    memcpy(&head, value, sizeof head);
+    return head;
+}
+/* In one store: values are copied by 16-byte loads, and a load that spans several recent stores
+ * stalls until they have reached the cache. For what is done for each row. */
+static inline void value_put(struct value *out, uint64_t head, uint64_t bits) {
+    const uint64_t __attribute__((vector_size(16))) words = {head, bits};
+    memcpy(out, &words, sizeof words);
+}
+static inline uint64_t value_head_of(enum value_kind kind, uint8_t scale) {
+    return (uint64_t)kind | (uint64_t)scale << 8;
+}
+static_assert(offsetof(struct value, scale) == 1 && offsetof(struct value, size) == 4, "heads");
+
 static inline bool value_is_null(const struct value *value) { return value->kind == VALUE_NULL; }
 /* STRING and JSON: the bytes. */
 static inline struct slice value_slice(const struct value *value) {
@@ -109,6 +126,12 @@ void values_copy(const struct value *values, uint32_t count, struct value *out,
 
 /* --- order --- */
 
+/* Whether `i` alone orders the two: the commonest case, which loops over rows try inline. */
+static inline bool value_orders_by_int(const struct value *a, const struct value *b) {
+    const uint32_t kinds = 1u << VALUE_INT | 1u << VALUE_DECIMAL | 1u << VALUE_DATE |
+                           1u << VALUE_TIME | 1u << VALUE_DATETIME | 1u << VALUE_TIMESTAMP;
+    return value_head(a) == value_head(b) && a->size == 0 && (kinds >> a->kind & 1) != 0;
+}
 /* <0, 0, >0 in *order_out. Neither may be NULL. Numbers compare by number across kinds (exactly
  * between INT, UINT and DECIMAL; as doubles when a FLOAT or DOUBLE takes part); DATE with DATETIME;
  * any other pair must be of one kind, else INVALID: sql casts first. Strings use the collation of
@@ -123,6 +146,12 @@ int value_compare_total(const struct value *a, const struct value *b, uint16_t c
 /* Equal values by value_compare hash equally (strings by their collation; all numbers by number).
  */
 uint64_t value_hash(const struct value *value, uint64_t seed);
+/* For caches in front of tables that hash by collation. Identical values have the same bits or
+ * bytes, so they are equal in every collation; large decimals never count as identical. The
+ * fingerprint is below VALUE_FINGERPRINTS and the same for identical ones. */
+#define VALUE_FINGERPRINTS 64
+bool values_are_identical(const struct value *a, const struct value *b, uint32_t count);
+uint32_t values_fingerprint(const struct value *values, uint32_t count);
 /* As a condition: 1 true, 0 false, -1 NULL. Strings count by their number, as in MySQL. */
 int value_truth(const struct value *value);
 

@@ -332,13 +332,9 @@ static int compare_ascii(const uint16_t *weights, struct slice a, struct slice b
     return 0;
 }
 
-int collation_compare(uint16_t id, struct slice a, struct slice b) {
-    const struct collation *collation = collation_known(id);
-    if (collation->order == COLLATION_ORDER_BYTES && !collation->pad_space) {
-        return slice_compare(a, b);
-    }
-    size_t same = common_size(a, b);
-    if (same == a.size && same == b.size) return 0;
+/* The first `same` bytes are equal. Not inline: its cursors would weigh on the short ways. */
+__attribute__((noinline)) static int compare_behind(const struct collation *collation,
+                                                    struct slice a, struct slice b, size_t same) {
     if (collation->tailoring != NULL) same = 0; /* COLLATION-4 */
     if (charset_is_utf8(collation->charset)) same = back_to_character(a, same);
     a = slice_part(a, same, a.size);
@@ -352,6 +348,22 @@ int collation_compare(uint16_t id, struct slice a, struct slice b) {
         if (order != 0) return order;
     }
     return 0;
+}
+
+int collation_compare(uint16_t id, struct slice a, struct slice b) {
+    const struct collation *collation = collation_known(id);
+    if (collation->order == COLLATION_ORDER_BYTES && !collation->pad_space) {
+        return slice_compare(a, b);
+    }
+    size_t same = common_size(a, b);
+    if (same == a.size && same == b.size) return 0;
+    bool is_plain = collation->order == COLLATION_ORDER_DUCET && collation->tailoring == NULL;
+    if (is_plain && same < a.size && same < b.size && (a.data[same] | b.data[same]) < 0x80) {
+        /* Mostly the first byte that differs decides. */
+        int v = collation->ducet->ascii[a.data[same]], w = collation->ducet->ascii[b.data[same]];
+        if (v != 0 && w != 0 && v != w) return (v > w) - (v < w);
+    }
+    return compare_behind(collation, a, b, same);
 }
 
 bool collation_equal(uint16_t id, struct slice a, struct slice b) {

@@ -16,8 +16,9 @@
 
 struct like {
     const struct collation *collation;
-    uint32_t escape; /* 0: none */
-    bool is_decoded; /* characters are code points, not bytes */
+    uint32_t escape;       /* 0: none */
+    bool is_decoded;       /* characters are code points, not bytes */
+    const uint16_t *ascii; /* weights that alone tell whether two of ASCII are equal; or NULL */
 };
 
 struct like_char {
@@ -25,8 +26,8 @@ struct like_char {
     uint32_t size;
 };
 
-static struct like_char like_char_at(const struct like *like, const uint8_t *at,
-                                     const uint8_t *end) {
+static inline struct like_char like_char_at(const struct like *like, const uint8_t *at,
+                                            const uint8_t *end) {
     struct like_char c = {*at, 1};
     if (*at >= 0x80 && like->is_decoded)
         c.code = char_at(like->collation->charset, at, end, &c.size);
@@ -36,8 +37,7 @@ static struct like_char like_char_at(const struct like *like, const uint8_t *at,
 static bool ducet_equal(const struct collation *collation, uint32_t a, uint32_t b) {
     const uint16_t *weights = collation->ducet->ascii;
     bool is_plain = (a | b) < 0x80 && collation->tailoring == NULL;
-    if (is_plain && (collation->levels == 1 || weights[a] != weights[b]))
-        return weights[a] == weights[b];
+    if (is_plain && weights[a] != weights[b]) return false;
     uint32_t made_a[4], made_b[4];
     const uint32_t *x, *y;
     uint32_t x_count = char_elements(collation, a, made_a, &x);
@@ -61,8 +61,7 @@ static bool code_equal(const struct collation *collation, uint32_t a, uint32_t b
     return count == code_weights(collation, b, y) && memcmp(x, y, count) == 0;
 }
 
-static bool char_equal(const struct like *like, uint32_t a, uint32_t b) {
-    if (a == b) return true;
+static bool weights_equal(const struct like *like, uint32_t a, uint32_t b) {
     switch ((enum collation_order)like->collation->order) {
     case COLLATION_ORDER_BYTES: return false;
     case COLLATION_ORDER_TABLE8:
@@ -74,6 +73,11 @@ static bool char_equal(const struct like *like, uint32_t a, uint32_t b) {
     UNREACHABLE();
 }
 
+static inline bool char_equal(const struct like *like, uint32_t a, uint32_t b) {
+    if (like->ascii != NULL && (a | b) < 0x80) return like->ascii[a] == like->ascii[b];
+    return a == b || weights_equal(like, a, b);
+}
+
 enum pattern_kind { PATTERN_LITERAL, PATTERN_ONE, PATTERN_MANY };
 struct pattern_item {
     enum pattern_kind kind;
@@ -81,8 +85,8 @@ struct pattern_item {
     uint32_t size; /* bytes of the pattern, escape included */
 };
 
-static struct pattern_item pattern_at(const struct like *like, const uint8_t *at,
-                                      const uint8_t *end) {
+static inline struct pattern_item pattern_at(const struct like *like, const uint8_t *at,
+                                             const uint8_t *end) {
     struct like_char c = like_char_at(like, at, end);
     if (like->escape != 0 && c.code == like->escape && at + c.size < end) {
         struct like_char next = like_char_at(like, at + c.size, end);
@@ -99,7 +103,9 @@ static struct like like_of(uint16_t id, uint32_t escape) {
     CHECK(collation != NULL);
     bool is_decoded =
         charset_is_utf8(collation->charset) || collation->order == COLLATION_ORDER_DUCET;
-    return (struct like){collation, escape, is_decoded};
+    bool is_plain = collation->order == COLLATION_ORDER_DUCET && collation->tailoring == NULL &&
+                    collation->levels == 1;
+    return (struct like){collation, escape, is_decoded, is_plain ? collation->ducet->ascii : NULL};
 }
 
 bool collation_escape(uint16_t id, struct slice text, uint32_t *escape_out) {

@@ -99,9 +99,10 @@ enum status exec_pause_slow(struct execution *execution) {
 enum status exec_conditions(struct execution *execution, struct expr **conditions, uint32_t count,
                             bool *passes_out) {
     struct arena *arena = execution->eval->arena;
+    *passes_out = true;
+    if (count == 0 && !arena_over_budget(arena)) return STATUS_OK;
     const struct arena_mark mark = arena_mark(arena); /* of a condition only its truth is kept */
     enum status status = STATUS_OK;
-    *passes_out = true;
     for (uint32_t i = 0; i < count && *passes_out && status == STATUS_OK; i++) {
         int truth = 0;
         status = expr_truth(conditions[i], execution->eval, &truth);

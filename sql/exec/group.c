@@ -27,6 +27,7 @@ struct group_stage {
     uint32_t at;
     struct value *keys; /* of the row at hand */
     uint16_t *collations;
+    uint32_t recent[VALUE_FINGERPRINTS]; /* groups that are tried before keys are hashed */
     bool is_read;
 };
 
@@ -96,6 +97,13 @@ static enum status row_take(struct group_stage *self, struct execution *executio
     return status;
 }
 
+/* `group` may be any number: `recent` outlives the groups. */
+static bool has_keys(const struct group_stage *self, uint32_t group) {
+    const struct value_table *groups = &self->groups;
+    return group < groups->count &&
+           values_are_identical(groups->rows[group], self->keys, groups->key_count);
+}
+
 static enum status group_add_row(struct group_stage *self, struct execution *execution) {
     const struct plan_group *plan = self->stage.node->group;
     for (uint32_t i = 0; i < plan->key_count; i++) {
@@ -106,10 +114,13 @@ static enum status group_add_row(struct group_stage *self, struct execution *exe
     for (uint32_t level = plan->key_count + 1; level-- > lowest;) { /* EXEC-GROUP-2 */
         if (level < plan->key_count) self->keys[level] = value_null();
         self->keys[plan->key_count] = value_of_int(level);
-        uint64_t hash = value_table_hash(&self->groups, self->keys);
-        uint32_t group = group_find(self, execution, hash);
-        if (group == ROW_NONE) return row_put_off(self, execution, hash);
-        enum status status = group_add(value_table_note(&self->groups, group), plan, execution);
+        uint32_t *group = &self->recent[values_fingerprint(self->keys, self->groups.key_count)];
+        if (!has_keys(self, *group)) {
+            uint64_t hash = value_table_hash(&self->groups, self->keys);
+            *group = group_find(self, execution, hash);
+            if (*group == ROW_NONE) return row_put_off(self, execution, hash);
+        }
+        enum status status = group_add(value_table_note(&self->groups, *group), plan, execution);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;

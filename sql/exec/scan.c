@@ -149,11 +149,7 @@ static enum status scan_fetch(struct scan_stage *self, struct execution *executi
 }
 
 void exec_load_row(struct execution *execution, const struct plan_scan *plan, struct slice row) {
-    for (uint32_t i = 0; i < plan->column_count; i++) {
-        if (plan->columns[i] == NULL) continue;
-        execution->slots[plan->columns[i]->slot] =
-            row_value(plan->output, row, i, execution->eval->arena);
-    }
+    row_scatter(plan->output, row, plan->output_slots, execution->eval->arena, execution->slots);
     if (plan->row_slot != UINT32_MAX) {
         execution->slots[plan->row_slot] = value_of_string(row, COLLATION_BINARY);
     }

@@ -122,7 +122,9 @@ void sorter_reset(struct sorter *sorter, uint64_t keep) {
 
 static int keys_compare(const struct sorter *sorter, const struct value *a, const struct value *b) {
     for (uint32_t i = 0; i < sorter->spec.key_count; i++) {
-        int order = value_compare_total(&a[i], &b[i], COLLATION_BINARY); /* SORTER-3 */
+        bool are_texts = a[i].kind == VALUE_STRING && b[i].kind == VALUE_STRING; /* SORTER-3 */
+        int order = are_texts ? slice_compare(value_slice(&a[i]), value_slice(&b[i]))
+                              : value_compare_total(&a[i], &b[i], COLLATION_BINARY);
         if (order != 0) return sorter->spec.keys[i].is_descending ? -order : order;
     }
     return 0;

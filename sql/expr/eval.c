@@ -33,7 +33,7 @@ enum status expr_truth(const struct expr *expr, struct eval_context *context, in
     struct value value;
     enum status status = expr_eval(expr, context, &value);
     if (status != STATUS_OK) return status;
-    *truth_out = value_truth(&value);
+    *truth_out = value.kind == VALUE_INT ? value.i != 0 : value_truth(&value);
     return STATUS_OK;
 }
 
@@ -155,6 +155,10 @@ enum status expr_eval_is_truth(const struct expr *expr, struct eval_context *con
 /* The order of two values that are not NULL, in the expression's collation. */
 static enum status order_of(const struct expr *expr, struct eval_context *context,
                             const struct value *a, const struct value *b, int *order_out) {
+    if (value_orders_by_int(a, b)) {
+        *order_out = (a->i > b->i) - (a->i < b->i);
+        return STATUS_OK;
+    }
     struct value left = *a;
     if (left.kind == VALUE_STRING) left.collation = expr->collation;
     if (value_compare(&left, b, order_out) == STATUS_OK) return STATUS_OK;

@@ -281,5 +281,8 @@ struct expr_program {
  * emitted that does harm. */
 MUST_USE enum status expr_to_program(const struct expr *expr, struct expr_program *program,
                                      program_operand *operand_out);
+/* The same for a filter: the operand is true when the expression is, else false or NULL. */
+MUST_USE enum status expr_to_condition(const struct expr *expr, struct expr_program *program,
+                                       program_operand *operand_out);
 
 #endif

@@ -316,10 +316,25 @@ static enum status emit_text(const struct expr *expr, struct expr_program *progr
     return STATUS_OK;
 }
 
+/* YEAR and kin, of what is a date already: reading a text as one depends on the session. */
+static enum status emit_date_part(const struct expr *expr, struct expr_program *program,
+                                  program_operand *operand_out) {
+    uint8_t kind = expr->args[0]->type.kind;
+    if (kind != COLUMN_DATE && kind != COLUMN_DATETIME) return STATUS_UNSUPPORTED;
+    program_operand date;
+    enum status status = emit(expr->args[0], program, &date);
+    if (status != STATUS_OK) return status;
+    *operand_out =
+        program_emit_unary(program->builder, (enum program_op)expr->function->kind, date);
+    return STATUS_OK;
+}
+
 static enum status emit_call(const struct expr *expr, struct expr_program *program,
                              program_operand *operand_out) {
     bool is_known = expr->function->class == FUNCTION_SCALAR && expr->function->kind != 0;
-    return is_known ? emit_text(expr, program, operand_out) : STATUS_UNSUPPORTED;
+    if (!is_known) return STATUS_UNSUPPORTED;
+    return expr->function->kind >= PROGRAM_YEAR ? emit_date_part(expr, program, operand_out)
+                                                : emit_text(expr, program, operand_out);
 }
 
 static enum status emit_operation(const struct expr *expr, struct expr_program *program,
@@ -364,4 +379,55 @@ enum status expr_to_program(const struct expr *expr, struct expr_program *progra
                             program_operand *operand_out) {
     CHECK(program->builder != NULL && program->arena != NULL);
     return emit(expr, program, operand_out);
+}
+
+/* ---- conditions: false and NULL are alike, so AND and OR need no values, only jumps ---- */
+
+struct jumps {
+    enum program_op op; /* JUMP_IF_TRUE or JUMP_UNLESS_TRUE */
+    uint32_t *items;    /* all go to one place */
+    uint32_t count, capacity;
+};
+
+static void jumps_land(const struct jumps *jumps, struct program_builder *builder) {
+    for (uint32_t i = 0; i < jumps->count; i++) program_land(builder, jumps->items[i]);
+}
+
+static bool is_branched(const struct expr *expr, const struct expr_program *program) {
+    return (expr->kind == EXPR_AND || expr->kind == EXPR_OR) && !is_parameter(expr, program);
+}
+
+/* Code that takes one of `jumps` when the condition is as their op says, and else goes on. */
+static enum status emit_jumps(const struct expr *expr, struct expr_program *program,
+                              struct jumps *jumps) {
+    enum status status = STATUS_OK;
+    if (!is_branched(expr, program)) {
+        program_operand operand;
+        status = emit(expr, program, &operand);
+        if (status != STATUS_OK) return status;
+        jumps->items = array_grow(program->arena, jumps->items, jumps->count, &jumps->capacity,
+                                  sizeof *jumps->items);
+        jumps->items[jumps->count++] = program_emit_jump(program->builder, jumps->op, operand);
+        return STATUS_OK;
+    }
+    struct jumps decided = {.op = expr->kind == EXPR_OR ? PROGRAM_JUMP_IF_TRUE
+                                                        : PROGRAM_JUMP_UNLESS_TRUE};
+    for (uint32_t i = 0; i < expr->arg_count && status == STATUS_OK; i++) {
+        bool leaves = decided.op == jumps->op || i + 1 == expr->arg_count;
+        status = emit_jumps(expr->args[i], program, leaves ? jumps : &decided);
+    }
+    jumps_land(&decided, program->builder);
+    return status;
+}
+
+enum status expr_to_condition(const struct expr *expr, struct expr_program *program,
+                              program_operand *operand_out) {
+    struct program_builder *builder = program->builder;
+    if (!is_branched(expr, program)) return emit(expr, program, operand_out);
+    struct jumps refused = {.op = PROGRAM_JUMP_UNLESS_TRUE};
+    enum status status = emit_jumps(expr, program, &refused);
+    /* A register that was not written is NULL: so this is true, unless it is jumped over. */
+    *operand_out = program_emit_unary(builder, PROGRAM_IS_NULL, program_new_register(builder));
+    jumps_land(&refused, builder);
+    return status;
 }

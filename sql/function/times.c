@@ -496,10 +496,10 @@ static enum status eval_period_diff(const struct expr *expr, struct eval_context
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
 
 static const struct function functions[] = {
-    {"DATE", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_date, eval_date, 0},
-    {"DAY", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_day, 0},
+    {"DATE", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_date, eval_date, PROGRAM_DATE},
+    {"DAY", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_day, PROGRAM_DAY},
     {"DAYNAME", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_name, eval_day_name, 0},
-    {"DAYOFMONTH", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_day, 0},
+    {"DAYOFMONTH", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_day, PROGRAM_DAY},
     {"DAYOFWEEK", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_day_of_week, 0},
     {"DAYOFYEAR", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_year, eval_day_of_year, 0},
     {"EXTRACT", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_number, eval_extract, 0},
@@ -510,11 +510,11 @@ static const struct function functions[] = {
     {"MAKETIME", FUNCTION_SCALAR, 3, 3, NULLABLE, resolve_make_time, eval_make_time, 0},
     {"MICROSECOND", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_number, eval_microsecond, 0},
     {"MINUTE", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_minute, 0},
-    {"MONTH", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_month, 0},
+    {"MONTH", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_month, PROGRAM_MONTH},
     {"MONTHNAME", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_name, eval_month_name, 0},
     {"PERIOD_ADD", FUNCTION_SCALAR, 2, 2, 0, resolve_number, eval_period_add, 0},
     {"PERIOD_DIFF", FUNCTION_SCALAR, 2, 2, 0, resolve_number, eval_period_diff, 0},
-    {"QUARTER", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_quarter, 0},
+    {"QUARTER", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_quarter, PROGRAM_QUARTER},
     {"SECOND", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_second, 0},
     {"SEC_TO_TIME", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_time, eval_sec_to_time, 0},
     {"TIME", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_time, eval_time, 0},
@@ -525,7 +525,7 @@ static const struct function functions[] = {
     {"WEEK", FUNCTION_SCALAR, 1, 2, NULLABLE, resolve_two_digits, eval_week, 0},
     {"WEEKDAY", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_weekday, 0},
     {"WEEKOFYEAR", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_week_of_year, 0},
-    {"YEAR", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_year, eval_year, 0},
+    {"YEAR", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_year, eval_year, PROGRAM_YEAR},
     {"YEARWEEK", FUNCTION_SCALAR, 1, 2, NULLABLE, resolve_number, eval_year_week, 0},
 };
 const struct function_list function_times = {functions, ARRAY_COUNT(functions)};

@@ -71,6 +71,7 @@ struct plan_scan {
     struct expr **parameters; /* of the program, evaluated at the start of an execution */
     uint32_t parameter_count;
     const struct row_layout *output; /* of the rows that come back */
+    const uint32_t *output_slots;    /* by column of the output, for row_scatter */
     struct bound_column **columns;   /* column i of the output fills the slot of columns[i] */
     uint32_t column_count;
     struct expr **filter; /* conjuncts that are tried here, row by row */
@@ -318,6 +319,8 @@ struct plan_input {
     const struct bound_statement *bound;
     /* Row counts for costs; may answer NULL. */
     const struct table_statistics *(*statistics)(void *context, const struct table *table);
+    /* Where that waits for them: the same without waiting, to send the question; or NULL. */
+    const struct table_statistics *(*statistics_ask)(void *context, const struct table *table);
     void *statistics_context;
     /* Values of literals and ?, for estimates alone: what evaluating says is not kept. NULL: there
      * are none. */

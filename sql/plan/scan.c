@@ -109,16 +109,20 @@ static void filter_add(struct filter_code *code, program_operand condition) {
 static void filter_add_expr(struct filter_code *code, struct expr_program *program,
                             const struct expr *expr) {
     program_operand operand;
-    enum status status = expr_to_program(expr, program, &operand);
+    enum status status = expr_to_condition(expr, program, &operand);
     CHECK(status == STATUS_OK);
     filter_add(code, operand);
 }
 
-/* LIGHT: two numbers or dates that are there: it costs little, and can raise nothing. */
+#define LIGHT_ARGS_MAX 16
+
+/* LIGHT: a few numbers or dates that are there: it costs little, and can raise nothing. */
 enum weight { LIGHT, HEAVY };
 static enum weight weight_of(const struct expr *expr) {
-    if (expr->kind != EXPR_COMPARE) return HEAVY;
-    for (uint32_t i = 0; i < 2; i++) {
+    bool compares =
+        expr->kind == EXPR_COMPARE || expr->kind == EXPR_BETWEEN || expr->kind == EXPR_IN;
+    if (!compares || expr->arg_count > LIGHT_ARGS_MAX) return HEAVY;
+    for (uint32_t i = 0; i < expr->arg_count; i++) {
         const struct expr *side = expr->args[i];
         bool is_there = side->kind == EXPR_COLUMN || (side->flags & EXPR_STATEMENT_CONSTANT) != 0;
         if (!is_there || column_kind_is_string(side->type.kind) || side->type.kind == COLUMN_JSON)
@@ -364,6 +368,17 @@ static enum status emit_columns(struct planner *planner, struct plan_scan *scan,
     return push == NULL ? STATUS_OK : emit_top(planner, scan, push, program);
 }
 
+static void scan_set_output(struct planner *planner, struct plan_scan *scan,
+                            const struct row_layout *layout) {
+    uint32_t *slots = arena_array(planner->arena, uint32_t, layout->column_count);
+    for (uint32_t i = 0; i < layout->column_count; i++) {
+        bool is_read = i < scan->column_count && scan->columns[i] != NULL;
+        slots[i] = is_read ? scan->columns[i]->slot : UINT32_MAX;
+    }
+    scan->output = layout;
+    scan->output_slots = slots;
+}
+
 static enum status scan_program(struct planner *planner, struct plan_scan *scan,
                                 const struct scan_push *push) {
     const struct row_layout *layout = scan->bound->base->layout;
@@ -378,17 +393,19 @@ static enum status scan_program(struct planner *planner, struct plan_scan *scan,
         push == NULL && wants_all_columns(scan) && scan->pushed_count + scan->sieve_count == 0;
     enum status status = emit_columns(planner, scan, push, &program);
     if (status != STATUS_OK) return status;
-    scan->output = layout;
     scan->parameters = program.parameters;
     scan->parameter_count = program.parameter_count;
-    if (is_plain) return STATUS_OK;
+    if (is_plain) {
+        scan_set_output(planner, scan, layout);
+        return STATUS_OK;
+    }
     struct buffer bytes = buffer_of(planner->arena);
     status = program_builder_finish(&builder, &bytes);
     if (status != STATUS_OK) return status;
     scan->program = buffer_slice(&bytes);
     struct program *opened;
     status = program_open(scan->program, layout, planner->arena, &opened);
-    if (status == STATUS_OK) scan->output = program_output_layout(opened);
+    if (status == STATUS_OK) scan_set_output(planner, scan, program_output_layout(opened));
     return status;
 }
 

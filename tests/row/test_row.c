@@ -161,6 +161,9 @@ Test(row, projections_are_rows_of_their_own, .timeout = 100) {
             struct value value = row_value(projected, buffer_slice(&out), i, arena);
             cr_assert(same(&value, &values[columns[i]]));
         }
+        struct value chosen[5];
+        for (uint32_t i = 0; i < 5; i++) chosen[i] = values[columns[i]];
+        cr_assert(slice_equal(buffer_slice(&out), encode(projected, chosen, arena))); /* ROW-1 */
         arena_reset(arena);
     }
     fixture_close(&fixture);

@@ -26,6 +26,16 @@ Test(value, numbers_compare_by_number_across_kinds) {
     fixture_close(&fixture);
 }
 
+Test(value, decimals_compare_when_a_common_scale_overflows) {
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    cr_assert_eq(order(value_of_int(INT64_MAX), decimal_value("0.5", arena)), 1);
+    cr_assert_eq(order(decimal_value("-999999999999999999", arena), decimal_value("-0.01", arena)),
+                 -1);
+    cr_assert_eq(order(decimal_value("1.5", arena), decimal_value("0.15", arena)), 1);
+    fixture_close(&fixture);
+}
+
 Test(value, equal_numbers_hash_equally) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
