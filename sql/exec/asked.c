@@ -14,6 +14,7 @@
 
 #include "base/grow.h"
 
+#define RADIX_SORTED_MIN 64
 #define ASKING_BYTES_MAX (16u << 20) /* of outer rows that wait for their answers */
 
 /* ---- outer rows ---- */
@@ -49,9 +50,10 @@ void asking_rewind(struct asking *asking) { asking->is_input_done = asking->left
 /* ---- what they ask for ---- */
 
 static uint64_t prefix_of(struct slice key) {
-    uint8_t bytes[8] = {0};
-    if (key.size > 0) memcpy(bytes, key.data, MIN(key.size, sizeof bytes));
-    return load_be64(bytes);
+    uint64_t prefix = 0;
+    for (size_t i = 0; i < MIN(key.size, sizeof prefix); i++)
+        prefix |= (uint64_t)key.data[i] << (56 - 8 * i);
+    return prefix;
 }
 
 static int wanted_order(const void *a, const void *b) {
@@ -61,14 +63,49 @@ static int wanted_order(const void *a, const void *b) {
     return order != 0 ? order : (left->outer > right->outer) - (left->outer < right->outer);
 }
 
+static bool wanted_are_sorted(const struct wanted *wanted, uint32_t count) {
+    for (uint32_t i = 1; i < count; i++)
+        if (wanted_order(&wanted[i - 1], &wanted[i]) > 0) return false;
+    return true;
+}
+
 /* Often the outer rows come by the same keys. */
-static void wanted_sort(struct asked *asked) {
-    uint32_t sorted = 1;
-    while (sorted < asked->wanted_count &&
-           wanted_order(&asked->wanted[sorted - 1], &asked->wanted[sorted]) <= 0)
-        sorted++;
-    if (sorted < asked->wanted_count)
-        qsort(asked->wanted, asked->wanted_count, sizeof *asked->wanted, wanted_order);
+static void wanted_sort_compared(struct wanted *wanted, uint32_t count) {
+    if (!wanted_are_sorted(wanted, count)) qsort(wanted, count, sizeof *wanted, wanted_order);
+}
+
+/* One pass of a radix sort: stable, by the prefix's byte at `shift`. */
+static void wanted_spread(const struct wanted *from, uint32_t count, uint32_t shift,
+                          struct wanted *to) {
+    uint32_t places[256 + 1] = {0};
+    for (uint32_t i = 0; i < count; i++) places[(from[i].prefix >> shift & 0xff) + 1]++;
+    for (uint32_t i = 1; i < 256; i++) places[i] += places[i - 1];
+    for (uint32_t i = 0; i < count; i++) to[places[from[i].prefix >> shift & 0xff]++] = from[i];
+}
+
+/* Many are sorted by the bytes in which prefixes differ, two or three of most keys; then only those
+ * of one prefix are compared. */
+static void wanted_sort(struct asked *asked, struct arena *arena) {
+    const uint32_t count = asked->wanted_count;
+    if (count < RADIX_SORTED_MIN) {
+        wanted_sort_compared(asked->wanted, count);
+        return;
+    }
+    if (wanted_are_sorted(asked->wanted, count)) return;
+    struct wanted *wanted = asked->wanted, *spare = arena_array(arena, struct wanted, count);
+    uint64_t differing = 0;
+    for (uint32_t i = 1; i < count; i++) differing |= wanted[i].prefix ^ wanted[0].prefix;
+    for (uint32_t shift = 0; shift < 64; shift += 8) {
+        if ((differing >> shift & 0xff) == 0) continue;
+        wanted_spread(wanted, count, shift, spare);
+        asked->wanted = spare;
+        spare = wanted;
+        wanted = asked->wanted;
+    }
+    for (uint32_t first = 0, end = 0; first < count; first = end) {
+        while (end < count && wanted[end].prefix == wanted[first].prefix) end++;
+        wanted_sort_compared(wanted + first, end - first);
+    }
 }
 
 /* Positions of all outer rows, in `wanted`. */
@@ -92,7 +129,7 @@ static enum status collect_wanted(struct asked *asked, const struct asking *aski
         }
         exec_forget(execution);
     }
-    wanted_sort(asked);
+    wanted_sort(asked, asking->arena);
     return STATUS_OK;
 }
 

@@ -9,6 +9,8 @@
  *   (LOOKUP-4) The first rows come in the order of the outer ones, each with its matches by their
  *       keys, as people expect of a small result. Later, and when a batch finds much, they come as
  *       inner rows do, which copies nothing.
+ *   (LOOKUP-5) Where all rows will be read and none is locked or changed, the next batch is asked
+ *       for before this one is joined: the shards work meanwhile.
  */
 #include "row/text/collation.h"
 #include "sql/exec/asked.h"
@@ -24,12 +26,19 @@ struct ordered {
     uint32_t at;             /* the next of them */
 };
 
-struct lookup_stage {
-    struct stage stage;
+/* Outer rows, and the scan for their inner ones. */
+struct batch {
     struct asking asking;
     struct asked asked;
-    bool *has_matched; /* by outer row */
-    struct scan *scan;
+    struct scan *scan; /* NULL: none is open */
+    bool is_ordered;   /* LOOKUP-4 */
+};
+
+struct lookup_stage {
+    struct stage stage;
+    struct batch batch, ahead; /* LOOKUP-5 */
+    struct arena *spare_arena; /* the one that `batch` does not use; or NULL */
+    bool *has_matched;         /* by outer row */
     struct scan_batch inner;
     uint32_t inner_at;
     uint32_t pair_at,
@@ -37,14 +46,14 @@ struct lookup_stage {
     uint32_t unmatched_at;   /* LOOKUP-2 */
     uint64_t outer_count;    /* of all batches */
     struct ordered *ordered; /* LOOKUP-4; NULL: as inner rows come */
-    bool is_open, has_batch, is_held;
+    bool has_batch, has_ahead, is_held;
 };
 
 /* ---- a batch of outer rows ---- */
 
-static void close_scan(struct lookup_stage *self) {
-    if (self->is_open) scan_close(self->scan);
-    self->is_open = false;
+static void close_scan(struct batch *batch) {
+    if (batch->scan != NULL) scan_close(batch->scan);
+    batch->scan = NULL;
 }
 
 static void begin_outer(struct ordered *ordered, uint32_t outer, uint64_t outer_count) {
@@ -56,41 +65,82 @@ static void begin_outer(struct ordered *ordered, uint32_t outer, uint64_t outer_
 
 /* (LOOKUP-4) When the inner rows are too many the scan stays open. */
 static enum status order_batch(struct lookup_stage *self, struct execution *execution) {
-    struct ordered *ordered = arena_new(self->asking.arena, struct ordered);
-    enum status status = answered_take(&ordered->found, &self->asked, &self->asking, self->scan);
+    struct ordered *ordered = arena_new(self->batch.asking.arena, struct ordered);
+    enum status status =
+        answered_take(&ordered->found, &self->batch.asked, &self->batch.asking, self->batch.scan);
     self->inner = ordered->found.taken;
     if (status != STATUS_OK) return exec_refused(execution, status);
     if (!ordered->found.is_whole) return STATUS_OK;
-    close_scan(self);
-    begin_outer(ordered, 0, self->asking.rows.count);
+    close_scan(&self->batch);
+    begin_outer(ordered, 0, self->batch.asking.rows.count);
     self->ordered = ordered;
     return STATUS_OK;
 }
 
-static enum status start_batch(struct lookup_stage *self, struct execution *execution) {
+/* END: no outer row is left. */
+static enum status ask_batch(struct lookup_stage *self, struct execution *execution,
+                             struct batch *batch) {
     const struct plan_scan *plan = self->stage.node->inner->scan;
-    struct asking *asking = &self->asking;
-    self->ordered = NULL;
+    struct asking *asking = &batch->asking;
     enum status status = asking_read(asking, execution, self->stage.input);
-    if (status == STATUS_OK) status = asked_find(&self->asked, asking, execution, plan->path);
+    if (status == STATUS_OK) status = asked_find(&batch->asked, asking, execution, plan->path);
     if (status != STATUS_OK) return status;
-    self->has_matched = arena_alloc_zeroed(asking->arena, asking->rows.count + 1);
+    batch->is_ordered = self->outer_count < ORDERED_OUTERS_MAX;
+    self->outer_count += asking->rows.count;
+    asking->size = access_is_batched(plan->path) ? MIN(asking->size * 2, ASKING_MAX) : 1;
+    if (batch->asked.wanted_count == 0) return STATUS_OK;
+    struct access_positions positions;
+    access_pack(&batch->asked.positions, asking->arena, &positions);
+    const struct scan_run run = {&positions, batch->is_ordered ? SCAN_USUAL_ORDER : SCAN_ANY_ORDER,
+                                 asking->arena};
+    status = exec_scan_start(execution, plan, &run, &batch->scan);
+    if (status != STATUS_OK) batch->scan = NULL;
+    return status;
+}
+
+/* (LOOKUP-5) Not behind a batch that its bytes have ended: that would double the memory. */
+static bool may_ask_ahead(const struct lookup_stage *self, const struct execution *execution) {
+    const struct plan_node *node = self->stage.node;
+    const struct asking *asking = &self->batch.asking;
+    const struct plan *plan = execution->context->plan;
+    bool is_plain = node->inner->scan->bound->lock_mode == LOCK_NONE && plan->kind == BOUND_QUERY &&
+                    !plan->bound->has_routine;
+    return asking->rows.count == ASKING_MAX && !node->is_hasty && is_plain &&
+           !txn_reads_lock(execution->context->txn);
+}
+
+static enum status ask_ahead(struct lookup_stage *self, struct execution *execution) {
+    if (self->spare_arena == NULL) self->spare_arena = exec_arena_open(execution);
+    self->ahead = (struct batch){.asking = self->batch.asking};
+    self->ahead.asking.arena = self->spare_arena;
+    enum status status = ask_batch(self, execution, &self->ahead);
+    self->has_ahead = status == STATUS_OK;
+    self->batch.asking.is_input_done = self->ahead.asking.is_input_done;
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+static enum status next_batch(struct lookup_stage *self, struct execution *execution) {
+    if (!self->has_ahead) return ask_batch(self, execution, &self->batch);
+    self->spare_arena = self->batch.asking.arena;
+    self->batch = self->ahead;
+    self->ahead.scan = NULL;
+    self->has_ahead = false;
+    return STATUS_OK;
+}
+
+static enum status start_batch(struct lookup_stage *self, struct execution *execution) {
+    const struct batch *batch = &self->batch;
+    self->ordered = NULL;
+    enum status status = next_batch(self, execution);
+    if (status == STATUS_OK && may_ask_ahead(self, execution)) status = ask_ahead(self, execution);
+    if (status != STATUS_OK) return status;
+    self->has_matched = arena_alloc_zeroed(batch->asking.arena, batch->asking.rows.count + 1);
     self->has_batch = true;
     self->inner = (struct scan_batch){0};
     self->inner_at = self->pair_at = self->pair_end = self->unmatched_at = 0;
-    bool is_batched = access_is_batched(plan->path);
-    bool is_ordered = self->outer_count < ORDERED_OUTERS_MAX;
-    self->outer_count += asking->rows.count;
-    asking->size = is_batched ? MIN(asking->size * 2, ASKING_MAX) : 1;
-    if (self->asked.wanted_count == 0) return STATUS_OK;
-    struct access_positions positions;
-    access_pack(&self->asked.positions, asking->arena, &positions);
-    const struct scan_run run = {&positions, is_ordered ? SCAN_USUAL_ORDER : SCAN_ANY_ORDER,
-                                 asking->arena};
-    status = exec_scan_start(execution, plan, &run, &self->scan);
-    self->is_open = status == STATUS_OK;
-    if (status != STATUS_OK || !is_ordered || !is_batched) return status;
-    return order_batch(self, execution);
+    bool is_batched = access_is_batched(self->stage.node->inner->scan->path);
+    return batch->scan != NULL && batch->is_ordered && is_batched ? order_batch(self, execution)
+                                                                  : STATUS_OK;
 }
 
 /* While an inner row has pairs left its values must stay: exec_forget is held off. */
@@ -108,12 +158,12 @@ static void let_go(struct lookup_stage *self, struct execution *execution) {
 /* The next inner row into the slots. END: the batch has no more. */
 static enum status next_inner(struct lookup_stage *self, struct execution *execution) {
     const struct plan_scan *plan = self->stage.node->inner->scan;
-    while (self->is_open) {
+    while (self->batch.scan != NULL) {
         if (self->inner_at == self->inner.count) {
-            enum status status = scan_next(self->scan, &self->inner);
+            enum status status = scan_next(self->batch.scan, &self->inner);
             self->inner_at = 0;
             if (status == STATUS_END) {
-                close_scan(self);
+                close_scan(&self->batch);
                 break;
             }
             if (status != STATUS_OK) return exec_refused(execution, status);
@@ -125,8 +175,8 @@ static enum status next_inner(struct lookup_stage *self, struct execution *execu
         if (status == STATUS_OK) status = exec_pause(execution);
         if (status != STATUS_OK) return status;
         if (!passes) continue;
-        self->pair_at = self->asked.firsts[row->ordinal];
-        self->pair_end = self->asked.firsts[row->ordinal + 1];
+        self->pair_at = self->batch.asked.firsts[row->ordinal];
+        self->pair_end = self->batch.asked.firsts[row->ordinal + 1];
         return STATUS_OK;
     }
     return STATUS_END;
@@ -136,9 +186,9 @@ static enum status next_pair(struct lookup_stage *self, struct execution *execut
     const struct plan_join *join = self->stage.node->join;
     for (;;) {
         while (self->pair_at < self->pair_end) {
-            uint32_t outer = self->asked.wanted[self->pair_at++].outer;
+            uint32_t outer = self->batch.asked.wanted[self->pair_at++].outer;
             if (self->has_matched[outer] && exec_join_asks(join)) continue;
-            row_store_load(&self->asking.rows, outer, execution->slots);
+            row_store_load(&self->batch.asking.rows, outer, execution->slots);
             bool passes;
             enum status status = exec_join_passes(execution, join, &passes);
             if (status != STATUS_OK) return status;
@@ -157,11 +207,12 @@ static enum status next_pair(struct lookup_stage *self, struct execution *execut
 /* LOOKUP-2 */
 static enum status next_unmatched(struct lookup_stage *self, struct execution *execution) {
     if (!exec_join_gives_alone(self->stage.node->join)) return STATUS_END;
-    while (self->unmatched_at < self->asking.rows.count && self->has_matched[self->unmatched_at]) {
+    while (self->unmatched_at < self->batch.asking.rows.count &&
+           self->has_matched[self->unmatched_at]) {
         self->unmatched_at++;
     }
-    if (self->unmatched_at == self->asking.rows.count) return STATUS_END;
-    row_store_load(&self->asking.rows, self->unmatched_at++, execution->slots);
+    if (self->unmatched_at == self->batch.asking.rows.count) return STATUS_END;
+    row_store_load(&self->batch.asking.rows, self->unmatched_at++, execution->slots);
     exec_null_slots(execution, self->stage.node->inner);
     return STATUS_OK;
 }
@@ -182,7 +233,7 @@ static enum status next_of_outer(struct lookup_stage *self, struct execution *ex
     const struct plan_join *join = self->stage.node->join;
     bool *has_matched = &self->has_matched[ordered->outer];
     while (ordered->at < ordered->inner.count && !(*has_matched && exec_join_asks(join))) {
-        row_store_load(&self->asking.rows, ordered->outer, execution->slots);
+        row_store_load(&self->batch.asking.rows, ordered->outer, execution->slots);
         bool passes;
         struct slice inner = ordered->inner.rows[ordered->at++].bytes;
         enum status status = try_pair(self, execution, inner, &passes);
@@ -197,13 +248,13 @@ static enum status next_of_outer(struct lookup_stage *self, struct execution *ex
 
 static enum status next_in_order(struct lookup_stage *self, struct execution *execution) {
     struct ordered *ordered = self->ordered;
-    while (ordered->outer < self->asking.rows.count) {
+    while (ordered->outer < self->batch.asking.rows.count) {
         enum status status = next_of_outer(self, execution);
         if (status != STATUS_END) return status;
         uint32_t outer = ordered->outer;
-        begin_outer(ordered, outer + 1, self->asking.rows.count);
+        begin_outer(ordered, outer + 1, self->batch.asking.rows.count);
         if (self->has_matched[outer] || !exec_join_gives_alone(self->stage.node->join)) continue;
-        row_store_load(&self->asking.rows, outer, execution->slots);
+        row_store_load(&self->batch.asking.rows, outer, execution->slots);
         exec_null_slots(execution, self->stage.node->inner);
         return STATUS_OK;
     }
@@ -231,15 +282,17 @@ static enum status lookup_next(struct stage *stage, struct execution *execution)
 
 static void lookup_close(struct stage *stage, struct execution *execution) {
     (void)execution;
-    close_scan((struct lookup_stage *)stage);
+    struct lookup_stage *self = (struct lookup_stage *)stage;
+    close_scan(&self->batch);
+    close_scan(&self->ahead);
 }
 
 static void lookup_rewind(struct stage *stage, struct execution *execution) {
     struct lookup_stage *self = (struct lookup_stage *)stage;
-    close_scan(self);
+    lookup_close(stage, execution);
     let_go(self, execution);
-    asking_rewind(&self->asking);
-    self->has_batch = false;
+    asking_rewind(&self->batch.asking);
+    self->has_batch = self->has_ahead = false;
     stage->input->rewind(stage->input, execution);
 }
 
@@ -248,8 +301,8 @@ struct stage *exec_lookup_open(struct execution *execution, const struct plan_no
     self->stage.next = lookup_next;
     self->stage.rewind = lookup_rewind;
     self->stage.close = lookup_close;
-    asking_open(&self->asking, execution, node);
-    self->asking.found_bytes_max = ORDERED_BYTES_MAX;
-    if (!access_is_batched(node->inner->scan->path)) self->asking.size = 1; /* ASKED-2 */
+    asking_open(&self->batch.asking, execution, node);
+    self->batch.asking.found_bytes_max = ORDERED_BYTES_MAX;
+    if (!access_is_batched(node->inner->scan->path)) self->batch.asking.size = 1; /* ASKED-2 */
     return &self->stage;
 }
