@@ -253,10 +253,14 @@ bool statistics_share(const struct table_statistics *statistics, uint32_t index,
 
 uint32_t statistics_rows(const struct table_statistics *statistics, const struct table *table,
                          struct slice rows[SAMPLE_ROWS_ALL]) {
-    uint32_t count = 0;
+    uint32_t count = 0, shard_count = 0;
+    for (uint32_t i = 0; i < SAMPLED_SHARDS; i++)
+        shard_count += statistics->sample_rows[i].size > 0;
     for (uint32_t i = 0; i < SAMPLED_SHARDS; i++) {
         struct reader reader = reader_of(statistics->sample_rows[i]);
-        while (reader_left(&reader) > 0 && count < SAMPLE_ROWS_ALL) {
+        const uint32_t end =
+            count + SAMPLE_ROWS_ALL / MAX(shard_count, 1u); /* each has its share */
+        while (reader_left(&reader) > 0 && count < end) {
             const struct slice row = reader_take(&reader, reader_u16(&reader));
             if (reader.failed) break;
             if (row_verify(table->layout, row) == STATUS_OK) rows[count++] = row;

@@ -247,7 +247,7 @@ enum named_lock_kind {
  * first, the last, and some between them with about as many entries from one to the next; long keys
  * are cut. COUNTED.sample_rows: each u16 size and bytes: some rows, as far apart by the primary key
  * as they can be. */
-#define SAMPLE_ROWS_MAX      16
+#define SAMPLE_ROWS_MAX      64
 #define SAMPLE_ROWS_BYTES    4096 /* of all of them */
 #define SAMPLE_KEYS_MAX      33
 #define SAMPLE_KEY_BYTES_MAX 64

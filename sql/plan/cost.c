@@ -68,6 +68,23 @@ double distinct_values(const struct table *table, const struct table_statistics 
     return MIN(most, distinct_in_sample(table, statistics, column, rows));
 }
 
+bool distinct_is_open(const struct table *table, const struct table_statistics *statistics,
+                      uint32_t column) {
+    if (statistics == NULL || (double)statistics->rows <= DISTINCT_OPEN_MIN) return false;
+    for (uint32_t i = 0; i < table->definition->index_count; i++)
+        if (is_alone_in(&table->definition->indexes[i], column)) return false;
+    double rows = (double)statistics->rows;
+    return distinct_in_sample(table, statistics, column, rows) > rows - 1;
+}
+
+bool column_is_unique(const struct table *table, uint32_t column) {
+    for (uint32_t i = 0; i < table->definition->index_count; i++) {
+        const struct index_definition *index = &table->definition->indexes[i];
+        if (is_alone_in(index, column) && (i == 0 || index->kind == INDEX_UNIQUE)) return true;
+    }
+    return false;
+}
+
 double selectivity_guess(const struct expr *condition) {
     bool is_negated = (condition->flags & EXPR_IS_NEGATED) != 0;
     double share;

@@ -13,6 +13,7 @@
 #define COST_RUN     10.0  /* a subquery that finds its rows here */
 #define COST_HASHED  1.0   /* a row that asks a table */
 #define COST_KEPT    1.5   /* one that is kept in it */
+#define COST_WIDER   0.3   /* and for each further table that it has columns of */
 #define COST_PAIR    0.3   /* two rows that are compared */
 #define COST_LOCKED  10.0  /* a row that is locked though it may not be in question: others wait */
 
@@ -36,6 +37,12 @@ double cost_loop(double outer_rows, double inner_rows, double inner_cost);
 /* How many values a column has among `rows` rows of its table, as far as indexes tell. */
 double distinct_values(const struct table *table, const struct table_statistics *statistics,
                        uint32_t column, double rows);
+/* No index counts the column's values and the sample has none twice: distinct_values is an upper
+ * bound, and all that is known is that there are hardly fewer than DISTINCT_OPEN_MIN. */
+#define DISTINCT_OPEN_MIN 500.0
+bool distinct_is_open(const struct table *table, const struct table_statistics *statistics,
+                      uint32_t column);
+bool column_is_unique(const struct table *table, uint32_t column);
 /* The share of rows that satisfy a condition about which no index says anything. */
 double selectivity_guess(const struct expr *condition);
 

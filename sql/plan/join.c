@@ -497,6 +497,16 @@ static enum status join_steps(struct joining *joining, const struct join_units *
     return STATUS_OK;
 }
 
+/* Tables of which nothing is known yet are waited for together. */
+static void units_ask_statistics(const struct planner *planner, const struct join_units *units) {
+    const struct plan_input *input = planner->input;
+    if (input->statistics_ask == NULL || units->count < 2) return;
+    for (uint32_t i = 0; i < units->count; i++) {
+        const struct bound_table *table = join_unit_table(&units->items[i]);
+        if (table != NULL) (void)input->statistics_ask(input->statistics_context, table->base);
+    }
+}
+
 enum status plan_from(struct planner *planner, const struct bound_from *from,
                       struct conditions *conditions, const uint64_t *known,
                       struct plan_node **out) {
@@ -504,6 +514,7 @@ enum status plan_from(struct planner *planner, const struct bound_from *from,
     struct join_step steps[JOIN_UNITS_MAX];
     struct plan_gate gate = {0};
     enum status status = units_collect(planner, from, conditions, &units);
+    if (status == STATUS_OK) units_ask_statistics(planner, &units);
     if (status == STATUS_OK && conditions->block != NULL) {
         plan_carry_constants(planner, conditions);
         plan_gate_take(planner, conditions, known, &gate);

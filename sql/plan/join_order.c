@@ -15,6 +15,9 @@
  *   (JOIN-ORDER-4) Some units may be joined by themselves and then be the inner side of the others
  *       (a bushy tree): few rows of a dimension that its own neighbours have chosen, where all of
  *       them would have to be kept. Only inner joins that wait for nobody.
+ *   (JOIN-ORDER-5) Columns that are compared with a unique key are taken to refer to it: each row
+ *       finds one of the key's table. So the equalities of a key of several parts count as one, and
+ *       a column of whose values nothing is known has as many as the key.
  *
  * How many rows a set has: those of its units, times the share that each condition leaves. Shares
  * of several conditions are hardly independent, so only the smallest counts in full, and what is
@@ -29,6 +32,7 @@
 #define BEGINNINGS_MAX  8
 #define LOOKUPS_MAX     80 /* kept for a unit */
 #define NEIGHBOURS_MAX  4  /* units that a look-up's key is made of, when there are many */
+#define REFERENCES_MAX  16
 #define NO_CLASS        64
 #define ROWS_OF_UNKNOWN 1000.0
 #define ROWS_FEW        100.0
@@ -42,6 +46,14 @@ struct edge {
     uint32_t owner; /* the outer join's inner side whose ON it is; UINT32_MAX: WHERE's */
     /* Of columns that are equal; NO_CLASS: of other expressions. */
     uint32_t left_slot, right_slot, class;
+};
+
+/* (JOIN-ORDER-5) All parts of a unit's unique key are equal to columns of one other unit. */
+struct reference {
+    uint64_t units;   /* the two */
+    uint64_t classes; /* of the parts */
+    uint32_t owner;
+    double share;
 };
 
 struct found_lookup {
@@ -65,6 +77,8 @@ struct search {
     struct unit_facts *facts;
     struct edge *edges;
     uint32_t edge_count;
+    struct reference references[REFERENCES_MAX];
+    uint32_t reference_count;
 };
 
 /* The cheapest way found to some set of units. */
@@ -102,6 +116,24 @@ static double side_values(const struct search *search, const struct expr *side) 
     const struct table_statistics *statistics = plan_statistics(search->planner, table);
     double rows = statistics == NULL ? ROWS_SUPPOSED : (double)statistics->rows;
     return distinct_values(table, statistics, side->column, MAX(rows, 1.0));
+}
+
+/* JOIN-ORDER-5 */
+static bool refers_to(const struct search *search, const struct expr *side,
+                      const struct expr *key) {
+    bool are_columns = side->kind == EXPR_COLUMN && side->table->kind == BOUND_BASE &&
+                       key->kind == EXPR_COLUMN && key->table->kind == BOUND_BASE;
+    if (!are_columns || !column_is_unique(key->table->base, key->column)) return false;
+    const struct table *table = side->table->base;
+    return distinct_is_open(table, plan_statistics(search->planner, table), side->column);
+}
+
+static double equality_share(const struct search *search, const struct expr *left,
+                             const struct expr *right) {
+    double left_values = side_values(search, left), right_values = side_values(search, right);
+    if (refers_to(search, left, right)) left_values = MIN(left_values, DISTINCT_OPEN_MIN);
+    if (refers_to(search, right, left)) right_values = MIN(right_values, DISTINCT_OPEN_MIN);
+    return 1 / MAX(left_values, right_values);
 }
 
 static bool shares_column(const struct edge *a, const struct edge *b) {
@@ -142,7 +174,7 @@ static void edge_add(struct search *search, const struct condition_pending *cond
     if (left == 0 || right == 0 || (left & right) != 0) return;
     edge->left = left;
     edge->right = right;
-    edge->share = 1 / MAX(side_values(search, expr->args[0]), side_values(search, expr->args[1]));
+    edge->share = equality_share(search, expr->args[0], expr->args[1]);
     if (condition->is_decided) edge->share = 1;
     if (expr->args[0]->kind == EXPR_COLUMN && expr->args[1]->kind == EXPR_COLUMN)
         edge_class(search, edge, expr);
@@ -158,6 +190,44 @@ static void edges_find(struct search *search) {
     for (uint32_t i = 0; i < search->units->count; i++) {
         const struct conditions *on = search->units->items[i].on;
         for (uint32_t k = 0; on != NULL && k < on->count; k++) edge_add(search, &on->items[k], i);
+    }
+}
+
+/* The equality between the two units that is about the column; or NULL. */
+static const struct edge *edge_about(const struct search *search, uint64_t units,
+                                     const struct bound_column *column) {
+    for (uint32_t i = 0; column != NULL && i < search->edge_count; i++) {
+        const struct edge *edge = &search->edges[i];
+        if (edge->units != units || edge->class == NO_CLASS) continue;
+        if (edge->left_slot == column->slot || edge->right_slot == column->slot) return edge;
+    }
+    return NULL;
+}
+
+static void reference_try(struct search *search, uint64_t units, const struct bound_table *table,
+                          const struct index_definition *key) {
+    const struct table_statistics *statistics = plan_statistics(search->planner, table->base);
+    if (statistics == NULL || search->reference_count == REFERENCES_MAX) return;
+    struct reference reference = {.units = units, .share = 1 / MAX(1.0, (double)statistics->rows)};
+    for (uint32_t i = 0; i < key->part_count; i++) {
+        uint32_t column = key->parts[i].column;
+        const struct edge *edge =
+            column < table->column_count ? edge_about(search, units, table->columns[column]) : NULL;
+        if (edge == NULL || edge->share == 1) return;
+        reference.classes |= BIT(edge->class);
+        reference.owner = edge->owner;
+    }
+    search->references[search->reference_count++] = reference;
+}
+
+/* JOIN-ORDER-5 */
+static void references_find(struct search *search, uint32_t unit) {
+    const struct bound_table *table = join_unit_table(&search->units->items[unit]);
+    for (uint32_t i = 0; table != NULL && i < table->base->definition->index_count; i++) {
+        const struct index_definition *key = &table->base->definition->indexes[i];
+        if (key->part_count < 2 || (i > 0 && key->kind != INDEX_UNIQUE)) continue;
+        for (uint64_t left = search->facts[unit].neighbours; left != 0; left &= left - 1)
+            reference_try(search, BIT(unit) | (left & -left), table, key);
     }
 }
 
@@ -255,12 +325,29 @@ struct pairing {
     bool has_key;
 };
 
+struct shares {
+    double smallest, others;
+    uint64_t classes; /* that are counted */
+};
+
+static void shares_add(struct shares *shares, double share, uint64_t classes) {
+    if ((shares->classes & classes) != 0) return;
+    shares->classes |= classes;
+    shares->others *= MAX(share, shares->smallest);
+    shares->smallest = MIN(share, shares->smallest);
+}
+
 /* What the conditions leave of the pairs of rows of two sets. `owner`: see edge. */
 static struct pairing pairing_of(const struct search *search, uint64_t outer, uint64_t inner,
                                  uint32_t owner) {
-    double smallest = 1, others = 1;
-    uint64_t classes = 0;
+    struct shares shares = {1, 1, 0};
     struct pairing pairing = {0};
+    for (uint32_t i = 0; i < search->reference_count; i++) {
+        const struct reference *reference = &search->references[i];
+        bool is_new = (reference->units & inner) != 0 && (reference->units & outer) != 0;
+        if (is_new && reference->owner == owner)
+            shares_add(&shares, reference->share, reference->classes);
+    }
     for (uint32_t i = 0; i < search->edge_count; i++) {
         const struct edge *edge = &search->edges[i];
         bool is_new = (edge->units & inner) != 0 && (edge->units & outer) != 0 &&
@@ -269,13 +356,9 @@ static struct pairing pairing_of(const struct search *search, uint64_t outer, ui
         pairing.has_key |= edge->left != 0 &&
                            ((edge->left & ~inner) == 0 || (edge->right & ~inner) == 0) &&
                            ((edge->left & ~outer) == 0 || (edge->right & ~outer) == 0);
-        uint64_t class = edge->class < NO_CLASS ? BIT(edge->class) : 0;
-        if ((classes & class) != 0) continue;
-        classes |= class;
-        others *= MAX(edge->share, smallest);
-        smallest = MIN(edge->share, smallest);
+        shares_add(&shares, edge->share, edge->class < NO_CLASS ? BIT(edge->class) : 0);
     }
-    pairing.share = smallest * sqrt(others);
+    pairing.share = shares.smallest * sqrt(shares.others);
     return pairing;
 }
 
@@ -363,6 +446,7 @@ static void ways_of_halves(const struct search *search, uint64_t set, uint64_t a
             (inner & (inner - 1)) != 0 && outer != 0 && left->is_found && right->is_found;
         if (!is_tree) continue;
         double cost = left->cost + cost_hash(left->rows, right->rows, right->cost);
+        cost += right->rows * COST_WIDER * (__builtin_popcountll(inner) - 1);
         if (best->is_found && cost >= best->cost) continue;
         struct pairing pairing = pairing_of(search, outer, inner, UINT32_MAX);
         double rows = MAX(1.0, left->rows * right->rows * pairing.share);
@@ -481,6 +565,7 @@ static double order_find(struct planner *planner, const struct join_units *units
     search.facts = arena_alloc_zeroed(planner->arena, units->count * sizeof *search.facts);
     facts_find(&search);
     edges_find(&search);
+    for (uint32_t i = 0; i < units->count; i++) references_find(&search, i);
     if (units->is_straight)
         rows = search_none(&search, steps_out);
     else if (units->count <= UNITS_TRIED)

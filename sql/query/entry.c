@@ -236,6 +236,7 @@ static enum status entry_compile(struct session *session, const struct query *qu
                               .bound = entry->bound,
                               .statistics =
                                   entry->bound->table_count > 1 ? statistics_first : statistics_of,
+                              .statistics_ask = statistics_of,
                               .statistics_context = session,
                               .rules_off = session->settings->rules_off};
     planning_values(session, query, &plan);

@@ -14,6 +14,9 @@
 #include "wire/request.h"
 
 #define SHIFTS 8 /* of the places in different shards */
+/* Each row of the sample costs every plan some time, which only a large table repays. */
+#define SMALL_ROWS_MAX    2048
+#define SMALL_SAMPLE_ROWS 16
 
 static void sample_key(const struct ordered_cursor *cursor, struct buffer *out) {
     size_t at = out->size;
@@ -54,11 +57,13 @@ void fragment_sample_rows(const struct fragment *fragment, uint32_t shard, struc
     const struct fragments *owner = fragment->owner;
     const struct version_view view = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX};
     const size_t from = out->size;
-    for (uint32_t i = 0; i < SAMPLE_ROWS_MAX && fragment->index_count > 0; i++) {
+    const uint32_t count =
+        fragment->row_count > SMALL_ROWS_MAX ? SAMPLE_ROWS_MAX : SMALL_SAMPLE_ROWS;
+    for (uint32_t i = 0; i < count && fragment->index_count > 0; i++) {
         struct ordered_cursor cursor;
         struct version_read read;
         uint8_t size[2];
-        uint32_t place = place_of(i) * SHIFTS + shard % SHIFTS;
+        uint32_t place = place_of(i) * SHIFTS + shard % SHIFTS * (SAMPLE_ROWS_MAX / count);
         if (!ordered_seek_part(&fragment->indexes[0].tree, place, SAMPLE_ROWS_MAX * SHIFTS,
                                &cursor))
             return;
