@@ -24,6 +24,7 @@ sources = files(
     'order.c',
     'partition.c',
     'plan.c',
+    'prune.c',
     'push.c',
     'range.c',
     'reads.c',

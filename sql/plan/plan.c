@@ -325,7 +325,6 @@ static enum status plan_block_rows(struct planner *planner, const struct bound_s
     enum status status = STATUS_OK;
     if (select->from != NULL) status = plan_apply_make(planner, &want, &first);
     if (status != STATUS_OK) return status;
-    if (first != NULL && planner->filled == NULL) planner->filled = slots_new(planner);
     if (first != NULL) slots_add(planner, planner->filled, node_slots(planner, first));
     known = known_with(planner, known, first);
     status = plan_joined(planner, select, &where, known, &node);
@@ -531,6 +530,7 @@ enum status plan_statement(const struct plan_input *input, struct plan **plan_ou
                               .slot_count = slot_count,
                               .row_slots = bound->slot_count,
                               .patterns.eval = input->eval};
+    planner.filled = slots_new(&planner); /* before any set that is given back */
     planner.sizes = arena_array(input->arena, struct plan_size, bound->table_count);
     struct plan *plan = arena_new(input->arena, struct plan);
     plan->bound = bound;
@@ -539,6 +539,7 @@ enum status plan_statement(const struct plan_input *input, struct plan **plan_ou
     switch (bound->kind) {
     case BOUND_QUERY:
         status = plan_query_make(&planner, bound->query, NULL, &plan->query);
+        if (status == STATUS_OK) plan_prune(&planner, plan->query);
         if (status == STATUS_OK) mark_whole_statement(&planner, plan->query->root);
         break;
     case BOUND_INSERT: status = plan_insert(&planner, bound->insert, plan); break;

@@ -357,4 +357,9 @@ void plan_emit_filter(struct expr_program *program, const struct plan_scan *scan
 /* reads.c */
 struct plan_reads plan_reads_of(const struct plan *plan);
 
+/* ---- prune.c ---- */
+
+/* The last step of planning a query that reads several tables. */
+void plan_prune(struct planner *planner, const struct plan_query *query);
+
 #endif

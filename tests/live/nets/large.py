@@ -75,9 +75,9 @@ class Large:
         return left
 
     def fired(self, cursor, statement):
-        """(switch, rule) of those that made the plan; a pushed change is not among the names that EXPLAIN tells."""
+        """(switch, rule) of those that made the plan; pruning and a pushed change are not among the names that EXPLAIN tells."""
         plan = ask(cursor, f"EXPLAIN FORMAT=TREE {statement}")
-        names = plan[0][0].rpartition("Rules: ")[2].strip().split(", ") + ["change_pushdown"] * (statement[0] != "S")
+        names = plan[0][0].rpartition("Rules: ")[2].strip().split(", ") + ["column_pruning" if statement[0] == "S" else "change_pushdown"]
         return [each for each in self.rules if each[1] in names]
 
     def case(self, cursor, number):

@@ -1,5 +1,6 @@
 /* Facts about the operators that a statement gets: EXPLAIN's rows and EXPLAIN FORMAT=TREE. */
 #include <criterion/criterion.h>
+#include <stdlib.h>
 
 #include "tests/sql/exec_world.h"
 
@@ -313,4 +314,43 @@ Test(plan, a_hash_join_tells_the_other_scan_its_keys) {
     expect_parts(explained, without, ARRAY_COUNT(without));
     cr_expect_str_eq(exec_world_run(world, text), "40|1560");
     world->rules_off = 0;
+}
+
+/* The first number behind the label: of the topmost operator. */
+static long figure_of(const char *text, const char *label) {
+    const char *answer = exec_world_run(world, text), *at = strstr(answer, label);
+    cr_assert_not_null(at, "%s", answer);
+    return strtol(at + strlen(label), NULL, 10);
+}
+
+Test(plan, a_column_that_only_a_pushed_condition_reads_is_not_brought) {
+    const char *text = "EXPLAIN ANALYZE SELECT v FROM a JOIN c ON c.id = a.x WHERE name LIKE 'n%'";
+    run("INSERT INTO a VALUES (1, 1, REPEAT('n', 20))");
+    run("INSERT INTO c VALUES (1, 7)");
+    (void)exec_world_run(world, text); /* nothing is known yet: it is asked */
+    long bytes = figure_of(text, "bytes=");
+    world->rules_off = BIT(RULE_COLUMN_PRUNING);
+    cr_expect_geq(figure_of(text, "bytes="), bytes + 20);
+}
+
+Test(plan, each_row_is_expected_to_find_one_of_a_key_of_two_parts) {
+    const char *text =
+        "EXPLAIN FORMAT=TREE SELECT b.id FROM b JOIN k ON k.p = b.a_id AND k.q = b.v";
+    run("CREATE TABLE k (p INT, q INT, PRIMARY KEY (p, q))");
+    run("INSERT INTO b WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < "
+        "899) SELECT i, i % 300, i % 300 FROM n");
+    run("INSERT INTO k SELECT DISTINCT a_id, v FROM b");
+    (void)exec_world_run(world, text); /* nothing is known yet: it is asked */
+    run("INSERT INTO a VALUES (1, 1, 'x')");
+    cr_expect_eq(figure_of(text, "rows="), 900);
+}
+
+Test(plan, parts_of_dates_are_pushed_but_not_those_of_timestamps) {
+    static const char *const pushed[] = {"on d, with pushed condition  ("}, *const kept[] = {
+                                                                                "filter: "};
+    run("CREATE TABLE d (id INT PRIMARY KEY, d DATE, t DATETIME, s TIMESTAMP)");
+    expect_parts(
+        "EXPLAIN FORMAT=TREE SELECT id FROM d WHERE YEAR(d) = 1 AND DATE(t) = '2024-01-01'", pushed,
+        1);
+    expect_parts("EXPLAIN FORMAT=TREE SELECT id FROM d WHERE YEAR(s) = 1", kept, 1);
 }
