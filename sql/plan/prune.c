@@ -63,6 +63,7 @@ static void note_path(struct pruning *pruning, const struct access_path *path) {
         for (uint32_t k = 0; k < path->parts[i].interval_count; k++) {
             const struct access_interval *interval = &path->parts[i].intervals[k];
             if (interval->low != NULL) expr_slots(interval->low, pruning->read);
+            if (interval->search != NULL) expr_slots(interval->search, pruning->read);
             if (interval->high != NULL) expr_slots(interval->high, pruning->read);
         }
     }
