@@ -7,6 +7,7 @@
  *   database.c  CREATE, ALTER, DROP DATABASE   expression.c  defaults, generated columns
  *   check.c     conditions (CHECK)             reference.c foreign keys
  *   full_text.c FULLTEXT keys                  partition.c   PARTITION BY, partition_value.c
+ *   alter_column.c  ALTER TABLE of columns
  *
  * A definition is built in the statement's arena and given to meta whole; ids are meta's. See
  * NOTES: Schema changes.
@@ -105,6 +106,8 @@ MUST_USE enum status ddl_column_push(struct ddl_table *table,
 MUST_USE enum status ddl_column_keys(struct ddl_table *table, const struct ast_column *ast);
 MUST_USE enum status ddl_column_default(struct ddl_table *table, const struct ast_expr *ast,
                                         struct column_definition *column);
+/* An action of ALTER TABLE that is about columns (ddl/alter_column.c). */
+MUST_USE enum status ddl_columns_alter(struct ddl_alter *alter, const struct ast_alter *action);
 /* The first column that the expression names, of those whose byte in `columns` is set; or -1. */
 int32_t ddl_text_names(const struct ddl_table *table, struct slice text, const uint8_t *columns);
 /* The number in a constraint's name that looks as if we had made it: table, `infix`, number; or 0.

@@ -1,5 +1,6 @@
 sources = files(
     'alter.c',
+    'alter_column.c',
     'check.c',
     'column.c',
     'copy.c',

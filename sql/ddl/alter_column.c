@@ -1,0 +1,240 @@
+/* ddl/alter_column.c: ALTER TABLE: what becomes of the columns, and can the rows stay as they are?
+ *
+ * A new column that comes last touches no row: old rows read as its default of now (absent_value),
+ * which never changes later. A column that goes, moves, or has to be computed sets needs_copy, and
+ * `sources` says from where each column is filled then. Whether stored values read the same under
+ * another type is for meta to say.
+ */
+#include "row/convert.h"
+#include "row/temporal.h"
+#include "sql/common/sql_mode.h"
+#include "sql/ddl/ddl.h"
+
+static enum status no_column(struct ddl_alter *alter, struct slice name) {
+    return diagnostics_error(alter->table.diagnostics, ER_BAD_FIELD_ERROR,
+                             ddl_text(&alter->table, name),
+                             ddl_text(&alter->table, alter->table.definition.name));
+}
+
+/* What rows that were there before the column read as. */
+static void fill_absent(struct ddl_alter *alter, struct column_definition *column) {
+    struct session *session = alter->table.session;
+    switch ((enum default_kind)column->default_kind) {
+    case DEFAULT_VALUE: column->absent_value = column->default_value; return;
+    case DEFAULT_NONE: column->absent_value = column_type_zero(&column->type); return;
+    case DEFAULT_EXPRESSION: UNREACHABLE(); /* by copy */
+    case DEFAULT_NOW: break;
+    }
+    int64_t packed;
+    int64_t local = time_zone_from_utc(session->settings->zone, session->command->now_us);
+    if (column->type.kind == COLUMN_TIMESTAMP) {
+        int64_t unit = 1000000;
+        for (uint32_t i = 0; i < column->type.scale; i++) unit /= 10;
+        column->absent_value = value_of_temporal(
+            VALUE_TIMESTAMP, session->command->now_us - session->command->now_us % unit,
+            column->type.scale);
+        return;
+    }
+    enum status status = temporal_from_epoch_us(local, &packed);
+    CHECK(status == STATUS_OK);
+    status =
+        temporal_round_date_time(packed, column->type.scale, TEMPORAL_TRUNCATE_FRACTION, &packed);
+    CHECK(status == STATUS_OK);
+    column->absent_value = value_of_temporal(VALUE_DATETIME, packed, column->type.scale);
+}
+
+/* Where FIRST and AFTER put a column that stands at `place`. */
+static enum status wanted_place(struct ddl_alter *alter, const struct ast_alter *action,
+                                uint32_t place, uint32_t *to_out) {
+    *to_out = action->is_first ? 0 : place;
+    if (action->is_first || action->after.size == 0) return STATUS_OK;
+    int32_t after = ddl_table_find(&alter->table, action->after);
+    if (after < 0 || (uint32_t)after == place) return no_column(alter, action->after);
+    *to_out = (uint32_t)after < place ? (uint32_t)after + 1 : (uint32_t)after;
+    return STATUS_OK;
+}
+
+/* Rows that are there would get 0000-00-00, which sql_mode forbids: whether there are any shows
+ * when they are copied. */
+static bool may_be_refused(const struct session *session, const struct column_definition *column) {
+    const uint64_t strict = SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES;
+    uint64_t mode = session->settings->sql_mode;
+    bool has_date = column->type.kind == COLUMN_DATE || column->type.kind == COLUMN_DATETIME ||
+                    column->type.kind == COLUMN_TIMESTAMP;
+    return has_date && !column_type_is_nullable(&column->type) &&
+           column->default_kind == DEFAULT_NONE && (mode & strict) != 0 &&
+           (mode & SQL_MODE_NO_ZERO_DATE) != 0;
+}
+
+static enum status add_column(struct ddl_alter *alter, const struct ast_alter *action) {
+    struct ddl_table *table = &alter->table;
+    uint32_t place = table->column_count, to;
+    enum status status = ddl_column_add(table, action->column);
+    if (status == STATUS_OK) status = wanted_place(alter, action, place, &to);
+    if (status != STATUS_OK) return status;
+    struct column_definition *column = &table->columns[place];
+    bool is_counter = (column->options & COLUMN_AUTO_INCREMENT) != 0;
+    bool is_computed =
+        column->default_kind == DEFAULT_EXPRESSION || (column->options & COLUMN_GENERATED) != 0;
+    bool is_instant = to == place && !is_counter && !is_computed &&
+                      !may_be_refused(table->session, column) &&
+                      table_visible_column_count(alter->old) == alter->old->column_count;
+    alter->sources[place] = -1;
+    if (is_instant)
+        fill_absent(alter, column);
+    else
+        alter->needs_copy = true;
+    ddl_place_move(alter, place, to);
+    return STATUS_OK;
+}
+
+/* Both kinds are in the rows, but what may become of what is MySQL's rule: a virtual column stays
+ * one, and nothing becomes one. */
+static enum status change_generated(struct ddl_alter *alter, const struct column_definition *old,
+                                    const struct column_definition *made) {
+    bool was_virtual = (old->options & COLUMN_GENERATED_VIRTUAL) != 0;
+    bool is_virtual = (made->options & COLUMN_GENERATED_VIRTUAL) != 0;
+    if (was_virtual != is_virtual)
+        return diagnostics_error(alter->table.diagnostics,
+                                 ER_UNSUPPORTED_ACTION_ON_GENERATED_COLUMN,
+                                 "Changing the STORED status");
+    bool is_generated = (made->options & COLUMN_GENERATED) != 0;
+    bool is_same = (old->options & COLUMN_GENERATED) != 0 &&
+                   slice_equal(old->default_text, made->default_text);
+    if (is_generated && !is_same) alter->needs_copy = true;
+    return STATUS_OK;
+}
+
+/* MODIFY and CHANGE: meta says whether stored rows read the same under the new type. */
+static enum status change_column(struct ddl_alter *alter, const struct ast_alter *action) {
+    struct ddl_table *table = &alter->table;
+    struct slice name =
+        action->kind == AST_ALTER_CHANGE_COLUMN ? action->name : action->column->name;
+    int32_t place = ddl_table_find(table, name);
+    struct column_definition made;
+    uint32_t to;
+    if (place < 0) return no_column(alter, name);
+    int32_t other = ddl_table_find(table, action->column->name);
+    if (other >= 0 && other != place)
+        return diagnostics_error(table->diagnostics, ER_DUP_FIELDNAME,
+                                 ddl_text(table, action->column->name));
+    enum status status = wanted_place(alter, action, (uint32_t)place, &to);
+    if (status == STATUS_OK) status = ddl_column_make(table, action->column, &made);
+    if (status == STATUS_OK) status = ddl_reference_check_change(alter, (uint32_t)place, &made);
+    bool is_renamed = !slice_equal_nocase(name, action->column->name);
+    if (status == STATUS_OK && is_renamed)
+        status = ddl_partitions_check_column(alter, (uint32_t)place);
+    if (status != STATUS_OK) return status;
+    status = change_generated(alter, &table->columns[place], &made);
+    if (status != STATUS_OK) return status;
+    ddl_references_rename(table, table->columns[place].name, made.name);
+    made.absent_value = table->columns[place].absent_value;
+    if (!value_is_null(&made.absent_value) && !value_fits(&made.absent_value, &made.type)) {
+        made.absent_value = value_null();
+        alter->needs_copy = true;
+    }
+    for (uint32_t i = 0; i < table->primary.part_count; i++)
+        if (table->primary.parts[i].column == place && column_type_is_nullable(&made.type)) {
+            made.type.flags |= COLUMN_NOT_NULL;
+            if (made.default_kind == DEFAULT_VALUE && value_is_null(&made.default_value))
+                made.default_kind = DEFAULT_NONE;
+        }
+    bool is_counter = (made.options & COLUMN_AUTO_INCREMENT) != 0;
+    bool was_counter = (table->columns[place].options & COLUMN_AUTO_INCREMENT) != 0;
+    if (is_counter && !was_counter) alter->needs_copy = true; /* it begins above what is there */
+    bool has_other_words = ddl_full_text_has(table, (uint32_t)place) &&
+                           made.type.collation != table->columns[place].type.collation;
+    alter->needs_copy |= has_other_words;
+    table->columns[place] = made;
+    if (to == (uint32_t)place) return STATUS_OK;
+    alter->needs_copy = true;
+    ddl_place_move(alter, (uint32_t)place, to);
+    return STATUS_OK;
+}
+
+static enum status drop_column(struct ddl_alter *alter, const struct ast_alter *action) {
+    struct ddl_table *table = &alter->table;
+    int32_t place = ddl_table_find(table, action->name);
+    if (place < 0)
+        return diagnostics_error(table->diagnostics, ER_CANT_DROP_FIELD_OR_KEY,
+                                 ddl_text(table, action->name));
+    enum status status = ddl_reference_check_drop(alter, (uint32_t)place);
+    if (status == STATUS_OK) status = ddl_partitions_check_column(alter, (uint32_t)place);
+    if (status != STATUS_OK) return status;
+    alter->needs_copy = true;
+    ddl_place_drop(alter, (uint32_t)place);
+    return STATUS_OK;
+}
+
+static enum status rename_column(struct ddl_alter *alter, const struct ast_alter *action) {
+    struct ddl_table *table = &alter->table;
+    int32_t place = ddl_table_find(table, action->name);
+    int32_t other = ddl_table_find(table, action->new_name);
+    if (place < 0) return no_column(alter, action->name);
+    if (other >= 0 && other != place)
+        return diagnostics_error(table->diagnostics, ER_DUP_FIELDNAME,
+                                 ddl_text(table, action->new_name));
+    struct column_definition renamed = table->columns[place];
+    renamed.name = action->new_name;
+    enum status status = ddl_reference_check_change(alter, (uint32_t)place, &renamed);
+    if (status == STATUS_OK) status = ddl_partitions_check_column(alter, (uint32_t)place);
+    if (status != STATUS_OK) return status;
+    ddl_references_rename(table, table->columns[place].name, action->new_name);
+    table->columns[place] = renamed;
+    return ddl_name_fits(table->session, action->new_name);
+}
+
+static enum status change_default(struct ddl_alter *alter, const struct ast_alter *action) {
+    struct ddl_table *table = &alter->table;
+    int32_t place = ddl_table_find(table, action->name);
+    if (place < 0) return no_column(alter, action->name);
+    struct column_definition *column = &table->columns[place];
+    if (action->kind == AST_ALTER_SET_DEFAULT)
+        return ddl_column_default(table, action->default_value, column);
+    column->default_kind = DEFAULT_NONE;
+    column->default_value = value_null();
+    return STATUS_OK;
+}
+
+static enum status show_column(struct ddl_alter *alter, const struct ast_alter *action) {
+    int32_t place = ddl_table_find(&alter->table, action->name);
+    if (place < 0) return no_column(alter, action->name);
+    struct column_definition *column = &alter->table.columns[place];
+    column->options &= (uint8_t)~COLUMN_INVISIBLE;
+    if (action->flag == AST_NO) column->options |= COLUMN_INVISIBLE;
+    return STATUS_OK;
+}
+
+static enum status convert_charset(struct ddl_alter *alter, const struct ast_alter *action) {
+    struct ast_option options[2] = {{.kind = AST_OPTION_CHARSET, .value = action->charset},
+                                    {.kind = AST_OPTION_COLLATE, .value = action->collation}};
+    struct ast_options list = {.items = options, .count = action->collation.size > 0 ? 2 : 1};
+    uint16_t collation = alter->table.definition.collation;
+    enum status status = ddl_database_collation(alter->table.session, &list, &collation);
+    if (status != STATUS_OK) return status;
+    for (uint32_t i = 0; i < alter->table.column_count; i++) {
+        const struct column_type *type = &alter->table.columns[i].type;
+        bool is_text = column_kind_is_text(type->kind) || type->kind == COLUMN_ENUM ||
+                       type->kind == COLUMN_SET;
+        if (!is_text || type->collation == COLLATION_BINARY) continue;
+        alter->needs_copy |= type->collation != collation && ddl_full_text_has(&alter->table, i);
+        alter->table.columns[i].type.collation = collation;
+    }
+    alter->table.definition.collation = collation;
+    return STATUS_OK;
+}
+
+enum status ddl_columns_alter(struct ddl_alter *alter, const struct ast_alter *action) {
+    switch ((int)action->kind) {
+    case AST_ALTER_ADD_COLUMN: return add_column(alter, action);
+    case AST_ALTER_MODIFY_COLUMN:
+    case AST_ALTER_CHANGE_COLUMN: return change_column(alter, action);
+    case AST_ALTER_RENAME_COLUMN: return rename_column(alter, action);
+    case AST_ALTER_SET_DEFAULT:
+    case AST_ALTER_DROP_DEFAULT: return change_default(alter, action);
+    case AST_ALTER_SET_VISIBLE: return show_column(alter, action);
+    case AST_ALTER_DROP_COLUMN: return drop_column(alter, action);
+    case AST_ALTER_CONVERT_CHARSET: return convert_charset(alter, action);
+    }
+    UNREACHABLE();
+}
