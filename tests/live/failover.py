@@ -11,110 +11,16 @@ import random
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 
-import pymysql
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
+import ledger  # noqa: E402
+from live import Cases, Cluster, wait_until  # noqa: E402
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-TOOL = os.path.join(ROOT, os.environ.get("BUILD", "build"), "server", "tessera")
 CLIENTS = 8
 STALL_SECONDS = 1.0
-RETRIABLE = {1213, 1205}
-LOST = {2006, 2013, 2003, 0}
-passed = failed = 0
-
-
-def fact(text, holds, detail=""):
-    global passed, failed
-    if holds:
-        passed += 1
-    else:
-        failed += 1
-        print("FAILED", text, detail, flush=True)
-
-
-class Pool:
-    def __init__(self, data):
-        self.data = data
-        self.port = 0
-
-    def tool(self, *arguments, check=True):
-        run = subprocess.run([TOOL, *arguments, "--data", self.data], capture_output=True, text=True, timeout=120)
-        if check and run.returncode != 0:
-            raise RuntimeError(f"tessera {' '.join(arguments)}: {run.stderr}")
-        return run.stdout
-
-    def up(self, *options):
-        out = self.tool("up", "--background", *options)
-        self.port = int(out.split("127.0.0.1:")[1].split()[0])
-
-    def connect(self):
-        return pymysql.connect(host="127.0.0.1", port=self.port, user="root", database="ledger", autocommit=True,
-                               connect_timeout=5, read_timeout=30)
-
-    def kill_all(self):
-        pids = [self.tool("pid", node, check=False).strip() for node in ("meta1", "store1", "store2", "sql1")]
-        for pid in pids:
-            if pid:
-                os.kill(int(pid), 9)
-        time.sleep(0.2)
-
-
-class Client(threading.Thread):
-    """Inserts pairs of rows, in one statement, two statements of one transaction, or alone."""
-
-    def __init__(self, pool, number):
-        super().__init__(daemon=True)
-        self.pool, self.number = pool, number
-        self.acknowledged, self.refused, self.odd = set(), set(), []
-        self.next = number * 10**9
-        self.last_ok = time.monotonic()
-        self.stops = False
-        self.connection = None
-
-    def write(self, first, way):
-        with self.connection.cursor() as cursor:
-            if way == 0:
-                cursor.execute("INSERT INTO pair VALUES (%s, %s), (%s, %s)", (first, first, first + 1, first))
-                return
-            cursor.execute("BEGIN")
-            cursor.execute("INSERT INTO pair VALUES (%s, %s)", (first, first))
-            cursor.execute("INSERT INTO pair VALUES (%s, %s)", (first + 1, first))
-            cursor.execute("COMMIT")
-
-    def once(self, way):
-        first, self.next = self.next, self.next + 2
-        try:
-            if self.connection is None:
-                self.connection = self.pool.connect()
-            self.write(first, way)
-            self.acknowledged.add(first)
-            self.last_ok = time.monotonic()
-        except pymysql.err.MySQLError as error:
-            self.on_error(first, error)
-        except OSError:
-            self.connection = None
-
-    def on_error(self, first, error):
-        number = error.args[0] if error.args else 0
-        if number == 1213:
-            self.refused.add(first)
-        if number in RETRIABLE:
-            try:
-                self.connection.rollback()
-                return
-            except (pymysql.err.MySQLError, OSError):
-                pass
-        elif number not in LOST:
-            self.odd.append(str(error)[:200])
-        self.connection = None
-        time.sleep(0.02)
-
-    def run(self):
-        chance = random.Random(self.number)
-        while not self.stops:
-            self.once(chance.randrange(2))
+cases = Cases()
+fact = cases.fact
 
 
 class Load:
@@ -143,31 +49,18 @@ class Load:
         fact("oltp_read_write went on", busy > 0)
 
 
-def stall(clients, since):
-    """Seconds from `since` until somebody was acknowledged."""
-    until = time.monotonic() + 20
-    while time.monotonic() < until:
-        newest = max(client.last_ok for client in clients)
-        if newest > since:
-            return newest - since
-        time.sleep(0.005)
-    return 20.0
-
-
 def settled(pool):
     """Waits until every storage node is in sync again."""
-    for _ in range(200):
+    def is_in_sync():
         out = pool.tool("status")
-        if out.count("serving") >= 4 and out.count("store1 store2") == 2:
-            return True
-        time.sleep(0.1)
-    return False
+        return out.count("serving") >= 4 and out.count("store1 store2") == 2
+    return wait_until(is_in_sync, 20)
 
 
 def kill_one(pool, clients, node):
     time.sleep(random.uniform(0.2, 1.0))
     pool.tool("kill", node)
-    seconds = stall(clients, time.monotonic())
+    seconds = ledger.stall(clients, time.monotonic())
     fact(f"writes go on within {STALL_SECONDS} s after {node} was killed", seconds <= STALL_SECONDS, f"{seconds:.2f} s")
     pool.tool("start", node)
     fact(f"{node} is in sync again", settled(pool), pool.tool("status"))
@@ -175,7 +68,7 @@ def kill_one(pool, clients, node):
 
 def pause_one(pool, clients, node, seconds):
     pool.tool("pause", node)
-    waited = stall(clients, time.monotonic())
+    waited = ledger.stall(clients, time.monotonic())
     fact(f"writes go on within {STALL_SECONDS} s after {node} was paused", waited <= STALL_SECONDS, f"{waited:.2f} s")
     time.sleep(max(0, seconds - waited))
     pool.tool("resume", node)
@@ -184,30 +77,13 @@ def pause_one(pool, clients, node, seconds):
 
 def kill_everything(pool, clients):
     time.sleep(random.uniform(0.2, 0.6))
-    pool.kill_all()
+    pids = [pool.tool("pid", node, check=False).strip() for node in pool.nodes()]
+    for pid in filter(str.isdigit, pids):
+        os.kill(int(pid), 9)
+    time.sleep(0.2)
     pool.up()
-    seconds = stall(clients, time.monotonic())
+    seconds = ledger.stall(clients, time.monotonic())
     fact("writes go on after everything was killed", seconds < 10, f"{seconds:.2f} s")
-
-
-def check_ledger(pool, clients):
-    connection = pool.connect()
-    with connection.cursor() as cursor:
-        cursor.execute("SELECT id, first FROM pair")
-        found = {}
-        for key, first in cursor.fetchall():
-            found.setdefault(first, []).append(key)
-    acknowledged = set().union(*(client.acknowledged for client in clients))
-    refused = set().union(*(client.refused for client in clients))
-    missing = [first for first in acknowledged if first not in found]
-    torn = [first for first, keys in found.items() if sorted(keys) != [first, first + 1]]
-    undead = [first for first in refused if first in found]
-    odd = [text for client in clients for text in client.odd]
-    fact(f"{len(acknowledged)} acknowledged transactions are there", not missing, f"{len(missing)}: {missing[:5]}")
-    fact("every transaction is whole", not torn, f"{len(torn)}: {torn[:5]}")
-    fact(f"{len(refused)} transactions answered 1213 are not there", not undead, f"{len(undead)}: {undead[:5]}")
-    fact("no other errors", not odd, f"{len(odd)}: {sorted(set(odd))[:5]}")
-    print(f"{len(acknowledged)} acknowledged, {len(refused)} refused, {len(found)} found", flush=True)
 
 
 def faults(pool, clients, load, seconds, rounds_min):
@@ -227,30 +103,17 @@ def faults(pool, clients, load, seconds, rounds_min):
 def main():
     seconds = float(sys.argv[1]) if len(sys.argv) > 1 else 30
     rounds_min = int(sys.argv[2]) if len(sys.argv) > 2 else 1
-    with tempfile.TemporaryDirectory() as work:
-        pool = Pool(os.path.join(work, "pool"))
-        pool.up("--port", "0", "--storage", "2", "--sql", "1")
+    with Cluster() as pool:
         try:
-            setup = pymysql.connect(host="127.0.0.1", port=pool.port, user="root", autocommit=True)
-            setup.cursor().execute("CREATE DATABASE ledger")
-            setup.cursor().execute("CREATE TABLE ledger.pair (id BIGINT PRIMARY KEY, first BIGINT NOT NULL)")
-            clients = [Client(pool, number) for number in range(1, CLIENTS + 1)]
+            ledger.create(pool.port)
             load = Load(pool)
-            for client in clients:
-                client.start()
+            clients = ledger.start_clients(pool.port, CLIENTS, ledger.LOST)
             faults(pool, clients, load, seconds, rounds_min)
-            for client in clients:
-                client.stops = True
-            for client in clients:
-                client.join(40)
-            fact("every client ended", not any(client.is_alive() for client in clients))
-            check_ledger(pool, clients)
+            ledger.check(pool.port, clients, fact)
         finally:
-            if failed and os.environ.get("KEEP_LOGS"):
+            if cases.failed and os.environ.get("KEEP_LOGS"):
                 subprocess.run(f"tail -n 20 {pool.data}/*/log", shell=True, check=False)
-            pool.tool("down", check=False)
 
 
 main()
-print(f"{passed} passed, {failed} failed")
-sys.exit(failed > 0)
+cases.end()

@@ -116,6 +116,14 @@ class Cases:
         self.passed += 1
         print(f"ok   {name} ({time.monotonic() - start:.1f} s)", flush=True)
 
+    def fact(self, text, holds, detail=""):
+        """A case that is one condition; silent when it holds."""
+        if holds:
+            self.passed += 1
+        else:
+            self.failed += 1
+            print("FAILED", text, detail, flush=True)
+
     def end(self):
         print(f"{self.passed} passed, {self.failed} failed")
         sys.exit(1 if self.failed else 0)
@@ -139,6 +147,15 @@ def node_program(name, *arguments):
         output_of(["npm", "install", "--no-save", "--no-package-lock", "--no-audit", "--no-fund", *NODE_PACKAGES], cwd=live,
                   timeout=400)
     return output_of(["node", os.path.join(PROGRAMS, name), *arguments])
+
+
+def wait_until(condition, seconds=30):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        if condition():
+            return True
+        time.sleep(0.1)
+    return False
 
 
 def expect(condition, text):

@@ -1,17 +1,9 @@
 /* test_branch.c: branches of distributed transactions: prepared until their manager has decided. */
-#include "tests/storage/shard_world.h"
+#include "tests/storage/txn/two_shards.h"
 
 #include <criterion/criterion.h>
 
 #define NAME SLICE_LITERAL("branch")
-
-static struct world *world_of_two(uint32_t nodes) {
-    struct world *world = world_open(nodes, 2);
-    cr_assert_geq(world_primary(world, 1), 0);
-    cr_assert_geq(world_primary(world, 2), 0);
-    world_create_table(world);
-    return world;
-}
 
 static enum status enter(struct world *world, uint64_t txn, struct slice name) {
     struct message *message = world_request(world, MESSAGE_BRANCH, 1);
@@ -25,22 +17,9 @@ static enum status enter(struct world *world, uint64_t txn, struct slice name) {
     return (enum status)answer->done.status;
 }
 
-static enum status put(struct world *world, uint64_t txn, uint32_t id, int32_t k) {
-    struct world_write write = {
-        .shard = 2, .txn = txn, .request = 1, .statement = 1, .kind = WRITE_PUT, .id = id, .k = k};
-    return world_write(world, &write);
-}
-
 static enum status prepare(struct world *world, uint16_t shard, uint64_t txn) {
-    static const uint8_t both[4] = {1, 0, 2, 0};
-    struct message *message = world_request(world, MESSAGE_PREPARE, shard);
-    message->prepare = (struct prepare){.incarnation = WORLD_INCARNATION,
-                                        .txn_number = txn,
-                                        .request_count = 1,
-                                        .floor = 1,
-                                        .first_shard = 1,
-                                        .branch = NAME};
-    if (shard == 1) message->prepare.participants = slice_of(both, sizeof both);
+    struct message *message = world_prepare_message(world, shard, txn);
+    message->prepare.branch = NAME;
     const struct message *answer = world_ask(world, message);
     cr_assert_not_null(answer);
     return (enum status)answer->prepared.status;
@@ -58,7 +37,7 @@ static struct world *world_with_branch(uint32_t nodes) {
                                  .mode = COMMIT_AFTER};
     cr_assert_eq(world_write(world, &before), STATUS_OK);
     cr_assert_eq(enter(world, 5, NAME), STATUS_OK);
-    cr_assert_eq(put(world, 5, 2, 21), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 5, 2, 21), STATUS_OK);
     cr_assert_eq(prepare(world, 1, 5), STATUS_OK);
     cr_assert_eq(prepare(world, 2, 5), STATUS_OK);
     return world;
@@ -121,7 +100,7 @@ Test(branch, has_a_name_of_its_own) {
 Test(branch, that_is_prepared_in_one_shard_alone_is_an_orphan) {
     struct world *world = world_of_two(1);
     cr_assert_eq(enter(world, 5, NAME), STATUS_OK);
-    cr_assert_eq(put(world, 5, 2, 21), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 5, 2, 21), STATUS_OK);
     cr_assert_eq(prepare(world, 1, 5), STATUS_OK);
     world_run_for(world, 1000000); /* X4 */
     cr_assert_eq(list_size(world), 0);

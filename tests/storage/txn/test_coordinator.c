@@ -1,43 +1,12 @@
 /* test_coordinator.c: transactions over two shards, and who finishes them when their daemon does
  * not. */
-#include "tests/storage/shard_world.h"
+#include "tests/storage/txn/two_shards.h"
 
 #include <criterion/criterion.h>
 
-static struct world *world_of_two(uint32_t nodes) {
-    struct world *world = world_open(nodes, 2);
-    cr_assert_geq(world_primary(world, 1), 0);
-    cr_assert_geq(world_primary(world, 2), 0);
-    world_create_table(world);
-    return world;
-}
-
-static enum status put(struct world *world, uint16_t shard, uint64_t txn, uint32_t id, int32_t k) {
-    struct world_write write = {.shard = shard,
-                                .txn = txn,
-                                .request = 1,
-                                .statement = 1,
-                                .kind = WRITE_PUT,
-                                .id = id,
-                                .k = k};
-    return world_write(world, &write);
-}
-
-static struct message *prepare(struct world *world, uint16_t shard, uint64_t txn) {
-    static const uint8_t both[4] = {1, 0, 2, 0};
-    struct message *message = world_request(world, MESSAGE_PREPARE, shard);
-    message->prepare = (struct prepare){.incarnation = WORLD_INCARNATION,
-                                        .txn_number = txn,
-                                        .request_count = 1,
-                                        .floor = 1,
-                                        .first_shard = 1};
-    if (shard == 1) message->prepare.participants = slice_of(both, sizeof both);
-    return message;
-}
-
 static uint64_t prepare_both(struct world *world, uint64_t txn) {
-    const struct message *one = world_ask(world, prepare(world, 1, txn));
-    const struct message *two = world_ask(world, prepare(world, 2, txn));
+    const struct message *one = world_ask(world, world_prepare_message(world, 1, txn));
+    const struct message *two = world_ask(world, world_prepare_message(world, 2, txn));
     cr_assert(one != NULL && one->prepared.status == STATUS_OK);
     cr_assert(two != NULL && two->prepared.status == STATUS_OK);
     return MAX(one->prepared.timestamp, two->prepared.timestamp);
@@ -52,8 +21,8 @@ static enum status complete(struct world *world, uint16_t shard, uint64_t txn, u
 
 Test(coordinator, a_transaction_over_two_shards_commits_in_both) {
     struct world *world = world_of_two(1);
-    cr_assert_eq(put(world, 1, 5, 1, 10), STATUS_OK);
-    cr_assert_eq(put(world, 2, 5, 2, 20), STATUS_OK);
+    cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     uint64_t timestamp = prepare_both(world, 5);
     cr_assert_eq(complete(world, 1, 5, timestamp), STATUS_OK);
     cr_assert_eq(complete(world, 2, 5, timestamp), STATUS_OK);
@@ -68,8 +37,8 @@ Test(coordinator, a_transaction_over_two_shards_commits_in_both) {
 
 Test(coordinator, readers_wait_for_a_prepared_row_and_shards_finish_it_alone) {
     struct world *world = world_of_two(2);
-    cr_assert_eq(put(world, 1, 5, 1, 10), STATUS_OK);
-    cr_assert_eq(put(world, 2, 5, 2, 20), STATUS_OK);
+    cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     prepare_both(world, 5);
     struct message *read = world_read_message(world, 2, 2, 0);
     world_send(world, read);
@@ -99,8 +68,8 @@ Test(coordinator, a_prepared_row_is_not_locked_for_who_does_not_wait) {
     for (uint32_t policy = WAIT_NOWAIT; policy <= WAIT_SKIP_LOCKED; policy++) {
         uint64_t txn = 10 * policy;
         int32_t k = (int32_t)txn;
-        cr_assert_eq(put(world, 1, txn, 1, k), STATUS_OK);
-        cr_assert_eq(put(world, 2, txn, 2, k), STATUS_OK);
+        cr_assert_eq(world_put(world, 1, txn, 1, k), STATUS_OK);
+        cr_assert_eq(world_put(world, 2, txn, 2, k), STATUS_OK);
         struct message *early = lock_row(world, txn + 1, 1, (enum wait_policy)policy);
         cr_assert_not_null(world_ask(world, early));
         cr_assert_eq(world_read_result(world, early),
@@ -118,16 +87,16 @@ Test(coordinator, a_prepared_row_is_not_locked_for_who_does_not_wait) {
 
 Test(coordinator, a_missing_prepare_is_buried_after_200_ms) {
     struct world *world = world_of_two(2);
-    cr_assert_eq(put(world, 1, 5, 1, 10), STATUS_OK);
-    cr_assert_eq(put(world, 2, 5, 2, 20), STATUS_OK);
-    const struct message *one = world_ask(world, prepare(world, 1, 5));
+    cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
+    const struct message *one = world_ask(world, world_prepare_message(world, 1, 5));
     cr_assert_eq(one->prepared.status, STATUS_OK);
     world_run_for(world, 100000);
     cr_assert_eq(world_shard(world, 0, 1)->participants->pool.count, 1); /* not yet */
     world_run_for(world, 1000000);
     cr_assert_eq(world_read(world, 1, 1, 0), WORLD_ABSENT);
     cr_assert_eq(world_read(world, 2, 2, 0), WORLD_ABSENT);
-    const struct message *late = world_ask(world, prepare(world, 2, 5));
+    const struct message *late = world_ask(world, world_prepare_message(world, 2, 5));
     cr_assert_eq(late->prepared.status, STATUS_ABORTED);
     cr_assert_eq(complete(world, 1, 5, 0), STATUS_OK);
     world_close(world);
@@ -138,8 +107,8 @@ Test(coordinator, an_orphan_of_512_shards_is_finished_like_any) {
     struct world *world = world_of_two(1);
     uint8_t participants[2 * 512];
     for (uint16_t i = 0; i < 512; i++) store_le16(participants + 2 * i, i + 1);
-    cr_assert_eq(put(world, 1, 5, 1, 10), STATUS_OK);
-    struct message *first = prepare(world, 1, 5);
+    cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
+    struct message *first = world_prepare_message(world, 1, 5);
     first->prepare.participants = slice_of(participants, sizeof participants);
     cr_assert_eq(world_ask(world, first)->prepared.status, STATUS_OK);
     world_run_for(world, 1000000); /* shard 2 has no prepare, and says so for all of them */
@@ -150,19 +119,20 @@ Test(coordinator, an_orphan_of_512_shards_is_finished_like_any) {
 
 Test(coordinator, the_second_shard_prepared_alone_finds_the_first_without_it) {
     struct world *world = world_of_two(2);
-    cr_assert_eq(put(world, 1, 5, 1, 10), STATUS_OK);
-    cr_assert_eq(put(world, 2, 5, 2, 20), STATUS_OK);
-    cr_assert_eq(world_ask(world, prepare(world, 2, 5))->prepared.status, STATUS_OK);
+    cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
+    cr_assert_eq(world_ask(world, world_prepare_message(world, 2, 5))->prepared.status, STATUS_OK);
     world_run_for(world, 1000000);
     cr_assert_eq(world_read(world, 2, 2, 0), WORLD_ABSENT);
-    cr_assert_eq(world_ask(world, prepare(world, 1, 5))->prepared.status, STATUS_ABORTED);
+    cr_assert_eq(world_ask(world, world_prepare_message(world, 1, 5))->prepared.status,
+                 STATUS_ABORTED);
     world_close(world);
 }
 
 Test(coordinator, a_new_primary_finishes_what_it_finds_prepared) {
     struct world *world = world_of_two(3);
-    cr_assert_eq(put(world, 1, 5, 1, 10), STATUS_OK);
-    cr_assert_eq(put(world, 2, 5, 2, 20), STATUS_OK);
+    cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     prepare_both(world, 5);
     world_kill(world, 0);
     world_run_for(world, 3000000);
@@ -190,10 +160,10 @@ static void fail_over_alone(struct world *world) {
 /* All nodes were killed, and one group came back alone: it gave none of its own rows. */
 Test(coordinator, a_new_primary_serves_all_rows_but_those_of_undecided_transactions) {
     struct world *world = world_of_two(3);
-    cr_assert_eq(put(world, 1, 4, 3, 30), STATUS_OK);
+    cr_assert_eq(world_put(world, 1, 4, 3, 30), STATUS_OK);
     cr_assert_eq(world_commit(world, 1, 4, 1), STATUS_OK);
-    cr_assert_eq(put(world, 1, 5, 1, 10), STATUS_OK);
-    cr_assert_eq(put(world, 2, 5, 2, 20), STATUS_OK);
+    cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     uint64_t before = world_snapshot(world);
     cr_assert_eq(world_read(world, 1, 1, before), WORLD_ABSENT);
     cr_assert_gt(prepare_both(world, 5), before);
@@ -202,7 +172,7 @@ Test(coordinator, a_new_primary_serves_all_rows_but_those_of_undecided_transacti
     uint64_t snapshot = world_snapshot(world);
     cr_assert_eq(world_read(world, 1, 3, snapshot), 30);
     cr_assert_eq(world_read(world, 1, 1, before), WORLD_ABSENT, "it commits later than that");
-    cr_assert_eq(put(world, 1, 6, 3, 31), STATUS_OK);
+    cr_assert_eq(world_put(world, 1, 6, 3, 31), STATUS_OK);
     cr_assert_eq(world_commit(world, 1, 6, 1), STATUS_OK);
     struct message *newest = world_read_message(world, 1, 1, 0);
     struct message *old = world_read_message(world, 1, 1, snapshot);
@@ -247,10 +217,10 @@ Test(coordinator, a_new_primary_without_memory_for_an_undecided_transaction_wait
     cr_assert_eq(put_large(world, 1, 4, ROWS), STATUS_OK);
     cr_assert_eq(world_commit(world, 1, 4, ROWS), STATUS_OK);
     cr_assert_eq(put_large(world, 2, 5, ROWS), STATUS_OK);
-    cr_assert_eq(put(world, 1, 5, 1, 10), STATUS_OK);
-    struct message *two = prepare(world, 2, 5);
+    cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
+    struct message *two = world_prepare_message(world, 2, 5);
     two->prepare.request_count = ROWS;
-    cr_assert_eq(world_ask(world, prepare(world, 1, 5))->prepared.status, STATUS_OK);
+    cr_assert_eq(world_ask(world, world_prepare_message(world, 1, 5))->prepared.status, STATUS_OK);
     world->drops = of_outcomes;
     cr_assert_eq(world_ask(world, two)->prepared.status, STATUS_OK);
     world_run_for(world, 100000);
@@ -298,7 +268,7 @@ Test(coordinator, a_new_primary_knows_the_locks_of_rows_that_were_only_read) {
     locked->read.request_number = locked->read.statement_number = 1;
     locked->read.lock_mode = LOCK_SHARED;
     cr_assert_not_null(world_ask(world, locked));
-    cr_assert_eq(put(world, 2, 5, 2, 20), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     prepare_both(world, 5);
     fail_over_alone(world);
     cr_assert_eq(write_patiently(world, 6, 8, 200), STATUS_OK);
@@ -330,7 +300,7 @@ Test(coordinator, a_new_primary_keeps_closed_what_undecided_transactions_looked_
     looked->read.position_kind = POSITION_RANGES;
     looked->read.positions = buffer_slice(&positions);
     cr_assert_eq(world_ask(world, looked)->rows.status, STATUS_OK);
-    cr_assert_eq(put(world, 2, 5, 2, 20), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     prepare_both(world, 5);
     fail_over_alone(world);
     cr_assert_eq(write_patiently(world, 6, 99, 200), STATUS_OK);
@@ -345,8 +315,8 @@ Test(coordinator, a_new_primary_keeps_closed_what_undecided_transactions_looked_
 
 Test(coordinator, who_reads_a_prepared_row_waits_no_longer_than_for_a_lock) {
     struct world *world = world_of_two(2);
-    cr_assert_eq(put(world, 1, 5, 1, 10), STATUS_OK);
-    cr_assert_eq(put(world, 2, 5, 2, 20), STATUS_OK);
+    cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     prepare_both(world, 5);
     world->drops = of_outcomes;
     struct message *read = world_read_message(world, 1, 1, 0);
@@ -375,8 +345,8 @@ static void close_daemon(struct world *world, uint32_t node) {
  * was decided again, and applying the first one ended the process. */
 Test(coordinator, a_new_primary_decides_nothing_before_its_log_is_applied) {
     struct world *world = world_of_two(3);
-    cr_assert_eq(put(world, 1, 5, 1, 10), STATUS_OK);
-    cr_assert_eq(put(world, 2, 5, 2, 20), STATUS_OK);
+    cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     uint64_t timestamp = prepare_both(world, 5);
     world_pause(world, 2); /* so nothing is confirmed */
     cr_assert_eq(complete(world, 1, 5, timestamp), STATUS_TIMEOUT);
@@ -397,8 +367,8 @@ Test(coordinator, a_new_primary_decides_nothing_before_its_log_is_applied) {
 
 Test(coordinator, a_crash_of_all_keeps_prepared_transactions_whole) {
     struct world *world = world_of_two(1);
-    cr_assert_eq(put(world, 1, 5, 1, 10), STATUS_OK);
-    cr_assert_eq(put(world, 2, 5, 2, 20), STATUS_OK);
+    cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     prepare_both(world, 5);
     world_power_off(world, 0);
     world_start(world, 0);
@@ -463,8 +433,8 @@ Test(coordinator, marks_let_outcomes_go) {
 
 Test(coordinator, deadlocks_over_two_shards_end_one_of_two) {
     struct world *world = world_of_two(2);
-    cr_assert_eq(put(world, 1, 5, 1, 10), STATUS_OK);
-    cr_assert_eq(put(world, 2, 6, 2, 20), STATUS_OK);
+    cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 6, 2, 20), STATUS_OK);
     struct world_write write = {
         .shard = 2, .txn = 5, .request = 1, .statement = 2, .kind = WRITE_PUT, .id = 2, .k = 11};
     struct message *five = world_write_message(world, &write);
