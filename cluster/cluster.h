@@ -81,7 +81,6 @@ struct table {
     /* NULL: it has no partitions. Else its rows are in theirs, which is the affair of this
      * directory and of who leaves out those that a condition excludes. */
     const struct partition_rule *partitions;
-    const struct table *partition_index; /* the rule's columns as the only index of a table */
 };
 
 /* Of the definitions that this SQL daemon keeps decoded (CLUSTER-SCHEMA-3). */

@@ -32,28 +32,6 @@ static void hidden_open(struct schema_table *entry, uint32_t index, struct arena
     entry->has_unique = true;
 }
 
-/* What conditions say of the columns that choose a partition is found as for any index. */
-static const struct table *partition_index_open(const struct table *table, struct arena *arena) {
-    const struct partitioning *partitioning = table->partitions->partitioning;
-    struct table *own = arena_new(arena, struct table);
-    struct table_definition *definition = arena_new(arena, struct table_definition);
-    struct index_definition *index = arena_new(arena, struct index_definition);
-    struct index_part *parts = arena_array(arena, struct index_part, partitioning->column_count);
-    const struct key_layout **keys = arena_array(arena, const struct key_layout *, 1);
-    for (uint32_t i = 0; i < partitioning->column_count; i++)
-        parts[i] = (struct index_part){.column = partitioning->columns[i]};
-    *index = (struct index_definition){
-        .kind = INDEX_UNIQUE, .part_count = partitioning->column_count, .parts = parts};
-    *definition = *table->definition;
-    definition->indexes = index;
-    definition->index_count = 1;
-    keys[0] = table->partitions->key;
-    *own = *table;
-    own->definition = definition;
-    own->index_keys = keys;
-    return own;
-}
-
 static struct schema_table *table_open(const struct schema *schema, struct slice bytes) {
     struct arena arena;
     arena_open(&arena, schema->schemas->source, 0);
@@ -83,8 +61,6 @@ static struct schema_table *table_open(const struct schema *schema, struct slice
         if (definition->indexes[i].kind == INDEX_UNIQUE) hidden_open(entry, i, &arena);
     }
     entry->table.partitions = partition_rule_of(definition, layout, &arena);
-    if (entry->table.partitions != NULL)
-        entry->table.partition_index = partition_index_open(&entry->table, &arena);
     entry->counts = &schema->schemas->counts;
     entry->counts->opened++;
     entry->table_arena = arena;

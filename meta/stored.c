@@ -155,16 +155,20 @@ static bool has_new_unique(const struct table_definition *after) {
 }
 
 /* Of HASH and KEY the count of partitions says where a row is. */
+static bool levels_are_alike(const struct partitioning *old, const struct partitioning *new) {
+    if (old == NULL || new == NULL) return old == new;
+    if (new->kind < PARTITION_BY_RANGE && old->count != new->count) return false;
+    return old->kind == new->kind && old->column_count == new->column_count &&
+           ((old->flags ^ new->flags) & PARTITIONING_LINEAR) == 0 &&
+           memcmp(old->columns, new->columns, old->column_count * sizeof(uint16_t)) == 0;
+}
+
 bool stored_may_change(const struct table_definition *before,
                        const struct table_definition *after) {
     const struct partitioning *old = before->partitioning, *new = after->partitioning;
     if (old == NULL || new == NULL) return old == new;
     if (has_new_unique(after)) return false;
-    bool is_counted = new->kind == PARTITION_BY_HASH || new->kind == PARTITION_BY_KEY;
-    bool is_alike = old->kind == new->kind && old->column_count == new->column_count &&
-                    ((old->flags ^ new->flags) & PARTITIONING_LINEAR) == 0 &&
-                    memcmp(old->columns, new->columns, old->column_count * sizeof(uint16_t)) == 0;
-    if (!is_alike || (is_counted && old->count != new->count)) return false;
+    if (!levels_are_alike(old, new) || !levels_are_alike(old->sub, new->sub)) return false;
     for (uint32_t i = 0; i < new->count; i++) {
         const struct partition_definition *item = &new->items[i];
         const struct partition_definition *same = partition_by_id(before, item->table_id);

@@ -21,9 +21,36 @@ struct partition_bound {
 };
 
 int32_t partition_find(const struct partitioning *partitioning, struct slice name) {
-    for (uint32_t i = 0; i < partitioning->count; i++)
+    for (uint32_t i = 0; i < partitioning->count; i += partitioning_width(partitioning))
         if (slice_equal_nocase(partitioning->items[i].name, name)) return (int32_t)i;
     return PARTITION_NONE;
+}
+
+int32_t partition_find_sub(const struct partitioning *partitioning, struct slice name) {
+    for (uint32_t i = 0; partitioning->sub != NULL && i < partitioning->count; i++)
+        if (slice_equal_nocase(partitioning->items[i].sub_name, name)) return (int32_t)i;
+    return PARTITION_NONE;
+}
+
+bool partition_mark_name(const struct partitioning *partitioning, struct slice name,
+                         uint8_t *marks) {
+    int32_t place = partition_find(partitioning, name);
+    if (place != PARTITION_NONE) {
+        memset(marks + place, 1, partitioning_width(partitioning));
+        return true;
+    }
+    place = partition_find_sub(partitioning, name);
+    if (place != PARTITION_NONE) marks[place] = 1;
+    return place != PARTITION_NONE;
+}
+
+struct slice partition_full_name(const struct partition_definition *item, struct arena *arena) {
+    if (item->sub_name.size == 0) return item->name;
+    struct buffer name = buffer_of(arena);
+    buffer_append(&name, item->name);
+    buffer_append_byte(&name, '_');
+    buffer_append(&name, item->sub_name);
+    return buffer_slice(&name);
 }
 
 /* ---- bounds ---- */
@@ -103,10 +130,8 @@ static void add_bounds(struct partition_rule *rule, uint32_t place, struct parti
     }
 }
 
-const struct partition_rule *partition_rule_of(const struct table_definition *table,
+struct partition_rule *partition_rule_of_level(const struct partitioning *partitioning,
                                                const struct row_layout *row, struct arena *arena) {
-    const struct partitioning *partitioning = table->partitioning;
-    if (partitioning == NULL) return NULL;
     struct partition_rule *rule = arena_new(arena, struct partition_rule);
     struct key_part *parts = arena_array(arena, struct key_part, partitioning->column_count);
     for (uint32_t i = 0; i < partitioning->column_count; i++)
@@ -115,25 +140,37 @@ const struct partition_rule *partition_rule_of(const struct table_definition *ta
     rule->key = key_layout_of_parts(row, parts, partitioning->column_count, arena);
     if (partitioning->kind < PARTITION_BY_RANGE) return rule;
     size_t count = 0;
-    for (uint32_t i = 0; i < partitioning->count; i++)
+    uint32_t width = partitioning_width(partitioning);
+    for (uint32_t i = 0; i < partitioning->count; i += width)
         count += MAX(partitioning->items[i].value_count, 1u);
     struct partition_bound *bounds = arena_array(arena, struct partition_bound, count);
-    for (uint32_t i = 0; i < partitioning->count; i++) add_bounds(rule, i, bounds, arena);
+    for (uint32_t i = 0; i < partitioning->count; i += width) add_bounds(rule, i, bounds, arena);
     if (partitioning->kind == PARTITION_BY_LIST)
         qsort(bounds, rule->bound_count, sizeof *bounds, bound_order);
     rule->bounds = bounds;
     return rule;
 }
 
+const struct partition_rule *partition_rule_of(const struct table_definition *table,
+                                               const struct row_layout *row, struct arena *arena) {
+    const struct partitioning *partitioning = table->partitioning;
+    if (partitioning == NULL) return NULL;
+    struct partition_rule *rule = partition_rule_of_level(partitioning, row, arena);
+    if (partitioning->sub != NULL)
+        rule->sub = partition_rule_of_level(partitioning->sub, row, arena);
+    return rule;
+}
+
 /* Numbers that the column cannot hold are compared as numbers: they have no keys. */
 static bool bound_rises(const struct partition_rule *rule, uint32_t at) {
     const struct partition_bound *low = &rule->bounds[at - 1], *high = &rule->bounds[at];
-    const struct partition_definition *items = rule->partitioning->items;
+    const struct partition_definition *below = &rule->partitioning->items[low->place];
+    const struct partition_definition *above = &rule->partitioning->items[high->place];
     int order;
-    if (high->is_above_all && items[at].value_count == 0) return items[at - 1].value_count > 0;
-    bool is_number = value_is_number(&items[at].values[0]) && rule->key->part_count == 1;
-    if (is_number && items[at - 1].value_count > 0)
-        return value_compare(&items[at - 1].values[0], &items[at].values[0], &order) == STATUS_OK &&
+    if (high->is_above_all && above->value_count == 0) return below->value_count > 0;
+    bool is_number = value_is_number(&above->values[0]) && rule->key->part_count == 1;
+    if (is_number && below->value_count > 0)
+        return value_compare(&below->values[0], &above->values[0], &order) == STATUS_OK &&
                order < 0;
     return !low->is_above_all && (high->is_above_all || slice_compare(low->key, high->key) < 0);
 }
@@ -222,7 +259,11 @@ int32_t partition_of_key(const struct partition_rule *rule, struct slice key) {
 int32_t partition_of_row(const struct partition_rule *rule, struct slice row, struct arena *arena) {
     struct buffer key = buffer_of(arena);
     key_of_row(rule->key, row, &key);
-    return partition_of_key(rule, buffer_slice(&key));
+    int32_t place = partition_of_key(rule, buffer_slice(&key));
+    if (rule->sub == NULL || place == PARTITION_NONE) return place;
+    struct buffer sub_key = buffer_of(arena);
+    key_of_row(rule->sub->key, row, &sub_key);
+    return place + partition_of_key(rule->sub, buffer_slice(&sub_key));
 }
 
 /* ---- keys of indexes ---- */
@@ -249,10 +290,14 @@ static bool piece_find(const struct key_layout *index, uint16_t column, uint32_t
 
 bool partition_pieces_of(const struct partition_rule *rule, const struct key_layout *index,
                          struct partition_pieces *out) {
-    out->count = rule->key->part_count;
-    for (uint32_t i = 0; i < out->count; i++)
-        if (!piece_find(index, rule->key->parts[i].column, &out->items[i].at, &out->items[i].size))
-            return false;
+    out->count = 0;
+    for (const struct partition_rule *level = rule; level != NULL; level = level->sub)
+        for (uint32_t i = 0; i < level->key->part_count; i++) {
+            uint32_t next = out->count++;
+            if (!piece_find(index, level->key->parts[i].column, &out->items[next].at,
+                            &out->items[next].size))
+                return false;
+        }
     return true;
 }
 
@@ -260,12 +305,17 @@ int32_t partition_of_index_key(const struct partition_rule *rule,
                                const struct partition_pieces *pieces, struct slice key,
                                struct arena *arena) {
     struct buffer chosen = buffer_of(arena);
+    size_t first_size = 0; /* of the partition's key; the subpartition's follows */
     for (uint32_t i = 0; i < pieces->count; i++) {
         size_t at = MIN((size_t)pieces->items[i].at, key.size);
         size_t size = pieces->items[i].size == 0 ? key.size - at : pieces->items[i].size;
         buffer_append(&chosen, slice_part(key, at, size));
+        if (i < rule->key->part_count) first_size = chosen.size;
     }
-    return partition_of_key(rule, buffer_slice(&chosen));
+    const struct slice both = buffer_slice(&chosen);
+    int32_t place = partition_of_key(rule, slice_part(both, 0, first_size));
+    if (rule->sub == NULL || place == PARTITION_NONE) return place;
+    return place + partition_of_key(rule->sub, slice_part(both, first_size, both.size));
 }
 
 /* ---- sets ---- */

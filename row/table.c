@@ -54,6 +54,13 @@ uint32_t table_visible_column_count(const struct table_definition *table) {
     return hidden < 0 ? table->column_count : (uint32_t)hidden;
 }
 
+bool partitioning_has_column(const struct partitioning *partitioning, uint32_t column) {
+    for (const struct partitioning *level = partitioning; level != NULL; level = level->sub)
+        for (uint32_t i = 0; i < level->column_count; i++)
+            if (level->columns[i] == column) return true;
+    return false;
+}
+
 /* --- making --- */
 
 static struct slice numbered_name(struct slice table, const char *infix, uint32_t ordinal,
@@ -291,10 +298,11 @@ static bool reference_legal(const struct table_definition *table,
 }
 
 /* HASH needs a number; RANGE and LIST of an expression have one. */
-static bool partition_column_legal(const struct table_definition *table, uint16_t place) {
+static bool partition_column_legal(const struct table_definition *table,
+                                   const struct partitioning *level, uint16_t place) {
     if (place >= table->column_count) return false;
     uint8_t kind = table->columns[place].type.kind;
-    if (table->partitioning->kind == PARTITION_BY_HASH)
+    if (level->kind == PARTITION_BY_HASH)
         return column_kind_is_integer(kind) || kind == COLUMN_YEAR;
     return kind != COLUMN_JSON;
 }
@@ -302,6 +310,7 @@ static bool partition_column_legal(const struct table_definition *table, uint16_
 static bool partition_legal(const struct partitioning *partitioning, uint32_t place) {
     const struct partition_definition *partition = &partitioning->items[place];
     if (!name_legal(partition->name) || !text_legal(partition->comment)) return false;
+    if (partitioning->sub != NULL && !name_legal(partition->sub_name)) return false;
     switch ((enum partition_kind)partitioning->kind) {
     case PARTITION_BY_HASH:
     case PARTITION_BY_KEY: return partition->value_count == 0;
@@ -313,17 +322,28 @@ static bool partition_legal(const struct partitioning *partitioning, uint32_t pl
     return false;
 }
 
+static bool level_legal(const struct table_definition *table, const struct partitioning *level) {
+    bool counts_legal = level->kind <= PARTITION_BY_LIST && level->column_count > 0 &&
+                        level->column_count <= INDEX_PART_COUNT_MAX && level->count > 0 &&
+                        level->count <= PARTITION_COUNT_MAX;
+    if (!counts_legal || (level->kind == PARTITION_BY_HASH && level->column_count > 1))
+        return false;
+    for (uint32_t i = 0; i < level->column_count; i++)
+        if (!partition_column_legal(table, level, level->columns[i])) return false;
+    return true;
+}
+
+static bool subpartitions_legal(const struct table_definition *table) {
+    const struct partitioning *partitioning = table->partitioning, *sub = partitioning->sub;
+    if (sub == NULL) return true;
+    return level_legal(table, sub) && sub->sub == NULL && sub->kind < PARTITION_BY_RANGE &&
+           partitioning->kind >= PARTITION_BY_RANGE && partitioning->count % sub->count == 0;
+}
+
 static bool partitioning_legal(const struct table_definition *table) {
     const struct partitioning *partitioning = table->partitioning;
     if (partitioning == NULL) return true;
-    bool counts_legal = partitioning->kind <= PARTITION_BY_LIST && partitioning->column_count > 0 &&
-                        partitioning->column_count <= INDEX_PART_COUNT_MAX &&
-                        partitioning->count > 0 && partitioning->count <= PARTITION_COUNT_MAX;
-    if (!counts_legal ||
-        (partitioning->kind == PARTITION_BY_HASH && partitioning->column_count > 1))
-        return false;
-    for (uint32_t i = 0; i < partitioning->column_count; i++)
-        if (!partition_column_legal(table, partitioning->columns[i])) return false;
+    if (!level_legal(table, partitioning) || !subpartitions_legal(table)) return false;
     for (uint32_t i = 0; i < partitioning->count; i++)
         if (!partition_legal(partitioning, i)) return false;
     return table_stored_count(table) <= TABLE_STORED_MAX;

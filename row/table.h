@@ -26,7 +26,7 @@
 #define TABLE_CHECK_COUNT_MAX  4096
 #define TABLE_REFERENCE_MAX    4096
 #define INDEX_KEY_BYTES_MAX    3072 /* of the values, MySQL 1071 */
-#define PARTITION_COUNT_MAX    1024
+#define PARTITION_COUNT_MAX    1024 /* of a table with subpartitions: of these */
 #define TABLE_STORED_MAX       8192 /* tables that shards have of one definition */
 
 enum default_kind {
@@ -160,6 +160,7 @@ enum partitioning_flag {
  * equal rows are in one partition, since each unique key has all columns that choose it. */
 struct partition_definition {
     struct slice name;
+    struct slice sub_name; /* it is this subpartition of `name`; else empty */
     struct slice comment;
     uint64_t table_id;                /* 0: a new one; meta numbers it */
     const uint64_t *hidden_table_ids; /* by place in indexes; NULL: a new one */
@@ -168,6 +169,8 @@ struct partition_definition {
     uint32_t value_count;
     const struct value *values;
 };
+/* The items are what has rows. With subpartitions these are they, sub->count in a row for each
+ * partition, whose name and values they repeat:   | p0 s0 | p0 s1 | p1 s2 | p1 s3 | */
 struct partitioning {
     uint8_t kind;  /* enum partition_kind */
     uint8_t flags; /* enum partitioning_flag */
@@ -175,7 +178,14 @@ struct partitioning {
     const uint16_t *columns; /* an expression is a hidden generated column */
     uint16_t count;
     const struct partition_definition *items;
+    const struct partitioning *sub; /* SUBPARTITION BY: HASH or KEY, without items; or NULL */
 };
+/* Items of one partition. */
+static inline uint32_t partitioning_width(const struct partitioning *partitioning) {
+    return partitioning->sub == NULL ? 1 : partitioning->sub->count;
+}
+/* Does the column choose a row's partition or subpartition? Of NULL none does. */
+bool partitioning_has_column(const struct partitioning *partitioning, uint32_t column);
 
 /* What SHOW CREATE TABLE repeats. */
 enum table_option {

@@ -11,6 +11,9 @@
 
 /* 3: without partitions; 2: without constraints, too; 1: without born_version, too */
 #define TABLE_FORMAT 4
+/* Among the flags of a partitioning: that of its subpartitions follows. Then each item has a second
+ * name, and the first of a partition alone its name and values. */
+#define HAS_SUBPARTITIONS 128u
 
 /* --- writing --- */
 
@@ -75,28 +78,36 @@ static void put_constraints(struct buffer *out, const struct table_definition *t
 }
 
 static void put_partition(struct buffer *out, const struct table_definition *table,
-                          const struct partition_definition *partition) {
-    put_text(out, partition->name);
+                          uint32_t place) {
+    const struct partition_definition *partition = &table->partitioning->items[place];
+    bool is_first = place % partitioning_width(table->partitioning) == 0;
+    if (is_first) put_text(out, partition->name);
+    if (table->partitioning->sub != NULL) put_text(out, partition->sub_name);
     put_text(out, partition->comment);
     put_varint(out, partition->table_id);
     put_varint(out, partition->hidden_table_ids == NULL ? 0 : table->index_count);
     for (uint32_t i = 0; partition->hidden_table_ids != NULL && i < table->index_count; i++)
         put_varint(out, partition->hidden_table_ids[i]);
+    if (!is_first) return;
     put_varint(out, partition->value_count);
     for (uint32_t i = 0; i < partition->value_count; i++) value_encode(&partition->values[i], out);
 }
 
+static void put_level(struct buffer *out, const struct partitioning *level) {
+    put_varint(out, level == NULL ? 0 : level->count);
+    if (level == NULL) return;
+    put_varint(out, level->kind);
+    put_varint(out, level->flags | (level->sub == NULL ? 0 : HAS_SUBPARTITIONS));
+    put_varint(out, level->column_count);
+    for (uint32_t i = 0; i < level->column_count; i++) put_varint(out, level->columns[i]);
+}
+
 static void put_partitioning(struct buffer *out, const struct table_definition *table) {
     const struct partitioning *partitioning = table->partitioning;
-    put_varint(out, partitioning == NULL ? 0 : partitioning->count);
+    put_level(out, partitioning);
     if (partitioning == NULL) return;
-    put_varint(out, partitioning->kind);
-    put_varint(out, partitioning->flags);
-    put_varint(out, partitioning->column_count);
-    for (uint32_t i = 0; i < partitioning->column_count; i++)
-        put_varint(out, partitioning->columns[i]);
-    for (uint32_t i = 0; i < partitioning->count; i++)
-        put_partition(out, table, &partitioning->items[i]);
+    if (partitioning->sub != NULL) put_level(out, partitioning->sub);
+    for (uint32_t i = 0; i < partitioning->count; i++) put_partition(out, table, i);
 }
 
 void table_encode(const struct table_definition *table, struct buffer *out) {
@@ -229,8 +240,12 @@ static void take_constraints(struct decoder *decoder, struct table_definition *t
 }
 
 static void take_partition(struct decoder *decoder, const struct table_definition *table,
-                           struct partition_definition *partition) {
-    *partition = (struct partition_definition){.name = take_text(decoder)};
+                           struct partition_definition *items, uint32_t place) {
+    struct partition_definition *partition = &items[place];
+    bool is_first = place % partitioning_width(table->partitioning) == 0;
+    *partition =
+        is_first ? (struct partition_definition){.name = take_text(decoder)} : items[place - 1];
+    if (table->partitioning->sub != NULL) partition->sub_name = take_text(decoder);
     partition->comment = take_text(decoder);
     partition->table_id = take_number(decoder, UINT64_MAX);
     uint16_t hidden_count = take_count(decoder, table->index_count);
@@ -238,6 +253,7 @@ static void take_partition(struct decoder *decoder, const struct table_definitio
     uint64_t *hidden = arena_array(decoder->arena, uint64_t, hidden_count);
     for (uint32_t i = 0; i < hidden_count; i++) hidden[i] = take_number(decoder, UINT64_MAX);
     partition->hidden_table_ids = hidden_count == 0 ? NULL : hidden;
+    if (!is_first) return;
     uint64_t value_count = take_number(decoder, reader_left(&decoder->reader));
     struct value *values = arena_array(decoder->arena, struct value, value_count);
     for (uint32_t i = 0; i < value_count && !decoder->reader.failed; i++)
@@ -246,24 +262,36 @@ static void take_partition(struct decoder *decoder, const struct table_definitio
     partition->values = values;
 }
 
-static void take_partitioning(struct decoder *decoder, struct table_definition *table) {
+/* NULL: there is none. */
+static struct partitioning *take_level(struct decoder *decoder) {
     uint16_t count = take_count(decoder, PARTITION_COUNT_MAX);
-    if (count == 0) return;
-    struct partitioning *partitioning = arena_new(decoder->arena, struct partitioning);
-    partitioning->count = count;
-    partitioning->kind = (uint8_t)take_number(decoder, UINT8_MAX);
-    partitioning->flags = (uint8_t)take_number(decoder, UINT8_MAX);
-    partitioning->column_count = take_count(decoder, INDEX_PART_COUNT_MAX);
-    uint16_t *columns = arena_array(decoder->arena, uint16_t, partitioning->column_count);
-    for (uint32_t i = 0; i < partitioning->column_count; i++)
+    if (count == 0) return NULL;
+    struct partitioning *level = arena_new(decoder->arena, struct partitioning);
+    level->count = count;
+    level->kind = (uint8_t)take_number(decoder, UINT8_MAX);
+    level->flags = (uint8_t)take_number(decoder, UINT8_MAX);
+    level->column_count = take_count(decoder, INDEX_PART_COUNT_MAX);
+    uint16_t *columns = arena_array(decoder->arena, uint16_t, level->column_count);
+    for (uint32_t i = 0; i < level->column_count; i++)
         columns[i] = (uint16_t)take_number(decoder, UINT16_MAX);
+    level->columns = columns;
+    return level;
+}
+
+static void take_partitioning(struct decoder *decoder, struct table_definition *table) {
+    struct partitioning *partitioning = take_level(decoder);
+    if (partitioning == NULL) return;
+    if (partitioning->flags & HAS_SUBPARTITIONS) {
+        partitioning->flags &= (uint8_t)~HAS_SUBPARTITIONS;
+        partitioning->sub = take_level(decoder);
+        if (partitioning->sub == NULL) reader_fail(&decoder->reader);
+    }
     struct partition_definition *items =
-        arena_array(decoder->arena, struct partition_definition, count);
-    for (uint32_t i = 0; i < count && !decoder->reader.failed; i++)
-        take_partition(decoder, table, &items[i]);
-    partitioning->columns = columns;
+        arena_array(decoder->arena, struct partition_definition, partitioning->count);
     partitioning->items = items;
     table->partitioning = partitioning;
+    for (uint32_t i = 0; i < partitioning->count && !decoder->reader.failed; i++)
+        take_partition(decoder, table, items, i);
 }
 
 static void take_head(struct decoder *decoder, struct table_definition *table, uint64_t format) {

@@ -203,12 +203,10 @@ static enum status bind_partitions(struct binder *binder, const struct ast_table
         return diagnostics_error(binder->diagnostics, ER_PARTITION_CLAUSE_ON_NONPARTITIONED);
     uint8_t *marks = arena_alloc_zeroed(binder->arena, rule->partitioning->count);
     for (uint32_t i = 0; i < ref->partitions.count; i++) {
-        int32_t place = partition_find(rule->partitioning, ref->partitions.items[i]);
-        if (place == PARTITION_NONE)
+        if (!partition_mark_name(rule->partitioning, ref->partitions.items[i], marks))
             return diagnostics_error(binder->diagnostics, ER_UNKNOWN_PARTITION,
                                      bind_text(binder, ref->partitions.items[i]),
                                      bind_text(binder, table->name));
-        marks[place] = 1;
         binder->node_count += rule->partitioning->count / 8; /* each name is looked for in all */
         enum status status = bind_pause(binder);
         if (status != STATUS_OK) return status;

@@ -103,8 +103,7 @@ static bool is_indexed(const struct table_definition *definition, uint32_t colum
         for (uint32_t p = 0; p < index->part_count; p++)
             if (index->parts[p].column == column) return true;
     }
-    const struct partitioning *partitioning = definition->partitioning;
-    return partitioning != NULL && partitioning->columns[0] == column;
+    return partitioning_has_column(definition->partitioning, column);
 }
 
 /* Does the statement read all that the text names? What it does not read is no part of it. */

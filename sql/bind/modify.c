@@ -184,16 +184,19 @@ static struct bound_modify *modify_open(struct binder *binder, struct scope *sco
     return modify;
 }
 
-static bool sets_primary_key(const struct bound_target *target) {
-    const struct index_definition *primary = table_primary(target->table->base->definition);
-    for (uint32_t i = 0; i < target->assignment_count; i++) {
-        for (uint32_t p = 0; p < primary->part_count; p++) {
-            if (primary->parts[p].column == target->assignments[i].column) return true;
-        }
-    }
+static bool places_rows(const struct table_definition *definition, uint32_t column) {
+    const struct index_definition *primary = table_primary(definition);
+    for (uint32_t p = 0; p < primary->part_count; p++)
+        if (primary->parts[p].column == column) return true;
+    return partitioning_has_column(definition->partitioning, column);
+}
+
+static bool moves_rows(const struct bound_target *target) {
+    const struct table_definition *definition = target->table->base->definition;
+    for (uint32_t i = 0; i < target->assignment_count; i++)
+        if (places_rows(definition, target->assignments[i].column)) return true;
     for (uint32_t i = 0; i < target->generated.count; i++)
-        for (uint32_t p = 0; p < primary->part_count; p++)
-            if (primary->parts[p].column == target->generated.columns[i].column) return true;
+        if (places_rows(definition, target->generated.columns[i].column)) return true;
     return false;
 }
 
@@ -204,7 +207,7 @@ static enum status check_twice(struct binder *binder, const struct bound_modify 
         for (uint32_t j = i + 1; j < modify->target_count; j++) {
             const struct bound_target *b = &modify->targets[j];
             bool is_same = a->table->base->definition->id == b->table->base->definition->id;
-            if (!is_same || (!sets_primary_key(a) && !sets_primary_key(b))) continue;
+            if (!is_same || (!moves_rows(a) && !moves_rows(b))) continue;
             bool is_later = a->table->number > b->table->number;
             return diagnostics_error(binder->diagnostics, ER_MULTI_UPDATE_KEY_CONFLICT,
                                      bind_text(binder, (is_later ? b : a)->table->alias),

@@ -416,11 +416,35 @@ enum status info_statistics(struct info_row *row) { return info_each_table(row, 
 
 /* ---- PARTITIONS ---- */
 
-static void put_partition_text(struct info_row *row, const struct buffer *text) {
-    if (text->size == 0)
+static void put_partition_text(struct info_row *row, struct slice text) {
+    if (text.size == 0)
         info_null(row);
     else
-        info_text(row, buffer_slice(text));
+        info_text(row, text);
+}
+
+static void put_chooser(struct info_row *row, const struct table_definition *definition,
+                        const struct partitioning *level) {
+    struct buffer text = buffer_of(row->session->frame->arena);
+    if (level != NULL) partition_print_chooser(&text, definition, level, PARTITION_NAMES_QUOTED);
+    put_partition_text(row, buffer_slice(&text));
+}
+
+/* Name, position, method and expression, each of the partition and of the subpartition. */
+static void put_partition_levels(struct info_row *row, const struct table_definition *definition,
+                                 uint32_t place) {
+    const struct partitioning *partitioning = definition->partitioning, *sub = partitioning->sub;
+    info_text(row, partitioning->items[place].name);
+    put_partition_text(row, partitioning->items[place].sub_name);
+    info_uint(row, place / partitioning_width(partitioning) + 1);
+    if (sub == NULL)
+        info_null(row);
+    else
+        info_uint(row, place % sub->count + 1);
+    info_literal(row, partition_method_text(partitioning));
+    put_partition_text(row, sub == NULL ? SLICE_EMPTY : slice_of_text(partition_method_text(sub)));
+    put_chooser(row, definition, partitioning);
+    put_chooser(row, definition, sub);
 }
 
 /* Its rows are counted as those of a table of its own, which the shards have. */
@@ -437,23 +461,14 @@ static enum status row_of_one(struct info_row *row, const struct table *base, ui
     const struct table_definition *definition = base->definition;
     const struct partitioning *partitioning = definition->partitioning;
     const struct partition_definition *partition = &partitioning->items[place];
-    struct buffer chooser = buffer_of(row->session->frame->arena);
     struct buffer values = buffer_of(row->session->frame->arena);
-    partition_print_chooser(&chooser, definition, PARTITION_NAMES_QUOTED);
     if (partitioning->kind >= PARTITION_BY_RANGE)
         partition_print_values(&values, partitioning, place);
     info_literal(row, CATALOG);
     info_text(row, definition->database);
     info_text(row, definition->name);
-    info_text(row, partition->name);
-    info_null(row);
-    info_uint(row, place + 1);
-    info_null(row);
-    info_literal(row, partition_method_text(partitioning));
-    info_null(row);
-    put_partition_text(row, &chooser);
-    info_null(row);
-    put_partition_text(row, &values);
+    put_partition_levels(row, definition, place);
+    put_partition_text(row, buffer_slice(&values));
     put_partition_sizes(row, base, place);
     info_time(row, definition->created_epoch_s * 1000000);
     info_nulls(row, 3);

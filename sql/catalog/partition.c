@@ -103,8 +103,7 @@ const char *partition_method_text(const struct partitioning *partitioning) {
 }
 
 void partition_print_chooser(struct buffer *out, const struct table_definition *definition,
-                             enum partition_names names) {
-    const struct partitioning *partitioning = definition->partitioning;
+                             const struct partitioning *partitioning, enum partition_names names) {
     if (partitioning->flags & PARTITIONING_PRIMARY) return;
     for (uint32_t i = 0; i < partitioning->column_count; i++) {
         const struct column_definition *column = &definition->columns[partitioning->columns[i]];
@@ -120,6 +119,24 @@ void partition_print_chooser(struct buffer *out, const struct table_definition *
 
 /* ---- the clause ---- */
 
+static void put_options(struct buffer *out, const struct partition_definition *partition) {
+    if (partition->comment.size > 0) {
+        append(out, " COMMENT = ");
+        put_text(out, partition->comment);
+    }
+    append(out, " ENGINE = InnoDB");
+}
+
+static void put_subpartitions(struct buffer *out, const struct partition_definition *items,
+                              uint32_t count) {
+    for (uint32_t i = 0; i < count; i++) {
+        append(out, i == 0 ? "\n (SUBPARTITION " : ",\n  SUBPARTITION ");
+        put_name(out, items[i].sub_name);
+        put_options(out, &items[i]);
+    }
+    append(out, ")");
+}
+
 static void put_partition(struct buffer *out, const struct partitioning *partitioning,
                           uint32_t place) {
     const struct partition_definition *partition = &partitioning->items[place];
@@ -134,31 +151,43 @@ static void put_partition(struct buffer *out, const struct partitioning *partiti
         partition_print_values(out, partitioning, place);
         if (!is_bare_max) append(out, ")");
     }
-    if (partition->comment.size > 0) {
-        append(out, " COMMENT = ");
-        put_text(out, partition->comment);
-    }
-    append(out, " ENGINE = InnoDB");
+    if (partitioning->sub != NULL && (partitioning->sub->flags & PARTITIONING_COUNTED) == 0)
+        put_subpartitions(out, partition, partitioning->sub->count);
+    else
+        put_options(out, partition);
 }
 
-void partition_print_clause(struct buffer *out, const struct table_definition *definition) {
-    const struct partitioning *partitioning = definition->partitioning;
+/* `word`: PARTITION or SUBPARTITION. */
+static void put_method(struct buffer *out, const struct table_definition *definition,
+                       const struct partitioning *partitioning, const char *word) {
     bool has_columns = (partitioning->flags & PARTITIONING_COLUMNS) != 0;
     bool is_counted = (partitioning->flags & PARTITIONING_COUNTED) != 0;
     bool is_key = partitioning->kind == PARTITION_BY_KEY;
     const char *method = partition_method_text(partitioning);
-    buffer_printf(out, "\n/*!%s PARTITION BY ", has_columns ? "50500" : "50100");
+    buffer_printf(out, "%s BY ", word);
     if (has_columns) /* as MySQL has it: "RANGE  COLUMNS(" */
         buffer_printf(out, "%s  COLUMNS(",
                       partitioning->kind == PARTITION_BY_RANGE ? "RANGE" : "LIST");
     else
         buffer_printf(out, "%s (", method);
-    partition_print_chooser(out, definition,
+    partition_print_chooser(out, definition, partitioning,
                             has_columns || is_key ? PARTITION_NAMES_PLAIN : PARTITION_NAMES_QUOTED);
     append(out, ")");
     if (is_counted && (partitioning->flags & PARTITIONING_UNSAID) == 0)
-        buffer_printf(out, "\nPARTITIONS %u", (unsigned)partitioning->count);
-    for (uint32_t i = 0; !is_counted && i < partitioning->count; i++)
+        buffer_printf(out, "\n%sS %u", word, (unsigned)partitioning->count);
+}
+
+void partition_print_clause(struct buffer *out, const struct table_definition *definition) {
+    const struct partitioning *partitioning = definition->partitioning;
+    bool is_counted = (partitioning->flags & PARTITIONING_COUNTED) != 0;
+    append(out, partitioning->flags & PARTITIONING_COLUMNS ? "\n/*!50500 " : "\n/*!50100 ");
+    put_method(out, definition, partitioning, "PARTITION");
+    if (partitioning->sub != NULL) {
+        append(out, "\n");
+        put_method(out, definition, partitioning->sub, "SUBPARTITION");
+    }
+    for (uint32_t i = 0; !is_counted && i < partitioning->count;
+         i += partitioning_width(partitioning))
         put_partition(out, partitioning, i);
     append(out, is_counted ? " */" : ") */");
 }

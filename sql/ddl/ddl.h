@@ -27,11 +27,13 @@ statement_handler set_password_run, ddl_create_table_run, ddl_alter_table_run, d
 
 /* PARTITION BY in the making: columns change places, so their names are kept. */
 struct ddl_partitioning {
-    struct partitioning made; /* without its columns */
-    struct slice *names;      /* made.column_count; empty with an expression */
-    struct slice expression;  /* text; it becomes a hidden generated column */
-    struct column_type type;  /* of that */
-    uint32_t number;          /* of the column among table->expressions */
+    struct partitioning made;     /* without its columns */
+    struct slice *names;          /* made.column_count; empty with an expression */
+    struct slice expression;      /* text; it becomes a hidden generated column */
+    struct column_type type;      /* of that */
+    uint32_t number;              /* of the column among table->expressions */
+    uint16_t place;               /* and in the definition, once that is whole */
+    struct ddl_partitioning *sub; /* SUBPARTITION BY, or NULL; made.sub is its `made` */
 };
 
 struct ddl_table {
@@ -167,11 +169,12 @@ MUST_USE enum status ddl_partition_by(struct ddl_table *table, const struct ast_
 void ddl_partitions_of(struct ddl_table *table, const struct table_definition *definition);
 /* An expression has its column among table->expressions; before these get their places. */
 MUST_USE enum status ddl_partitions_express(struct ddl_table *table);
-/* Into the definition, whose keys and columns are there; 1503, 1506, 1562. `expression`: the place
- * of that column. */
-MUST_USE enum status ddl_partitions_finish(struct ddl_table *table, uint16_t expression,
+/* Into the definition, whose keys and columns are there; 1503, 1506, 1562. */
+MUST_USE enum status ddl_partitions_finish(struct ddl_table *table,
                                            struct table_definition *definition);
-/* Partitions of a list, with their values (ddl/partition_value.c). */
+/* Does what chooses a partition or subpartition read one of the columns (a byte by place)? */
+bool ddl_partitions_name(const struct ddl_table *table, const uint8_t *columns);
+/* Partitions of a list, with their values and subpartitions (ddl/partition_value.c). */
 MUST_USE enum status ddl_partitions_make(struct ddl_table *table, const struct ast_partitions *ast,
                                          struct ddl_partitioning *partitioning);
 /* Whether all of them stand together: names, rising bounds, no value twice. */

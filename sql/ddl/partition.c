@@ -4,6 +4,7 @@
  *                RANGE COLUMNS (a, b)    columns
  *                HASH (a), LIST (a)      a column: an expression that is one
  *                KEY (a, b), KEY ()      columns; the primary key's
+ *   SUBPARTITION BY HASH, KEY            the same once more, below RANGE and LIST
  *
  * So a partition is always chosen by columns (row/partition.h), and who writes a row has computed
  * what an expression gives (See NOTES: Partitions).
@@ -183,7 +184,8 @@ static enum status type_expression(struct ddl_table *table, struct ddl_partition
     if (status != STATUS_OK) return status;
     if (!is_counted(&partitioning->type))
         return diagnostics_error(table->diagnostics, ER_PARTITION_FUNC_NOT_ALLOWED_ERROR,
-                                 "PARTITION");
+                                 partitioning == table->partitioning ? "PARTITION"
+                                                                     : "SUBPARTITION");
     partitioning->type = ddl_stored_type(&partitioning->type);
     return STATUS_OK;
 }
@@ -283,6 +285,13 @@ static enum status by_method(struct ddl_table *table, const struct ast_partition
 
 /* ---- partitions ---- */
 
+/* MySQL finds it while it parses. */
+static enum status refuse_count(const struct ddl_table *table, const char *what) {
+    return diagnostics_error_text(table->diagnostics, ER_PARSE_ERROR,
+                                  "Wrong number of %s defined, mismatch with previous setting",
+                                  what);
+}
+
 /* PARTITIONS n: p0, p1 .. */
 static void make_counted(struct ddl_table *table, uint32_t count, struct ddl_partitioning *out) {
     struct partition_definition *items =
@@ -311,46 +320,85 @@ static enum status make_partitions(struct ddl_table *table, const struct ast_par
         make_counted(table, (uint32_t)MAX(wanted, (uint64_t)1), out);
         return STATUS_OK;
     }
-    if (wanted != 0 && wanted != ast->partitions.count)
-        return refuse(table, ER_PARTITION_WRONG_NO_PART_ERROR);
+    if (wanted != 0 && wanted != ast->partitions.count) return refuse_count(table, "partitions");
     enum status status = ddl_partitions_make(table, &ast->partitions, out);
     return status == STATUS_OK ? ddl_partitions_check(table, out) : status;
+}
+
+/* How many each partition has: what SUBPARTITIONS says, and what all of them list or none. */
+static enum status count_subpartitions(struct ddl_table *table, const struct ast_partitioning *ast,
+                                       struct partitioning *sub) {
+    uint64_t wanted = ast->sub->count;
+    uint64_t listed =
+        ast->partitions.count == 0 ? 0 : ast->partitions.items[0]->subpartitions.count;
+    if (wanted == AST_NO_PARTITIONS)
+        return diagnostics_error(table->diagnostics, ER_NO_PARTS_ERROR, "subpartitions");
+    bool is_even = wanted == 0 || listed == 0 || wanted == listed;
+    for (uint32_t i = 1; i < ast->partitions.count; i++)
+        is_even = is_even && ast->partitions.items[i]->subpartitions.count == listed;
+    if (!is_even) return refuse_count(table, "subpartitions");
+    uint64_t count = MAX(wanted, listed);
+    if (count > PARTITION_COUNT_MAX) return refuse(table, ER_TOO_MANY_PARTITIONS_ERROR);
+    if (listed == 0) sub->flags |= PARTITIONING_COUNTED;
+    if (count == 0) sub->flags |= PARTITIONING_UNSAID;
+    sub->count = (uint16_t)MAX(count, (uint64_t)1);
+    return STATUS_OK;
+}
+
+static enum status subpartition_by(struct ddl_table *table, const struct ast_partitioning *ast,
+                                   struct ddl_partitioning *out) {
+    if (ast->sub->kind == AST_PARTITION_KEY && ast->sub->columns.count == 0)
+        return diagnostics_error_text(
+            table->diagnostics, ER_PARSE_ERROR,
+            "You have an error in your SQL syntax; SUBPARTITION BY KEY needs a column");
+    out->sub = arena_new(table->arena, struct ddl_partitioning);
+    out->made.sub = &out->sub->made;
+    enum status status = count_subpartitions(table, ast, &out->sub->made);
+    if (status != STATUS_OK) return status;
+    if (out->made.kind < PARTITION_BY_RANGE) return refuse(table, ER_SUBPARTITION_ERROR);
+    return by_method(table, ast->sub, out->sub);
 }
 
 enum status ddl_partition_by(struct ddl_table *table, const struct ast_partitioning *ast) {
     struct ddl_partitioning *made = arena_new(table->arena, struct ddl_partitioning);
     if (ddl_is_temporary(&table->definition)) return refuse(table, ER_PARTITION_NO_TEMPORARY);
-    if (ast->sub != NULL) return diagnostics_unsupported(table->diagnostics, "SUBPARTITION BY");
-    enum status status = by_method(table, &ast->method, made);
-    if (status == STATUS_OK) status = make_partitions(table, ast, made);
     table->partitioning = made;
-    return status;
+    enum status status = by_method(table, &ast->method, made);
+    if (status == STATUS_OK && ast->sub != NULL) status = subpartition_by(table, ast, made);
+    return status == STATUS_OK ? make_partitions(table, ast, made) : status;
 }
 
-void ddl_partitions_of(struct ddl_table *table, const struct table_definition *definition) {
-    const struct partitioning *from = definition->partitioning;
-    table->partitioning = NULL;
-    if (from == NULL) return;
+static struct ddl_partitioning *level_of(struct ddl_table *table,
+                                         const struct table_definition *definition,
+                                         const struct partitioning *from) {
     struct ddl_partitioning *own = arena_new(table->arena, struct ddl_partitioning);
     own->made = *from;
-    table->partitioning = own;
     const struct column_definition *first = &definition->columns[from->columns[0]];
     if (first->options & COLUMN_HIDDEN) {
         own->expression = first->default_text;
         own->type = first->type;
-        return;
+        return own;
     }
     own->names = arena_array(table->arena, struct slice, from->column_count);
     for (uint32_t i = 0; i < from->column_count; i++)
         own->names[i] = definition->columns[from->columns[i]].name;
+    return own;
+}
+
+void ddl_partitions_of(struct ddl_table *table, const struct table_definition *definition) {
+    const struct partitioning *from = definition->partitioning;
+    struct ddl_partitioning *own = from == NULL ? NULL : level_of(table, definition, from);
+    table->partitioning = own;
+    if (from == NULL || from->sub == NULL) return;
+    own->sub = level_of(table, definition, from->sub);
+    own->made.sub = &own->sub->made;
 }
 
 /* ---- the whole ---- */
 
 /* The name of a column that was there before stays, and so what rows have of it. */
-enum status ddl_partitions_express(struct ddl_table *table) {
-    struct ddl_partitioning *own = table->partitioning;
-    if (own == NULL || own->expression.size == 0) return STATUS_OK;
+static enum status express_level(struct ddl_table *table, struct ddl_partitioning *own) {
+    if (own->expression.size == 0) return STATUS_OK;
     enum status status = type_expression(table, own); /* an ALTER may have changed what it reads */
     if (status != STATUS_OK) return status;
     for (uint32_t i = 0; i < table->expression_count; i++) {
@@ -373,6 +421,26 @@ enum status ddl_partitions_express(struct ddl_table *table) {
     return STATUS_OK;
 }
 
+enum status ddl_partitions_express(struct ddl_table *table) {
+    for (struct ddl_partitioning *level = table->partitioning; level != NULL; level = level->sub) {
+        enum status status = express_level(table, level);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}
+
+bool ddl_partitions_name(const struct ddl_table *table, const uint8_t *columns) {
+    for (const struct ddl_partitioning *own = table->partitioning; own != NULL; own = own->sub) {
+        if (own->expression.size > 0 && ddl_text_names(table, own->expression, columns) >= 0)
+            return true;
+        for (uint32_t i = 0; own->expression.size == 0 && i < own->made.column_count; i++) {
+            int32_t place = ddl_table_find(table, own->names[i]);
+            if (place >= 0 && columns[place]) return true;
+        }
+    }
+    return false;
+}
+
 static bool key_has_column(const struct index_definition *index, uint32_t column) {
     for (uint32_t i = 0; i < index->part_count; i++)
         if (index->parts[i].column == column && index->parts[i].prefix_chars == 0) return true;
@@ -383,14 +451,9 @@ static bool key_has_column(const struct index_definition *index, uint32_t column
 static enum status check_unique(const struct ddl_table *table,
                                 const struct table_definition *definition, uint32_t place) {
     const struct index_definition *index = &definition->indexes[place];
-    const struct ddl_partitioning *own = table->partitioning;
     uint8_t *missing = arena_alloc_zeroed(table->arena, definition->column_count);
     for (uint32_t i = 0; i < table->column_count; i++) missing[i] = !key_has_column(index, i);
-    bool is_whole =
-        own->expression.size == 0 || ddl_text_names(table, own->expression, missing) < 0;
-    for (uint32_t i = 0; own->expression.size == 0 && i < own->made.column_count; i++)
-        is_whole = is_whole && !missing[ddl_table_find(table, own->names[i])];
-    if (is_whole) return STATUS_OK;
+    if (!ddl_partitions_name(table, missing)) return STATUS_OK;
     return diagnostics_error(table->diagnostics, ER_UNIQUE_KEY_NEED_ALL_FIELDS_IN_PF,
                              place == 0 ? "PRIMARY KEY" : "UNIQUE INDEX");
 }
@@ -437,11 +500,24 @@ static enum status check_columns(struct ddl_table *table, struct ddl_partitionin
     if (own->made.flags & PARTITIONING_PRIMARY) return by_primary(table, own);
     for (uint32_t i = 0; i < own->made.column_count && status == STATUS_OK; i++)
         status = check_column(table, own, i);
-    return status == STATUS_OK ? ddl_partitions_check(table, own) : status;
+    bool has_values = own->made.kind >= PARTITION_BY_RANGE;
+    return status == STATUS_OK && has_values ? ddl_partitions_check(table, own) : status;
 }
 
-enum status ddl_partitions_finish(struct ddl_table *table, uint16_t expression,
-                                  struct table_definition *definition) {
+/* With its columns by their places. */
+static struct partitioning *finish_level(const struct ddl_table *table,
+                                         const struct ddl_partitioning *own) {
+    struct partitioning *made = arena_new(table->arena, struct partitioning);
+    uint16_t *columns = arena_array(table->arena, uint16_t, own->made.column_count);
+    for (uint32_t i = 0; i < own->made.column_count; i++)
+        columns[i] =
+            own->expression.size > 0 ? own->place : (uint16_t)ddl_table_find(table, own->names[i]);
+    *made = own->made;
+    made->columns = columns;
+    return made;
+}
+
+enum status ddl_partitions_finish(struct ddl_table *table, struct table_definition *definition) {
     struct ddl_partitioning *own = table->partitioning;
     definition->partitioning = NULL;
     if (own == NULL) return STATUS_OK;
@@ -451,14 +527,10 @@ enum status ddl_partitions_finish(struct ddl_table *table, uint16_t expression,
     for (uint32_t i = 0; i < table->index_count; i++)
         if (table->indexes[i].kind == INDEX_INVERTED) return refuse(table, ER_TABLE_CANT_HANDLE_FT);
     enum status checked = check_columns(table, own);
+    if (checked == STATUS_OK && own->sub != NULL) checked = check_columns(table, own->sub);
     if (checked != STATUS_OK) return checked;
-    struct partitioning *made = arena_new(table->arena, struct partitioning);
-    uint16_t *columns = arena_array(table->arena, uint16_t, own->made.column_count);
-    for (uint32_t i = 0; i < own->made.column_count; i++)
-        columns[i] =
-            own->expression.size > 0 ? expression : (uint16_t)ddl_table_find(table, own->names[i]);
-    *made = own->made;
-    made->columns = columns;
+    struct partitioning *made = finish_level(table, own);
+    if (own->sub != NULL) made->sub = finish_level(table, own->sub);
     made->items = items_of(table, definition);
     for (uint32_t i = 0; i < definition->index_count; i++) {
         bool is_unique = definition->indexes[i].kind == INDEX_UNIQUE ||

@@ -6,6 +6,7 @@
  *   COALESCE, ADD (HASH, KEY)
  *
  * A partition whose table_id is 0 is a new one to meta: so TRUNCATE is a DROP and an ADD at once.
+ * Subpartitions come and go with their partition; TRUNCATE and REBUILD may name single ones.
  */
 #include "sql/ddl/ddl.h"
 
@@ -27,18 +28,29 @@ static struct partition_definition *items_copy(struct ddl_alter *alter, uint32_t
     return items;
 }
 
-/* Marks the partitions of these names, ALL for none; the first name that has no partition, or an
- * empty one. */
+/* Marks the partitions and subpartitions of these names, ALL for none; the first name that is
+ * unknown, or an empty one. */
 static struct slice mark_named(const struct ddl_alter *alter, const struct ast_identifiers *names,
                                uint8_t *marks) {
     const struct partitioning *made = &alter->table.partitioning->made;
     memset(marks, names->count == 0, made->count);
+    for (uint32_t i = 0; i < names->count; i++)
+        if (!partition_mark_name(made, names->items[i], marks)) return names->items[i];
+    return SLICE_EMPTY;
+}
+
+/* Whole partitions, each named once. `verb`: for the error. */
+static enum status mark_whole(const struct ddl_alter *alter, const struct ast_identifiers *names,
+                              const char *verb, uint8_t *marks) {
+    const struct partitioning *made = &alter->table.partitioning->made;
     for (uint32_t i = 0; i < names->count; i++) {
         int32_t place = partition_find(made, names->items[i]);
-        if (place == PARTITION_NONE) return names->items[i];
-        marks[place] = 1;
+        if (place == PARTITION_NONE || marks[place])
+            return diagnostics_error(alter->table.diagnostics, ER_DROP_PARTITION_NON_EXISTENT,
+                                     verb);
+        memset(marks + place, 1, partitioning_width(made));
     }
-    return SLICE_EMPTY;
+    return STATUS_OK;
 }
 
 /* ---- partitions that come and go alone ---- */
@@ -48,8 +60,8 @@ static enum status drop_partitions(struct ddl_alter *alter, const struct ast_alt
     uint8_t *marks = arena_alloc_zeroed(alter->table.arena, made->count);
     if (is_hashed(made))
         return diagnostics_error(alter->table.diagnostics, ER_ONLY_ON_RANGE_LIST_PARTITION, "DROP");
-    if (mark_named(alter, &action->names, marks).size > 0)
-        return diagnostics_error(alter->table.diagnostics, ER_DROP_PARTITION_NON_EXISTENT, "DROP");
+    enum status status = mark_whole(alter, &action->names, "DROP", marks);
+    if (status != STATUS_OK) return status;
     struct partition_definition *items = items_copy(alter, 0);
     uint32_t kept = 0;
     for (uint32_t i = 0; i < made->count; i++)
@@ -94,7 +106,7 @@ static enum status insert_partitions(struct ddl_alter *alter, const struct ast_p
 /* p4, p5 ..: the first numbers that are free. */
 static enum status add_counted(struct ddl_alter *alter, uint64_t count) {
     struct partitioning *made = &alter->table.partitioning->made;
-    if (count + made->count > PARTITION_COUNT_MAX)
+    if (count > (uint64_t)(PARTITION_COUNT_MAX - made->count))
         return refuse(alter, ER_TOO_MANY_PARTITIONS_ERROR);
     struct partition_definition *items = items_copy(alter, (uint32_t)count);
     for (uint32_t number = made->count; count > 0; number++) {
@@ -117,6 +129,9 @@ static enum status add_partitions(struct ddl_alter *alter, const struct ast_alte
     made->flags &= (uint8_t)~PARTITIONING_UNSAID;
     alter->needs_copy |= is_hashed(made);
     if (!has_list) return add_counted(alter, action->number);
+    uint32_t listed = action->partitions.items[0]->subpartitions.count;
+    if (made->sub != NULL && listed != 0 && listed != made->sub->count)
+        return refuse(alter, ER_ADD_PARTITION_SUBPART_ERROR);
     bool is_full =
         made->kind == PARTITION_BY_RANGE && made->items[made->count - 1].value_count == 0;
     if (is_full) return refuse(alter, ER_PARTITION_MAXVALUE_ERROR);
@@ -148,11 +163,10 @@ static bool bounds_are_same(const struct partition_definition *a,
 static enum status reorganize(struct ddl_alter *alter, const struct ast_alter *action) {
     struct partitioning *made = &alter->table.partitioning->made;
     uint8_t *marks = arena_alloc_zeroed(alter->table.arena, made->count);
-    uint32_t first = 0, count = action->names.count;
+    uint32_t width = partitioning_width(made), first = 0, count = action->names.count * width;
     if (count == 0) return refuse(alter, ER_REORG_NO_PARAM_ERROR);
-    if (mark_named(alter, &action->names, marks).size > 0)
-        return diagnostics_error(alter->table.diagnostics, ER_DROP_PARTITION_NON_EXISTENT,
-                                 "REORGANIZE");
+    enum status status = mark_whole(alter, &action->names, "REORGANIZE", marks);
+    if (status != STATUS_OK) return status;
     if (is_hashed(made) && count != action->partitions.count)
         return refuse(alter, ER_REORG_HASH_ONLY_ON_SAME_NO);
     while (!marks[first]) first++;
@@ -164,9 +178,10 @@ static enum status reorganize(struct ddl_alter *alter, const struct ast_alter *a
     made->count = (uint16_t)(made->count - count);
     bool is_at_end = first == made->count;
     alter->needs_copy = true;
-    enum status status = insert_partitions(alter, &action->partitions, first);
+    status = insert_partitions(alter, &action->partitions, first);
     if (status != STATUS_OK || made->kind != PARTITION_BY_RANGE || is_at_end) return status;
-    bool is_kept = bounds_are_same(&last, &made->items[first + action->partitions.count - 1]);
+    bool is_kept =
+        bounds_are_same(&last, &made->items[first + action->partitions.count * width - 1]);
     return is_kept ? STATUS_OK : refuse(alter, ER_REORG_OUTSIDE_RANGE);
 }
 
@@ -203,15 +218,11 @@ enum status ddl_partitions_alter(struct ddl_alter *alter, const struct ast_alter
 
 enum status ddl_partitions_check_column(const struct ddl_alter *alter, uint32_t place) {
     const struct ddl_table *table = &alter->table;
-    const struct ddl_partitioning *own = table->partitioning;
-    if (own == NULL) return STATUS_OK;
+    if (table->partitioning == NULL) return STATUS_OK;
     struct slice name = table->columns[place].name;
     uint8_t *only = arena_alloc_zeroed(table->arena, table->column_count);
     only[place] = 1;
-    bool is_named = own->expression.size > 0 && ddl_text_names(table, own->expression, only) >= 0;
-    for (uint32_t i = 0; own->expression.size == 0 && i < own->made.column_count; i++)
-        is_named |= slice_equal_nocase(own->names[i], name);
-    if (!is_named) return STATUS_OK;
+    if (!ddl_partitions_name(table, only)) return STATUS_OK;
     return diagnostics_error(table->diagnostics, ER_DEPENDENT_BY_PARTITION_FUNC,
                              ddl_text(table, name));
 }

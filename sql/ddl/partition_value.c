@@ -6,8 +6,7 @@
  *
  * Numbers are kept as they are, whatever the column can hold; text for a date as it was written,
  * because SHOW CREATE TABLE shows it. Order and equality are those of the keys that rows are placed
- * by
- * (row/partition.c), collations included.
+ * by (row/partition.c), collations included.
  */
 #include "row/convert.h"
 #include "sql/ddl/ddl.h"
@@ -61,7 +60,8 @@ static enum status take_column_value(const struct listing *list, uint32_t column
     const struct column_type *type = type_of(list, column);
     struct convert_options options = {0};
     struct value converted;
-    bool is_text = value->kind == VALUE_STRING, is_number = value_is_number(value);
+    bool is_text = value->kind == VALUE_STRING || value->kind == VALUE_BIT; /* 0xFF */
+    bool is_number = value_is_number(value);
     bool is_of_kind = column_kind_is_integer(type->kind) ? is_number : is_text;
     if (value_is_null(value)) return STATUS_OK;
     enum status status = is_of_kind
@@ -90,8 +90,9 @@ static enum status take_bound(const struct listing *list, const struct ast_exprs
     uint32_t column_count = list->partitioning->made.column_count;
     bool is_bare_max = row->count == 1 && row->items[0] == NULL;
     if (row->count != column_count && !(is_bare_max && !has_columns(list)))
-        return refuse(list->table, has_columns(list) ? ER_PARTITION_COLUMN_LIST_ERROR
-                                                     : ER_TOO_MANY_VALUES_ERROR);
+        return has_columns(list)
+                   ? refuse(list->table, ER_PARTITION_COLUMN_LIST_ERROR)
+                   : diagnostics_error(list->table->diagnostics, ER_TOO_MANY_VALUES_ERROR, "RANGE");
     struct value *values = arena_array(list->table->arena, struct value, column_count);
     for (uint32_t i = 0; i < row->count && row->items[i] != NULL; i++) {
         enum status status = take_value(list, row->items[i], i, &values[i]);
@@ -168,47 +169,86 @@ static enum status take_option(const struct listing *list, const struct ast_opti
     return STATUS_OK;
 }
 
-static enum status take_partition(const struct listing *list, struct partition_definition *out) {
-    const struct ast_partition *ast = list->ast;
+/* What partitions and subpartitions have alike: a name that has to be one, and options. */
+static enum status take_head(const struct listing *list, const struct ast_partition *ast,
+                             struct partition_definition *out) {
     struct ddl_table *table = list->table;
-    bool is_wrong = ast->name.size == 0 || ast->name.data[ast->name.size - 1] == ' ';
-    *out = (struct partition_definition){.name = arena_copy(table->arena, ast->name)};
-    if (is_wrong)
+    if (ast->name.size == 0 || ast->name.data[ast->name.size - 1] == ' ')
         return diagnostics_error(table->diagnostics, ER_WRONG_PARTITION_NAME,
                                  ddl_text(table, ast->name));
-    if (ast->subpartitions.count > 0)
-        return diagnostics_unsupported(table->diagnostics, "SUBPARTITION");
     enum status status = ddl_name_fits(table->session, ast->name);
     for (uint32_t i = 0; i < ast->options.count && status == STATUS_OK; i++)
         status = take_option(list, &ast->options.items[i], out);
-    return status == STATUS_OK ? take_values(list, out) : status;
+    return status;
+}
+
+/* `item` is its partition so far. Those that are not listed are p0sp0, p0sp1 .. */
+static enum status take_subpartition(const struct listing *list, uint32_t number,
+                                     struct partition_definition *item) {
+    const struct ast_partitions *listed = &list->ast->subpartitions;
+    struct ddl_table *table = list->table;
+    if (listed->count == 0) {
+        item->sub_name = slice_of_text(
+            arena_printf(table->arena, "%ssp%u", ddl_text(table, item->name), (unsigned)number));
+        return ddl_name_fits(table->session, item->sub_name);
+    }
+    list->partitioning->sub->made.flags &= (uint8_t) ~(PARTITIONING_COUNTED | PARTITIONING_UNSAID);
+    item->sub_name = arena_copy(table->arena, listed->items[number]->name);
+    return take_head(list, listed->items[number], item);
+}
+
+/* Into one item, or one for each subpartition. */
+static enum status take_partition(const struct listing *list, struct partition_definition *items) {
+    const struct partitioning *sub = list->partitioning->made.sub;
+    uint32_t listed = list->ast->subpartitions.count;
+    if (listed > 0 && sub == NULL) return refuse(list->table, ER_SUBPARTITION_ERROR);
+    if (listed > 0 && listed != sub->count)
+        return refuse(list->table, ER_PARTITION_WRONG_NO_SUBPART_ERROR);
+    struct partition_definition partition = {.name =
+                                                 arena_copy(list->table->arena, list->ast->name)};
+    enum status status = take_head(list, list->ast, &partition);
+    if (status == STATUS_OK) status = take_values(list, &partition);
+    items[0] = partition;
+    for (uint32_t i = 0; sub != NULL && i < sub->count && status == STATUS_OK; i++) {
+        items[i] = partition;
+        status = take_subpartition(list, i, &items[i]);
+    }
+    return status;
 }
 
 enum status ddl_partitions_make(struct ddl_table *table, const struct ast_partitions *ast,
                                 struct ddl_partitioning *partitioning) {
-    if (ast->count > PARTITION_COUNT_MAX) return refuse(table, ER_TOO_MANY_PARTITIONS_ERROR);
+    size_t width = partitioning_width(&partitioning->made), count = ast->count * width;
+    if (count > PARTITION_COUNT_MAX) return refuse(table, ER_TOO_MANY_PARTITIONS_ERROR);
     struct partition_definition *items =
-        arena_array(table->arena, struct partition_definition, ast->count);
+        arena_array(table->arena, struct partition_definition, count);
     for (uint32_t i = 0; i < ast->count; i++) {
         const struct listing list = {table, partitioning, ast->items[i], i + 1 == ast->count};
-        enum status status = take_partition(&list, &items[i]);
+        enum status status = take_partition(&list, &items[i * width]);
         if (status != STATUS_OK) return status;
     }
     partitioning->made.items = items;
-    partitioning->made.count = (uint16_t)ast->count;
+    partitioning->made.count = (uint16_t)count;
     return STATUS_OK;
 }
 
 /* ---- all of them ---- */
 
+static enum status same_name(const struct ddl_table *table, struct slice name) {
+    return diagnostics_error(table->diagnostics, ER_SAME_NAME_PARTITION, ddl_text(table, name));
+}
+
+/* Each name leads to its own partition or subpartition, and to no other. */
 static enum status check_names(const struct ddl_table *table,
                                const struct partitioning *partitioning) {
-    for (uint32_t i = 1; i < partitioning->count; i++) {
-        const struct partitioning before = {.count = (uint16_t)i, .items = partitioning->items};
-        if (partition_find(&before, partitioning->items[i].name) != PARTITION_NONE)
-            return diagnostics_error(table->diagnostics, ER_SAME_NAME_PARTITION,
-                                     ddl_text(table, partitioning->items[i].name));
-    }
+    const struct partition_definition *items = partitioning->items;
+    for (uint32_t i = 0; i < partitioning->count; i += partitioning_width(partitioning))
+        if (partition_find(partitioning, items[i].name) != (int32_t)i ||
+            partition_find_sub(partitioning, items[i].name) != PARTITION_NONE)
+            return same_name(table, items[i].name);
+    for (uint32_t i = 0; partitioning->sub != NULL && i < partitioning->count; i++)
+        if (partition_find_sub(partitioning, items[i].sub_name) != (int32_t)i)
+            return same_name(table, items[i].sub_name);
     return STATUS_OK;
 }
 
@@ -227,9 +267,8 @@ static const struct partition_rule *rule_of(struct ddl_table *table,
     struct partitioning *own = arena_new(table->arena, struct partitioning);
     *own = partitioning->made;
     own->columns = columns;
-    const struct table_definition definition = {.partitioning = own};
-    return partition_rule_of(&definition, row_layout_of_types(types, count, table->arena),
-                             table->arena);
+    return partition_rule_of_level(own, row_layout_of_types(types, count, table->arena),
+                                   table->arena);
 }
 
 enum status ddl_partitions_check(struct ddl_table *table,

@@ -194,14 +194,14 @@ static struct index_definition *sorted_indexes(const struct ddl_table *table) {
     return sorted;
 }
 
-/* Expressions that a key has get their places behind the named columns; then the one that chooses a
- * partition. Its place. */
-static uint16_t place_expressions(const struct ddl_table *table, struct index_definition *indexes,
-                                  struct table_definition *definition) {
+/* Expressions that a key has get their places behind the named columns; then those that choose a
+ * partition. */
+static void place_expressions(const struct ddl_table *table, struct index_definition *indexes,
+                              struct table_definition *definition) {
     uint32_t named = table->column_count, count = named;
     struct column_definition *columns =
         arena_array(table->arena, struct column_definition, named + table->expression_count);
-    uint16_t *places = arena_array(table->arena, uint16_t, table->expression_count + 1);
+    uint16_t *places = arena_array(table->arena, uint16_t, table->expression_count);
     memcpy(columns, table->columns, named * sizeof *columns);
     for (uint32_t i = 1; i <= table->index_count; i++) {
         if (!ddl_index_has_expression(&indexes[i])) continue;
@@ -219,17 +219,16 @@ static uint16_t place_expressions(const struct ddl_table *table, struct index_de
         }
         indexes[i].parts = parts;
     }
-    const struct ddl_partitioning *partitioning = table->partitioning;
-    uint16_t *chooser = &places[table->expression_count];
-    if (partitioning != NULL && partitioning->expression.size > 0)
-        chooser = &places[partitioning->number];
-    if (*chooser == 0 && partitioning != NULL && partitioning->expression.size > 0) {
-        *chooser = (uint16_t)count;
-        columns[count++] = table->expressions[partitioning->number];
+    for (struct ddl_partitioning *level = table->partitioning; level != NULL; level = level->sub) {
+        if (level->expression.size == 0) continue;
+        if (places[level->number] == 0) {
+            places[level->number] = (uint16_t)count;
+            columns[count++] = table->expressions[level->number];
+        }
+        level->place = places[level->number];
     }
     definition->columns = columns;
     definition->column_count = (uint16_t)count;
-    return *chooser;
 }
 
 enum status ddl_table_finish(struct ddl_table *table, struct table_definition **definition_out) {
@@ -252,8 +251,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
     *definition = table->definition;
     definition->columns = table->columns;
     definition->column_count = (uint16_t)table->column_count;
-    uint16_t chooser = 0;
-    if (table->expression_count > 0) chooser = place_expressions(table, indexes, definition);
+    if (table->expression_count > 0) place_expressions(table, indexes, definition);
     indexes[0] = table->primary;
     definition->indexes = has_primary ? indexes : indexes + 1;
     definition->index_count = (uint16_t)(table->index_count + (has_primary ? 1u : 0u));
@@ -263,7 +261,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
         table_add_row_id(definition, table->arena);
     status = ddl_checks_finish(table, definition);
     if (status == STATUS_OK) status = ddl_references_finish(table, definition);
-    if (status == STATUS_OK) status = ddl_partitions_finish(table, chooser, definition);
+    if (status == STATUS_OK) status = ddl_partitions_finish(table, definition);
     if (status != STATUS_OK) return status;
     if (table_check(definition) != STATUS_OK)
         return diagnostics_unsupported(table->diagnostics, "a table definition like this");

@@ -10,6 +10,8 @@
  *       "February 0". So days are counted from the first of the month.
  *   (PARTITION-CHOICE-2) Dates like 2024-00-00 have no day number: TO_DAYS() is NULL, and the
  *       partition that has NULL is read as well.
+ *
+ * Partitions and subpartitions are chosen apart: the same subpartitions are read of each partition.
  */
 #include "row/convert.h"
 #include "row/temporal.h"
@@ -21,17 +23,30 @@
 
 struct moment {
     uint32_t year, month, day;
-    int64_t second; /* of the day */
+    int64_t second; /* of the day; of a TIMESTAMP, which has no date here, since 1970 */
     bool is_whole;  /* the second has just begun */
 };
 
-/* The date whose key, or the beginning of one, the bytes are. */
+/* The number whose key, or the beginning of one, the bytes are. */
+static uint64_t number_of_key(const struct column_type *type, struct slice key, uint32_t width) {
+    uint64_t number = 0;
+    if (column_type_is_nullable(type) && key.size > 0) key = slice_part(key, 1, key.size);
+    for (uint32_t i = 0; i < width; i++) number = number << 8 | (i < key.size ? key.data[i] : 0);
+    return number;
+}
+
+static struct moment moment_of_timestamp(const struct column_type *type, struct slice key) {
+    uint64_t ticks = number_of_key(type, key, type->scale == 0 ? 4 : 8);
+    uint64_t per_second = type->scale == 0 ? 1 : 1000000;
+    return (struct moment){.second = (int64_t)(ticks / per_second),
+                           .is_whole = ticks % per_second == 0};
+}
+
 static struct moment moment_of_key(const struct column_type *type, struct slice key) {
+    if (type->kind == COLUMN_TIMESTAMP) return moment_of_timestamp(type, key);
     uint32_t shift = type->kind == COLUMN_DATE ? 41 : type->scale == 0 ? 24 : 0;
     uint32_t width = type->kind == COLUMN_DATE ? 3 : type->scale == 0 ? 5 : 8;
-    uint64_t packed = 0;
-    if (column_type_is_nullable(type) && key.size > 0) key = slice_part(key, 1, key.size);
-    for (uint32_t i = 0; i < width; i++) packed = packed << 8 | (i < key.size ? key.data[i] : 0);
+    uint64_t packed = number_of_key(type, key, width);
     struct date_time t = temporal_unpack((int64_t)(packed << shift));
     return (struct moment){t.year, t.month, t.day,
                            (int64_t)t.hour * 3600 + (int64_t)t.minute * 60 + t.second,
@@ -45,6 +60,7 @@ static int64_t day_of(const struct moment *moment) {
 }
 
 static int64_t lowest(enum plan_monotone monotone, const struct moment *moment) {
+    if (monotone == MONOTONE_EPOCH) return moment->second;
     if (monotone == MONOTONE_YEAR) return moment->year;
     int64_t day = day_of(moment);
     return monotone == MONOTONE_DAYS ? day : day * SECONDS_A_DAY + moment->second;
@@ -52,6 +68,7 @@ static int64_t lowest(enum plan_monotone monotone, const struct moment *moment) 
 
 /* The greatest number of a date before this one. */
 static int64_t highest(enum plan_monotone monotone, const struct moment *moment) {
+    if (monotone == MONOTONE_EPOCH) return moment->second - moment->is_whole;
     bool begins_day = moment->second == 0 && moment->is_whole;
     bool begins_year = begins_day && moment->month <= 1 && moment->day <= 1;
     if (monotone == MONOTONE_YEAR) return (int64_t)moment->year - begins_year;
@@ -65,7 +82,7 @@ static int64_t highest(enum plan_monotone monotone, const struct moment *moment)
 /* What is to be marked, for one scan. */
 struct choice {
     const struct partition_rule *rule;
-    const struct plan_partitions *plan;
+    const struct plan_pruning *plan;
     struct arena *arena;
     uint8_t *marks;
 };
@@ -123,7 +140,8 @@ static void mark_positions(const struct choice *choice, const struct access_list
         else
             mark_range(choice, position->lower, list->kind == ACCESS_POINT ? NULL : &upper);
     }
-    bool has_null = monotone > MONOTONE_YEAR && list->count > 0; /* PARTITION-CHOICE-2 */
+    bool counts_days = monotone == MONOTONE_DAYS || monotone == MONOTONE_SECONDS;
+    bool has_null = counts_days && list->count > 0; /* PARTITION-CHOICE-2 */
     if (has_null && key_of_number(choice, value_null(), &null_key))
         mark_range(choice, null_key, NULL);
 }
@@ -135,18 +153,41 @@ static void keep_named(const struct partition_set *named, uint32_t count, struct
     for (uint32_t i = 0; i < count; i++) marks[i] &= is_named[i];
 }
 
+/* What one rule leaves. */
+static enum status mark_level(struct execution *execution, struct choice *choice) {
+    struct access_list list;
+    uint32_t count = choice->rule->partitioning->count;
+    choice->marks = arena_alloc(choice->arena, count);
+    memset(choice->marks, choice->plan->path == NULL, count);
+    if (choice->plan->path == NULL) return STATUS_OK;
+    enum status status = access_find(choice->plan->path, execution->eval, choice->arena, &list);
+    if (status == STATUS_OK) mark_positions(choice, &list);
+    return status;
+}
+
+/* A partition's mark becomes those of its subpartitions. */
+static enum status mark_subpartitions(struct execution *execution, const struct choice *choice,
+                                      const struct plan_pruning *plan) {
+    struct choice sub = {.rule = choice->rule->sub, .plan = plan, .arena = choice->arena};
+    uint32_t width = sub.rule->partitioning->count;
+    enum status status = mark_level(execution, &sub);
+    for (uint32_t i = 0; i < choice->rule->partitioning->count; i += width)
+        if (choice->marks[i]) memcpy(choice->marks + i, sub.marks, width);
+    return status;
+}
+
 enum status exec_partitions(struct execution *execution, const struct bound_table *table,
                             const struct plan_partitions *plan, struct arena *arena,
                             const struct partition_set **out) {
-    struct access_list list;
     *out = table->partitions;
     if (plan == NULL) return STATUS_OK;
     const struct partition_rule *rule = table->base->partitions;
     uint32_t count = rule->partitioning->count;
-    struct choice choice = {rule, plan, arena, arena_alloc_zeroed(arena, count)};
-    enum status status = access_find(plan->path, execution->eval, arena, &list);
+    struct choice choice = {.rule = rule, .plan = &plan->partitions, .arena = arena};
+    enum status status = mark_level(execution, &choice);
+    if (status == STATUS_OK && rule->sub != NULL)
+        status = mark_subpartitions(execution, &choice, &plan->subpartitions);
     if (status != STATUS_OK) return status;
-    mark_positions(&choice, &list);
     if (table->partitions != NULL) keep_named(table->partitions, count, arena, choice.marks);
     struct partition_set *set = arena_new(arena, struct partition_set);
     *set = partition_set_of(rule->partitioning, choice.marks, arena);

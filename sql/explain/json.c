@@ -122,7 +122,9 @@ static void print_partitions(struct report *report, const struct plan_scan *scan
     const struct partitioning *partitioning = scan->bound->base->partitions->partitioning;
     begin(report, "partitions", '[');
     for (uint32_t i = 0; i < set->count; i++)
-        put_text(report, NULL, partitioning->items[set->places[i]].name);
+        put_text(
+            report, NULL,
+            partition_full_name(&partitioning->items[set->places[i]], report->execution->arena));
     end(report, ']');
 }
 

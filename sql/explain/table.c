@@ -75,7 +75,8 @@ static enum status partition_names(struct table_list *list, const struct plan_sc
     const struct partitioning *partitioning = scan->bound->base->partitions->partitioning;
     for (uint32_t i = 0; i < set->count; i++) {
         if (i > 0) buffer_append_byte(&names, ',');
-        buffer_append(&names, partitioning->items[set->places[i]].name);
+        buffer_append(&names,
+                      partition_full_name(&partitioning->items[set->places[i]], execution->arena));
     }
     if (set->count > 0) *out = explain_text(buffer_slice(&names));
     return STATUS_OK;

@@ -91,7 +91,7 @@ struct access_ranges {
 struct access_input {
     struct arena *arena, *sets;
     const struct bound_table *table;
-    const struct table *base; /* whose indexes are asked; the table's own, or partition_index */
+    const struct table *base; /* whose indexes are asked; the table's own, or partition.c's */
     struct expr **conjuncts;
     uint32_t conjunct_count;
     /* Which slots have values before this table is read (outer tables): bounds may read these. */

@@ -30,10 +30,7 @@ static bool column_is_plain(const struct table_definition *table, uint32_t colum
         bool is_of_shards = index->kind == INDEX_ORDERED && !index_is_multi_valued(index);
         if (!is_of_shards && index_has_column(index, column)) return false;
     }
-    const struct partitioning *partitioning = table->partitioning;
-    for (uint32_t i = 0; partitioning != NULL && i < partitioning->column_count; i++)
-        if (partitioning->columns[i] == column) return false;
-    return true;
+    return !partitioning_has_column(table->partitioning, column);
 }
 
 /* Foreign keys are the front end's affair (dml/reference.c). A parent's keys are unique

@@ -52,15 +52,19 @@ struct plan_sieve {
 /* What is read of one base table, and how. */
 /* What conditions say of the columns that choose a row's partition (plan/partition.c). */
 enum plan_monotone {
-    MONOTONE_NOT, /* the path is about partition_index */
+    MONOTONE_NOT, /* the path is about these columns */
     /* it is about a column, of which the partitions' expression is this, which never falls */
     MONOTONE_YEAR,
     MONOTONE_DAYS,
     MONOTONE_SECONDS,
+    MONOTONE_EPOCH, /* UNIX_TIMESTAMP */
+};
+struct plan_pruning {
+    const struct access_path *path; /* NULL: they say nothing */
+    enum plan_monotone monotone;
 };
 struct plan_partitions {
-    const struct access_path *path;
-    enum plan_monotone monotone;
+    struct plan_pruning partitions, subpartitions;
 };
 
 struct plan_scan {

@@ -205,8 +205,10 @@ static enum status maintain_partitions(struct session *session, const struct ast
     if (status != STATUS_OK) return status;
     if (table->partitions == NULL)
         return diagnostics_error(session->frame->diagnostics, ER_PARTITION_MGMT_ON_NONPARTITIONED);
+    const struct partitioning *partitioning = table->partitions->partitioning;
+    uint8_t *marks = arena_alloc(session->frame->arena, partitioning->count);
     for (uint32_t i = 0; i < action->names.count; i++)
-        if (partition_find(table->partitions->partitioning, action->names.items[i]) < 0)
+        if (!partition_mark_name(partitioning, action->names.items[i], marks))
             return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_PARTITION,
                                      arena_text(session->frame->arena, action->names.items[i]),
                                      arena_text(session->frame->arena, name->object));
@@ -228,16 +230,18 @@ enum status alter_table_run(struct session *session, const struct ast_statement 
 }
 
 /* Space is given back by itself, so for OPTIMIZE there is nothing to be done, and what is told is
- * true. */
+ * true. No row is ever in a wrong partition, which is all that REPAIR mends of an InnoDB table: it
+ * checks. */
 enum status maintain_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_maintain *maintain = statement->maintain;
     const struct maintenance what = {.op = statement->kind == AST_ANALYZE_TABLE    ? "analyze"
                                            : statement->kind == AST_OPTIMIZE_TABLE ? "optimize"
                                            : statement->kind == AST_CHECK_TABLE    ? "check"
-                                                                                   : NULL,
-                                     .checks = statement->kind == AST_CHECK_TABLE,
+                                                                                   : "repair",
+                                     .checks = statement->kind == AST_CHECK_TABLE ||
+                                               statement->kind == AST_REPAIR_TABLE,
                                      .counts = statement->kind == AST_ANALYZE_TABLE};
-    if (what.op == NULL || maintain->update_histogram || maintain->drop_histogram)
+    if (maintain->update_histogram || maintain->drop_histogram)
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < maintain->tables.count && status == STATUS_OK; i++) {

@@ -121,3 +121,29 @@ Test(partition, the_shards_have_a_table_of_each_and_of_its_unique_keys) {
     cr_assert(!table_next_stored(read, &stored));
     fixture_close(&fixture);
 }
+
+Test(partition, subpartitions_are_read_back_and_have_to_be_even) {
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    struct partitioning partitioning = ranges(arena);
+    struct partitioning sub = {.column_count = 1, .columns = &column_k, .count = 2};
+    struct partition_definition items[6];
+    for (uint32_t i = 0; i < 6; i++) {
+        items[i] = partitioning.items[i / 2];
+        items[i].sub_name = slice_of_text(arena_printf(arena, "s%u", (unsigned)i));
+    }
+    partitioning = (struct partitioning){PARTITION_BY_RANGE, 0, 1, &column_k, 6, items, &sub};
+    struct table_definition *table = table_sample(arena), *read;
+    table->partitioning = &partitioning;
+    struct buffer bytes = buffer_of(arena);
+    table_encode(table, &bytes);
+    for (size_t size = 0; size < bytes.size; size++)
+        cr_assert_eq(table_decode(slice_of(bytes.data, size), arena, &read), STATUS_CORRUPT);
+    cr_assert_eq(table_decode(buffer_slice(&bytes), arena, &read), STATUS_OK);
+    cr_assert_eq(partition_find_sub(read->partitioning, SLICE_LITERAL("s3")), 3);
+    cr_assert(slice_equal(read->partitioning->items[3].name, items[2].name));
+    cr_assert_eq(read->partitioning->items[3].values[0].i, items[2].values[0].i);
+    sub.count = 4;
+    cr_assert_eq(table_check(table), STATUS_INVALID);
+    fixture_close(&fixture);
+}

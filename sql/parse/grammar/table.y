@@ -250,7 +250,9 @@ partition_count(A) ::= PARTITIONS number(N). { A = N == 0 ? AST_NO_PARTITIONS : 
 %type subpartitioning {struct ast_partition_method *}
 subpartitioning(A) ::= . { A = NULL; }
 subpartitioning(A) ::= SUBPARTITION BY hash_method(M). { A = M; }
-subpartitioning(A) ::= SUBPARTITION BY hash_method(M) SUBPARTITIONS number(N). { A = M; A->count = N; }
+subpartitioning(A) ::= SUBPARTITION BY hash_method(M) SUBPARTITIONS number(N). {
+    A = M;
+    A->count = N == 0 ? AST_NO_PARTITIONS : N; }
 %type partition_list_opt {struct ast_partitions *}
 partition_list_opt(A) ::= . [LOWEST] { A = build_new(p, struct ast_partitions); }
 partition_list_opt(A) ::= LP partition_list(L) RP. { A = L; }
