@@ -416,7 +416,9 @@ enum status value_to_uint(const struct value *value, uint64_t *out) {
 
 /* kind u8 | scale u8 | by kind: nothing, u64, 32 bytes of a large decimal, or collation u16 and
  * bytes. A decimal's sign and form are in the high bits of its scale byte. */
-#define CODE_DECIMAL_SPARE    0x20
+#define CODE_DECIMAL_SPARE 0x20
+#define ANY_DATE_US_MAX    (INT64_C(10000) * 366 * US_PER_DAY) /* from 1970 */
+
 #define CODE_DECIMAL_LARGE    0x40
 #define CODE_DECIMAL_NEGATIVE 0x80
 
@@ -487,8 +489,9 @@ static bool decoded_legal(const struct value *value) {
     case VALUE_DATETIME: return temporal_packed_valid(value->i) && value->scale <= FSP_MAX;
     case VALUE_TIME:
         return value->i >= -TIME_US_MAX && value->i <= TIME_US_MAX && value->scale <= FSP_MAX;
-    case VALUE_TIMESTAMP:
-        return value->i >= 0 && value->i <= TIMESTAMP_US_MAX && value->scale <= FSP_MAX;
+    case VALUE_TIMESTAMP: /* a column is compared with any date, not only those that it holds */
+        return value->i >= -ANY_DATE_US_MAX && value->i <= ANY_DATE_US_MAX &&
+               value->scale <= FSP_MAX;
     case VALUE_YEAR: return value->u == 0 || (value->u >= 1901 && value->u <= 2155);
     case VALUE_DECIMAL:
         return value->i > -INLINE_DECIMAL_LIMIT && value->i < INLINE_DECIMAL_LIMIT &&

@@ -235,6 +235,23 @@ static void keep_places(struct binder *binder, const struct bound_query *query) 
     }
 }
 
+/* From one TIMESTAMP column into another as it is stored: in autumn an hour comes twice. */
+static void keep_moments(struct binder *binder, const struct bound_insert *insert) {
+    struct bound_select *select =
+        insert->query->arm_count == 1 ? insert->query->arms[0].select : NULL;
+    const struct column_definition *columns = insert->table->base->definition->columns;
+    bool is_plain = select != NULL && !select->is_distinct && !select->is_grouped;
+    for (uint32_t i = 0; is_plain && i < select->item_count; i++) {
+        const struct expr *expr = select->items[i].expr;
+        bool is_stored = expr->kind == EXPR_COLUMN && expr->eval == expr_eval_timestamp;
+        if (!is_stored || columns[insert->columns[i]].type.kind != COLUMN_TIMESTAMP) continue;
+        struct expr *moment = arena_new(binder->arena, struct expr);
+        *moment = *expr;
+        moment->eval = expr_eval_slot;
+        select->items[i].expr = moment;
+    }
+}
+
 static enum status bind_source(struct binder *binder, const struct ast_insert *ast,
                                struct bound_insert *insert) {
     struct query_context context = {0};
@@ -242,6 +259,7 @@ static enum status bind_source(struct binder *binder, const struct ast_insert *a
     if (status != STATUS_OK) return status;
     keep_places(binder, insert->query);
     if (insert->query->column_count != insert->column_count) return tell_value_count(binder, 1);
+    keep_moments(binder, insert);
     static const struct expr selected = {.kind = EXPR_COLUMN};
     for (uint32_t i = 0; i < insert->column_count && status == STATUS_OK; i++)
         status = bind_check_generated(binder, insert->table, insert->columns[i], &selected);

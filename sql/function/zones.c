@@ -6,6 +6,7 @@
  */
 #include "sql/function/private.h"
 
+#include "sql/expr/node.h"
 #include "sql/expr/timezone.h"
 
 #define UNIX_SECONDS_MAX INT64_C(32536771199)
@@ -90,9 +91,14 @@ static enum status eval_unix(const struct expr *expr, struct eval_context *conte
         *out = value_of_int(context->now_epoch_us / US_PER_SECOND);
         return STATUS_OK;
     }
+    const struct expr *arg = expr->args[0];
+    if (arg->eval == expr_eval_timestamp && context->slots[arg->slot].kind == VALUE_TIMESTAMP) {
+        /* Not by way of the clock, which shows an hour twice in autumn. */
+        *out = seconds_of(expr, context, context->slots[arg->slot].i);
+        return STATUS_OK;
+    }
     *out = value_null();
-    enum status status =
-        function_read_moment(expr->args[0], context, DATE_AS_IT_IS, &moment, &is_null);
+    enum status status = function_read_moment(arg, context, DATE_AS_IT_IS, &moment, &is_null);
     if (status != STATUS_OK || is_null) return status;
     struct date_time t = temporal_unpack(moment.packed);
     int64_t us = 0;

@@ -12,7 +12,8 @@
  *                                    the binder makes of these
  *
  *   (ACCESS-4) Only a bare column on one side counts: a cast column would not keep the index's
- *       order. Text must be compared in the column's own collation.
+ *       order. Text must be compared in the column's own collation, a TIMESTAMP in UTC, as it is
+ *       beside constants (expr/coerce.c).
  *   (ACCESS-5) Of several conjuncts about one part, points win over ranges; two half-open ranges
  *       are joined into one. What is not taken stays a filter.
  *   (ACCESS-6) A multi-valued index serves only where its array is searched: a row with an empty
@@ -23,6 +24,7 @@
 #include "row/text/collation.h"
 #include "sql/expr/full_text.h"
 #include "sql/expr/json_array_key.h"
+#include "sql/expr/node.h"
 #include "sql/plan/cost.h"
 
 /* ---- one conjunct ---- */
@@ -51,7 +53,8 @@ static bool is_known(const struct expr *expr, const struct access_input *input) 
 
 /* ACCESS-4 */
 static bool keeps_order(const struct expr *comparison, const struct expr *column) {
-    if (column->type.kind == COLUMN_TIMESTAMP || column->type.kind == COLUMN_JSON) return false;
+    if (column->type.kind == COLUMN_TIMESTAMP) return column->eval == expr_eval_slot;
+    if (column->type.kind == COLUMN_JSON) return false;
     if (column->type.kind == COLUMN_ENUM || column->type.kind == COLUMN_SET) return false;
     if (!column_kind_is_text(column->type.kind)) return true;
     return comparison->collation == column->type.collation;

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "row/convert.h"
+#include "row/temporal.h"
 #include "sql/expr/full_text.h"
 #include "sql/expr/json_array_key.h"
 #include "sql/plan/access.h"
@@ -54,6 +55,15 @@ struct bound {
     bool is_null;
 };
 
+/* The next one that the column can hold; a conversion makes zero of what is out of range. */
+static struct bound bound_of_timestamp(int64_t asked_us, uint8_t scale) {
+    int64_t us = MIN(MAX(asked_us, (int64_t)0), (int64_t)TIMESTAMP_US_MAX), unit = 1;
+    for (uint32_t i = scale; i < FSP_MAX; i++) unit *= 10;
+    us -= us % unit;
+    return (struct bound){.value = value_of_temporal(VALUE_TIMESTAMP, us, scale),
+                          .moved = (us > asked_us) - (us < asked_us)};
+}
+
 /* ACCESS-POSITIONS-2 */
 static enum status bound_eval(struct maker *maker, const struct expr *expr, uint32_t part,
                               struct bound *out) {
@@ -67,6 +77,10 @@ static enum status bound_eval(struct maker *maker, const struct expr *expr, uint
                                       .now_epoch_us = maker->context->now_epoch_us};
     if (value_fits(&asked, type)) {
         out->value = asked;
+        return STATUS_OK;
+    }
+    if (asked.kind == VALUE_TIMESTAMP && type->kind == COLUMN_TIMESTAMP) {
+        *out = bound_of_timestamp(asked.i, type->scale);
         return STATUS_OK;
     }
     struct column_type wide = *type;

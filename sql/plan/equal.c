@@ -4,7 +4,8 @@
  *   a.x = b.x AND a.x = 5       also  b.x = 5: an index of b may know
  *
  *   (EQUAL-1) Only columns of one type and collation: then = is transitive, and the comparison of
- *       two is that of two others.
+ *       two is that of two others. Not TIMESTAMPs: two are compared by the session's clock, one
+ *       and a constant in UTC.
  *   (EQUAL-2) What follows says nothing new about how many rows there will be: join_order.c counts
  *       what is equal as one class, and no equality that constants on both sides decide.
  */
@@ -24,7 +25,8 @@ static bool is_same_type(const struct expr *a, const struct expr *b) {
     const uint32_t sign = COLUMN_UNSIGNED;
     return x->kind == y->kind && x->collation == y->collation && x->scale == y->scale &&
            x->length == y->length && (x->flags & sign) == (y->flags & sign) &&
-           x->kind != COLUMN_ENUM && x->kind != COLUMN_SET && x->kind != COLUMN_JSON;
+           x->kind != COLUMN_ENUM && x->kind != COLUMN_SET && x->kind != COLUMN_JSON &&
+           x->kind != COLUMN_TIMESTAMP;
 }
 
 static bool is_column(const struct expr *expr) { return expr->kind == EXPR_COLUMN; }

@@ -88,16 +88,31 @@ def primary(chance):
 
 
 def division(chance, fields_):
+    """Half of the ranges have subpartitions."""
+    key, text = partitions(chance, fields_)
+    if " RANGE " not in text or chance.random() < 0.5:
+        return key, text
+    ways = ["HASH (id)", "LINEAR HASH (id DIV 2)", "KEY (id)"]
+    for field in fields_ if "PRIMARY" not in key else ():
+        ways += [f"KEY ({field.name})"] * field.type.startswith(("INT", "BIGINT", "VARCHAR", "DATE"))
+        ways += [f"HASH (TO_DAYS({field.name}))"] * field.type.startswith("DATE")
+    return key, text.replace(" (PARTITION a", f" SUBPARTITION BY {chance.choice(ways)} SUBPARTITIONS 3 (PARTITION a")
+
+
+def partitions(chance, fields_):
     """PARTITION BY, and the key that it leaves: a unique one would have to have its column."""
     by_id = [" HASH (id) PARTITIONS 3", " KEY (id) PARTITIONS 5", " LINEAR HASH (id) PARTITIONS 3"]
     by_id.append(" RANGE (id) (PARTITION a VALUES LESS THAN (4), PARTITION b VALUES LESS THAN (9), PARTITION c VALUES LESS THAN MAXVALUE)")
     field, way = chance.choice(fields_), chance.randrange(4)
     dated, bound = field.type.startswith("DATE"), chance.choice([text for text in field.stored if text != "NULL"])
+    last = "PARTITION z VALUES LESS THAN"
+    if field.type.startswith("TIMESTAMP"):
+        seconds, limit = (f"FLOOR(UNIX_TIMESTAMP({each}))" for each in (field.name, bound))
+        return ", KEY (id)", f" PARTITION BY RANGE ({seconds}) (PARTITION a VALUES LESS THAN ({limit}), {last} MAXVALUE)"
     if way == 0 or not (dated or field.type.startswith(("INT", "BIGINT", "VARCHAR"))):
         return primary(chance), " PARTITION BY" + chance.choice(by_id)
     if way == 1:
         return ", KEY (id)", f" PARTITION BY KEY ({field.name}) PARTITIONS 3"
-    last = "PARTITION z VALUES LESS THAN"
     if way == 2 and dated:
         number = chance.choice(("YEAR", "TO_DAYS"))
         return ", KEY (id)", (
