@@ -146,7 +146,7 @@ void local_table_rename(struct locals *locals, const struct table *table, struct
 const struct table *local_table_find(const struct locals *locals, struct slice database,
                                      struct slice name);
 
-/* A REBUILD_TABLE under way: its new table waits for the old one's rows. */
+/* A REBUILD_TABLE or EXCHANGE_PARTITION under way: its new table waits for rows. */
 struct ddl_copying {
     uint64_t nonce;
     uint32_t copy_id; /* of the new table; it is in the newest dictionary, hidden */
@@ -172,8 +172,10 @@ struct ddl_change {
     uint32_t wait_s;       /* for others' changes, transactions and statements; 0: without an end */
     const struct table_definition *definition; /* CREATE and ALTER TABLE; ids of new indexes 0 */
     struct slice object;                       /* PUT_OBJECT, CREATE_DATABASE */
+    uint32_t partitioned_id;                   /* EXCHANGE_PARTITION: with that table's */
+    uint16_t partition;                        /* partition at this place */
     uint32_t based_on;                         /* schema version that was looked at */
-    struct ddl_copying *copying;               /* REBUILD_TABLE: filled in with BUSY */
+    struct ddl_copying *copying;               /* REBUILD, EXCHANGE: filled in with BUSY */
     struct schema *held; /* released once the change is sent: no change passes a version that
                             somebody holds (V3). NULL: the caller holds none */
 };

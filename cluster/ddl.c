@@ -24,7 +24,11 @@ static struct slice ddl_definition(const struct ddl_change *change, struct arena
                                            moved.object};
         pack_rename(&bytes, &packed);
     }
-    if (change->rename_count > 0) return buffer_slice(&bytes);
+    if (change->kind == DDL_EXCHANGE_PARTITION) {
+        pack_u32(&bytes, change->partitioned_id);
+        pack_u16(&bytes, change->partition);
+    }
+    if (bytes.size > 0) return buffer_slice(&bytes);
     if (change->definition == NULL) return arena_copy(arena, change->object);
     table_encode(change->definition, &bytes);
     return buffer_slice(&bytes);
@@ -87,7 +91,6 @@ static bool ddl_is_cancelled(struct waiter *waiter, enum cancel_cause *cause_io)
 /* Asks, fills when it is asked to, and asks again. BUSY: rows are to be copied. */
 static enum status ddl_run(struct cluster *cluster, struct waiter *waiter, struct ddl *ddl,
                            struct ddl_done *done_out) {
-    bool is_copy = ddl->ddl_kind == DDL_REBUILD_TABLE;
     enum cancel_cause cause = CANCEL_NOT;
     enum status status;
     while (true) {
@@ -97,7 +100,7 @@ static enum status ddl_run(struct cluster *cluster, struct waiter *waiter, struc
             continue;
         }
         if (status != STATUS_OK || done_out->status != STATUS_BUSY) break;
-        if (is_copy && ddl->ddl_kind == DDL_REBUILD_TABLE) break;
+        if (ddl->ddl_kind == DDL_REBUILD_TABLE || ddl->ddl_kind == DDL_EXCHANGE_PARTITION) break;
         if (ddl->ddl_kind == DDL_UNFILLABLE) continue;
         status = ddl_fill(cluster, waiter, done_out->table_id);
         if (status == STATUS_CANCELLED && !ddl_is_cancelled(waiter, &cause)) break;

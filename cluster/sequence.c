@@ -10,6 +10,7 @@
  *   - An explicit value that another daemon took out of our range raises the system's counter
  *       alone: whoever comes upon it drops the rest of the range.
  *   (SEQUENCE-3) A counter's name in SEQUENCE is the table's id, for row ids with the top bit set.
+ *       A partition that is filled as a table of its own draws from its table's counters.
  *   (SEQUENCE-4) What is left of a range stays when the next one follows it at once: while nobody
  *       else draws, the values of a long INSERT .. SELECT have no gaps.
  */
@@ -30,7 +31,8 @@ struct counter {
 };
 
 static uint32_t sequence_name(const struct table *table, enum sequence_kind kind) {
-    uint32_t id = (uint32_t)table->definition->id;
+    const struct table_definition *own = table->definition;
+    uint32_t id = (uint32_t)(own->base_table_id != 0 ? own->base_table_id : own->id);
     CHECK((id & ROW_ID_BIT) == 0);
     return kind == SEQUENCE_ROW_ID ? id | ROW_ID_BIT : id; /* SEQUENCE-3 */
 }

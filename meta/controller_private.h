@@ -114,10 +114,11 @@ enum job_phase {
 };
 /* Where a job of some kinds is; each step has its phases. */
 enum job_step {
-    ALTER_BACK = 4,     /* what some shards have taken goes back (JOB-4) */
-    REBUILD_FREEZE = 1, /* the old table becomes read only */
-    REBUILD_COPY = 2,   /* nobody writes to it any more; the new one is there and is filled */
-    REBUILD_THAW = 3,   /* it did not work: the old one takes writes again */
+    ALTER_BACK = 4,      /* what some shards have taken goes back (JOB-4) */
+    REBUILD_FREEZE = 1,  /* the old table becomes read only */
+    REBUILD_COPY = 2,    /* nobody writes to it any more; the new one is there and is filled */
+    REBUILD_THAW = 3,    /* it did not work: the old one takes writes again */
+    EXCHANGE_SETTLE = 5, /* it is made; both tables are still frozen (EXCHANGE-2) */
 };
 /* The schema change under way, as kept under `job`. */
 struct job {
@@ -133,6 +134,10 @@ struct job {
     uint32_t next_index_id;
     struct slice current; /* definition that is entering, or has entered, the shards */
     struct slice target;  /* that it shall come to */
+    /* A REBUILD that is an exchange: what the other table shall come to (else empty), and the place
+     * of its partition. */
+    struct slice partitioned;
+    uint16_t partition;
 };
 
 struct changes {
@@ -213,6 +218,9 @@ bool job_is_wanted(const struct controller *controller, const struct job *job);
 
 /* ---- the tables that shards have of a definition (stored.c) ---- */
 
+/* A definition's partitions become an array of its own. */
+struct partition_definition *stored_own_partitions(struct table_definition *definition,
+                                                   struct arena *arena);
 /* Partitions, and their unique indexes, that `before` (or NULL) does not have get numbers. */
 void stored_number(struct decision *decision, struct table_definition *definition,
                    const struct table_definition *before);
@@ -243,6 +251,25 @@ bool stored_rows_go(const struct table_definition *before, const struct table_de
 MUST_USE enum status rebuild_begin(struct decision *decision, const struct message *request);
 void rebuild_begin_shards(struct controller *controller);
 bool rebuild_decide(struct controller *controller, struct decision *decision);
+/* The first step, of a job that has its ids and its target. */
+void rebuild_freeze(struct decision *decision, struct job *job, const struct table_definition *old);
+/* Into the dictionary under a name that no statement can mean; not in any list. */
+void rebuild_publish_copy(struct decision *decision, struct table_definition *copy,
+                          uint32_t next_index_id);
+
+/* ---- what the steps of a rebuild do beside, when it is an exchange (exchange.c) ---- */
+
+static inline bool job_is_exchange(const struct job *job) { return job->partitioned.size > 0; }
+MUST_USE enum status exchange_begin(struct decision *decision, const struct message *request);
+/* Is it one that makes no new tables? */
+bool exchange_is_swap(const struct job *job, struct arena *arena);
+/* `alter`: what the table's shards are told at this step. */
+void exchange_begin_shards(struct controller *controller, uint8_t alter);
+void exchange_publish(struct decision *decision, const struct job *job);
+void exchange_drop_copy(struct decision *decision, const struct job *job);
+void exchange_switch(struct controller *controller, struct decision *decision);
+/* Whether it put anything into the decision. */
+bool exchange_settle(struct controller *controller, struct decision *decision);
 
 /* ---- SCHEMA to all shards (schema_run.c) ---- */
 

@@ -265,6 +265,7 @@ enum status ddl_decide(struct decision *decision, const struct message *request,
     case DDL_ALTER_TABLE:
     case DDL_REBUILD_TABLE:
     case DDL_TRUNCATE_TABLE: return job_begin(decision, request);
+    case DDL_EXCHANGE_PARTITION: return exchange_begin(decision, request);
     case DDL_DROP_TABLE: return ddl_drop_table(&run);
     case DDL_RENAME_TABLE: return ddl_rename_table(&run);
     case DDL_ADD_OBJECT:

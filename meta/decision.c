@@ -203,8 +203,12 @@ void decision_put_table(struct decision *decision, uint32_t id, uint32_t next_in
     decision->is_dictionary_changed = true;
 }
 
+void decision_forget_table(struct decision *decision, uint32_t id) {
+    decision_put(decision, key_numbered(decision, "table/%010" PRIu64, id), SLICE_EMPTY);
+}
+
 void decision_drop_table(struct decision *decision, const struct meta_table *table) {
-    decision_put(decision, key_numbered(decision, "table/%010" PRIu64, table->id), SLICE_EMPTY);
+    decision_forget_table(decision, table->id);
     stored_drop(decision, meta_table_definition(table, decision->arena), NULL);
 }
 

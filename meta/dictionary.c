@@ -151,7 +151,7 @@ void dictionary_on_done(struct controller *controller, const struct message *mes
 
 static bool kind_is_job(uint8_t kind) {
     return kind == DDL_CREATE_TABLE || kind == DDL_ALTER_TABLE || kind == DDL_TRUNCATE_TABLE ||
-           kind == DDL_REBUILD_TABLE;
+           kind == DDL_REBUILD_TABLE || kind == DDL_EXCHANGE_PARTITION;
 }
 
 /* (DICTIONARY-2) NULL: nobody's turn has come. */

@@ -32,7 +32,7 @@
 /* ---- the job as bytes ---- */
 
 struct slice job_encode(const struct job *job, struct arena *arena) {
-    size_t size = 64 + job->current.size + job->target.size;
+    size_t size = 64 + job->current.size + job->target.size + job->partitioned.size;
     struct writer writer = writer_of(arena_alloc(arena, size), size);
     writer_u8(&writer, job->kind);
     writer_u8(&writer, job->phase);
@@ -47,6 +47,8 @@ struct slice job_encode(const struct job *job, struct arena *arena) {
     writer_u32(&writer, job->next_index_id);
     writer_slice(&writer, job->current);
     writer_slice(&writer, job->target);
+    writer_u16(&writer, job->partition);
+    writer_slice(&writer, job->partitioned);
     CHECK(!writer.failed);
     return writer_written(&writer);
 }
@@ -68,6 +70,10 @@ static void job_decode(struct slice bytes, struct arena *arena, struct job *job_
     job_out->next_index_id = reader_u32(&reader);
     job_out->current = arena_copy(arena, reader_slice(&reader));
     job_out->target = arena_copy(arena, reader_slice(&reader));
+    if (reader_left(&reader) > 0) { /* older builds wrote no more */
+        job_out->partition = reader_u16(&reader);
+        job_out->partitioned = arena_copy(arena, reader_slice(&reader));
+    }
     CHECK(!reader.failed); /* we wrote it */
 }
 

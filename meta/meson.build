@@ -4,6 +4,7 @@ meta_sources = files(
     'decision.c',
     'dictionary.c',
     'dictionary_push.c',
+    'exchange.c',
     'job.c',
     'membership.c',
     'news.c',

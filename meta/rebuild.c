@@ -17,6 +17,8 @@
  *   (REBUILD-2) The switch is one decision: the old table is dropped and the new one has its name.
  *       `born_version` is that version, so that a snapshot that is older is refused (1412) and does
  *       not see an empty table.
+ *
+ * EXCHANGE PARTITION goes the same steps, with a partition beside the table: exchange.c.
  */
 #include <inttypes.h>
 
@@ -34,6 +36,13 @@ static void put_old(struct decision *decision, struct job *job, const struct tab
     job_put(decision, job, &next);
 }
 
+void rebuild_freeze(struct decision *decision, struct job *job,
+                    const struct table_definition *old) {
+    job->kind = DDL_REBUILD_TABLE;
+    job->step = REBUILD_FREEZE;
+    put_old(decision, job, old, TABLE_FROZEN);
+}
+
 enum status rebuild_begin(struct decision *decision, const struct message *request) {
     const struct ddl *ddl = &request->ddl;
     const struct meta_table *table =
@@ -43,7 +52,6 @@ enum status rebuild_begin(struct decision *decision, const struct message *reque
     if (ddl->based_on != 0 && table->version > ddl->based_on) return STATUS_OLD_SCHEMA;
     if (table_decode(ddl->definition, decision->arena, &target) != STATUS_OK) return STATUS_INVALID;
     struct job job = job_open(request);
-    job.step = REBUILD_FREEZE;
     job.old_table_id = table->id;
     job.table_id = decision_next_table_id(decision);
     job.next_index_id = 1;
@@ -55,11 +63,15 @@ enum status rebuild_begin(struct decision *decision, const struct message *reque
     stored_forget(target, decision->arena);
     job_number(decision, target, NULL, &job.next_index_id);
     job.target = job_definition_bytes(target, decision->arena);
-    put_old(decision, &job, now, TABLE_FROZEN);
+    rebuild_freeze(decision, &job, now);
     return STATUS_OK;
 }
 
 /* ---- shards ---- */
+
+static bool step_has_copy(const struct job *job, struct arena *arena) {
+    return job->step == REBUILD_COPY && !exchange_is_swap(job, arena);
+}
 
 void rebuild_begin_shards(struct controller *controller) {
     struct changes *changes = &controller->changes;
@@ -73,7 +85,8 @@ void rebuild_begin_shards(struct controller *controller) {
                                        .before = old,
                                        .alter = job->step == REBUILD_THAW ? SCHEMA_REVERT
                                                                           : SCHEMA_ALTER};
-    if (job->step == REBUILD_COPY) stored_enter(&changes->job_run, &made);
+    if (step_has_copy(job, arena)) stored_enter(&changes->job_run, &made);
+    if (job_is_exchange(job)) exchange_begin_shards(controller, kept.alter);
     stored_enter(&changes->job_run, &kept);
 }
 
@@ -91,13 +104,14 @@ static void drop_copy(struct controller *controller, struct decision *decision,
         decision_drop_table(decision, copy);
     else
         stored_drop(decision, job_definition(job->target, decision->arena), NULL);
+    if (job_is_exchange(job)) exchange_drop_copy(decision, job);
 }
 
 /* REBUILD-1 */
 static void give_up(struct controller *controller, struct decision *decision, enum status status) {
     struct job job = controller->changes.job;
     struct table_definition *old = job_definition(job.current, decision->arena);
-    bool has_copy = job.step == REBUILD_COPY;
+    bool has_copy = step_has_copy(&job, decision->arena);
     job.step = REBUILD_THAW;
     job.status = (uint8_t)status;
     put_old(decision, &job, old, 0);
@@ -115,14 +129,13 @@ static void begin_copy(struct controller *controller, struct decision *decision)
     CHECK(target->schema_version == job.version);
 }
 
-/* A name that no statement can mean; not in any list. */
-static void publish_copy(struct decision *decision, const struct job *job) {
-    struct table_definition *copy = job_definition(job->target, decision->arena);
+void rebuild_publish_copy(struct decision *decision, struct table_definition *copy,
+                          uint32_t next_index_id) {
     struct buffer name = buffer_of(decision->arena);
-    buffer_printf(&name, "#copy-%" PRIu32, job->table_id);
+    buffer_printf(&name, "#copy-%" PRIu64, copy->id);
     copy->name = buffer_slice(&name);
     copy->options |= TABLE_HIDDEN;
-    decision_put_table(decision, job->table_id, job->next_index_id,
+    decision_put_table(decision, (uint32_t)copy->id, next_index_id,
                        job_definition_bytes(copy, decision->arena));
 }
 
@@ -133,11 +146,14 @@ static void publish(struct controller *controller, struct decision *decision) {
     CHECK(old != NULL); /* only this job could drop it */
     uint32_t version = decision_next_version(decision);
     decision_put_table(decision, job.old_table_id, old->next_index_id, job.current);
+    if (job_is_exchange(&job)) exchange_publish(decision, &job);
     if (job.step == REBUILD_THAW) {
         job_finish(decision, &job);
         return;
     }
-    if (job.step == REBUILD_COPY) publish_copy(decision, &job);
+    if (step_has_copy(&job, decision->arena))
+        rebuild_publish_copy(decision, job_definition(job.target, decision->arena),
+                             job.next_index_id);
     job.phase = JOB_DRAIN;
     job.version = version; /* that nobody may be below */
     decision_put_job(decision, job_encode(&job, decision->arena));
@@ -158,7 +174,9 @@ static bool decide_shards(struct controller *controller, struct decision *decisi
     struct changes *changes = &controller->changes;
     enum status failed = changes->job_run.failed;
     if (failed == STATUS_OK && !run_is_done(&changes->job_run)) {
-        failed = job_given_up(controller);
+        bool is_killed =
+            changes->fill_answer == DDL_UNFILLABLE && changes->job.step != REBUILD_THAW;
+        failed = is_killed ? STATUS_CANCELLED : job_given_up(controller);
         if (failed == STATUS_OK) return false;
     }
     if (failed != STATUS_OK && changes->job.step != REBUILD_THAW)
@@ -171,6 +189,7 @@ static bool decide_shards(struct controller *controller, struct decision *decisi
 bool rebuild_decide(struct controller *controller, struct decision *decision) {
     struct changes *changes = &controller->changes;
     if (changes->job.phase == JOB_SHARDS) return decide_shards(controller, decision);
+    if (changes->job.step == EXCHANGE_SETTLE) return exchange_settle(controller, decision);
     if (changes->fill_answer == DDL_UNFILLABLE) {
         give_up(controller, decision, STATUS_CANCELLED);
         return true;
@@ -189,6 +208,9 @@ bool rebuild_decide(struct controller *controller, struct decision *decision) {
         return given_up != STATUS_OK;
     }
     if (changes->fill_answer != DDL_FILLED) return false;
-    switch_names(controller, decision);
+    if (job_is_exchange(&changes->job))
+        exchange_switch(controller, decision);
+    else
+        switch_names(controller, decision);
     return true;
 }

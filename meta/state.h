@@ -148,6 +148,8 @@ void decision_put_database(struct decision *decision, struct slice name, struct 
 void decision_drop_database(struct decision *decision, struct slice name);
 void decision_put_table(struct decision *decision, uint32_t id, uint32_t next_index_id,
                         struct slice definition);
+/* Out of the dictionary; its rows stay, for another definition. */
+void decision_forget_table(struct decision *decision, uint32_t id);
 void decision_drop_table(struct decision *decision, const struct meta_table *table);
 void decision_put_object(struct decision *decision, struct slice key, struct slice bytes);
 void decision_drop_object(struct decision *decision, struct slice key);

@@ -49,9 +49,8 @@ static void partition_number(struct decision *decision, const struct table_defin
     partition->hidden_table_ids = hidden;
 }
 
-/* A definition's partitions as an array of its own. */
-static struct partition_definition *partitions_copy(struct table_definition *definition,
-                                                    struct arena *arena) {
+struct partition_definition *stored_own_partitions(struct table_definition *definition,
+                                                   struct arena *arena) {
     struct partitioning *partitioning = arena_new(arena, struct partitioning);
     *partitioning = *definition->partitioning;
     struct partition_definition *items =
@@ -65,7 +64,7 @@ static struct partition_definition *partitions_copy(struct table_definition *def
 void stored_number(struct decision *decision, struct table_definition *definition,
                    const struct table_definition *before) {
     if (definition->partitioning == NULL) return;
-    struct partition_definition *items = partitions_copy(definition, decision->arena);
+    struct partition_definition *items = stored_own_partitions(definition, decision->arena);
     for (uint32_t i = 0; i < definition->partitioning->count; i++)
         partition_number(decision, definition, before, &items[i]);
 }
@@ -73,7 +72,7 @@ void stored_number(struct decision *decision, struct table_definition *definitio
 void stored_follow(struct table_definition *definition, const struct table_definition *target,
                    const struct table_definition *now, struct arena *arena) {
     if (definition->partitioning == NULL) return;
-    struct partition_definition *items = partitions_copy(definition, arena);
+    struct partition_definition *items = stored_own_partitions(definition, arena);
     for (uint32_t i = 0; i < definition->partitioning->count; i++) {
         const struct partition_definition *same = partition_by_id(now, items[i].table_id);
         uint64_t *hidden = arena_array(arena, uint64_t, definition->index_count);
@@ -96,7 +95,7 @@ void stored_forget(struct table_definition *definition, struct arena *arena) {
     }
     definition->indexes = indexes;
     if (definition->partitioning == NULL) return;
-    struct partition_definition *items = partitions_copy(definition, arena);
+    struct partition_definition *items = stored_own_partitions(definition, arena);
     for (uint32_t i = 0; i < definition->partitioning->count; i++) items[i].table_id = 0;
 }
 

@@ -201,7 +201,7 @@ struct table_definition {
     /* dictionary version with which its rows begin: older snapshots see none */
     uint64_t born_version;
     uint64_t bucket_map_version;
-    uint64_t base_table_id; /* of a hidden table: whose index it is; 0 otherwise */
+    uint64_t base_table_id; /* of a hidden table: whose index or partition it is, else 0 */
     struct slice database, name;
     struct slice comment;
     uint64_t auto_increment; /* first value, 0: 1 */
@@ -265,6 +265,10 @@ bool table_next_stored(const struct table_definition *table, struct stored_table
 uint32_t table_stored_count(const struct table_definition *table);
 struct table_definition *table_of_stored(const struct table_definition *table,
                                          const struct stored_table *stored, struct arena *arena);
+
+/* Could the shards' tables of each definition serve the other one, as they are? */
+bool table_stored_alike(const struct table_definition *a, const struct table_definition *b,
+                        struct arena *arena);
 
 /* Limits and cross references: INVALID for a definition that nothing may work with. */
 MUST_USE enum status table_check(const struct table_definition *table);

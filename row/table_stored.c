@@ -73,3 +73,47 @@ struct table_definition *table_of_stored(const struct table_definition *table,
     own->partitioning = NULL;
     return stored->index == 0 ? own : table_of_unique_index(own, stored->index, arena, &columns);
 }
+
+/* ---- two definitions ---- */
+
+/* All that says what stored rows and entries mean, and which conditions they are known to meet. */
+static struct slice stored_form(const struct table_definition *table, struct arena *arena) {
+    struct table_definition form = {.collation_weights_version = table->collation_weights_version,
+                                    .bucket_map_version = table->bucket_map_version,
+                                    .partition_part_count = table->partition_part_count,
+                                    .column_count = table->column_count,
+                                    .index_count = table->index_count,
+                                    .check_count = table->check_count};
+    struct column_definition *columns =
+        arena_array(arena, struct column_definition, form.column_count);
+    struct index_definition *indexes =
+        arena_array(arena, struct index_definition, form.index_count);
+    struct check_definition *checks = arena_array(arena, struct check_definition, form.check_count);
+    for (uint32_t i = 0; i < form.column_count; i++) {
+        const struct column_definition *from = &table->columns[i];
+        columns[i] =
+            (struct column_definition){.type = from->type, .absent_value = from->absent_value};
+        if (from->options & COLUMN_GENERATED) columns[i].default_text = from->default_text;
+    }
+    for (uint32_t i = 0; i < form.index_count; i++) {
+        indexes[i] = table->indexes[i];
+        indexes[i].hidden_table_id = indexes[i].is_invisible = 0;
+        indexes[i].comment = SLICE_EMPTY;
+    }
+    for (uint32_t i = 0; i < form.check_count; i++)
+        checks[i] = (struct check_definition){.is_enforced = table->checks[i].is_enforced,
+                                              .text = table->checks[i].text};
+    form.columns = columns;
+    form.indexes = indexes;
+    form.checks = checks;
+    struct buffer bytes = buffer_of(arena);
+    table_encode(&form, &bytes);
+    return buffer_slice(&bytes);
+}
+
+/* Row ids are unique within the table that drew them, and no further. */
+bool table_stored_alike(const struct table_definition *a, const struct table_definition *b,
+                        struct arena *arena) {
+    return table_row_id_column(a) < 0 && table_row_id_column(b) < 0 &&
+           slice_equal(stored_form(a, arena), stored_form(b, arena));
+}

@@ -25,6 +25,10 @@ enum ddl_kind {
      * DDL_UNFILLABLE answer it */
     DDL_REBUILD_TABLE = 12,
     DDL_ADD_OBJECT = 13, /* a PUT_OBJECT of what was not there: OLD_SCHEMA when it is */
+    /* The table and a partition get each other's rows. definition: the partitioned table's id u32,
+     * the partition's place u16. Answered as REBUILD; if rows have to be copied, BUSY names the
+     * table's successor, and the partition's has the id behind that. */
+    DDL_EXCHANGE_PARTITION = 14,
 };
 
 /* A definition, or another entry of the dictionary: with its names, behind a part that is nearly

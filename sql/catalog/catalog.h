@@ -87,6 +87,9 @@ MUST_USE enum status dictionary_change(struct session *session, struct ddl_chang
 /* The same about what nobody else would give back: it waits for its turn longer than
  * lock_wait_timeout. */
 MUST_USE enum status dictionary_give_back(struct session *session, struct ddl_change *change);
+/* Ends a change that was answered BUSY (cluster_ddl_copied); no version is held meanwhile. */
+MUST_USE enum status dictionary_copied(struct session *session, const struct ddl_copying *copying,
+                                       enum status outcome);
 uint16_t database_collation(struct session *session, struct slice database);
 /* The session uses it from now on; empty: none. collation_database and its partner follow. */
 void database_use(struct session *session, struct slice name);

@@ -52,3 +52,13 @@ enum status dictionary_change(struct session *session, struct ddl_change *change
 enum status dictionary_give_back(struct session *session, struct ddl_change *change) {
     return change_within(session, change, 0);
 }
+
+enum status dictionary_copied(struct session *session, const struct ddl_copying *copying,
+                              enum status outcome) {
+    struct cluster *cluster = session_cluster(session);
+    schema_release(cluster, session->schema);
+    session->schema = NULL;
+    enum status status = cluster_ddl_copied(cluster, session->waiter, copying, outcome);
+    session->schema = schema_hold(cluster);
+    return status;
+}

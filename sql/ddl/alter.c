@@ -164,8 +164,11 @@ static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *
     case AST_ALTER_TRUNCATE_PARTITIONS:
     case AST_ALTER_COALESCE_PARTITION:
     case AST_ALTER_REORGANIZE_PARTITIONS:
-    case AST_ALTER_EXCHANGE_PARTITION:
     case AST_ALTER_MAINTAIN_PARTITIONS: return ddl_partitions_alter(alter, action);
+    case AST_ALTER_EXCHANGE_PARTITION:
+        return diagnostics_error_text(
+            alter->table.diagnostics, ER_PARSE_ERROR,
+            "You have an error in your SQL syntax; EXCHANGE PARTITION stands alone");
     }
     UNREACHABLE();
 }
@@ -310,9 +313,7 @@ static enum status alter_by_copy(struct ddl_alter *alter, struct table_definitio
     const struct table *old = schema_table(session->schema, alter->old->database, alter->old->name);
     const struct table *copy = schema_table_by_id(session->schema, copying.copy_id);
     status = ddl_copy_rows(alter, old, copy, &session->frame->answer->affected_rows);
-    enum status switched =
-        cluster_ddl_copied(session_cluster(session), session->waiter, &copying, status);
-    session_renew_schema(session);
+    enum status switched = dictionary_copied(session, &copying, status);
     return status != STATUS_OK ? status : alter_refused(session, &change, switched);
 }
 
@@ -447,6 +448,11 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
     enum status status = wish_of(session, ast->algorithm, ast->lock, &wish);
     if (status == STATUS_OK) status = alter_open(&alter, session, &ast->table, PRIVILEGE(ALTER));
     if (status != STATUS_OK) return status;
+    if (ast->actions.count == 1 && ast->actions.items[0].kind == AST_ALTER_EXCHANGE_PARTITION) {
+        status = check_copy(&alter, &wish);
+        if (status != STATUS_OK) return status;
+        return ddl_partition_exchange(session, &ast->table, &ast->actions.items[0]);
+    }
     ddl_place_open(&alter, ast->actions.count);
     status = alter_actions(&alter, &ast->actions);
     if (status == STATUS_OK) status = check_new_name(&alter);

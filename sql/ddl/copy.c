@@ -6,7 +6,7 @@
  *   INSERT INTO db.`#copy-7` (kept columns) SELECT kept columns FROM db.t ORDER BY primary key
  *
  * run in pieces (dml/copy.c). Columns that are new get their defaults. The AUTO_INCREMENT counter
- * goes on where the old one is.
+ * goes on where the old one is. EXCHANGE PARTITION copies in the same way, all columns.
  */
 #include "sql/dml/copy.h"
 #include "sql/ddl/ddl.h"
@@ -93,6 +93,7 @@ static enum status copy_run(struct session *session, const struct ast_statement 
     else
         transaction_roll_back(session);
     frame_pop(session);
+    transaction_raise_floor(session, copy->floor);
     return status;
 }
 
@@ -120,8 +121,26 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
                                .checks_references = alter->adds_reference,
                                .shown_table = alter->table.definition.name};
     enum status status = copy_run(session, statement, &pieces);
-    transaction_raise_floor(session, pieces.floor);
     if (status != STATUS_OK) return tell_null(session, status);
     *row_count_out = pieces.row_count;
     return carry_counter(session, old, copy);
+}
+
+enum status ddl_copy_alike(struct session *session, const struct table *from,
+                           struct slice partition, const struct table *copy, struct slice shown) {
+    struct ddl_alter unchanged = {.old = from->definition};
+    ddl_table_of(&unchanged.table, session, from->definition);
+    ddl_place_open(&unchanged, 0);
+    const struct ast_statement *statement = copy_statement(&unchanged, copy);
+    if (statement == NULL)
+        return diagnostics_unsupported(session->frame->diagnostics,
+                                       "copying a table of generated columns alone");
+    if (partition.size > 0)
+        statement->insert->query->body->select->from.items[0]->partitions =
+            (struct ast_identifiers){.items = &partition, .count = 1};
+    struct exec_copy pieces = {.lock_wait_ms = session->settings->lock_wait_ms,
+                               .floor = session->transaction->floor,
+                               .keeps_zero = 1,
+                               .shown_table = shown};
+    return copy_run(session, statement, &pieces);
 }

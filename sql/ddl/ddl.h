@@ -7,7 +7,7 @@
  *   database.c  CREATE, ALTER, DROP DATABASE   expression.c  defaults, generated columns
  *   check.c     conditions (CHECK)             reference.c foreign keys
  *   full_text.c FULLTEXT keys                  partition.c   PARTITION BY, partition_value.c
- *   alter_column.c  ALTER TABLE of columns
+ *   alter_column.c, partition_alter.c, partition_exchange.c  actions of ALTER TABLE
  *
  * A definition is built in the statement's arena and given to meta whole; ids are meta's. See
  * NOTES: Schema changes.
@@ -182,6 +182,10 @@ MUST_USE enum status ddl_partitions_check(struct ddl_table *table,
                                           const struct ddl_partitioning *partitioning);
 /* ALTER TABLE .. PARTITION (ddl/partition_alter.c); 1480 to 1520, 1735. */
 MUST_USE enum status ddl_partitions_alter(struct ddl_alter *alter, const struct ast_alter *action);
+/* EXCHANGE PARTITION, from its checks to its end (ddl/partition_exchange.c); 1731 to 1740.
+ * OLD_SCHEMA without an error: a definition has changed. */
+MUST_USE enum status ddl_partition_exchange(struct session *session, const struct ast_name *name,
+                                            const struct ast_alter *action);
 /* May the column at `place` go, or get another name? 3855. */
 MUST_USE enum status ddl_partitions_check_column(const struct ddl_alter *alter, uint32_t place);
 /* What an expression about the table's row is (ddl/expression.c). */
@@ -209,6 +213,11 @@ void ddl_place_drop(struct ddl_alter *alter, uint32_t place);
  * are NULL when they are gone. */
 MUST_USE enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old,
                                    const struct table *copy, uint64_t *row_count_out);
+/* The rows of a table, or of its partition if that has a name, into a hidden one with the same
+ * columns. `shown`: what errors call that. */
+MUST_USE enum status ddl_copy_alike(struct session *session, const struct table *from,
+                                    struct slice partition, const struct table *copy,
+                                    struct slice shown);
 struct slice ddl_index_name(const struct ddl_table *table, struct slice wanted);
 
 /* CREATE TABLE .. SELECT (ddl/select.c): the columns, given and selected; then, the table being

@@ -12,6 +12,7 @@ sources = files(
     'index.c',
     'partition.c',
     'partition_alter.c',
+    'partition_exchange.c',
     'partition_value.c',
     'password.c',
     'place.c',

@@ -505,6 +505,8 @@ static enum status pass_alter(struct session *session, const struct ast_alter_ta
     enum status status = pass_name(session, &alter->table, TABLE_LOCK_WRITE);
     for (uint32_t i = 0; i < alter->actions.count && status == STATUS_OK; i++) {
         struct ast_alter *action = &alter->actions.items[i];
+        if (action->kind == AST_ALTER_EXCHANGE_PARTITION)
+            status = pass_name(session, &action->table, TABLE_LOCK_WRITE);
         if (action->kind != AST_ALTER_RENAME_TABLE) continue;
         const struct ast_names to = {.items = &action->table, .count = 1};
         status = own_widen(session, &to);

@@ -4,6 +4,7 @@ cluster_tests = [
     'change',
     'cluster',
     'ddl',
+    'exchange',
     'fellow',
     'local',
     'refusal',

@@ -1,0 +1,203 @@
+/* exchange.c: how do a table and a partition of another one get each other's rows at once?
+ *
+ * It is a rebuild of the table (rebuild.c) in which the partition goes each step, too: both are
+ * frozen, their writers end, and each has a successor that one decision puts in its place.
+ *
+ *   swap   they are stored alike: each is the other's successor, and no row is written
+ *   copy   they are not: the successors are new, and the requester fills each from the other side
+ *
+ *   FREEZE --> COPY (the requester fills and checks) --> switch --> (swap: SETTLE) --> thawed
+ *      '---------'--> THAW
+ *
+ *   (EXCHANGE-1) The dictionary freezes the whole partitioned table, but in the shards only the
+ *       partition gets new versions (STORED-3): nobody waits for who has written to other ones.
+ *   (EXCHANGE-2) After a swap an id means the table to new statements and the partition to older
+ *       ones. Nothing is written until these have ended, or they would read the other table's new
+ *       rows. There is no way back from here; a requester that waits no more is told OK.
+ *   (EXCHANGE-3) Index ids that either table has used are not used again by either (JOB-2).
+ */
+#include "meta/controller_private.h"
+
+static struct table_definition *partition_of(const struct table_definition *partitioned,
+                                             const struct job *job, struct arena *arena) {
+    const struct stored_table stored = {.partition = job->partition + 1u};
+    return table_of_stored(partitioned, &stored, arena);
+}
+
+/* ---- beginning ---- */
+
+/* Each gets the other's tables in the shards; their indexes are at the same places. */
+static void swap_ids(struct table_definition *table, struct partition_definition *partition,
+                     struct arena *arena) {
+    struct index_definition *indexes =
+        arena_array(arena, struct index_definition, table->index_count);
+    uint64_t *hidden = arena_array(arena, uint64_t, table->index_count);
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        indexes[i] = table->indexes[i];
+        hidden[i] = indexes[i].hidden_table_id;
+        indexes[i].hidden_table_id = partition->hidden_table_ids[i];
+    }
+    uint64_t id = table->id;
+    table->id = partition->table_id;
+    table->indexes = indexes;
+    partition->table_id = id;
+    partition->hidden_table_ids = hidden;
+}
+
+/* What the two shall come to, into the job. */
+static void plan_successors(struct decision *decision, struct job *job,
+                            const struct table_definition *table,
+                            const struct table_definition *partitioned) {
+    struct arena *arena = decision->arena;
+    struct table_definition target = *table, other = *partitioned;
+    struct partition_definition *partition = &stored_own_partitions(&other, arena)[job->partition];
+    if (table_stored_alike(table, partitioned, arena)) {
+        swap_ids(&target, partition, arena);
+    } else {
+        target.id = decision_next_table_id(decision);
+        partition->table_id = 0;
+        stored_number(decision, &other, partitioned);
+        CHECK(other.partitioning->items[job->partition].table_id ==
+              target.id + 1); /* wire/meta.h */
+        uint32_t next_index_id = 1;
+        stored_forget(&target, arena);
+        job_number(decision, &target, NULL, &next_index_id);
+    }
+    job->table_id = (uint32_t)target.id;
+    job->target = job_definition_bytes(&target, arena);
+    job->partitioned = job_definition_bytes(&other, arena);
+}
+
+enum status exchange_begin(struct decision *decision, const struct message *request) {
+    const struct ddl *ddl = &request->ddl;
+    const struct meta_dictionary *dictionary = &decision->state->dictionary;
+    struct job job = job_open(request);
+    struct reader reader = reader_of(ddl->definition);
+    const struct meta_table *table = dictionary_table(dictionary, ddl->database, ddl->name);
+    uint32_t other_id = reader_u32(&reader);
+    job.partition = reader_u16(&reader);
+    if (reader.failed || other_id == 0) return STATUS_INVALID;
+    const struct meta_table *other = map_find(&dictionary->tables, other_id);
+    if (table == NULL || other == NULL || MAX(table->version, other->version) > ddl->based_on)
+        return STATUS_OLD_SCHEMA;
+    const struct table_definition *now = meta_table_definition(table, decision->arena);
+    const struct table_definition *partitioned = meta_table_definition(other, decision->arena);
+    bool is_there =
+        partitioned->partitioning != NULL && job.partition < partitioned->partitioning->count;
+    if (!is_there || now->partitioning != NULL) return STATUS_INVALID;
+    if (job_map_of(now) != job_map_of(partitioned)) return STATUS_UNSUPPORTED;
+    job.old_table_id = table->id;
+    job.next_index_id = MAX(table->next_index_id, other->next_index_id); /* EXCHANGE-3 */
+    plan_successors(decision, &job, now, partitioned);
+    rebuild_freeze(decision, &job, now);
+    return STATUS_OK;
+}
+
+/* ---- beside the table's steps ---- */
+
+/* The partitioned table before and after the switch, both with the version of the table's step. */
+struct sides {
+    struct table_definition *before, *after;
+};
+
+static struct sides sides_of(const struct meta_state *state, const struct job *job,
+                             struct arena *arena) {
+    struct sides sides = {.after = job_definition(job->partitioned, arena)};
+    const struct meta_table *table = map_find(&state->dictionary.tables, sides.after->id);
+    CHECK(table != NULL); /* no other change since this one began */
+    const struct table_definition *current = job_definition(job->current, arena);
+    sides.before = meta_table_definition(table, arena);
+    sides.before->options = sides.after->options | (current->options & TABLE_FROZEN);
+    sides.before->schema_version = sides.after->schema_version = current->schema_version;
+    return sides;
+}
+
+static void put_definition(struct decision *decision, const struct job *job,
+                           const struct table_definition *definition) {
+    decision_put_table(decision, (uint32_t)definition->id, job->next_index_id,
+                       job_definition_bytes(definition, decision->arena));
+}
+
+bool exchange_is_swap(const struct job *job, struct arena *arena) {
+    if (!job_is_exchange(job)) return false;
+    const struct table_definition *after = job_definition(job->partitioned, arena);
+    return after->partitioning->items[job->partition].table_id == job->old_table_id;
+}
+
+/* EXCHANGE-1 */
+void exchange_begin_shards(struct controller *controller, uint8_t alter) {
+    struct changes *changes = &controller->changes;
+    const struct job *job = &changes->job;
+    struct arena *arena = &changes->job_arena;
+    const struct sides sides = sides_of(&controller->state, job, arena);
+    const struct table_definition *old = partition_of(sides.before, job, arena);
+    const struct stored_change made = {.definition = partition_of(sides.after, job, arena),
+                                       .make = SCHEMA_CREATE};
+    const struct stored_change kept = {.definition = old, .before = old, .alter = alter};
+    if (job->step == REBUILD_COPY && !exchange_is_swap(job, arena))
+        stored_enter(&changes->job_run, &made);
+    stored_enter(&changes->job_run, &kept);
+}
+
+void exchange_publish(struct decision *decision, const struct job *job) {
+    struct arena *arena = decision->arena;
+    const struct sides sides = sides_of(decision->state, job, arena);
+    put_definition(decision, job, sides.before);
+    if (job->step == REBUILD_COPY && !exchange_is_swap(job, arena))
+        rebuild_publish_copy(decision, partition_of(sides.after, job, arena), job->next_index_id);
+}
+
+void exchange_drop_copy(struct decision *decision, const struct job *job) {
+    const struct sides sides = sides_of(decision->state, job, decision->arena);
+    decision_forget_table(decision, job->table_id + 1);
+    stored_drop(decision, sides.after, sides.before);
+}
+
+/* ---- the end ---- */
+
+/* As REBUILD-2, for both. */
+void exchange_switch(struct controller *controller, struct decision *decision) {
+    struct job job = controller->changes.job;
+    struct arena *arena = decision->arena;
+    const struct sides sides = sides_of(decision->state, &job, arena);
+    struct table_definition *target = job_definition(job.target, arena);
+    job.version = decision_next_version(decision);
+    target->born_version = sides.after->born_version = job.version;
+    decision_forget_table(decision, job.old_table_id);
+    if (exchange_is_swap(&job, arena)) {
+        job.step = EXCHANGE_SETTLE;
+        job.target = job_definition_bytes(target, arena);
+        job.partitioned = job_definition_bytes(sides.after, arena);
+        decision_put_job(decision, job_encode(&job, arena));
+        target->options |= TABLE_FROZEN;
+        sides.after->options |= TABLE_FROZEN;
+    } else {
+        decision_forget_table(decision, job.table_id + 1);
+        stored_drop(decision, job_definition(job.current, arena), NULL);
+        stored_drop(decision, sides.before, sides.after);
+        job_finish(decision, &job);
+    }
+    put_definition(decision, &job, target);
+    put_definition(decision, &job, sides.after);
+}
+
+/* EXCHANGE-2 */
+bool exchange_settle(struct controller *controller, struct decision *decision) {
+    struct changes *changes = &controller->changes;
+    const struct job *job = &changes->job;
+    if (members_have_left(controller, job->version)) {
+        decision_next_version(decision);
+        put_definition(decision, job, job_definition(job->target, decision->arena));
+        put_definition(decision, job, job_definition(job->partitioned, decision->arena));
+        job_finish(decision, job);
+        return true;
+    }
+    bool waits = changes->fill_answer != DDL_UNFILLABLE && job_given_up(controller) == STATUS_OK;
+    if (!waits && changes->job_request.request_id != 0 &&
+        members_have_learned(controller, job->version)) {
+        const struct ddl_done done = {STATUS_OK, job->nonce, job->version, job->table_id};
+        dictionary_answer(controller, &changes->job_request, &done);
+        changes->job_request.request_id = 0;
+    }
+    return false;
+}

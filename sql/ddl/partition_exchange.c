@@ -1,0 +1,251 @@
+/* ddl/partition_exchange.c: ALTER TABLE .. EXCHANGE PARTITION: may a partition and a table have
+ * each other's rows, and what is the SQL daemon's part in it? Meta's is meta/exchange.c.
+ *
+ *   same columns and keys? --> meta freezes both --> (stored differently: rows are copied)
+ *       --> do the table's rows belong in the partition? --> counters --> meta switches
+ *
+ *   (PARTITION-EXCHANGE-1) No row is ever in a wrong partition: a write finds the partition by the
+ *       row's values, and unique keys are unique by it (DDL-PARTITION-1). So the rows are checked
+ *       WITHOUT VALIDATION, too.
+ *   (PARTITION-EXCHANGE-2) Afterwards both AUTO_INCREMENT counters are above all that either gave.
+ */
+#include "sql/catalog/privilege.h"
+#include "sql/ddl/ddl.h"
+#include "sql/query/transaction.h"
+
+struct exchange {
+    struct session *session;
+    struct arena *arena;
+    struct diagnostics *diagnostics;
+    const struct ast_name *name; /* of the partitioned table */
+    const struct ast_alter *action;
+    /* of one version of the dictionary */
+    const struct table *partitioned, *table;
+    uint16_t place;
+};
+
+/* ---- definitions ---- */
+
+static struct slice type_bytes(struct column_type type, struct arena *arena) {
+    struct buffer bytes = buffer_of(arena);
+    if (column_kind_is_integer(type.kind)) type.length = 0; /* a display width */
+    column_type_encode(&type, &bytes);
+    return buffer_slice(&bytes);
+}
+
+/* Defaults and comments may differ, and the names of expressions in keys. */
+static bool columns_match(const struct column_definition *a, const struct column_definition *b,
+                          struct arena *arena) {
+    const uint8_t compared = COLUMN_AUTO_INCREMENT | COLUMN_GENERATED | COLUMN_HIDDEN;
+    if (((a->options ^ b->options) & compared) != 0) return false;
+    if ((a->options & COLUMN_HIDDEN) == 0 && !slice_equal_nocase(a->name, b->name)) return false;
+    if ((a->options & COLUMN_GENERATED) != 0 && !slice_equal(a->default_text, b->default_text))
+        return false;
+    return slice_equal(type_bytes(a->type, arena), type_bytes(b->type, arena));
+}
+
+/* Has `b` this index of `a`, wherever it stands? */
+static bool index_matches(const struct table_definition *a, const struct index_definition *index,
+                          const struct table_definition *b, struct arena *arena) {
+    int32_t place = table_find_index(b, index->name);
+    if (place < 0) return false;
+    const struct index_definition *other = &b->indexes[place];
+    if (index->kind != other->kind || index->part_count != other->part_count) return false;
+    for (uint32_t i = 0; i < index->part_count; i++) {
+        const struct index_part *left = &index->parts[i], *right = &other->parts[i];
+        if (left->flags != right->flags || left->prefix_chars != right->prefix_chars) return false;
+        if (!columns_match(&a->columns[left->column], &b->columns[right->column], arena))
+            return false;
+    }
+    return true;
+}
+
+static enum status check_definitions(const struct exchange *exchange) {
+    const struct table_definition *a = exchange->partitioned->definition;
+    const struct table_definition *b = exchange->table->definition;
+    uint32_t count = table_visible_column_count(a);
+    bool is_same = count == table_visible_column_count(b) && a->index_count == b->index_count;
+    for (uint32_t i = 0; is_same && i < count; i++)
+        is_same = columns_match(&a->columns[i], &b->columns[i], exchange->arena);
+    for (uint32_t i = 0; is_same && i < a->index_count; i++)
+        is_same = index_matches(a, &a->indexes[i], b, exchange->arena);
+    if (!is_same) return diagnostics_error(exchange->diagnostics, ER_TABLES_DIFFERENT_METADATA);
+    if (a->collation == b->collation) return STATUS_OK;
+    return diagnostics_error(exchange->diagnostics, ER_PARTITION_EXCHANGE_DIFFERENT_OPTION,
+                             "CHARACTER SET");
+}
+
+static enum status check_kinds(const struct exchange *exchange) {
+    const struct table *table = exchange->table;
+    struct diagnostics *diagnostics = exchange->diagnostics;
+    const char *name = arena_text(exchange->arena, table->definition->name);
+    if (table == exchange->partitioned)
+        return diagnostics_error(diagnostics, ER_NONUNIQ_TABLE, name);
+    if (exchange->partitioned->partitions == NULL)
+        return diagnostics_error(diagnostics, ER_PARTITION_MGMT_ON_NONPARTITIONED);
+    if (table->partitions != NULL)
+        return diagnostics_error(diagnostics, ER_PARTITION_EXCHANGE_PART_TABLE, name);
+    if (ddl_is_temporary(table->definition))
+        return diagnostics_error(diagnostics, ER_PARTITION_EXCHANGE_TEMP_TABLE, name);
+    if (table->definition->reference_count > 0 || table->referrer_count > 0)
+        return diagnostics_error(diagnostics, ER_PARTITION_EXCHANGE_FOREIGN_KEY, name);
+    return STATUS_OK;
+}
+
+static enum status find_partition(struct exchange *exchange) {
+    const struct partitioning *partitioning = exchange->partitioned->definition->partitioning;
+    struct slice name = exchange->action->name;
+    int32_t place = partition_find(partitioning, name);
+    if (partitioning->sub != NULL && place != PARTITION_NONE)
+        return diagnostics_error(exchange->diagnostics, ER_PARTITION_INSTEAD_OF_SUBPARTITION);
+    if (partitioning->sub != NULL) place = partition_find_sub(partitioning, name);
+    if (place == PARTITION_NONE)
+        return diagnostics_error(exchange->diagnostics, ER_UNKNOWN_PARTITION,
+                                 arena_text(exchange->arena, name),
+                                 arena_text(exchange->arena, exchange->name->object));
+    exchange->place = (uint16_t)place;
+    return STATUS_OK;
+}
+
+static enum status find_table(struct session *session, const struct ast_name *name,
+                              const struct table **table_out) {
+    const uint64_t privileges =
+        PRIVILEGE(ALTER) | PRIVILEGE(INSERT) | PRIVILEGE(CREATE) | PRIVILEGE(DROP);
+    struct slice database, view;
+    enum status status = ddl_name(session, name, privileges, &database);
+    if (status != STATUS_OK) return status;
+    if (catalog_view(session, database, name->object, &view))
+        return diagnostics_error(session->frame->diagnostics, ER_WRONG_OBJECT,
+                                 arena_text(session->frame->arena, database),
+                                 arena_text(session->frame->arena, name->object), "BASE TABLE");
+    return catalog_table(session, name, table_out);
+}
+
+/* In the version that the session holds. */
+static enum status exchange_find(struct exchange *exchange) {
+    enum status status = find_table(exchange->session, exchange->name, &exchange->partitioned);
+    if (status == STATUS_OK)
+        status = find_table(exchange->session, &exchange->action->table, &exchange->table);
+    if (status == STATUS_OK) status = check_kinds(exchange);
+    if (status == STATUS_OK) status = find_partition(exchange);
+    return status == STATUS_OK ? check_definitions(exchange) : status;
+}
+
+/* ---- while both are frozen ---- */
+
+/* END: all belong in the partition. OK: one does not. */
+static enum status find_stray_row(const struct exchange *exchange, struct scan *scan) {
+    struct scan_batch batch;
+    enum status status;
+    while ((status = scan_next(scan, &batch)) == STATUS_OK)
+        for (uint32_t i = 0; i < batch.count; i++) {
+            const struct arena_mark mark = arena_mark(exchange->arena);
+            int32_t place = partition_of_row(exchange->partitioned->partitions, batch.rows[i].bytes,
+                                             exchange->arena);
+            arena_release(exchange->arena, &mark);
+            if (place != exchange->place) return STATUS_OK;
+        }
+    return status;
+}
+
+/* (PARTITION-EXCHANGE-1) `incoming` is what becomes the partition, so its rows have that layout. */
+static enum status check_rows(const struct exchange *exchange, const struct table *incoming) {
+    struct session *session = exchange->session;
+    const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
+                                        .access = TXN_READ_ONLY,
+                                        .lock_wait_ms = session->settings->lock_wait_ms,
+                                        .session_floor = session->transaction->floor};
+    struct buffer all = buffer_of(exchange->arena);
+    scan_add_range(&all, &(struct pack_range){.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE});
+    const struct scan_spec spec = {.table = incoming,
+                                   .position_kind = POSITION_RANGES,
+                                   .positions = buffer_slice(&all),
+                                   .position_count = 1};
+    struct txn *txn = txn_open(session_cluster(session), session->waiter, &options);
+    struct scan *scan;
+    uint64_t floor;
+    txn_begin_statement(txn);
+    enum status status = scan_open(txn, &spec, exchange->arena, &scan);
+    if (status == STATUS_OK) {
+        status = find_stray_row(exchange, scan);
+        scan_close(scan);
+    }
+    txn_rollback(txn, &floor);
+    if (status == STATUS_OK)
+        return diagnostics_error(exchange->diagnostics, ER_ROW_DOES_NOT_MATCH_PARTITION);
+    return status == STATUS_END ? STATUS_OK : diagnostics_status(exchange->diagnostics, status);
+}
+
+/* (PARTITION-EXCHANGE-2) A counter goes by its table's id, and the table gets another one. */
+static enum status raise_counters(const struct exchange *exchange, uint32_t successor_id) {
+    struct cluster *cluster = session_cluster(exchange->session);
+    struct waiter *waiter = exchange->session->waiter;
+    struct table_definition definition = *exchange->table->definition;
+    if (table_auto_increment_column(&definition) < 0) return STATUS_OK;
+    definition.id = successor_id;
+    const struct table successor = {.definition = &definition};
+    const struct table *before[] = {exchange->partitioned, exchange->table};
+    const struct table *after[] = {exchange->partitioned, &successor};
+    enum status status = STATUS_OK;
+    uint64_t used = 0, next;
+    for (size_t i = 0; i < ARRAY_COUNT(before) && status == STATUS_OK; i++) {
+        cluster_sequence_forget(cluster, before[i]); /* other daemons may have later ranges */
+        status = cluster_sequence_peek(cluster, waiter, before[i], &next);
+        used = MAX(used, next - 1);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(after) && status == STATUS_OK; i++)
+        status = cluster_sequence_raise(cluster, waiter, after[i], used);
+    return status == STATUS_OK ? STATUS_OK : diagnostics_status(exchange->diagnostics, status);
+}
+
+/* The side that may be refused comes first. */
+static enum status copy_rows(const struct exchange *exchange, uint32_t successor_id) {
+    struct session *session = exchange->session;
+    const struct table *outgoing = schema_table_by_id(session->schema, successor_id);
+    const struct table *incoming = schema_table_by_id(session->schema, successor_id + 1);
+    if (outgoing == NULL || incoming == NULL)
+        return diagnostics_status(exchange->diagnostics, STATUS_ABORTED);
+    enum status status =
+        ddl_copy_alike(session, exchange->table, SLICE_EMPTY, incoming, exchange->name->object);
+    if (status == STATUS_OK) status = check_rows(exchange, incoming);
+    if (status != STATUS_OK) return status;
+    return ddl_copy_alike(session, exchange->partitioned, exchange->action->name, outgoing,
+                          exchange->action->table.object);
+}
+
+/* All is looked at again: a foreign key that has come meanwhile changed neither definition. */
+static enum status exchange_prepare(struct exchange *exchange, uint32_t successor_id) {
+    enum status status = exchange_find(exchange);
+    if (status != STATUS_OK) return status;
+    bool is_swap = table_stored_alike(exchange->table->definition,
+                                      exchange->partitioned->definition, exchange->arena);
+    status = is_swap ? check_rows(exchange, exchange->table) : copy_rows(exchange, successor_id);
+    return status == STATUS_OK ? raise_counters(exchange, successor_id) : status;
+}
+
+enum status ddl_partition_exchange(struct session *session, const struct ast_name *name,
+                                   const struct ast_alter *action) {
+    struct cluster *cluster = session_cluster(session);
+    struct exchange exchange = {.session = session,
+                                .arena = session->frame->arena,
+                                .diagnostics = session->frame->diagnostics,
+                                .name = name,
+                                .action = action};
+    enum status status = exchange_find(&exchange);
+    if (status != STATUS_OK) return status;
+    struct ddl_copying copying;
+    struct ddl_change change = {.kind = DDL_EXCHANGE_PARTITION,
+                                .database = exchange.table->definition->database,
+                                .name = exchange.table->definition->name,
+                                .partitioned_id = (uint32_t)exchange.partitioned->definition->id,
+                                .partition = exchange.place,
+                                .copying = &copying};
+    status = dictionary_change(session, &change);
+    if (status == STATUS_OLD_SCHEMA) return status;
+    if (status != STATUS_BUSY) return ddl_refused(session, status);
+    struct schema *held = schema_hold(cluster); /* the session's, which a copy may let go */
+    status = exchange_prepare(&exchange, copying.copy_id);
+    schema_release(cluster, held);
+    enum status switched = dictionary_copied(session, &copying, status);
+    return status != STATUS_OK || switched == STATUS_OK ? status : ddl_refused(session, switched);
+}
