@@ -58,6 +58,7 @@ static void note_query(struct pruning *pruning, const struct plan_query *query) 
 
 /* Not by path->slots: the sets of a union's arms are gone. */
 static void note_path(struct pruning *pruning, const struct access_path *path) {
+    if (path == NULL) return;
     for (uint32_t i = 0; i < path->arm_count; i++) note_path(pruning, path->arms[i]);
     for (uint32_t i = 0; i < path->part_count; i++) {
         for (uint32_t k = 0; k < path->parts[i].interval_count; k++) {
@@ -71,7 +72,10 @@ static void note_path(struct pruning *pruning, const struct access_path *path) {
 
 static void note_scan(struct pruning *pruning, const struct plan_scan *scan) {
     note_path(pruning, scan->path);
-    if (scan->partitions != NULL) note_path(pruning, scan->partitions->path);
+    if (scan->partitions != NULL) {
+        note_path(pruning, scan->partitions->partitions.path);
+        note_path(pruning, scan->partitions->subpartitions.path);
+    }
     note_exprs(pruning, scan->parameters, scan->parameter_count);
     note_exprs(pruning, scan->filter, scan->filter_count);
 }
