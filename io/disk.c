@@ -285,7 +285,7 @@ static void disk_list_add(struct disk_job *job, const char *name, uint64_t size)
         if (job->entries == NULL) die("no memory for a list of files");
     }
     struct disk_entry *entry = &job->entries[job->entry_count++];
-    snprintf(entry->name, sizeof entry->name, "%s", name);
+    snprintf(entry->name, sizeof entry->name, "%.*s", DISK_NAME_BYTES_MAX - 1, name);
     entry->size = size;
 }
 

@@ -124,7 +124,7 @@ Test(disk, a_file_is_listed_once_it_is_published) {
 
 Test(disk, more_files_than_are_kept_open_keep_their_bytes) {
     struct world world;
-    char name[8];
+    char name[16];
     world_open(&world);
     for (int i = 0; i < 20; i++) {
         snprintf(name, sizeof name, "f%d", i);
