@@ -80,6 +80,7 @@ static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
     [AST_CHECKSUM_TABLE] = {checksum_run, 0},
     [AST_ANALYZE_TABLE] = {maintain_run, RULE_COMMITS},
     [AST_OPTIMIZE_TABLE] = {maintain_run, RULE_COMMITS},
+    [AST_REPAIR_TABLE] = {maintain_run, RULE_COMMITS},
     [AST_CHECK_TABLE] = {maintain_run, RULE_COMMITS},
     [AST_KILL] = {kill_run, 0},
     [AST_LOCK_TABLES] = {lock_tables_run, RULE_COMMITS},
