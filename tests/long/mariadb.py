@@ -6,6 +6,7 @@ against a cluster in one process; where its echo of a statement is found in Mari
 number, have to be the same. ENGINE is taken out. Left out is what describes the server that wrote it (EXPLAIN, SHOW CREATE,
 SHOW STATUS and kin), and the files that mariadb.known names. Warnings are not compared: their texts are MariaDB's.
 
+A whole run (mariadb.py 3600) takes about 26 minutes on two busy cores.
 It reports each file, what answers most often differ by, and ends with the share; less than SHARE_MIN is a failure.
 NAME is a file of main/ without its ending; --show prints the statements that differ. The last line is "N passed, N failed".
 """
@@ -26,7 +27,7 @@ from mariadb_apart import Apart, causes, file_cause, is_apart  # noqa: E402
 from mysqltest import Player, Unsupported  # noqa: E402
 
 TESTS = "/usr/share/mysql/mysql-test"
-SHARE_MIN = 0.91  # 91,766 of 99,579 came out right when this was written
+SHARE_MIN = 0.91  # 95,711 of 103,021 came out right when this was written
 FILE_SECONDS = 40
 ANSWER_SECONDS = 15
 UNKNOWN_TABLE = 1051
