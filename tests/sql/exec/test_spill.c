@@ -39,6 +39,9 @@ static void open_table(void) {
                        rows, rows, rows, rows, rows));
         cr_assert(strncmp(answer, "ok", 2) == 0, "%s", answer);
     }
+    /* Waits for the last commit to be complete: until then shards answer in another order, and
+     * another of two equal names would be the first. */
+    expect("SELECT COUNT(*) FROM t", "2048");
 }
 
 /* The same answer with little memory as with much. `writes`: files are needed. */
