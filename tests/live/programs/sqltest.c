@@ -16,6 +16,7 @@
  *   query once        is not asked a second time (others are: the second answer is a kept plan's)
  *   connection NAME [USER [PASSWORD]]             the cases below run there
  *   only text, only prepared                      the next case runs in that protocol alone
+ *   only tessera                                  not at other servers: MySQL would not end it
  *
  * Several results of one statement (CALL) are separated by a line --. Columns are separated by |,
  * NULL is NULL, a row of one empty text is (empty), control bytes are
@@ -322,7 +323,9 @@ static void run_case(void) {
         record();
         return;
     }
-    if (one.only[0] != 0 && strcmp(one.only, modes[mode]) != 0) return;
+    bool is_own = strcmp(one.only, "tessera") == 0 &&
+                  strstr(mysql_get_server_info(peers[peer_now].mysql), "tessera") != NULL;
+    if (one.only[0] != 0 && strcmp(one.only, modes[mode]) != 0 && !is_own) return;
     bool is_asked_again = strncmp(one.header, "query", 5) == 0 &&
                           strstr(one.header, "once") == NULL && !is_about_the_one_before();
     for (int time = 0; time <= is_asked_again; time++) {
