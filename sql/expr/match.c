@@ -205,18 +205,6 @@ static bool is_operator(uint8_t byte) {
            byte == '@';
 }
 
-/* data-base: no sign, but two words. */
-static bool is_hyphen(const struct match_parser *parser) {
-    const uint8_t *data = parser->text.data, *end = data + parser->text.size;
-    uint8_t charset = collation_charset(parser->query->filter.collation)->id;
-    size_t at = parser->at;
-    uint32_t size;
-    bool may_be =
-        (peek(parser) == '-' || peek(parser) == '+') && at > 0 && at + 1 < parser->text.size;
-    if (!may_be || is_blank(data[at - 1]) || is_operator(data[at - 1])) return false;
-    return word_char_at(charset, data + at + 1, end, &size);
-}
-
 /* What stands up to the next blank or operator; its words have the sign in common. */
 static enum status parse_term(struct match_parser *parser, struct match_node *list,
                               enum match_sign sign) {
@@ -292,8 +280,8 @@ static enum status parse_list(struct match_parser *parser, struct match_node *li
         skip_blanks(parser);
         if (parser->at >= parser->text.size || (peek(parser) == ')' && parser->depth > 0))
             return STATUS_OK;
-        enum match_sign sign = is_hyphen(parser) ? SIGN_NONE : sign_of(peek(parser));
-        if (sign != SIGN_NONE || is_hyphen(parser)) parser->at++;
+        enum match_sign sign = sign_of(peek(parser)); /* also in a word: full-text is full -text */
+        if (sign != SIGN_NONE) parser->at++;
         skip_blanks(parser);
         enum status status = STATUS_OK;
         if (peek(parser) == '(')
