@@ -8,6 +8,8 @@
  *   (HANDLER-1) The key columns and those of the primary key tell all rows apart, so the place is
  *       their values. A row that others delete meanwhile is one to stand at all the same.
  *   (HANDLER-2) A table that was changed, dropped or made anew is open no longer.
+ *   (HANDLER-3) A READ that runs out of rows stands beyond that end of the index: there is nothing
+ *       further, and the way back begins with the outermost row.
  */
 #include "base/grow.h"
 #include "sql/catalog/catalog.h"
@@ -19,14 +21,17 @@
 
 #define HANDLERS_MAX 1024
 
+enum position { POSITION_NONE, POSITION_BEFORE_FIRST, POSITION_AT_ROW, POSITION_AFTER_LAST };
+
 struct open_table {
     struct list_link link; /* of open_tables->list */
     struct arena arena;    /* it lies there */
     struct arena place;    /* of the values */
     struct slice alias, database, name;
     uint64_t table_id, schema_version;
-    uint32_t index_id;    /* where it stands */
-    struct value *values; /* of the key's columns; NULL: nowhere */
+    uint32_t index_id; /* where it stands */
+    enum position position;
+    struct value *values; /* AT_ROW: of the key's columns */
 };
 struct open_tables {
     struct list list;
@@ -205,10 +210,14 @@ static void put_order(struct reading *read) {
         buffer_append_byte(&read->text, '1');
 }
 
+static enum position end_ahead(const struct reading *read) {
+    return read->is_backward ? POSITION_BEFORE_FIRST : POSITION_AFTER_LAST;
+}
+
 static enum status put_text(struct reading *read) {
     struct buffer *text = &read->text;
     enum status status = STATUS_OK;
-    bool is_placed = read->open->values != NULL && read->open->index_id == read->index->id;
+    bool is_placed = read->open->index_id == read->index->id;
     bool goes_on =
         is_placed && (read->ast->way == AST_HANDLER_NEXT || read->ast->way == AST_HANDLER_PREVIOUS);
     buffer_append(text, SLICE_LITERAL("SELECT "));
@@ -229,8 +238,10 @@ static enum status put_text(struct reading *read) {
     buffer_append(text, SLICE_LITERAL(") WHERE "));
     if (read->ast->way == AST_HANDLER_KEY)
         status = put_key(read);
-    else if (goes_on)
+    else if (goes_on && read->open->position == POSITION_AT_ROW)
         put_place(read);
+    else if (goes_on && read->open->position == end_ahead(read))
+        buffer_append(text, SLICE_LITERAL("FALSE"));
     else
         buffer_append(text, SLICE_LITERAL("TRUE"));
     if (read->ast->where != NULL) {
@@ -242,17 +253,22 @@ static enum status put_text(struct reading *read) {
     return status;
 }
 
-/* The place is that of the last row. */
-static void keep_place(struct reading *read, const struct recorder *recorder) {
+/* The place is that of the last row, or an end (HANDLER-3). */
+static void keep_place(struct reading *read, const struct recorder *recorder,
+                       uint64_t wanted_count) {
     struct open_table *open = read->open;
-    if (recorder->row_count == 0) return;
+    bool is_one_key = read->ast->way == AST_HANDLER_KEY && read->ast->compare == AST_EXPR_EQUAL;
+    if (wanted_count == 0) return;
+    open->index_id = read->index->id;
+    open->position = recorder->row_count > 0 ? POSITION_AT_ROW : POSITION_NONE;
+    if (recorder->row_count < wanted_count && !is_one_key) open->position = end_ahead(read);
+    if (open->position != POSITION_AT_ROW) return;
     const struct value *row = recorder->rows[recorder->row_count - 1];
     const struct value *values = row + recorder->column_count - read->column_count;
     if (open->place.used_bytes > 0) arena_reset(&open->place);
     open->values = arena_array(&open->place, struct value, read->column_count);
     for (uint32_t i = 0; i < read->column_count; i++)
         open->values[i] = value_copy(&values[i], &open->place);
-    open->index_id = read->index->id;
 }
 
 static enum status ask(struct reading *read) {
@@ -270,12 +286,15 @@ static enum status ask(struct reading *read) {
     frame->answer = &answer;
     enum status status = query_run(session, &query);
     frame_pop(session);
+    struct value wanted = value_of_uint(1);
+    if (status == STATUS_OK && read->ast->limit.count != NULL)
+        status = query_eval(session, read->ast->limit.count, &wanted);
     if (status != STATUS_OK) return status;
     uint32_t shown = recorder.column_count - read->column_count;
     answer_columns(session, recorder.columns, shown);
     for (uint64_t i = 0; i < recorder.row_count && status == STATUS_OK; i++)
         status = answer_row(session, recorder.rows[i], shown);
-    if (status == STATUS_OK) keep_place(read, &recorder);
+    if (status == STATUS_OK) keep_place(read, &recorder, wanted.u);
     return status;
 }
 
