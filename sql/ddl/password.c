@@ -158,6 +158,9 @@ enum status password_put(struct session *session, struct account *account,
     bool is_new = spec->password_kind != AST_PASSWORD_NONE;
     bool is_replaced = is_new || spec->plugin.size > 0; /* another plugin empties it */
     enum status status = is_replaced ? check_replaced(session, account, spec, owner) : STATUS_OK;
+    if (status == STATUS_OK && (spec->retain_current || spec->discard_old))
+        status = privilege_check_global(session, PRIVILEGE(CREATE_USER) |
+                                                     PRIVILEGE(APPLICATION_PASSWORD_ADMIN));
     if (status == STATUS_OK) status = retain(session, account, spec);
     struct slice second = account->second;
     if (status == STATUS_OK && spec->plugin.size > 0)
