@@ -206,10 +206,10 @@ struct join_sides {
     const struct reference_definition *reference;
 };
 
-static enum status tell_incompatible(struct ddl_table *table, const struct join_sides *sides,
-                                     uint16_t place) {
-    const struct reference_definition *reference = sides->reference;
-    struct slice own = sides->child->columns[reference->columns[place]].name;
+static enum status tell_incompatible(const struct ddl_table *table,
+                                     const struct column_definition *child_columns,
+                                     const struct reference_definition *reference, uint16_t place) {
+    struct slice own = child_columns[reference->columns[place]].name;
     return diagnostics_error(table->diagnostics, ER_FK_INCOMPATIBLE_COLUMNS, ddl_text(table, own),
                              ddl_text(table, reference->parent_columns[place]),
                              ddl_text(table, reference->name));
@@ -254,7 +254,7 @@ static enum status check_parent(struct ddl_table *table, const struct join_sides
         columns[i] = (uint16_t)column;
         const struct column_type *own = &sides->child->columns[reference->columns[i]].type;
         if (!types_fit(own, &sides->parent->columns[column].type))
-            return tell_incompatible(table, sides, i);
+            return tell_incompatible(table, sides->child->columns, sides->reference, i);
     }
     uint16_t count = reference->part_count;
     if (index_on_columns(sides->parent, columns, count, INDEX_WANT_UNIQUE) >= 0) return STATUS_OK;
@@ -374,9 +374,14 @@ static bool joins_column(const struct reference_definition *reference, uint32_t 
     return false;
 }
 
+struct reference_part {
+    const struct reference_definition *reference;
+    uint16_t place;
+};
+
 /* The foreign key of another table that needs the column, or NULL. */
 static const struct table *child_of_column(const struct ddl_alter *alter, struct slice column,
-                                           struct slice *reference_out) {
+                                           struct reference_part *part_out) {
     const struct schema *schema = alter->table.session->schema;
     const struct table_referrer *referrers;
     if (ddl_is_temporary(alter->old)) return NULL;
@@ -387,25 +392,27 @@ static const struct table *child_of_column(const struct ddl_alter *alter, struct
         if (child == NULL || child->definition->id == alter->old->id) continue;
         const struct reference_definition *reference =
             &child->definition->references[referrers[i].reference];
-        *reference_out = reference->name;
-        for (uint16_t p = 0; p < reference->part_count; p++)
+        for (uint16_t p = 0; p < reference->part_count; p++) {
+            *part_out = (struct reference_part){reference, p};
             if (slice_equal_nocase(reference->parent_columns[p], column)) return child;
+        }
     }
     return NULL;
 }
 
 enum status ddl_reference_check_drop(const struct ddl_alter *alter, uint32_t place) {
     const struct ddl_table *table = &alter->table;
-    struct slice column = table->columns[place].name, reference;
+    struct slice column = table->columns[place].name;
+    struct reference_part part;
     for (uint32_t i = 0; i < table->reference_count; i++)
         if (joins_column(&table->references[i], place))
             return diagnostics_error(table->diagnostics, ER_FK_COLUMN_CANNOT_DROP,
                                      ddl_text(table, column),
                                      ddl_text(table, table->references[i].name));
-    const struct table *child = child_of_column(alter, column, &reference);
+    const struct table *child = child_of_column(alter, column, &part);
     if (child == NULL || !table->session->settings->checks_references) return STATUS_OK;
     return diagnostics_error(table->diagnostics, ER_FK_COLUMN_CANNOT_DROP_CHILD,
-                             ddl_text(table, column), ddl_text(table, reference),
+                             ddl_text(table, column), ddl_text(table, part.reference->name),
                              ddl_text(table, child->definition->name));
 }
 
@@ -413,19 +420,17 @@ enum status ddl_reference_check_change(struct ddl_alter *alter, uint32_t place,
                                        const struct column_definition *to) {
     const struct ddl_table *table = &alter->table;
     const struct column_definition *from = &table->columns[place];
-    struct slice reference;
-    const struct table *child = child_of_column(alter, from->name, &reference);
+    struct reference_part part;
+    const struct table *child = child_of_column(alter, from->name, &part);
     alter->renames_referred |= child != NULL && !slice_equal_nocase(from->name, to->name);
     if (types_fit(&from->type, &to->type)) return STATUS_OK;
-    for (uint32_t i = 0; i < table->reference_count; i++)
-        if (joins_column(&table->references[i], place))
-            return diagnostics_error(table->diagnostics, ER_FK_COLUMN_CANNOT_CHANGE,
-                                     ddl_text(table, from->name),
-                                     ddl_text(table, table->references[i].name));
+    for (uint32_t i = 0; i < table->reference_count; i++) {
+        const struct reference_definition *own = &table->references[i];
+        for (uint16_t p = 0; p < own->part_count; p++)
+            if (own->columns[p] == place) return tell_incompatible(table, table->columns, own, p);
+    }
     if (child == NULL) return STATUS_OK;
-    return diagnostics_error(table->diagnostics, ER_FK_COLUMN_CANNOT_CHANGE_CHILD,
-                             ddl_text(table, from->name), ddl_text(table, reference),
-                             ddl_text(table, child->definition->name));
+    return tell_incompatible(table, child->definition->columns, part.reference, part.place);
 }
 
 void ddl_references_rename(struct ddl_table *table, struct slice from, struct slice to) {

@@ -110,8 +110,10 @@ static enum status tell_broken(struct execution *execution, enum mysql_error err
     bool is_parent = error == ER_NO_REFERENCED_ROW_2;
     const struct table *other = is_parent ? relation->parent : relation->child;
     if (other != NULL && !context->may_see(execution->eval->session, other->definition))
-        return diagnostics_error(execution->eval->diagnostics,
-                                 is_parent ? ER_NO_REFERENCED_ROW : ER_ROW_IS_REFERENCED);
+        return diagnostics_error_text(
+            execution->eval->diagnostics, is_parent ? error : ER_ROW_IS_REFERENCED_2,
+            "Cannot %s row: a foreign key constraint fails",
+            is_parent ? "add or update a child" : "delete or update a parent");
     return diagnostics_error(execution->eval->diagnostics, error,
                              relation_text(execution, relation));
 }
