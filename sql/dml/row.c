@@ -98,6 +98,7 @@ static struct complaint json_complaint(struct execution *execution,
                                        const struct value *given) {
     struct json json;
     struct json_fault fault = {"Invalid value.", 0};
+    if (given != NULL && given->kind != VALUE_STRING) fault.text = "not a JSON text, may need CAST";
     bool is_text = given != NULL && given->kind == VALUE_STRING;
     if (is_text && collation_charset(given->collation)->id == CHARSET_BINARY) {
         return (struct complaint){
@@ -237,6 +238,15 @@ static bool takes_moments(const struct column_definition *column) {
     return kind == COLUMN_DATE || kind == COLUMN_DATETIME || kind == COLUMN_TIMESTAMP;
 }
 
+/* Numbers and dates are no documents; only ALTER TABLE makes them so. */
+static bool needs_json_cast(const struct execution *execution,
+                            const struct column_definition *column, const struct value *given) {
+    if (column->type.kind != COLUMN_JSON || given->kind == VALUE_JSON ||
+        given->kind == VALUE_STRING)
+        return false;
+    return execution->context == NULL || execution->context->copy == NULL;
+}
+
 enum status dml_convert(struct execution *execution, const struct column_definition *column,
                         enum dml_null on_null, const struct value *given, struct value *out) {
     if (value_is_null(given)) return convert_null(execution, column, on_null, out);
@@ -245,6 +255,8 @@ enum status dml_convert(struct execution *execution, const struct column_definit
         if (out->kind == VALUE_STRING) out->collation = column->type.collation; /* for CHECK, NEW */
         return STATUS_OK;
     }
+    if (needs_json_cast(execution, column, given))
+        return complain(execution, column, given, STATUS_INVALID);
     struct value moment;
     bool is_moment = given->kind == VALUE_STRING && takes_moments(column) &&
                      timezone_text_has_offset(value_slice(given)) &&

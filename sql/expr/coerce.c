@@ -42,7 +42,7 @@ struct expr *coerce_cast(struct arena *arena, struct expr *arg, const struct col
     return expr_fold(arena, cast_of(arena, arg, type, CAST_QUIET));
 }
 
-/* Is this value of IF, CASE or COALESCE the text of an ENUM or SET? */
+/* Is this value of IF or CASE the text of an ENUM or SET? */
 static bool is_member_text(const struct expr *value) {
     return value->kind == EXPR_CAST && value->operation == CAST_QUIET &&
            value->args[0]->type.member_count > 0 && coerce_is_text(value);
@@ -50,14 +50,14 @@ static bool is_member_text(const struct expr *value) {
 
 /* Values stand behind the conditions of a CASE. */
 static bool is_value_of(const struct expr *choice, uint32_t place) {
-    return choice->kind == EXPR_COALESCE || place % 2 == 1 || place + 1 == choice->arg_count;
+    return place % 2 == 1 || place + 1 == choice->arg_count;
 }
 
 /* Where a number is asked of a choice, each of its values gives one: that of an ENUM is the place
  * of its member, whatever its text says. The arg itself when there is no ENUM among them. */
 static struct expr *choice_of_numbers(struct arena *arena, struct expr *arg,
                                       const struct column_type *type) {
-    bool is_choice = arg->kind == EXPR_CASE || arg->kind == EXPR_COALESCE, has_member = false;
+    bool is_choice = arg->kind == EXPR_CASE, has_member = false;
     for (uint32_t i = 0; is_choice && i < arg->arg_count; i++)
         has_member |= is_value_of(arg, i) && is_member_text(arg->args[i]);
     if (!has_member || !column_kind_is_numeric(type->kind)) return arg;
@@ -341,15 +341,20 @@ static struct expr *year_and_day(struct arena *arena, struct expr *number, uint8
     return expr;
 }
 
-/* A constant date beside a YEAR column is the year that it lies in; false: that is not so here. */
-static bool dates_to_years(struct function_call *call, struct expr **args, uint32_t count) {
-    static const struct column_type date = {.kind = COLUMN_DATE, .collation = COLLATION_BINARY};
+static bool is_year_beside_constants(struct expr *const *args, uint32_t count) {
     bool has_year = false;
     for (uint32_t i = 0; i < count; i++) {
         bool is_year = args[i]->kind == EXPR_COLUMN && args[i]->type.kind == COLUMN_YEAR;
         if (!is_year && !is_constant(args[i])) return false;
         has_year |= is_year;
     }
+    return has_year;
+}
+
+/* A constant date beside a YEAR column is the year that it lies in; false: that is not so here. */
+static bool dates_to_years(struct function_call *call, struct expr **args, uint32_t count) {
+    static const struct column_type date = {.kind = COLUMN_DATE, .collation = COLLATION_BINARY};
+    bool has_year = is_year_beside_constants(args, count);
     for (uint32_t i = 0; i < count && has_year; i++) {
         if (family_of(args[i]) != FAMILY_DATE) continue;
         struct expr *day = coerce_cast(call->arena, args[i], &date);
@@ -370,9 +375,33 @@ static void years_to_dates(struct function_call *call, struct expr **args, uint3
     }
 }
 
+/* The year that a column would store for the constant; where there is none, its number. */
+static struct expr *year_or_number(struct arena *arena, struct expr *constant) {
+    static const struct column_type year = {.kind = COLUMN_YEAR, .collation = COLLATION_BINARY};
+    struct expr *stored = cast_of(arena, constant, &year, CAST_QUIET);
+    stored->flags |= EXPR_NULLABLE;
+    struct expr *either = expr_new(arena, EXPR_COALESCE, 2);
+    either->type = coerce_number_type(constant);
+    either->coercibility = COERCE_NUMERIC;
+    either->args[0] = coerce_cast(arena, stored, &either->type);
+    either->args[1] = coerce_cast_telling(arena, constant, &either->type, 0);
+    expr_inherit(either);
+    return expr_fold(arena, either);
+}
+
+/* Beside a YEAR column 24 is 2024 and '0' is 2000; not in the list of an IN, as in MySQL. */
+static void constants_to_years(struct function_call *call, struct expr **args, uint32_t count) {
+    if (call->expr->kind != EXPR_COMPARE && call->expr->kind != EXPR_BETWEEN) return;
+    if (!is_year_beside_constants(args, count)) return;
+    for (uint32_t i = 0; i < count; i++)
+        if (column_kind_is_integer(args[i]->type.kind) || coerce_is_text(args[i]))
+            args[i] = year_or_number(call->arena, args[i]);
+}
+
 enum status coerce_comparison(struct function_call *call, uint32_t from, uint32_t count) {
     struct expr **args = call->expr->args + from;
     CHECK(from + count <= call->expr->arg_count);
+    constants_to_years(call, args, count);
     uint32_t set = families_of(args, count);
     if ((set & FAMILY_BIT(FAMILY_DATE)) != 0) years_to_dates(call, args, count);
     set = families_of(args, count);

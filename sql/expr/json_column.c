@@ -102,6 +102,10 @@ enum status json_column_read(const struct json_column *column, struct json *docu
         place->items = arena_array(context->arena, struct json, places.count);
         for (uint32_t i = 0; i < places.count; i++) place->items[i] = *places.items[i];
     }
+    if (place->kind == JSON_NULL && column->name != NULL) { /* also in a column of documents */
+        *out = value_null();
+        return STATUS_OK;
+    }
     bool is_list = place->kind >= JSON_ARRAY && column->type.kind != COLUMN_JSON;
     if (is_list && column->name != NULL) return give_fault(column, FAULT_LIST, context, out);
     enum status status = json_column_convert(&column->type, place, context, out);

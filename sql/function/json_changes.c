@@ -182,11 +182,14 @@ static enum status eval_remove(const struct expr *expr, struct eval_context *con
         if (path.is_wild || path.count == 0)
             return diagnostics_error(context->diagnostics, ER_INVALID_JSON_PATH_WILDCARD);
         struct json *place = find_again(&document, &path, &places);
-        path.count--;
-        struct json *parent = find_again(&document, &path, &places);
+        struct json *parent = place;
+        while (place != NULL && parent == place && path.count > 0 &&
+               places.walk.status == STATUS_OK) {
+            path.count--; /* more than once: [0] of what is no array is itself */
+            parent = find_again(&document, &path, &places);
+        }
         status = places.walk.status;
-        bool is_in_parent = place != NULL && place != parent; /* $[0] of no array is itself */
-        if (status == STATUS_OK && is_in_parent)
+        if (status == STATUS_OK && parent != place)
             remove_part(parent, (uint32_t)(place - parent->items), &places);
     }
     return status == STATUS_OK && !is_null ? json_give(&document, context, out) : status;

@@ -54,12 +54,12 @@ static enum status resolve_whole(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* ROUND and TRUNCATE: the places are known when they are a constant. A DOUBLE shows as many. */
+/* ROUND and TRUNCATE of a DECIMAL: the places are known when they are a constant, and are never
+ * more than the number has. */
 static enum status resolve_round(struct function_call *call) {
     enum status status = resolve_like_arg(call);
     struct expr *expr = call->expr;
-    bool is_double = expr->type.kind == COLUMN_DOUBLE;
-    if (status != STATUS_OK || (expr->type.kind != COLUMN_DECIMAL && !is_double)) return status;
+    if (status != STATUS_OK || expr->type.kind != COLUMN_DECIMAL) return status;
     int64_t places = 0;
     if (expr->arg_count == 2) {
         if (expr->args[1]->kind != EXPR_CONSTANT) return STATUS_OK;
@@ -68,13 +68,9 @@ static enum status resolve_round(struct function_call *call) {
             return STATUS_OK;
         }
     }
-    if (is_double) {
-        expr->type.scale = (uint8_t)MIN(MAX(places, (int64_t)0), (int64_t)SCALE_NOT_FIXED);
-        return STATUS_OK;
-    }
     expr->args[0] = expr_all_places(call->arena, expr->args[0]);
     uint8_t digits = (uint8_t)(expr->type.precision - expr->type.scale);
-    uint8_t scale = (uint8_t)MAX((int64_t)0, MIN(places, (int64_t)DECIMAL_SCALE_MAX));
+    uint8_t scale = (uint8_t)MAX((int64_t)0, MIN(places, (int64_t)expr->type.scale));
     expr->type =
         column_type_decimal((uint8_t)MIN(digits + 1 + scale, DECIMAL_PRECISION_MAX), scale);
     return STATUS_OK;
@@ -286,6 +282,7 @@ static enum status rounded(const struct expr *expr, struct eval_context *context
     if (expr->arg_count == 2) status = function_int(context, &args[1], &places);
     if (status == STATUS_OK) status = number_arg(expr, context, &args[0]);
     if (status != STATUS_OK) return status;
+    if (expr->type.kind == COLUMN_DECIMAL) places = MIN(places, (int64_t)expr->type.scale);
     status = value_round(&args[0], places, rounding, context->arena, out);
     if (status == STATUS_OK && out->kind == VALUE_DOUBLE) out->scale = expr->type.scale;
     return status == STATUS_OK ? STATUS_OK : out_of_range(expr, context);

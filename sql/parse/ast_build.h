@@ -330,6 +330,7 @@ struct ast_insert *build_insert(struct parser *p, const struct ast_name *table,
                                 const struct ast_identifiers *partitions, struct slice hints);
 void build_insert_set(struct parser *p, struct ast_insert *insert,
                       const struct ast_assignments *set);
+void build_insert_query(struct parser *p, struct ast_insert *insert, struct ast_query *query);
 void build_statement_insert(struct parser *p, struct ast_insert *insert);
 struct ast_assignments *build_assignments(struct parser *p, struct ast_assignments *list,
                                           struct ast_expr *target, struct ast_expr *value);

@@ -453,6 +453,16 @@ struct ast_insert *build_insert(struct parser *p, const struct ast_name *table,
     return insert;
 }
 
+/* A bare VALUES ROW(..) is VALUES (..): DEFAULT may stand there, and rows need no common type. */
+void build_insert_query(struct parser *p, struct ast_insert *insert, struct ast_query *query) {
+    query = build_query_nested(p, query);
+    bool is_bare = query->with == NULL && query->order.count == 0 && query->limit.count == NULL;
+    if (is_bare && query->body->kind == AST_BODY_VALUES)
+        insert->rows = *query->body->rows;
+    else
+        insert->query = query;
+}
+
 void build_insert_set(struct parser *p, struct ast_insert *insert,
                       const struct ast_assignments *set) {
     struct ast_exprs *columns = NULL, *values = NULL;

@@ -75,6 +75,13 @@ static bool change_is_simple(const struct bound_modify *bound) {
     return true;
 }
 
+/* A shard would make a document of a number or a date, which is error 3140 (dml/row.c). */
+static bool is_storable(const struct column_definition *column, const struct expr *value) {
+    uint8_t kind = value->type.kind;
+    return column->type.kind != COLUMN_JSON || kind == COLUMN_JSON || kind == COLUMN_NULL ||
+           column_kind_is_string(kind);
+}
+
 static enum status emit_assignments(struct expr_program *program,
                                     const struct bound_target *target) {
     if (target->assignment_count == 0) return STATUS_OK;
@@ -84,6 +91,9 @@ static enum status emit_assignments(struct expr_program *program,
         program_operand operand;
         bool is_counted = (int32_t)target->assignments[i].column == counted;
         if (is_counted) return STATUS_UNSUPPORTED; /* the counter follows the value */
+        const struct column_definition *column =
+            &target->table->base->definition->columns[target->assignments[i].column];
+        if (!is_storable(column, target->assignments[i].value)) return STATUS_UNSUPPORTED;
         enum status status = expr_to_program(target->assignments[i].value, program, &operand);
         if (status != STATUS_OK) return status;
         program_add_assignment(program->builder, target->assignments[i].column, operand);

@@ -29,7 +29,7 @@ insert_columns ::= LP insert_column_list(L) RP. { p->insert->has_columns = true;
 insert_column_list(A) ::= column(C). { A = build_exprs(p, NULL, C); }
 insert_column_list(A) ::= insert_column_list(A) COMMA column(C). { build_exprs(p, A, C); }
 insert_source ::= values_word insert_rows(R) row_alias. { p->insert->rows = *R; p->insert->packed = p->packed; }
-insert_source ::= query(Q). { p->insert->query = build_query_nested(p, Q); }
+insert_source ::= query(Q). { build_insert_query(p, p->insert, Q); }
 values_word ::= VALUES.
 values_word ::= VALUE.
 %type insert_rows {struct ast_rows *}
