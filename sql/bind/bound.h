@@ -459,7 +459,6 @@ struct bound_statement {
     uint8_t has_routine;   /* calls stored functions, or has triggers: statements run inside it */
     uint8_t has_triggers;  /* of the tables that it changes */
     uint8_t is_for_values; /* of the parameters, as they are now: not to be kept */
-    uint8_t asks_inserted_id; /* bind_input.inserted_id is in it */
     uint32_t rand_state_count;
     uint32_t in_set_count; /* long lists of IN (sql/expr/in_set.h) */
     struct bound_match *matches;

@@ -42,7 +42,7 @@ static struct expr *asked_by_null(struct binder *binder, const struct expr *colu
     const struct table *base = column->table->base;
     if (binder->input->inserted_id == 0 || column->table->kind != BOUND_BASE) return NULL;
     if (table_auto_increment_column(base->definition) != (int32_t)column->column) return NULL;
-    binder->statement->is_for_values = binder->statement->asks_inserted_id = 1;
+    binder->statement->is_for_values = 1;
     const struct column_type type = column_type_bigint(COLUMN_UNSIGNED);
     return expr_constant(binder->arena, value_of_uint(binder->input->inserted_id), &type);
 }

@@ -128,7 +128,7 @@ static enum status check_limit(struct binder *binder, const struct bound_modify 
         return STATUS_OK;
     enum status status = catalog->system_variable(
         catalog, AST_SCOPE_SESSION, SLICE_LITERAL("updatable_views_with_limit"), &allows, &type);
-    if (status == STATUS_OK && allows.i == 0)
+    if (status == STATUS_OK && slice_equal(value_slice(&allows), SLICE_LITERAL("NO")))
         return bind_tell_not_updatable(binder, target->named, what);
     diagnostics_warn(binder->diagnostics, CONDITION_NOTE, ER_WARN_VIEW_WITHOUT_KEY);
     return STATUS_OK;

@@ -340,6 +340,7 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_wish *
     struct session *session = alter->table.session;
     struct table_definition *definition;
     enum status status = alter->needs_copy ? check_renames(alter) : STATUS_OK;
+    if (status == STATUS_OK) status = ddl_invisible_key_check(alter);
     if (status == STATUS_OK) status = ddl_expressions_check(&alter->table, alter->old);
     if (status == STATUS_OK) status = ddl_table_finish(&alter->table, &definition);
     if (status != STATUS_OK) return status;

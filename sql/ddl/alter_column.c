@@ -46,7 +46,8 @@ static void fill_absent(struct ddl_alter *alter, struct column_definition *colum
 /* Where FIRST and AFTER put a column that stands at `place`. */
 static enum status wanted_place(struct ddl_alter *alter, const struct ast_alter *action,
                                 uint32_t place, uint32_t *to_out) {
-    *to_out = action->is_first ? 0 : place;
+    uint32_t first = place > 0 && ddl_invisible_key_is_guarded(alter) ? 1 : 0;
+    *to_out = action->is_first ? first : place;
     if (action->is_first || action->after.size == 0) return STATUS_OK;
     int32_t after = ddl_table_find(&alter->table, action->after);
     if (after < 0 || (uint32_t)after == place) return no_column(alter, action->after);

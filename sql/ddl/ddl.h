@@ -255,4 +255,14 @@ MUST_USE enum status ddl_check_definer(struct session *session, const struct ast
 MUST_USE enum status grant_show(struct session *session, const struct ast_show *show);
 MUST_USE enum status grant_show_create_user(struct session *session, const struct ast_show *show);
 
+/* ---- invisible_key.c: sql_generate_invisible_primary_key ---- */
+
+/* CREATE TABLE, before its columns are added. */
+MUST_USE enum status ddl_invisible_key_add(struct ddl_table *table,
+                                           const struct ast_create_table *create);
+/* Is the first column such a key? */
+bool ddl_invisible_key_is_guarded(const struct ddl_alter *alter);
+/* ALTER TABLE, when all its actions are applied. */
+MUST_USE enum status ddl_invisible_key_check(const struct ddl_alter *alter);
+
 #endif

@@ -12,7 +12,7 @@
  *   a subquery or parameter                                     3769     3102       3758
  *   a function that is worth something else each time                    3763       3758
  *   a row                                                       3771     3764       3758
- *   a variable                                                  3772     3765       3758
+ *   a variable                                                  3772     3772       3772
  *
  * A default that names a generated column answers 1235: generated columns are computed last.
  */
@@ -43,7 +43,7 @@ static const struct expression_use of_generated = {
     ER_GENERATED_COLUMN_FUNCTION_IS_NOT_ALLOWED,
     ER_GENERATED_COLUMN_NAMED_FUNCTION_IS_NOT_ALLOWED,
     ER_GENERATED_COLUMN_ROW_VALUE,
-    ER_GENERATED_COLUMN_VARIABLES};
+    ER_DEFAULT_VAL_GENERATED_VARIABLES};
 static const struct expression_use of_key = {"functional index",
                                              ER_DEPENDENT_BY_FUNCTIONAL_INDEX,
                                              ER_FUNCTIONAL_INDEX_REF_AUTO_INCREMENT,
@@ -51,7 +51,7 @@ static const struct expression_use of_key = {"functional index",
                                              ER_FUNCTIONAL_INDEX_FUNCTION_IS_NOT_ALLOWED,
                                              ER_FUNCTIONAL_INDEX_FUNCTION_IS_NOT_ALLOWED,
                                              ER_FUNCTIONAL_INDEX_FUNCTION_IS_NOT_ALLOWED,
-                                             ER_FUNCTIONAL_INDEX_FUNCTION_IS_NOT_ALLOWED};
+                                             ER_DEFAULT_VAL_GENERATED_VARIABLES};
 
 struct expression_check {
     struct ddl_table *table;

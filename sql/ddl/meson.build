@@ -10,6 +10,7 @@ sources = files(
     'drop.c',
     'grant.c',
     'index.c',
+    'invisible_key.c',
     'partition.c',
     'partition_alter.c',
     'partition_exchange.c',

@@ -244,10 +244,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
     struct index_definition *indexes = sorted_indexes(table);
     bool has_primary = table->primary.part_count > 0;
     if (!has_primary && table->session->settings->require_primary_key)
-        return diagnostics_error_text(
-            table->diagnostics, ER_REQUIRES_PRIMARY_KEY,
-            "Unable to create or change a table without a primary key, when the system variable "
-            "'sql_require_primary_key' is set");
+        return diagnostics_error(table->diagnostics, ER_TABLE_WITHOUT_PK);
     *definition = table->definition;
     definition->columns = table->columns;
     definition->column_count = (uint16_t)table->column_count;
@@ -315,6 +312,7 @@ static enum status create_definition(struct ddl_table *table,
         ddl_database_collation(table->session, &none, &table->definition.collation);
     for (uint32_t i = 0; i < create->options.count && status == STATUS_OK; i++)
         status = ddl_table_option(table, &create->options.items[i]);
+    if (status == STATUS_OK) status = ddl_invisible_key_add(table, create);
     if (status == STATUS_OK) status = add_elements(table, create);
     if (status != STATUS_OK || create->partitioning == NULL) return status;
     return ddl_partition_by(table, create->partitioning);

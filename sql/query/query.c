@@ -94,11 +94,7 @@ static void result_keep(struct attempt *attempt, const struct eval_context *eval
     session->frame->answer->affected_rows = result->affected_rows;
     session->frame->answer->last_insert_id = result->last_insert_id;
     session->frame->answer->info = result->info;
-    if (attempt->entry->bound->asks_inserted_id) session->frame->recall->id_asked_by_null = 0;
-    if (result->generated_id != 0) {
-        session->frame->recall->last_insert_id = result->generated_id;
-        session->frame->recall->id_asked_by_null = result->generated_id;
-    }
+    if (result->generated_id != 0) session->frame->recall->last_insert_id = result->generated_id;
     if (eval->has_last_insert_id_set) {
         session->frame->recall->last_insert_id = eval->last_insert_id_set;
         session->frame->answer->last_insert_id = eval->last_insert_id_set;

@@ -50,8 +50,7 @@ struct answer {
  * insert_id. */
 struct recall {
     uint64_t last_insert_id, found_rows;
-    uint64_t insert_id_next;   /* 0: none was set */
-    uint64_t id_asked_by_null; /* generated, and not yet asked for (sql_auto_is_null); 0: none */
+    uint64_t insert_id_next; /* 0: none was set */
     int64_t row_count;
 };
 

@@ -112,9 +112,9 @@ static inline struct slice session_database(const struct session *session) {
     return value_slice(&session->database.value);
 }
 void session_set_database(struct session *session, struct slice name);
-/* What `id IS NULL` asks for, once after it was generated (sql_auto_is_null); 0: nothing. */
+/* What `id IS NULL` asks for (sql_auto_is_null); 0: nothing. */
 static inline uint64_t session_id_asked_by_null(const struct session *session) {
-    return session->settings->null_is_inserted_id ? session->frame->recall->id_asked_by_null : 0;
+    return session->settings->null_is_inserted_id ? session->frame->recall->last_insert_id : 0;
 }
 /* Holds the dictionary's newest version instead of the one at hand. */
 void session_renew_schema(struct session *session);

@@ -311,18 +311,29 @@ static enum status accept_text(const struct accept *accept, const struct value *
     return STATUS_OK;
 }
 
-enum status variable_accept(enum variable variable, const struct value *value, struct arena *arena,
-                            struct diagnostics *diagnostics, struct value *out) {
-    const struct accept accept = {variable, variable_info(variable), arena, diagnostics};
-    switch ((enum variable_type)accept.info->type) {
-    case VARIABLE_BOOL: return accept_bool(&accept, value, out);
-    case VARIABLE_INT: return accept_int(&accept, value, out);
-    case VARIABLE_DOUBLE: return accept_double(&accept, value, out);
-    case VARIABLE_TEXT: return accept_text(&accept, value, out);
-    case VARIABLE_ENUM: return accept_enum(&accept, value, out);
-    case VARIABLE_SET: return accept_set(&accept, value, out);
+static enum status accept_by_type(const struct accept *accept, const struct value *value,
+                                  struct value *out) {
+    switch ((enum variable_type)accept->info->type) {
+    case VARIABLE_BOOL: return accept_bool(accept, value, out);
+    case VARIABLE_INT: return accept_int(accept, value, out);
+    case VARIABLE_DOUBLE: return accept_double(accept, value, out);
+    case VARIABLE_TEXT: return accept_text(accept, value, out);
+    case VARIABLE_ENUM: return accept_enum(accept, value, out);
+    case VARIABLE_SET: return accept_set(accept, value, out);
     }
     UNREACHABLE();
+}
+
+enum status variable_accept(enum variable variable, const struct value *value, struct arena *arena,
+                            struct diagnostics *diagnostics, struct value *out) {
+    const struct variable_info *info = variable_info(variable);
+    const struct accept accept = {variable, info, arena, diagnostics};
+    enum status status = accept_by_type(&accept, value, out);
+    if (status != STATUS_OK || info->change != VARIABLE_DEFAULT_ONLY) return status;
+    if (slice_equal_nocase(variable_text(variable, out, arena), slice_of_text(info->text)))
+        return STATUS_OK;
+    return diagnostics_unsupported(diagnostics,
+                                   arena_printf(arena, "%s other than %s", info->name, info->text));
 }
 
 /* ---- stores ---- */

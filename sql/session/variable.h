@@ -26,9 +26,10 @@ enum variable_type {
     VARIABLE_SET
 };
 enum variable_change {
-    VARIABLE_FIXED,  /* 1238 */
-    VARIABLE_TAKES,  /* has an effect here */
-    VARIABLE_ALLOWED /* what it tunes does not exist here, so any legal value is true */
+    VARIABLE_FIXED,        /* 1238 */
+    VARIABLE_TAKES,        /* has an effect here */
+    VARIABLE_DEFAULT_ONLY, /* any other value is 1235 */
+    VARIABLE_ALLOWED       /* what it tunes does not exist here, so any legal value is true */
 };
 
 #define V(name, scope, type, text, min, max, words, change) VARIABLE_##name,

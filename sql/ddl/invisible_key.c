@@ -1,0 +1,87 @@
+/* invisible_key.c: which primary key does a table get that names none, while
+ * sql_generate_invisible_primary_key is on?
+ *
+ *   my_row_id BIGINT UNSIGNED NOT NULL AUTO_INCREMENT INVISIBLE PRIMARY KEY, as its first column
+ *
+ * It is an ordinary column, unlike the hidden key that such a table has otherwise (row/table.h).
+ * Nothing marks it: it is known by its name, type and place, so also after a dump is loaded.
+ *
+ *   (INVISIBLE-KEY-1) While the variable is on, ALTER TABLE takes a primary key away only for
+ *       another one. On or off, a generated key goes with its column or stays as it is, in front.
+ */
+#include "sql/ddl/ddl.h"
+#include "sql/session/settings.h"
+
+#define KEY_COLUMN SLICE_LITERAL("my_row_id")
+
+static bool is_on(struct session *session) {
+    const enum variable variable = VARIABLE_sql_generate_invisible_primary_key;
+    return settings_read(session, AST_SCOPE_SESSION, variable).i != 0;
+}
+
+static bool names_primary_key(const struct ast_table_elements *elements) {
+    for (uint32_t i = 0; i < elements->columns.count; i++)
+        if (elements->columns.items[i]->is_primary) return true;
+    for (uint32_t i = 0; i < elements->keys.count; i++)
+        if (elements->keys.items[i]->kind == AST_KEY_PRIMARY) return true;
+    return false;
+}
+
+enum status ddl_invisible_key_add(struct ddl_table *table, const struct ast_create_table *create) {
+    if (!is_on(table->session) || names_primary_key(&create->elements)) return STATUS_OK;
+    if (create->partitioning != NULL)
+        return diagnostics_unsupported(
+            table->diagnostics, "generating invisible primary key for the partitioned tables");
+    for (uint32_t i = 0; i < create->elements.columns.count; i++) {
+        const struct ast_column *column = create->elements.columns.items[i];
+        if (slice_equal_nocase(column->name, KEY_COLUMN))
+            return diagnostics_error(table->diagnostics, ER_GIPK_COLUMN_EXISTS);
+        if (column->is_auto_increment || column->type->kind == AST_TYPE_SERIAL)
+            return diagnostics_error(table->diagnostics, ER_GIPK_FAILED_AUTOINC_COLUMN_EXISTS);
+    }
+    struct ast_type type = {.kind = AST_TYPE_BIGINT, .is_unsigned = true};
+    const struct ast_column key = {.name = KEY_COLUMN,
+                                   .type = &type,
+                                   .is_auto_increment = true,
+                                   .is_primary = true,
+                                   .visible = AST_NO};
+    enum status status = ddl_column_add(table, &key);
+    return status == STATUS_OK ? ddl_column_keys(table, &key) : status;
+}
+
+static bool is_key_column(const struct column_definition *column) {
+    return slice_equal_nocase(column->name, KEY_COLUMN) && column->type.kind == COLUMN_BIGINT &&
+           column_type_is_unsigned(&column->type) && (column->options & COLUMN_AUTO_INCREMENT) != 0;
+}
+
+static bool is_of_first_column(const struct index_definition *index) {
+    return index->part_count == 1 && index->parts[0].column == 0;
+}
+
+static bool had_key(const struct table_definition *old) {
+    return is_key_column(&old->columns[0]) && (old->columns[0].options & COLUMN_INVISIBLE) != 0 &&
+           is_of_first_column(&old->indexes[0]);
+}
+
+bool ddl_invisible_key_is_guarded(const struct ddl_alter *alter) {
+    return had_key(alter->old) && alter->sources[0] == 0;
+}
+
+/* INVISIBLE-KEY-1 */
+enum status ddl_invisible_key_check(const struct ddl_alter *alter) {
+    const struct ddl_table *table = &alter->table;
+    if (table->primary.part_count == 0 && table_row_id_column(alter->old) < 0 &&
+        is_on(table->session))
+        return diagnostics_unsupported(table->diagnostics,
+                                       "dropping a primary key without adding one, while "
+                                       "sql_generate_invisible_primary_key is ON");
+    if (!had_key(alter->old)) return STATUS_OK;
+    for (uint32_t i = 0; i < table->column_count; i++) {
+        if (alter->sources[i] != 0) continue;
+        if (i != 0 || !is_key_column(&table->columns[0]))
+            return diagnostics_error(table->diagnostics, ER_GIPK_COLUMN_ALTER_NOT_ALLOWED);
+        if (!is_of_first_column(&table->primary))
+            return diagnostics_error(table->diagnostics, ER_DROP_PK_COLUMN_TO_DROP_GIPK);
+    }
+    return STATUS_OK;
+}
