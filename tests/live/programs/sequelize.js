@@ -20,7 +20,8 @@ async function rows() {
   const posts = [{ title: 'one', Tags: [{ name: 'a' }, { name: 'b' }] }, { title: 'two' }];
   const ann = await User.create({ name: 'ann', age: 5, meta: { y: { z: 3 } }, price: '12.50', Posts: posts }, { include: [{ model: Post, include: [Tag] }] });
   const where = { title: { [Op.like]: '%o%' } };
-  const found = await User.findAll({ include: [{ model: Post, include: [Tag], where }], order: [[Post, 'id', 'DESC']] });
+  // Not by id: both posts are inserted at once, on two connections.
+  const found = await User.findAll({ include: [{ model: Post, include: [Tag], where }], order: [[Post, 'title', 'DESC']] });
   same(found.map((u) => [u.price, u.Posts.map((p) => [p.title, p.Tags.length])]), [['12.50', [['two', 0], ['one', 2]]]]);
   same((await User.findAll({ where: { 'meta.y.z': 3 } })).length, 1);
   await db.transaction(async (transaction) => {
