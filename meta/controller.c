@@ -356,11 +356,10 @@ static void inbox_answer(struct controller *controller) {
 
 static void maps_form(struct decision *decision) {
     struct placement *draft = &decision->draft;
-    uint32_t shard_count = (uint32_t)draft->storage_nodes * draft->shards_per_node;
     uint16_t *shards = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
     uint16_t *system = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
     for (uint32_t i = 0; i < BUCKET_COUNT; i++) {
-        shards[i] = (uint16_t)(1 + i * shard_count / BUCKET_COUNT);
+        shards[i] = (uint16_t)(1 + i * draft->shard_count / BUCKET_COUNT);
         system[i] = SHARD_SYSTEM;
     }
     draft->maps[MAP_DEFAULT] = (struct configuration_map){1, shards};
@@ -377,10 +376,9 @@ static void cluster_form(struct controller *controller, struct decision *decisio
     draft->durability = (uint8_t)options->durability;
     draft->replicas_wanted = (uint8_t)MAX(options->replica_count, 1);
     draft->storage_nodes = (uint16_t)MAX(options->storage_node_count, 1);
-    draft->shards_per_node = (uint16_t)MAX(options->shards_per_node, 1);
     CHECK(draft->storage_nodes % draft->replicas_wanted == 0);
-    uint32_t group_shards = (uint32_t)draft->replicas_wanted * draft->shards_per_node;
-    uint32_t shard_count = (uint32_t)draft->storage_nodes * draft->shards_per_node;
+    uint32_t group_shards = MAX(options->shards_per_group, 1);
+    uint32_t shard_count = (uint32_t)(draft->storage_nodes / draft->replicas_wanted) * group_shards;
     CHECK(group_shards <= SHARDS_MAX && shard_count <= draft->shard_capacity);
     for (uint32_t i = 0; i < shard_count; i++) {
         struct configuration_shard shard = {.shard = (uint16_t)(i + 1),

@@ -274,7 +274,7 @@ static void put_cluster(struct decision *decision) {
     put_u8(&value, draft->durability);
     put_u8(&value, draft->replicas_wanted);
     pack_u16(&value, draft->storage_nodes);
-    pack_u16(&value, draft->shards_per_node);
+    pack_u16(&value, 0); /* unused */
     pack_u32(&value, draft->incarnation_last);
     pack_u64(&value, draft->revision);
     decision_put(decision, SLICE_LITERAL("cluster"), buffer_slice(&value))->revision =

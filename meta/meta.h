@@ -22,7 +22,7 @@ struct controller_options {
     /* The first start forms the cluster from these; later ones take what the store holds. */
     uint16_t storage_node_count; /* 1 to NODES_MAX */
     uint16_t replica_count;      /* 1 to REPLICAS_MAX; divides storage_node_count */
-    uint16_t shards_per_node;    /* store threads of a storage node x shards each; 1 or more */
+    uint16_t shards_per_group;   /* 1 to SHARDS_MAX; the group's nodes take turns to lead them */
     enum durability durability;
     /* Failure decisions: a node that has neither a connection nor beats for this long is dead. 0:
      * default. */

@@ -52,7 +52,7 @@ struct meta_node {
 struct placement {
     bool is_formed;
     uint8_t durability, replicas_wanted;
-    uint16_t storage_nodes, shards_per_node;
+    uint16_t storage_nodes;
     uint32_t incarnation_last;
     uint64_t revision;
     uint32_t node_count, shard_count, ended_count;

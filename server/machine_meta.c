@@ -32,7 +32,7 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
         .seed = entropy_u64(),
         .storage_node_count = (uint16_t)options->storage_count,
         .replica_count = (uint16_t)options->replicas,
-        .shards_per_node = 1,
+        .shards_per_group = (uint16_t)options->shards_per_group,
         .durability = (enum durability)options->durability,
     };
     struct controller *controller =

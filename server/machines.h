@@ -8,7 +8,7 @@
 #include "storage/storage.h"
 
 struct meta_options {
-    uint64_t storage_count, replicas, durability;
+    uint64_t storage_count, replicas, shards_per_group, durability;
     const char *node_name;
     uint16_t node;
 };

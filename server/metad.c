@@ -7,7 +7,7 @@ static const char usage[] =
     "Decides membership, terms, placement and the dictionary of one cluster, and keeps them in\n"
     "DIR/meta.sqlite. Rows and transactions never pass through it.";
 
-enum { OWN_SETTING_COUNT = 3 };
+enum { OWN_SETTING_COUNT = 4 };
 
 int main(int argument_count, char **arguments) {
     struct daemon_options options = {.node = NODE_META_FIRST, .name = "meta1"};
@@ -27,6 +27,13 @@ int main(int argument_count, char **arguments) {
          .greatest = REPLICAS_MAX,
          .what = "NUMBER",
          .help = "replicas of each row of a new cluster"},
+        {.name = "shards",
+         .kind = SETTING_NUMBER,
+         .value = &meta.shards_per_group,
+         .least = 1,
+         .greatest = SHARDS_MAX,
+         .what = "NUMBER",
+         .help = "shards of each node group of a new cluster (one for each replica)"},
         {.name = "durability",
          .kind = SETTING_CHOICE,
          .value = &meta.durability,
@@ -43,6 +50,7 @@ int main(int argument_count, char **arguments) {
     if (outcome != SETTING_RUN) return outcome == SETTING_SHOWN ? 0 : 1;
     if (options.data == NULL) die("--data DIR is missing");
     if (meta.storage_count % meta.replicas != 0) die("--storage must be a multiple of --replicas");
+    if (meta.shards_per_group == 0) meta.shards_per_group = meta.replicas;
     struct daemon daemon;
     daemon_open(&daemon, &options, ROLE_META);
     meta.node_name = options.name;

@@ -47,7 +47,7 @@ struct town_options shape_of(struct random *random, enum world world) {
     town.replica_count = kind < 2 ? 1 : kind < 8 ? 2 : 3;
     uint32_t groups = town.replica_count == 3 ? 1 : (uint32_t)random_range(random, 1, 2);
     town.store_count = (uint16_t)(town.replica_count * groups);
-    town.shards_per_node = (uint16_t)random_range(random, 1, 2);
+    town.shards_per_group = (uint16_t)random_range(random, 1, 2 * town.replica_count);
     town.front_count = (uint16_t)random_range(random, 1, 2);
     town.client_count = (uint16_t)random_range(random, 2, 4);
     town.durability = random_chance(random, 0.5) ? DURABILITY_SYNC : DURABILITY_REPLICATED;

@@ -70,7 +70,7 @@ static void *meta_open(void *context, struct chunk_source *source, uint64_t now_
                                          .seed = town->seed + 1,
                                          .storage_node_count = town->store_count,
                                          .replica_count = town->replica_count,
-                                         .shards_per_node = town->shards_per_node,
+                                         .shards_per_group = town->shards_per_group,
                                          .durability = town->durability};
     return controller_open(&options, now_us, out);
 }
@@ -550,7 +550,7 @@ static void collect_whole(const struct town *town, const struct store *store, st
 
 uint64_t town_group(struct town *town, uint32_t group) {
     /* which nodes are a group is meta's choice; its shards are numbered one after the other */
-    uint32_t shards = (uint32_t)town->options.replica_count * town->options.shards_per_node;
+    uint32_t shards = town->options.shards_per_group;
     uint64_t stores = 0;
     for (uint32_t i = 0; i < town->options.store_count; i++) {
         struct town_node *node = &town->stores[i];
@@ -579,7 +579,8 @@ bool town_group_is_whole(struct town *town, uint32_t group, uint32_t *undecided_
 uint32_t town_deaths(const struct town *town) { return town->deaths; }
 
 bool town_is_led(const struct town *town) {
-    uint32_t shards = (uint32_t)town->options.store_count * town->options.shards_per_node;
+    uint32_t groups = town->options.store_count / town->options.replica_count;
+    uint32_t shards = groups * town->options.shards_per_group;
     struct led led = {0};
     for (uint32_t i = 0; i < town->options.store_count; i++) {
         const struct store *store = sim_machine_of(town->sim, town->stores[i].node);

@@ -24,7 +24,7 @@
 
 struct town_options {
     uint64_t seed;
-    uint16_t store_count, replica_count, shards_per_node, front_count;
+    uint16_t store_count, replica_count, shards_per_group, front_count;
     uint16_t host_count;  /* 1: nobody says which; the first one has meta */
     bool has_host_blocks; /* neighbours are on one host, else they take turns */
     uint16_t client_count, shop_client_count, depot_client_count; /* of each SQL daemon */

@@ -21,6 +21,9 @@
  *       is some, because it touches it first.
  *   (LAYOUT-7) Rows and statements together take at most four fifths of the machine's memory,
  *       unless more was asked for.
+ *   (LAYOUT-8) Each storage daemon leads a shard, so that all of them work for clients. Below
+ *       SMALL_LOOPS they could only take turns at that, and a node group has one shard: a range is
+ *       then one request and a commit one record, and fewer daemons are woken for either.
  */
 #include "server/process/layout.h"
 
@@ -98,6 +101,13 @@ static struct bound sql_of(const struct topology *topology, const struct layout_
     return chosen;
 }
 
+/* LAYOUT-8 */
+static struct bound shards_of(const struct layout_wish *wish, const struct layout *layout) {
+    if (wish->shards != 0) return (struct bound){wish->shards, LAYOUT_WISH};
+    if (layout->loops < SMALL_LOOPS) return (struct bound){1, LAYOUT_SMALL};
+    return (struct bound){layout->replicas, LAYOUT_CORES};
+}
+
 /* LAYOUT-7. A statement may take a gibibyte, so a SQL daemon has that much where it can. */
 static void layout_share_memory(const struct topology *topology, struct layout *layout) {
     uint64_t statements = layout->memory_bytes / 10 * 3;
@@ -165,6 +175,9 @@ void layout_make(const struct topology *topology, const struct layout_wish *wish
     struct bound sql = sql_of(topology, wish, layout_out);
     layout_out->sql = sql.count;
     layout_out->sql_reason = sql.reason;
+    struct bound shards = shards_of(wish, layout_out);
+    layout_out->shards = shards.count;
+    layout_out->shards_reason = shards.reason;
     layout_share_memory(topology, layout_out);
     layout_out->placement = placement_of(topology, wish, layout_out);
     if (layout_out->placement == LAYOUT_BOUND) layout_bind(topology, layout_out);

@@ -15,9 +15,10 @@ enum layout_binding {
 struct layout_wish {
     uint64_t storage, replicas, sql, memory_bytes;
     enum layout_binding binding;
+    uint64_t shards; /* of each node group */
 };
 
-/* Why there are so many daemons of a kind, and not one more. */
+/* Why there are so many daemons of a kind, or shards, and not one more. */
 enum layout_reason {
     LAYOUT_WISH,    /* they were asked for */
     LAYOUT_SMALL,   /* few cores: the smallest cluster, whose daemons take turns */
@@ -36,7 +37,8 @@ enum layout_placement {
 
 struct layout {
     uint64_t storage, replicas, sql;
-    enum layout_reason storage_reason, sql_reason;
+    uint64_t shards; /* of each node group */
+    enum layout_reason storage_reason, sql_reason, shards_reason;
     uint64_t memory_bytes;      /* of the cluster */
     uint64_t row_bytes;         /* of each storage daemon, indexes included */
     uint64_t statement_bytes;   /* of each SQL daemon */

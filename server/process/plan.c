@@ -17,7 +17,7 @@
 #include "server/process/daemon.h"
 #include "server/process/process.h"
 
-enum { SOCKET_PATH_MAX = 96, PLAN_SETTING_COUNT = 11, PORTS_TEXT_MAX = PLAN_SQL_MAX * 6 + 1 };
+enum { SOCKET_PATH_MAX = 96, PLAN_SETTING_COUNT = 12, PORTS_TEXT_MAX = PLAN_SQL_MAX * 6 + 1 };
 
 struct node_list {
     struct plan_node *nodes;
@@ -112,6 +112,11 @@ static void plan_settings(struct plan *plan, char **ports,
          .value = &plan->replicas,
          .least = 1,
          .greatest = REPLICAS_MAX},
+        {.name = "shards",
+         .kind = SETTING_NUMBER,
+         .value = &plan->shards,
+         .least = 1,
+         .greatest = SHARDS_MAX},
         {.name = "meta", .kind = SETTING_NUMBER, .value = &plan->meta, .least = 1, .greatest = 1},
         {.name = "sql",
          .kind = SETTING_NUMBER,
@@ -161,6 +166,7 @@ enum status plan_read(const char *directory, struct plan *plan_out) {
     bool is_right = setting_read_file(&program, path) == SETTING_RUN && plan_out->sql > 0 &&
                     plan_out->storage > 0 && ports != NULL && ports_parse(plan_out, ports);
     setting_close(&program);
+    if (plan_out->shards == 0) plan_out->shards = plan_out->replicas; /* an earlier version's */
     return is_right ? STATUS_OK : STATUS_INVALID;
 }
 
@@ -173,11 +179,12 @@ enum status plan_write(const struct plan *plan) {
     }
     snprintf(text, sizeof text,
              "# Written by `tessera up`; the nodes of this cluster.\n"
-             "[cluster]\nstorage = %lu\nreplicas = %lu\nmeta = %lu\nsql = %lu\nhosts = "
-             "%lu\nembedded = %s\n"
+             "[cluster]\nstorage = %lu\nreplicas = %lu\nshards = %lu\nmeta = %lu\nsql = %lu\n"
+             "hosts = %lu\nembedded = %s\n"
              "bind = %s\ndurability = %s\nmemory = %lu\nport = %lu\nports = %s\n",
-             (unsigned long)plan->storage, (unsigned long)plan->replicas, (unsigned long)plan->meta,
-             (unsigned long)plan->sql, (unsigned long)plan->hosts, plan->is_embedded ? "on" : "off",
+             (unsigned long)plan->storage, (unsigned long)plan->replicas,
+             (unsigned long)plan->shards, (unsigned long)plan->meta, (unsigned long)plan->sql,
+             (unsigned long)plan->hosts, plan->is_embedded ? "on" : "off",
              plan->is_bound ? "on" : "off", plan->durability == 0 ? "sync" : "replicated",
              (unsigned long)plan->memory_bytes, (unsigned long)plan->port, ports);
     plan_path(plan, NULL, "cluster.conf", path);

@@ -15,6 +15,7 @@
 struct plan {
     char directory[PLAN_PATH_BYTES_MAX]; /* absolute */
     uint64_t storage, replicas, meta, sql, durability, memory_bytes;
+    uint64_t shards; /* of each node group */
     bool is_embedded;
     bool is_bound;                /* each daemon to a core, where there are enough (layout.h) */
     uint64_t hosts;               /* that this machine pretends to be, for tests; 0, 1: one */

@@ -52,8 +52,12 @@ static void arguments_of_layout(const struct plan *plan, const struct plan_node 
     struct topology topology = {.memory_bytes = topology_memory_bytes()};
     struct layout layout;
     char processors[CORE_LIST_BYTES_MAX];
-    const struct layout_wish wish = {plan->storage, plan->replicas, plan->sql, plan->memory_bytes,
-                                     plan->is_bound ? LAYOUT_BIND : LAYOUT_BIND_NOT};
+    const struct layout_wish wish = {plan->storage,
+                                     plan->replicas,
+                                     plan->sql,
+                                     plan->memory_bytes,
+                                     plan->is_bound ? LAYOUT_BIND : LAYOUT_BIND_NOT,
+                                     plan->shards};
     if (plan->is_bound) topology_read(&topology);
     layout_make(&topology, &wish, &layout);
     if (node->role == ROLE_STORAGE || plan->is_embedded)
@@ -94,6 +98,7 @@ static void arguments_of_ports(const struct inherited_ports *ports, struct argum
 static void arguments_of_meta(const struct plan *plan, struct arguments *arguments) {
     argument_add(arguments, "--storage=%lu", (unsigned long)plan->storage);
     argument_add(arguments, "--replicas=%lu", (unsigned long)plan->replicas);
+    argument_add(arguments, "--shards=%lu", (unsigned long)plan->shards);
     argument_add(arguments, "--durability=%s", plan->durability == 0 ? "sync" : "replicated");
 }
 

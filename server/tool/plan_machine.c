@@ -10,7 +10,7 @@ static const char usage[] =
     "Prints how `tessera up` with the same options would divide this machine, or one that you\n"
     "describe, among the daemons of a new cluster, and why. Nothing is started.";
 
-enum { SETTING_COUNT = 6, TEXT_BYTES_MAX = 40 };
+enum { SETTING_COUNT = 7, TEXT_BYTES_MAX = 40 };
 
 bool tool_make_layout(const struct topology *topology, const struct layout_wish *wish,
                       struct layout *layout_out) {
@@ -72,6 +72,12 @@ static const char *reason_text(enum layout_reason reason) {
     UNREACHABLE();
 }
 
+static const char *shards_text(enum layout_reason reason) {
+    if (reason == LAYOUT_WISH) return "in each group of replicas, as asked for";
+    if (reason == LAYOUT_SMALL) return "in each group of replicas: more would only take turns";
+    return "in each group of replicas: each storage daemon leads one";
+}
+
 static void print_placement(const struct layout *layout) {
     char text[80] = "the second threads of cores are for disks, network and meta";
     switch (layout->placement) {
@@ -107,6 +113,7 @@ static void print_layout(const struct topology *topology, const struct layout_wi
     printf("\n");
     print_count("storage", layout->storage, reason_text(layout->storage_reason));
     print_count("replicas", layout->replicas, "of each row, on different storage daemons");
+    print_count("shards", layout->shards, shards_text(layout->shards_reason));
     print_count("sql", layout->sql, reason_text(layout->sql_reason));
     print_bytes("memory", layout->memory_bytes,
                 wish->memory_bytes == 0 ? "for the cluster: three quarters of it"
@@ -159,6 +166,13 @@ static void plan_settings(struct plan_call *call, struct setting rows_out[SETTIN
          .greatest = REPLICAS_MAX,
          .what = "N",
          .help = "copies of every row"},
+        {.name = "shards",
+         .kind = SETTING_NUMBER,
+         .value = &call->wish.shards,
+         .least = 1,
+         .greatest = SHARDS_MAX,
+         .what = "N",
+         .help = "in each group of replicas"},
         {.name = "sql",
          .kind = SETTING_NUMBER,
          .value = &call->wish.sql,

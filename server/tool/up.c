@@ -35,16 +35,17 @@ static const char usage[] =
 
 #define UP_LOCK "up.lock"
 
-enum { OWN_SETTING_COUNT = 3, PLAN_SETTING_COUNT = 9, PORT_DEFAULT = 3306 };
-enum { UP_SETTING_COUNT = OWN_SETTING_COUNT + PLAN_SETTING_COUNT };
+enum { OWN_SETTING_COUNT = 3, COUNT_SETTING_COUNT = 6, PLAN_SETTING_COUNT = 4 };
+enum { PORT_DEFAULT = 3306 };
+enum { UP_SETTING_COUNT = OWN_SETTING_COUNT + COUNT_SETTING_COUNT + PLAN_SETTING_COUNT };
 
 struct up {
     struct plan plan;
     char *directory;
     uint64_t port;
     bool is_in_background, is_new, is_directory_new;
-    bool gave_port, gave_storage, gave_replicas, gave_sql, gave_embedded, gave_durability,
-        gave_memory, gave_hosts, gave_bind;
+    bool gave_port, gave_storage, gave_replicas, gave_shards, gave_sql, gave_embedded,
+        gave_durability, gave_memory, gave_hosts, gave_bind;
     int port_fds[PLAN_SQL_MAX], shared_port_fd;
     struct plan_node nodes[PLAN_NODES_MAX];
     enum start_need needs[PLAN_NODES_MAX];
@@ -75,9 +76,9 @@ static void up_own_settings(struct up *up, struct setting rows_out[OWN_SETTING_C
     memcpy(rows_out, rows, sizeof rows);
 }
 
-static void up_plan_settings(struct up *up, struct setting rows_out[PLAN_SETTING_COUNT]) {
+static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTING_COUNT]) {
     struct plan *plan = &up->plan;
-    const struct setting rows[PLAN_SETTING_COUNT] = {
+    const struct setting rows[COUNT_SETTING_COUNT] = {
         {.name = "storage",
          .kind = SETTING_NUMBER,
          .value = &plan->storage,
@@ -94,6 +95,14 @@ static void up_plan_settings(struct up *up, struct setting rows_out[PLAN_SETTING
          .what = "N",
          .help = "copies of every row (2, or 1 with one storage daemon)",
          .was_given = &up->gave_replicas},
+        {.name = "shards",
+         .kind = SETTING_NUMBER,
+         .value = &plan->shards,
+         .least = 1,
+         .greatest = SHARDS_MAX,
+         .what = "N",
+         .help = "in each group of replicas (as `tessera plan` says)",
+         .was_given = &up->gave_shards},
         {.name = "meta",
          .kind = SETTING_NUMBER,
          .value = &plan->meta,
@@ -117,6 +126,13 @@ static void up_plan_settings(struct up *up, struct setting rows_out[PLAN_SETTING
          .what = "N",
          .help = "for tests: this machine plays N of them, and nodes take turns on them (1)",
          .was_given = &up->gave_hosts},
+    };
+    memcpy(rows_out, rows, sizeof rows);
+}
+
+static void up_plan_settings(struct up *up, struct setting rows_out[PLAN_SETTING_COUNT]) {
+    struct plan *plan = &up->plan;
+    const struct setting rows[PLAN_SETTING_COUNT] = {
         {.name = "embedded",
          .kind = SETTING_FLAG,
          .value = &plan->is_embedded,
@@ -160,20 +176,21 @@ static bool up_choose_layout(struct up *up) {
     struct plan *plan = &up->plan;
     struct topology topology;
     struct layout layout;
-    const struct layout_wish wish = {plan->storage, plan->replicas, plan->sql, plan->memory_bytes,
-                                     up_binding(up)};
+    const struct layout_wish wish = {plan->storage,      plan->replicas, plan->sql,
+                                     plan->memory_bytes, up_binding(up), plan->shards};
     topology_read(&topology);
     if (!tool_make_layout(&topology, &wish, &layout)) return false;
     plan->storage = layout.storage;
     plan->replicas = layout.replicas;
+    plan->shards = layout.shards;
     plan->sql = layout.sql;
     plan->memory_bytes = layout.memory_bytes;
     plan->is_bound = layout.placement == LAYOUT_BOUND;
     return true;
 }
 
-static const char goes_alone[] =
-    "--embedded is one process: it goes without --storage, --replicas, --sql, --hosts and --bind";
+static const char goes_alone[] = "--embedded is one process: it goes without --storage, "
+                                 "--replicas, --shards, --sql, --hosts and --bind";
 
 static int up_check(struct up *up) {
     struct plan *plan = &up->plan;
@@ -181,10 +198,10 @@ static int up_check(struct up *up) {
         return refuse(
             "--meta above 1 needs a configuration store on several hosts (etcd), which is "
             "not supported yet");
-    if (plan->is_embedded &&
-        (up->gave_storage || up->gave_replicas || up->gave_sql || up->gave_hosts || up->gave_bind))
+    if (plan->is_embedded && (up->gave_storage || up->gave_replicas || up->gave_shards ||
+                              up->gave_sql || up->gave_hosts || up->gave_bind))
         return refuse(goes_alone);
-    if (plan->is_embedded) plan->storage = plan->replicas = plan->sql = 1;
+    if (plan->is_embedded) plan->storage = plan->replicas = plan->shards = plan->sql = 1;
     return up_choose_layout(up) ? 0 : 1;
 }
 
@@ -209,6 +226,7 @@ static int up_compare(const struct up *up, const struct plan *kept) {
     const struct plan *plan = &up->plan;
     if ((up->gave_storage && plan->storage != kept->storage) ||
         (up->gave_replicas && plan->replicas != kept->replicas) ||
+        (up->gave_shards && plan->shards != kept->shards) ||
         (up->gave_sql && plan->sql != kept->sql) ||
         (up->gave_hosts && plan->hosts != MAX(kept->hosts, (uint64_t)1)) ||
         (up->gave_embedded && plan->is_embedded != kept->is_embedded) ||
@@ -509,7 +527,8 @@ int tool_up(int argument_count, char **arguments) {
     up->plan = (struct plan){.meta = 1, .hosts = 1};
     up->port = PORT_DEFAULT;
     up_own_settings(up, settings);
-    up_plan_settings(up, settings + OWN_SETTING_COUNT);
+    up_count_settings(up, settings + OWN_SETTING_COUNT);
+    up_plan_settings(up, settings + OWN_SETTING_COUNT + COUNT_SETTING_COUNT);
     struct program program = {.name = "tessera up",
                               .group = "up",
                               .usage = usage,

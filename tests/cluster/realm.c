@@ -125,7 +125,8 @@ static void node_open(struct realm *realm, struct realm_node *node) {
                                       .source = &node->chunks.source,
                                       .storage_node_count = (uint16_t)options->storage_nodes,
                                       .replica_count = (uint16_t)options->replicas,
-                                      .shards_per_node = (uint16_t)options->shards_per_node,
+                                      .shards_per_group =
+                                          (uint16_t)(options->replicas * options->shards_per_node),
                                       .durability = options->durability};
     struct store_options store = {.node = node->node,
                                   .meta_node = NODE_META_FIRST,

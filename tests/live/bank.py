@@ -430,6 +430,7 @@ def main():
     shapes = [("pool of two groups", False, ["--storage", "2", "--replicas", "1", "--sql", "2"]),
               ("replicated pool", False, ["--storage", "2", "--replicas", "2", "--sql", "2"]),
               ("replicated pool with kills", True, ["--storage", "2", "--replicas", "2", "--sql", "2"]),
+              ("pool of one shard with kills", True, ["--storage", "2", "--replicas", "2", "--shards", "1", "--sql", "2"]),
               ("embedded", False, ["--embedded"])]
     for name, has_kills, options in shapes:
         for more in ([], [Killer] * 2):

@@ -12,7 +12,7 @@ holds() {
     sleep 1
 }
 
-starts pool --storage 2 --sql 2
+starts pool --storage 2 --shards 2 --sql 2
 one=${ports[1]} two=${ports[2]} # the first is that of both
 mysql --no-defaults -h 127.0.0.1 -P "$one" -u root -e 'CREATE DATABASE d; CREATE TABLE d.t (a INT PRIMARY KEY); INSERT INTO d.t VALUES (1)'
 

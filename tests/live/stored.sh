@@ -11,7 +11,7 @@ blobs() { # 80 MB: the log is long enough for a checkpoint
 }
 summary='SELECT COUNT(*), SUM(LENGTH(b)), SUM(ORD(b)) FROM'
 
-starts pool --storage 2 --replicas 2 --sql 1 --memory 800M
+starts pool --storage 2 --replicas 2 --shards 2 --sql 1 --memory 800M
 timeout 20 mysql --no-defaults -h 127.0.0.1 -P "${ports[0]}" -u root -e 'CREATE DATABASE d'
 sql 'CREATE TABLE blobs (id INT PRIMARY KEY, b MEDIUMBLOB); CREATE TABLE copy LIKE blobs; CREATE TABLE gone LIKE blobs'
 fact "large rows are stored" blobs

@@ -30,7 +30,7 @@ def script_runs(c, script, mode):
 
 def main():
     cases = Cases()
-    shapes = {"pool": ["--storage", "2", "--replicas", "2"], "embedded": ["--embedded"]}
+    shapes = {"pool": ["--storage", "2", "--replicas", "2", "--shards", "1"], "embedded": ["--embedded"]}
     for shape, options in shapes.items():
         with Cluster(*options) as c:
             c.mysql("create database sbtest")

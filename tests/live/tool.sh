@@ -37,7 +37,7 @@ milliseconds() {
 }
 
 fact "a new pool serves within 3 s" milliseconds 3000 \
-    "$tool" up --data "$work/pool" --storage 2 --sql 1 --port 0 --background
+    "$tool" up --data "$work/pool" --storage 2 --shards 2 --sql 1 --port 0 --background
 for node in meta1 store1 store2 sql1; do
     fact "$node serves" test "$(state $node)" = serving
 done

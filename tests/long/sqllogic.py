@@ -13,7 +13,7 @@ import os
 import sys
 import time
 
-import pymysql
+import MySQLdb  # the driver in C: it adds least to the times
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "..", "live"), os.path.join(HERE, "..", "live", "lib")]
@@ -76,7 +76,7 @@ class Server:
     def begin(self):
         if self.cursor is not None:
             self.cursor.connection.close()
-        self.cursor = pymysql.connect(host="127.0.0.1", port=self.port, user="root", autocommit=True, read_timeout=120).cursor()
+        self.cursor = MySQLdb.connect(host="127.0.0.1", port=self.port, user="root", autocommit=True, read_timeout=120).cursor()
         for statement in ("DROP DATABASE IF EXISTS logic", "CREATE DATABASE logic", "USE logic", f"SET sql_mode = '{MODE}'"):
             self.cursor.execute(statement)
 
@@ -86,7 +86,7 @@ class Server:
         try:
             self.cursor.execute(statement)
             return self.cursor.fetchall()
-        except pymysql.err.MySQLError as error:
+        except MySQLdb.MySQLError as error:
             return error.args[0]
         finally:
             self.seconds += time.perf_counter() - begin

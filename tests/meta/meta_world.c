@@ -72,7 +72,7 @@ void meta_world_open(struct meta_world *world, uint16_t storage_nodes, uint16_t 
                      enum durability durability) {
     const struct controller_options shape = {.storage_node_count = storage_nodes,
                                              .replica_count = replicas,
-                                             .shards_per_node = 1,
+                                             .shards_per_group = replicas,
                                              .durability = durability};
     world_open(world, &shape);
 }
@@ -81,7 +81,8 @@ void meta_world_open_wide(struct meta_world *world, uint16_t storage_nodes, uint
                           uint16_t shards_per_node) {
     const struct controller_options shape = {.storage_node_count = storage_nodes,
                                              .replica_count = replicas,
-                                             .shards_per_node = shards_per_node,
+                                             .shards_per_group =
+                                                 (uint16_t)(replicas * shards_per_node),
                                              .durability = DURABILITY_SYNC};
     world_open(world, &shape);
 }

@@ -43,7 +43,7 @@ static void *open_meta(void *context, struct chunk_source *source, uint64_t now_
                                                .seed = 1,
                                                .storage_node_count = 1,
                                                .replica_count = 1,
-                                               .shards_per_node = 2,
+                                               .shards_per_group = 2,
                                                .durability = DURABILITY_SYNC};
     return controller_open(&options, now_us, out);
 }

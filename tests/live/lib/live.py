@@ -41,11 +41,12 @@ def free_port(count=16):
 
 class Cluster:
     """`with Cluster("--storage", "2") as c:` runs it; c.port is the first SQL daemon's. Without --sql there is one, however many
-    the machine would have."""
+    the machine would have; without --shards each storage daemon leads one, as on a machine with many cores."""
 
     def __init__(self, *options):
         if "--embedded" not in options:
-            options = ("--storage", "2", "--sql", "1", *options)
+            replicas = options[options.index("--replicas") + 1] if "--replicas" in options else "2"
+            options = ("--storage", "2", "--sql", "1", "--shards", replicas, *options)
         self.options, self.directory, self.port = options, tempfile.mkdtemp(prefix="tessera-live-"), free_port()
         self.data = os.path.join(self.directory, "data")
 

@@ -1,4 +1,4 @@
-/* test_layout.c: how machines of every size are divided; LAYOUT-1 to LAYOUT-7 hold on all. */
+/* test_layout.c: how machines of every size are divided; LAYOUT-1 to LAYOUT-8 hold on all. */
 #include <criterion/criterion.h>
 
 #include "server/process/layout.h"
@@ -155,6 +155,18 @@ Test(layout, what_is_asked_for_wins) {
     cr_assert_eq(layout.statement_bytes, 16 * MIB);
 }
 
+Test(layout, a_group_has_one_shard_where_its_daemons_take_turns) { /* LAYOUT-8 */
+    struct topology topology;
+    machine_make(&topology, 3, 2, 64 * GIB);
+    cr_assert_eq(layout_of(&topology, (struct layout_wish){0}).shards, 1);
+    cr_assert_eq(layout_of(&topology, (struct layout_wish){.storage = 8}).shards, 1);
+    cr_assert_eq(layout_of(&topology, (struct layout_wish){.shards = 4}).shards, 4);
+    machine_make(&topology, 4, 1, 64 * GIB);
+    cr_assert_eq(layout_of(&topology, (struct layout_wish){0}).shards, 2);
+    cr_assert_eq(layout_of(&topology, (struct layout_wish){.replicas = 3}).shards, 3);
+    cr_assert_eq(layout_of(&topology, (struct layout_wish){.shards = 1}).shards, 1);
+}
+
 Test(layout, binding_is_a_wish_that_needs_cores) {
     struct topology topology;
     struct layout_wish wish = {.storage = 4, .sql = 4, .binding = LAYOUT_BIND};
@@ -172,9 +184,9 @@ Test(layout, a_cluster_that_was_laid_out_finds_the_same_cores_again) {
     for (uint32_t cores = 8; cores <= 200; cores += 3) {
         machine_make(&topology, cores, 1, 512 * GIB);
         struct layout first = layout_of(&topology, (struct layout_wish){0});
-        struct layout again =
-            layout_of(&topology, (struct layout_wish){first.storage, first.replicas, first.sql,
-                                                      first.memory_bytes, LAYOUT_BIND});
+        struct layout again = layout_of(
+            &topology, (struct layout_wish){first.storage, first.replicas, first.sql,
+                                            first.memory_bytes, LAYOUT_BIND, first.shards});
         cr_assert_eq(first.placement, LAYOUT_BOUND);
         cr_assert_eq(again.placement, LAYOUT_BOUND);
         cr_assert_eq(again.row_bytes, first.row_bytes);
