@@ -1,7 +1,7 @@
 /* absent.c: see absent.h. */
 #include "cluster/absent.h"
 
-#include "cluster/schema.h"
+#include "cluster/dictionary/schema.h"
 
 bool absent_is_lockable(const struct txn *txn, const struct absent_key *key) {
     return key->table->partitions == NULL && key->index != 0 &&

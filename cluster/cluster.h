@@ -83,7 +83,7 @@ struct table {
     const struct partition_rule *partitions;
 };
 
-/* Of the definitions that this SQL daemon keeps decoded (CLUSTER-SCHEMA-3). */
+/* Of the definitions that this SQL daemon keeps decoded (DICTIONARY-SCHEMA-3). */
 struct schema_counts {
     uint64_t opened, closed;
     uint64_t hits;      /* look-ups of one that was open */

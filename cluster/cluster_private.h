@@ -5,9 +5,9 @@
 #include "base/random.h"
 #include "cluster/ask.h"
 #include "cluster/cluster.h"
+#include "cluster/dictionary/schema.h"
 #include "cluster/mark.h"
 #include "cluster/route.h"
-#include "cluster/schema.h"
 #include "cluster/snapshot.h"
 #include "cluster/spread.h"
 #include "cluster/witness.h"
@@ -59,7 +59,7 @@ bool cluster_sees_meta(const struct cluster *cluster);
 void cluster_retry_by(struct cluster *cluster, uint64_t at_us);
 /* Wakes all who wait for a change. */
 void cluster_changed(struct cluster *cluster);
-/* LEARNED, when the newest version or the oldest one in use rose (CLUSTER-SCHEMA-2). */
+/* LEARNED, when the newest version or the oldest one in use rose (DICTIONARY-SCHEMA-2). */
 void cluster_report_schema(struct cluster *cluster);
 
 /* An arena for a call on a fiber that may be forgotten in its middle: the handle knows it. */

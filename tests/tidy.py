@@ -133,7 +133,6 @@ class Source:
     def __init__(self, path, text):
         self.path, self.text = path, text
         self.directory = path.split("/")[0]
-        self.room = os.path.dirname(path)
         self.is_header = path.endswith(".h")
         self.code = COMMENT_OR_STRING.sub(blank, text)
         self.bare = DIRECTIVE.sub(blank, self.code)
@@ -260,15 +259,23 @@ def check_library(source, header, libraries):
         yield "library", f"<{header}> in {source.directory}/"
 
 
+def room_of(path, table):
+    """A folder that the table does not name is a part of the room or directory around it."""
+    folder = os.path.dirname(path)
+    while folder not in table:
+        folder = os.path.dirname(folder)
+    return folder
+
+
 def check_room(source, header, table):
     """An include within one directory: from room to room."""
-    room = os.path.dirname(header)
-    if room == source.room or source.room not in table or header == f"{source.directory}/{source.directory}.h":
+    own, room = room_of(source.path, table), room_of(header, table)
+    if room == own or header == f"{source.directory}/{source.directory}.h":
         return
-    if source.room == source.directory:
+    if own == source.directory:
         return  # above all its rooms
-    if room not in table[source.room][0]:
-        yield "arrow", f"{source.room}/ may not include {room}/"
+    if room not in table[own][0]:
+        yield "arrow", f"{own}/ may not include {room}/"
     elif header.endswith("private.h") and room != source.directory:
         yield "private", f'"{header}"'
 
@@ -348,7 +355,7 @@ def check_words(source):
     yield from found(source, "typedef", TYPEDEF, source.bare)
     yield from found(source, "later", LATER, source.text)
     for part, written in PARTS.items():
-        if source.room.startswith("storage") and source.path != part:
+        if source.directory == "storage" and source.path != part:
             yield from found(source, "writes", written, source.bare)
 
 

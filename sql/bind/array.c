@@ -5,8 +5,8 @@
  * documents of its indexes, which the planner compares with those that conditions search.
  */
 #include "sql/bind/private.h"
-#include "sql/expr/json_array_key.h"
-#include "sql/expr/json_column.h"
+#include "sql/expr/json/array_key.h"
+#include "sql/expr/json/column.h"
 #include "sql/parse/parse.h"
 
 #define ELEMENT_CHARS_MAX 512 /* what is longer is a BLOB to MySQL */

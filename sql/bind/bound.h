@@ -101,7 +101,7 @@ struct bound_table {
     struct bound_query *query;                 /* DERIVED */
     struct merged_view *view;                  /* VIEW */
     struct bound_cte *cte;                     /* CTE */
-    const struct json_table *json_table;       /* JSON: sql/expr/json_table.h */
+    const struct json_table *json_table;       /* JSON: sql/expr/json/table.h */
     struct expr *document;                     /* JSON; may read tables before it in FROM */
     uint8_t is_lateral;
     uint8_t has_own_name;                   /* a table or view without AS */

@@ -3,8 +3,8 @@
  * Both say everything but the document in the text, so it is checked here, once: paths are read,
  * DEFAULTs converted (1067).
  */
-#include "sql/expr/json_args.h"
-#include "sql/expr/json_table.h"
+#include "sql/expr/json/args.h"
+#include "sql/expr/json/table.h"
 
 #include "sql/bind/private.h"
 

@@ -3,9 +3,9 @@
  * The document is evaluated when the first row is asked for, after a rewind again: it may read
  * columns of the rows that it is joined with (exec/each.c).
  */
-#include "sql/expr/json_table.h"
 #include "sql/exec/execution.h"
-#include "sql/expr/json_args.h"
+#include "sql/expr/json/args.h"
+#include "sql/expr/json/table.h"
 
 struct json_table_stage {
     struct stage stage;

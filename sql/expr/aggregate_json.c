@@ -7,7 +7,7 @@
  */
 #include "sql/expr/aggregate_private.h"
 
-#include "sql/expr/json_args.h"
+#include "sql/expr/json/args.h"
 
 static struct slice text_of(const struct value *item) {
     return value_is_null(item) ? SLICE_LITERAL("null") : value_slice(item);

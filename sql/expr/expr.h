@@ -21,7 +21,7 @@
 struct expr;
 struct function; /* sql/expr/function.h */
 struct bound_subquery;
-struct json_column; /* sql/expr/json_column.h */
+struct json_column; /* sql/expr/json/column.h */
 struct bound_table;
 struct match_queries; /* sql/expr/full_text.h */
 

@@ -3,7 +3,7 @@
 #include "sql/expr/aggregate.h"
 #include "sql/expr/bits.h"
 #include "sql/expr/coerce.h"
-#include "sql/expr/json_args.h"
+#include "sql/expr/json/args.h"
 #include "sql/expr/node.h"
 
 /* MySQL adds so many digits to a sum. */

@@ -1,9 +1,9 @@
 /* function/json.c: JSON_ARRAY to JSON_VALID: making documents, and looking at them.
  *
- * What args and results are is said in json_args.h. Changing: function/json_changes.c; looking for
+ * What args and results are is said in json/args.h. Changing: function/json_changes.c; looking for
  * values: function/json_searches.c; texts: function/json_texts.c.
  */
-#include "sql/expr/json_args.h"
+#include "sql/expr/json/args.h"
 #include "sql/function/private.h"
 
 /* ---- results ---- */

@@ -4,7 +4,7 @@
  * that names nothing changes nothing, but for SET and INSERT, which make a member or an item where
  * there is a place for it.
  */
-#include "sql/expr/json_args.h"
+#include "sql/expr/json/args.h"
 
 enum json_change {
     CHANGE_SET,

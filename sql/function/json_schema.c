@@ -11,7 +11,7 @@
 #include <math.h>
 
 #include "base/paced_sort.h"
-#include "sql/expr/json_args.h"
+#include "sql/expr/json/args.h"
 #include "sql/function/private.h"
 
 #define WALK_DEPTH_MAX 200

@@ -2,7 +2,7 @@
  *
  * Lists are compared item by item: what takes long for long lists gives way.
  */
-#include "sql/expr/json_args.h"
+#include "sql/expr/json/args.h"
 
 /* ---- JSON_CONTAINS ---- */
 

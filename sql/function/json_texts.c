@@ -1,5 +1,5 @@
 /* function/json_texts.c: JSON_PRETTY to JSON_UNQUOTE: documents as texts, and how long they are. */
-#include "sql/expr/json_args.h"
+#include "sql/expr/json/args.h"
 
 static enum status resolve_text(struct function_call *call) {
     function_set_text(call, UINT32_MAX / 4, COLLATION_UTF8MB4_BIN, COERCE_IMPLICIT);

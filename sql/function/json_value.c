@@ -1,11 +1,11 @@
 /* function/json_value.c: JSON_VALUE: one place of a document in an SQL type.
  *
- * The binder (bind/json.c) has read path, type and what is given instead; see json_column.h. A text
+ * The binder (bind/json.c) has read path, type and what is given instead; see json/column.h. A text
  * that is no document is an error that ON ERROR answers, too.
  */
-#include "sql/expr/json_args.h"
-#include "sql/expr/json_column.h"
-#include "sql/expr/json_table.h"
+#include "sql/expr/json/args.h"
+#include "sql/expr/json/column.h"
+#include "sql/expr/json/table.h"
 
 /* The document of the first arg; *is_answered_out: *out is what ON ERROR gives instead. */
 static enum status read_document(const struct expr *expr, struct eval_context *context,

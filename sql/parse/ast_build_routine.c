@@ -6,7 +6,7 @@
  * not change the names of result columns, so one that contains a variable gets its name as alias.
  */
 #include "sql/common/quote.h"
-#include "sql/parse/steps.h"
+#include "sql/parse/steps/steps.h"
 
 static void edit(struct parser *p, const uint8_t *from, size_t size, struct slice text) {
     struct text_edit *edit = build_push(p, &p->edits, sizeof *edit);

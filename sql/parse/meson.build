@@ -17,13 +17,13 @@ sources = files(
     'normalise.c',
     'packed_rows.c',
     'parse.c',
-    'steps.c',
-    'steps_body.c',
-    'steps_declare.c',
-    'steps_event.c',
-    'steps_names.c',
-    'steps_part.c',
-    'steps_signal.c',
+    'steps/body.c',
+    'steps/declare.c',
+    'steps/event.c',
+    'steps/names.c',
+    'steps/part.c',
+    'steps/signal.c',
+    'steps/steps.c',
 )
 
 # The parts of the grammar, in the order in which Lemon reads them.

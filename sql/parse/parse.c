@@ -22,7 +22,7 @@
 #include "sql/parse/parse.h"
 #include "sql/parse/ast_build.h"
 #include "sql/parse/grammar.h"
-#include "sql/parse/steps.h"
+#include "sql/parse/steps/steps.h"
 
 /* ---- Looking ahead ---- */
 

@@ -23,7 +23,7 @@
 
 #include "row/text/collation.h"
 #include "sql/expr/full_text.h"
-#include "sql/expr/json_array_key.h"
+#include "sql/expr/json/array_key.h"
 #include "sql/expr/node.h"
 #include "sql/plan/cost.h"
 

@@ -12,7 +12,7 @@
 #include "row/convert.h"
 #include "row/temporal.h"
 #include "sql/expr/full_text.h"
-#include "sql/expr/json_array_key.h"
+#include "sql/expr/json/array_key.h"
 #include "sql/plan/access.h"
 
 #define POINTS_A_TURN 4096

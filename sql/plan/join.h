@@ -23,7 +23,7 @@ struct join_unit {
 struct join_units {
     struct join_unit *items;
     uint32_t count, capacity;
-    uint64_t late;    /* outer joins of the first rows alone (plan/first_rows.c) */
+    uint64_t late;    /* outer joins of the first rows alone (rewrite/first_rows.c) */
     bool is_straight; /* the order of the text */
 };
 
@@ -46,7 +46,7 @@ double join_rows(struct planner *planner, const struct join_units *units,
 /* What optimizer hints say about the order (plan/hint.c). */
 void join_keep_orders(struct planner *planner, const struct bound_select *select,
                       struct join_units *units);
-/* Which outer joins wait until the first rows are known (plan/first_rows.c). */
+/* Which outer joins wait until the first rows are known (rewrite/first_rows.c). */
 void plan_first_rows_units(struct planner *planner, const struct conditions *where,
                            struct join_units *units);
 /* Adds the slots of all tables; a merged one stands for those that it is made of. */
@@ -57,15 +57,15 @@ const struct bound_from *join_from_merged(struct planner *planner, const struct 
                                           struct conditions *conditions);
 MUST_USE enum status join_unit_add(struct planner *planner, struct join_units *units,
                                    const struct join_unit *unit);
-/* Conditions `x IN (SELECT ..)` become units (plan/member.c). */
+/* Conditions `x IN (SELECT ..)` become units (rewrite/member.c). */
 MUST_USE enum status join_members(struct planner *planner, struct conditions *where,
                                   const uint64_t *known, struct join_units *units);
-/* Conditions EXISTS, NOT EXISTS and IN about each row become units (plan/exists.c). */
+/* Conditions EXISTS, NOT EXISTS and IN about each row become units (rewrite/exists.c). */
 MUST_USE enum status join_questions(struct planner *planner, struct conditions *where,
                                     const uint64_t *known, struct join_units *units);
-/* Adds the equalities that follow from others (plan/equal.c). */
+/* Adds the equalities that follow from others (rewrite/equal.c). */
 void join_equalities(struct planner *planner, struct conditions *where);
-/* Scalar subqueries with an aggregate about each row become units (plan/grouped.c). */
+/* Scalar subqueries with an aggregate about each row become units (rewrite/grouped.c). */
 MUST_USE enum status join_groups(struct planner *planner, struct conditions *where,
                                  const uint64_t *known, struct join_units *units);
 /* Of different values of `inner`, at most one equals the operand (MEMBER-2). */

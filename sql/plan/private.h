@@ -29,7 +29,7 @@ struct planner {
      * UINT32_MAX otherwise. */
     uint32_t row_slots;
     const struct bound_modify *modify;
-    const struct merged_table *merged; /* plan/merge.c */
+    const struct merged_table *merged; /* rewrite/merge.c */
     struct plan_size *sizes;           /* tables whose statistics were asked for; room for all */
     uint32_t size_count;
     bool wants_first_rows;                 /* the block has ORDER BY .. LIMIT */
@@ -150,7 +150,7 @@ struct plan_node *filter_above(struct planner *planner, struct plan_node *node,
 MUST_USE enum status plan_query_make(struct planner *planner, const struct bound_query *bound,
                                      const uint64_t *outer_slots, struct plan_query **out);
 
-/* Derived tables and views whose tables stand in the block itself (plan/merge.c). */
+/* Derived tables and views whose tables stand in the block itself (rewrite/merge.c). */
 void plan_merge(struct planner *planner, const struct bound_select *select);
 /* The block that the table is, when it is merged; or NULL. */
 const struct bound_select *plan_merged_select(const struct planner *planner,
@@ -163,7 +163,7 @@ struct plan_node *plan_merged_slots(struct planner *planner, const struct bound_
 /* What must be there before a subquery runs. */
 uint64_t *plan_subquery_reads(struct planner *planner, const struct bound_subquery *subquery);
 
-/* Adds what WHERE's ORs say about single tables, and what all their arms say (plan/imply.c). */
+/* Adds what WHERE's ORs say about single tables, and what all their arms say (rewrite/imply.c). */
 void plan_imply(struct planner *planner, const struct bound_select *select,
                 struct conditions *conditions);
 
@@ -171,12 +171,12 @@ void plan_imply(struct planner *planner, const struct bound_select *select,
 struct expr *plan_logic_of(struct planner *planner, enum expr_kind kind, struct expr **parts,
                            uint32_t count);
 
-/* The condition is not true when all these slots are NULL (plan/null_rejected.c). */
+/* The condition is not true when all these slots are NULL (rewrite/null_rejected.c). */
 bool plan_rejects_null(const struct expr *expr, const uint64_t *slots);
 /* The value is NULL when all these slots are. */
 bool plan_is_null_with(const struct expr *expr, const uint64_t *slots);
 
-/* Conditions about columns that others say to be constants (plan/constant.c). */
+/* Conditions about columns that others say to be constants (rewrite/constant.c). */
 void plan_carry_constants(struct planner *planner, struct conditions *where);
 /* Takes the conditions that read nothing but `known`. */
 void plan_gate_take(struct planner *planner, struct conditions *where, const uint64_t *known,
@@ -217,7 +217,7 @@ MUST_USE enum status plan_derived(struct planner *planner, struct bound_table *t
                                   struct conditions *conditions, const uint64_t *known,
                                   struct plan_node **out);
 
-/* Conditions about a derived table that are tried where its rows are made (plan/inside.c). */
+/* Conditions about a derived table that are tried where its rows are made (rewrite/inside.c). */
 struct inside {
     struct expr **conditions;
     uint32_t count;
@@ -235,7 +235,7 @@ void plan_inside_filter(struct planner *planner, const struct inside *inside,
 MUST_USE enum status plan_modify(struct planner *planner, const struct bound_modify *bound,
                                  struct plan_modify **out);
 
-/* What comes after the first rows are known (plan/first_rows.c). */
+/* What comes after the first rows are known (rewrite/first_rows.c). */
 void plan_first_rows_begin(struct planner *planner, const struct bound_query *query);
 /* The node, or its first rows, if nothing else is wanted of it. */
 struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *node,
@@ -252,7 +252,7 @@ bool plan_path_is_gathered(const struct access_path *path);
 /* The scan is one of those, if it can be. */
 void plan_gather(struct planner *planner, struct plan_node *node);
 
-/* No two rows of the block are equal, DISTINCT or not (plan/needless.c). */
+/* No two rows of the block are equal, DISTINCT or not (rewrite/needless.c). */
 bool plan_distinct_is_needless(struct planner *planner, const struct bound_select *select);
 /* The query for who does not mind in which order its rows come. */
 const struct bound_query *plan_without_order(struct planner *planner,
@@ -314,7 +314,7 @@ MUST_USE enum status plan_scan_push(struct planner *planner, struct plan_scan *s
                                     const struct scan_push *push);
 
 /* MIN and MAX over a scan alone: rows from the ends of indexes instead, if there are any
- * (plan/ends.c). */
+ * (rewrite/ends.c). */
 bool plan_read_ends(struct planner *planner, struct plan_node *grouped);
 
 /* ---- plan/order.c ---- */

@@ -2,7 +2,7 @@
  *
  * Bounds that are literals or ? have values when a statement is planned. With them the range's keys
  * are made as an execution makes them, and the sample that the shards gave of the index
- * (cluster/statistics.c) says which share of it they hold.
+ * (cluster/dictionary/statistics.c) says which share of it they hold.
  *
  * But a kept plan serves all values of its text: a day, for which the index is right, and a year,
  * for which the table is read. So a plan lists the ranges that it weighed, and there is one for

@@ -1,6 +1,6 @@
 /* plan/sample.c: which share of a table's rows do conditions leave that no index knows?
  *
- * The shards gave some of their rows with the statistics (cluster/statistics.c). The conditions are
+ * The shards gave some of their rows with the statistics (cluster/dictionary/). The conditions are
  * tried on these, so whatever they are about is known about as well as a hundred rows tell it: a
  * share of a half within a tenth, and whether it is less than a hundredth.
  *   (SAMPLE-1) What is computed of the statement's values is computed once. Functions of a row are

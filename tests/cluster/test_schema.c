@@ -3,7 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "base/random.h"
-#include "cluster/schema.h"
+#include "cluster/dictionary/schema.h"
 #include "tests/storage/test_table.h"
 #include "wire/meta.h"
 
@@ -134,7 +134,7 @@ static uint32_t referrers_of(const struct schema *schema, uint32_t id) {
     return table->referrer_count == 0 ? 0 : (uint32_t)table->referrers[0].table_id;
 }
 
-/* CLUSTER-SCHEMA-4 */
+/* DICTIONARY-SCHEMA-4 */
 Test(schema, a_table_knows_in_each_version_who_refers_to_it, .init = setup, .fini = teardown) {
     struct schemas schemas;
     schemas_open(&schemas, &chunks);

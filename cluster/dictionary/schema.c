@@ -1,0 +1,511 @@
+/* schema.c: what tables are there, for who plans with one version while the next arrives?
+ *
+ * A DICTIONARY message holds the entries that changed. The new version is a copy of the old one's
+ * shelves with these put in, which shares all that did not change: the 100,000th table costs what
+ * the first did.
+ *
+ *   versions: | 7 (a transaction holds it) | 9 (newest) |   one goes when its last holder lets go
+ */
+#include "cluster/dictionary/schema.h"
+
+#include "base/grow.h"
+#include "cluster/cluster_private.h"
+#include "wire/meta.h"
+
+#define TABLES_OPENED_MAX 4096 /* DICTIONARY-SCHEMA-3 */
+
+void schemas_open(struct schemas *schemas, struct chunk_source *source) {
+    *schemas = (struct schemas){.source = source};
+    list_open(&schemas->versions);
+}
+
+/* ---- tables ---- */
+
+static void hidden_open(struct schema_table *entry, uint32_t index, struct arena *arena) {
+    struct hidden_table *hidden = &entry->hidden[index];
+    struct table_definition *definition =
+        table_of_unique_index(entry->table.definition, index, arena, &hidden->base_columns);
+    hidden->layout = row_layout_of_table(definition, arena);
+    hidden->key = key_layout_of_index(definition, 0, hidden->layout, KEY_INDEX_PARTS, arena);
+    hidden->partition = key_layout_of_partition(definition, hidden->layout, arena);
+    hidden->definition = definition;
+    entry->has_unique = true;
+}
+
+static struct schema_table *table_open(const struct schema *schema, struct slice bytes) {
+    struct arena arena;
+    arena_open(&arena, schema->schemas->source, 0);
+    struct table_definition *definition;
+    if (table_decode(bytes, &arena, &definition) != STATUS_OK) {
+        arena_close(&arena);
+        return NULL;
+    }
+    struct schema_table *entry = arena_new(&arena, struct schema_table);
+    struct row_layout *layout = row_layout_of_table(definition, &arena);
+    const struct key_layout **keys =
+        arena_array(&arena, const struct key_layout *, definition->index_count);
+    entry->hidden = arena_array(&arena, struct hidden_table, definition->index_count);
+    memset(entry->hidden, 0, definition->index_count * sizeof *entry->hidden);
+    bool is_system = slice_equal(definition->database, SLICE_LITERAL("mysql"));
+    entry->table = (struct table){
+        .definition = definition,
+        .layout = layout,
+        .index_keys = keys,
+        .partition_key = key_layout_of_partition(definition, layout, &arena),
+        .map_number = is_system ? MAP_SYSTEM : MAP_DEFAULT,
+    };
+    entry->table.referrer_count = schema_referrers(schema, definition->database, definition->name,
+                                                   &arena, &entry->table.referrers);
+    for (uint32_t i = 0; i < definition->index_count; i++) {
+        keys[i] = key_layout_of_index(definition, i, layout, KEY_INDEX_PARTS, &arena);
+        if (definition->indexes[i].kind == INDEX_UNIQUE) hidden_open(entry, i, &arena);
+    }
+    entry->table.partitions = partition_rule_of(definition, layout, &arena);
+    entry->counts = &schema->schemas->counts;
+    entry->counts->opened++;
+    entry->table_arena = arena;
+    return entry;
+}
+
+void schema_table_close(struct schema_table *table) {
+    struct arena arena = table->table_arena; /* it lives in it */
+    table->counts->closed++;
+    arena_close(&arena);
+}
+
+/* NULL: nobody here can read its definition. */
+static const struct table *entry_table(const struct schema *schema, struct schema_entry *entry) {
+    if (entry == NULL) return NULL;
+    schema->schemas->counts.hits += entry->table != NULL;
+    if (entry->table == NULL) {
+        entry->table = table_open(schema, entry->bytes);
+        schema->schemas->opened_count++;
+    }
+    return entry->table == NULL ? NULL : &entry->table->table;
+}
+
+/* ---- versions ---- */
+
+static struct schema *schema_make(struct schemas *schemas, uint32_t version) {
+    struct schema *schema = schemas->source->take(schemas->source, sizeof *schema);
+    *schema = (struct schema){.version = version, .reference_count = 1, .schemas = schemas};
+    shelf_open(&schema->tables, schemas->source, SHELF_BY_NAME);
+    shelf_open(&schema->ids, schemas->source, SHELF_BY_ID);
+    shelf_open(&schema->databases, schemas->source, SHELF_BY_NAME);
+    shelf_open(&schema->objects, schemas->source, SHELF_BY_NAME);
+    shelf_open(&schema->constraints, schemas->source, SHELF_BY_NAME);
+    shelf_open(&schema->referrers, schemas->source, SHELF_BY_NAME);
+    return schema;
+}
+
+static struct schema *schema_copy(struct schemas *schemas, const struct schema *from,
+                                  uint32_t version) {
+    struct schema *schema = schema_make(schemas, version);
+    shelf_copy(&schema->tables, &from->tables);
+    shelf_copy(&schema->ids, &from->ids);
+    shelf_copy(&schema->databases, &from->databases);
+    shelf_copy(&schema->objects, &from->objects);
+    shelf_copy(&schema->constraints, &from->constraints);
+    shelf_copy(&schema->referrers, &from->referrers);
+    return schema;
+}
+
+static void schema_free(struct schemas *schemas, struct schema *schema) {
+    shelf_close(&schema->tables);
+    shelf_close(&schema->ids);
+    shelf_close(&schema->databases);
+    shelf_close(&schema->objects);
+    shelf_close(&schema->constraints);
+    shelf_close(&schema->referrers);
+    schemas->source->give(schemas->source, schema, sizeof *schema);
+}
+
+static void schema_let_go(struct schemas *schemas, struct schema *schema) {
+    CHECK(schema->reference_count > 0);
+    if (--schema->reference_count > 0) return;
+    list_remove(&schema->link);
+    schema_free(schemas, schema);
+}
+
+/* DICTIONARY-SCHEMA-1 */
+static void schemas_set_newest(struct schemas *schemas, struct schema *schema) {
+    struct schema *old = schemas->newest;
+    list_push_last(&schemas->versions, &schema->link);
+    schemas->newest = schema;
+    schemas->opened_count = 0;
+    if (old != NULL) schema_let_go(schemas, old);
+}
+
+static void schemas_drop_partial(struct schemas *schemas) {
+    if (schemas->partial != NULL) schema_free(schemas, schemas->partial);
+    schemas->partial = NULL;
+    schemas->partial_next = 0;
+}
+
+void schemas_close(struct schemas *schemas) {
+    schemas_drop_partial(schemas);
+    LIST_EACH(link, &schemas->versions) { /* whoever held it is forgotten with the handle */
+        list_remove(link);
+        schema_free(schemas, CONTAINER_OF(link, struct schema, link));
+    }
+    schemas->newest = NULL;
+}
+
+uint32_t schemas_in_use(const struct schemas *schemas) {
+    struct list_link *first = list_first(&schemas->versions);
+    return first == NULL ? 0 : CONTAINER_OF(first, struct schema, link)->version;
+}
+
+/* ---- constraints ---- */
+
+/* Names are without regard to case; `kind` keeps those of one kind apart from the others. */
+static struct slice constraint_key(enum constraint_kind kind, struct slice name,
+                                   struct arena *arena) {
+    uint8_t *key = arena_alloc(arena, name.size + 1);
+    key[0] = (uint8_t)kind;
+    for (size_t i = 0; i < name.size; i++) {
+        bool is_upper = name.data[i] >= 'A' && name.data[i] <= 'Z';
+        key[i + 1] = is_upper ? (uint8_t)(name.data[i] + 32) : name.data[i];
+    }
+    return slice_of(key, name.size + 1);
+}
+
+/* | parent's name | 00 | child's id, big endian | place among its references | */
+#define REFERRER_BYTES 11
+
+static struct slice referrer_key(struct slice parent, const struct table_referrer *referrer,
+                                 struct arena *arena) {
+    uint8_t *key = arena_alloc(arena, parent.size + REFERRER_BYTES);
+    if (parent.size > 0) memcpy(key, parent.data, parent.size);
+    uint8_t *at = key + parent.size;
+    *at++ = 0;
+    store_be64(at, referrer->table_id);
+    store_be16(at + 8, (uint16_t)referrer->reference);
+    return slice_of(key, parent.size + REFERRER_BYTES);
+}
+
+enum noting { NOTING_PUT, NOTING_REMOVE };
+
+/* What the definition of one table says to others, on its way in or out. */
+struct constraint_notes {
+    struct schema *schema;
+    enum noting noting;
+    uint64_t table_id;
+    struct arena arena;
+    struct table_definition seen;
+};
+
+static void note_entry(struct constraint_notes *notes, struct shelf *shelf,
+                       const struct schema_entry *key) {
+    if (notes->noting == NOTING_REMOVE) {
+        const struct schema_entry *found = shelf_find(shelf, key);
+        bool is_own = found != NULL && found->table_id == notes->table_id;
+        if (is_own) shelf_remove(shelf, key);
+        return;
+    }
+    struct schema_entry *entry = schema_entry_make(shelf->source, key);
+    shelf_put(shelf, entry);
+    schema_entry_release(shelf->source, entry);
+}
+
+static void note_name(struct constraint_notes *notes, enum constraint_kind kind,
+                      struct slice name) {
+    if ((notes->seen.options & TABLE_HIDDEN) != 0) return; /* a copy has its original's */
+    struct schema_entry key = {.table_id = notes->table_id,
+                               .database = notes->seen.database,
+                               .name = constraint_key(kind, name, &notes->arena)};
+    note_entry(notes, &notes->schema->constraints, &key);
+}
+
+/* (DICTIONARY-SCHEMA-4) */
+static void parent_begin_anew(struct schema *schema, const struct reference_definition *reference) {
+    struct schema_entry key = {.database = reference->database, .name = reference->table};
+    const struct schema_entry *parent = shelf_find(&schema->tables, &key);
+    if (parent == NULL) return;
+    struct schema_entry *closed = schema_entry_make(schema->schemas->source, parent);
+    shelf_put(&schema->tables, closed);
+    shelf_put(&schema->ids, closed);
+    schema_entry_release(schema->schemas->source, closed);
+}
+
+static void note_reference(struct constraint_notes *notes, uint32_t place) {
+    const struct reference_definition *reference = &notes->seen.references[place];
+    const struct table_referrer referrer = {notes->table_id, place};
+    struct schema_entry key = {.table_id = notes->table_id,
+                               .database = reference->database,
+                               .name = referrer_key(reference->table, &referrer, &notes->arena)};
+    note_name(notes, CONSTRAINT_REFERENCE, reference->name);
+    note_entry(notes, &notes->schema->referrers, &key);
+    parent_begin_anew(notes->schema, reference);
+}
+
+static void note_constraints(struct schema *schema, const struct schema_entry *entry,
+                             enum noting noting) {
+    struct table_head head;
+    bool has_some = table_read_head(entry->bytes, &head) == STATUS_OK &&
+                    head.check_count + head.reference_count > 0;
+    if (!has_some) return;
+    struct constraint_notes notes = {schema, noting, head.id, {0}, {0}};
+    arena_open(&notes.arena, schema->schemas->source, 0);
+    if (table_read_constraints(entry->bytes, &notes.arena, &notes.seen) == STATUS_OK) {
+        for (uint32_t i = 0; i < notes.seen.check_count; i++)
+            note_name(&notes, CONSTRAINT_CHECK, notes.seen.checks[i].name);
+        for (uint32_t i = 0; i < notes.seen.reference_count; i++) note_reference(&notes, i);
+    }
+    arena_close(&notes.arena);
+}
+
+uint32_t schema_referrers(const struct schema *schema, struct slice database, struct slice name,
+                          struct arena *arena, const struct table_referrer **referrers_out) {
+    const struct table_referrer none = {0};
+    const struct schema_entry first = {.database = database,
+                                       .name = referrer_key(name, &none, arena)};
+    struct slice prefix = slice_part(first.name, 0, name.size + 1);
+    struct table_referrer *referrers = NULL;
+    uint32_t count = 0, capacity = 0;
+    struct shelf_place place = shelf_seek(&schema->referrers, &first);
+    for (const struct schema_entry *entry;
+         (entry = shelf_next(&schema->referrers, &place)) != NULL;) {
+        bool is_one = slice_equal(entry->database, database) &&
+                      entry->name.size == name.size + REFERRER_BYTES &&
+                      slice_equal(slice_part(entry->name, 0, prefix.size), prefix);
+        if (!is_one) break;
+        referrers = array_grow(arena, referrers, count, &capacity, sizeof *referrers);
+        const uint8_t *reference = entry->name.data + entry->name.size - 2;
+        referrers[count++] = (struct table_referrer){entry->table_id, load_be16(reference)};
+    }
+    *referrers_out = referrers;
+    return count;
+}
+
+uint64_t schema_constraint(const struct schema *schema, struct slice database,
+                           enum constraint_kind kind, struct slice name) {
+    struct arena arena;
+    arena_open(&arena, schema->schemas->source, 0);
+    const struct schema_entry key = {.database = database,
+                                     .name = constraint_key(kind, name, &arena)};
+    const struct schema_entry *found = shelf_find(&schema->constraints, &key);
+    arena_close(&arena);
+    return found == NULL ? 0 : found->table_id;
+}
+
+/* ---- tables that come and go ---- */
+
+static void table_remove(struct schema *schema, struct schema_entry *entry) {
+    if (entry == NULL) return;
+    entry->reference_count++; /* it is the key of what goes */
+    shelf_remove(&schema->tables, entry);
+    shelf_remove(&schema->ids, entry);
+    note_constraints(schema, entry, NOTING_REMOVE);
+    schema_entry_release(schema->schemas->source, entry);
+}
+
+/* DICTIONARY-SCHEMA-3 The tables that are open, closed. */
+static void schemas_begin_anew(struct schemas *schemas) {
+    schemas->counts.overflows++;
+    const struct schema *old = schemas->newest;
+    struct schema *schema = schema_copy(schemas, old, old->version);
+    struct shelf_place place = {0};
+    for (const struct schema_entry *entry; (entry = shelf_next(&old->ids, &place)) != NULL;) {
+        if (entry->table == NULL) continue;
+        struct schema_entry *closed = schema_entry_make(schemas->source, entry);
+        shelf_put(&schema->tables, closed);
+        shelf_put(&schema->ids, closed);
+        schema_entry_release(schemas->source, closed);
+    }
+    schemas_set_newest(schemas, schema);
+}
+
+/* ---- a push ---- */
+
+/* A changed table replaces the one with its id, whatever its name was. */
+static enum status push_table(struct schema *schema, struct schema_entry *key) {
+    struct table_head head;
+    if (table_read_head(key->bytes, &head) != STATUS_OK) return STATUS_CORRUPT;
+    key->table_id = head.id;
+    table_remove(schema, shelf_find(&schema->ids, key));
+    table_remove(schema, shelf_find(&schema->tables, key));
+    struct schema_entry *entry = schema_entry_make(schema->schemas->source, key);
+    shelf_put(&schema->tables, entry);
+    shelf_put(&schema->ids, entry);
+    note_constraints(schema, entry, NOTING_PUT);
+    schema_entry_release(schema->schemas->source, entry);
+    return STATUS_OK;
+}
+
+static void push_name(struct shelf *shelf, const struct schema_entry *key) {
+    struct schema_entry *entry = schema_entry_make(shelf->source, key);
+    shelf_put(shelf, entry);
+    schema_entry_release(shelf->source, entry);
+}
+
+static enum status push_entry(struct schema *schema, struct reader *reader) {
+    uint8_t kind = reader_u8(reader);
+    struct schema_entry key = {.database = reader_slice(reader)};
+    key.name = reader_slice(reader);
+    key.bytes = reader_slice(reader);
+    if (reader->failed) return STATUS_CORRUPT;
+    switch ((enum dictionary_entry)kind) {
+    case DICTIONARY_DATABASE: push_name(&schema->databases, &key); return STATUS_OK;
+    case DICTIONARY_TABLE: return push_table(schema, &key);
+    case DICTIONARY_OBJECT: push_name(&schema->objects, &key); return STATUS_OK;
+    case DICTIONARY_DROPPED_DATABASE: shelf_remove(&schema->databases, &key); return STATUS_OK;
+    case DICTIONARY_DROPPED_TABLE:
+        table_remove(schema, shelf_find(&schema->tables, &key));
+        return STATUS_OK;
+    case DICTIONARY_DROPPED_OBJECT: shelf_remove(&schema->objects, &key); return STATUS_OK;
+    }
+    return STATUS_CORRUPT;
+}
+
+/* The version that the message's entries go into; NULL: a part is missing. */
+static struct schema *push_begin(struct schemas *schemas, const struct dictionary *dictionary) {
+    if (dictionary->from_version != 0)
+        return schema_copy(schemas, schemas->newest, dictionary->version);
+    if (dictionary->part == 0) {
+        schemas_drop_partial(schemas);
+        return schema_make(schemas, dictionary->version);
+    }
+    struct schema *schema = schemas->partial;
+    bool follows = schema != NULL && schema->version == dictionary->version &&
+                   schemas->partial_next == dictionary->part;
+    if (!follows) return NULL;
+    schemas->partial = NULL;
+    return schema;
+}
+
+enum status schemas_take(struct schemas *schemas, const struct dictionary *dictionary) {
+    const struct schema *old = schemas->newest;
+    if (old != NULL && dictionary->version <= old->version) return STATUS_OK; /* seen */
+    if (dictionary->from_version != 0 && (old == NULL || dictionary->from_version > old->version))
+        return STATUS_OLD_SCHEMA;
+    struct schema *schema = push_begin(schemas, dictionary);
+    if (schema == NULL)
+        return dictionary->has_more ? STATUS_END : STATUS_OLD_SCHEMA; /* asks once */
+    struct reader reader = reader_of(dictionary->entries);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < dictionary->entry_count && status == STATUS_OK; i++)
+        status = push_entry(schema, &reader);
+    if (status != STATUS_OK || reader_left(&reader) != 0) {
+        schema_free(schemas, schema);
+        return STATUS_CORRUPT;
+    }
+    if (dictionary->has_more) {
+        schemas->partial = schema;
+        schemas->partial_next = dictionary->part + 1;
+        return STATUS_END;
+    }
+    schemas_set_newest(schemas, schema);
+    return STATUS_OK;
+}
+
+/* ---- as sql sees it ---- */
+
+struct schema_counts schema_counts(const struct cluster *cluster) {
+    return cluster->schemas.counts;
+}
+
+struct schema *schema_hold(struct cluster *cluster) {
+    struct schemas *schemas = &cluster->schemas;
+    CHECK(schemas->newest != NULL);
+    if (schemas->opened_count > TABLES_OPENED_MAX) schemas_begin_anew(schemas);
+    schemas->newest->reference_count++;
+    return schemas->newest;
+}
+
+void schema_release(struct cluster *cluster, struct schema *schema) {
+    schema_let_go(&cluster->schemas, schema);
+    cluster_report_schema(cluster);
+}
+
+uint32_t schema_version(const struct schema *schema) { return schema->version; }
+
+const struct table *schema_table(const struct schema *schema, struct slice database,
+                                 struct slice name) {
+    struct schema_entry key = {.database = database, .name = name};
+    return entry_table(schema, shelf_find(&schema->tables, &key));
+}
+
+const struct table *schema_table_by_id(const struct schema *schema, uint64_t table_id) {
+    struct schema_entry key = {.table_id = table_id};
+    return entry_table(schema, shelf_find(&schema->ids, &key));
+}
+
+bool schema_has_database(const struct schema *schema, struct slice database) {
+    struct schema_entry key = {.database = database};
+    return shelf_find(&schema->databases, &key) != NULL;
+}
+
+bool schema_object(const struct schema *schema, struct slice database, struct slice name,
+                   struct slice *bytes_out) {
+    struct schema_entry key = {.database = database, .name = name};
+    const struct schema_entry *found =
+        shelf_find(name.size == 0 ? &schema->databases : &schema->objects, &key);
+    if (found == NULL) return false;
+    *bytes_out = found->bytes;
+    return true;
+}
+
+bool schema_next_database(const struct schema *schema, struct schema_cursor *cursor,
+                          struct slice *name_out) {
+    struct shelf_place place = {cursor->block, cursor->at};
+    const struct schema_entry *entry = shelf_next(&schema->databases, &place);
+    *cursor = (struct schema_cursor){place.block, place.at, true};
+    if (entry != NULL) *name_out = entry->database;
+    return entry != NULL;
+}
+
+/* The next one of the database; NULL at the end. */
+static struct schema_entry *next_inside(const struct shelf *shelf, struct slice database,
+                                        struct schema_cursor *cursor) {
+    struct schema_entry first = {.database = database};
+    struct shelf_place place = {cursor->block, cursor->at};
+    if (!cursor->is_begun) place = shelf_seek(shelf, &first);
+    struct schema_entry *entry = shelf_next(shelf, &place);
+    if (entry == NULL || !slice_equal(entry->database, database)) return NULL;
+    *cursor = (struct schema_cursor){place.block, place.at, true};
+    return entry;
+}
+
+static bool entry_is_hidden(const struct schema_entry *entry) {
+    struct table_head head;
+    return table_read_head(entry->bytes, &head) != STATUS_OK || (head.options & TABLE_HIDDEN) != 0;
+}
+
+bool schema_next_table(const struct schema *schema, struct slice database,
+                       struct schema_cursor *cursor, struct slice *name_out) {
+    const struct schema_entry *entry = next_inside(&schema->tables, database, cursor);
+    while (entry != NULL && entry_is_hidden(entry))
+        entry = next_inside(&schema->tables, database, cursor);
+    if (entry != NULL) *name_out = entry->name;
+    return entry != NULL;
+}
+
+struct schema_cursor schema_seek_object(const struct schema *schema, struct slice database,
+                                        struct slice name) {
+    struct schema_entry key = {.database = database, .name = name};
+    struct shelf_place place = shelf_seek(&schema->objects, &key);
+    return (struct schema_cursor){place.block, place.at, true};
+}
+
+bool schema_next_object(const struct schema *schema, struct slice database,
+                        struct schema_cursor *cursor, struct slice *name_out,
+                        struct slice *bytes_out) {
+    const struct schema_entry *object = next_inside(&schema->objects, database, cursor);
+    if (object == NULL) return false;
+    *name_out = object->name;
+    *bytes_out = object->bytes;
+    return true;
+}
+
+void entry_table_open(struct entry_table *entry, const struct table *table, uint32_t index) {
+    const struct hidden_table *hidden = &schema_table_of(table)->hidden[index];
+    CHECK(hidden->definition != NULL);
+    *entry = (struct entry_table){.keys = {hidden->key}};
+    entry->schema_table.hidden = &entry->no_hidden;
+    entry->schema_table.table = (struct table){.definition = hidden->definition,
+                                               .layout = hidden->layout,
+                                               .index_keys = entry->keys,
+                                               .partition_key = hidden->partition,
+                                               .map_number = table->map_number};
+}

@@ -1,0 +1,322 @@
+/* statistics.c: how large is a table, as far as is known without waiting?
+ *
+ * The first question about a table sends STATISTICS to its shards and knows nothing, unless the
+ * asker waits for a moment, as the planner of a join does; later ones
+ * answer from the last complete round and begin another when it is REFRESH_US old. Rows and bytes
+ * add up over shards. Distinct values of a key do not: shards hold rows by hash, so each sees
+ * nearly all values of a key that has few, and its share of one that has many. The sum is taken
+ * when a shard sees about as many values as rows, else the greatest.
+ *
+ * A few rows of a few shards come along, for conditions about columns without an index.
+ *
+ * A unique index is a table of its own (schema.h), so its fragments are asked, too; and so
+ * is each partition.
+ *
+ * Of each index a few shards give keys that cut it into parts of equal size. The share of a range
+ * is read off them: parts that lie in it count in full, those at its ends as far as the bound is
+ * between their keys, read as numbers behind what these have in common.
+ *
+ * What was known of a dropped table becomes the next new table's entry: TRUNCATE makes one each
+ * time.
+ */
+#include "cluster/cluster_private.h"
+#include "cluster/dictionary/schema.h"
+#include "cluster/local.h"
+
+#define REFRESH_US    2000000
+#define ASK_PAUSE_US  10000 /* for each request: of very many partitions less is known */
+#define LOOK_AGAIN_US 1000
+#define FIRST_WAIT_US 20000
+#define PENDING_MAX   4096 /* then no other table is asked about: there may be very many */
+
+/* What is known of a table. */
+struct statistics_entry {
+    uint32_t table_id;
+    uint64_t asked_us, pause_us;    /* until it is asked again */
+    struct table_statistics known;  /* samples NULL: nothing */
+    struct arena known_arena;       /* of its samples */
+    struct statistics_round *round; /* under way, or NULL */
+};
+
+/* One question to all shards. */
+struct statistics_round {
+    struct statistics_entry *entry;
+    struct arena round_arena; /* it lives in it, with its asks */
+    struct table_statistics gathered;
+    struct arena gathered_arena; /* of what was answered */
+    uint32_t pending;            /* shards that have not answered */
+};
+struct statistics_ask {
+    struct ask ask;
+    uint32_t index;   /* a unique one, whose table is asked; 0: the table itself */
+    uint32_t sampled; /* place among the shards whose samples are kept */
+    struct statistics_round *round;
+};
+
+#define LOOKED_AT_ONCE 4
+
+/* NULL: none among the next few. */
+static struct statistics_entry *entry_of_dropped(struct cluster *cluster) {
+    for (uint32_t i = 0; i < LOOKED_AT_ONCE; i++) {
+        uint64_t id;
+        struct statistics_entry *entry =
+            map_next(&cluster->statistics, &cluster->statistics_hand, &id);
+        if (entry == NULL) {
+            cluster->statistics_hand = 0;
+            continue;
+        }
+        bool is_there = schema_table_by_id(cluster->schemas.newest, (uint32_t)id) != NULL;
+        if (is_there || entry->round != NULL) continue;
+        map_remove(&cluster->statistics, id);
+        return entry;
+    }
+    return NULL;
+}
+
+static struct statistics_entry *entry_of(struct cluster *cluster, const struct table *table) {
+    uint32_t id = (uint32_t)table->definition->id;
+    struct statistics_entry *entry = map_find(&cluster->statistics, id);
+    if (entry != NULL) return entry;
+    entry = entry_of_dropped(cluster);
+    if (entry == NULL)
+        entry = arena_new(&cluster->cluster_arena, struct statistics_entry);
+    else
+        arena_close(&entry->known_arena);
+    *entry = (struct statistics_entry){.table_id = id};
+    arena_open(&entry->known_arena, cluster->options.source, 0);
+    map_put(&cluster->statistics, id, entry);
+    return entry;
+}
+
+/* Which samples are kept: of a table the first shards', of partitions some from all of them. */
+static uint32_t sampled_place(const struct table_definition *definition,
+                              const struct stored_table *stored, const struct route_map *map,
+                              uint32_t shard) {
+    if (definition->partitioning == NULL) return shard;
+    uint32_t place = (stored->partition - 1) * map->shard_count + shard;
+    uint32_t stride =
+        (definition->partitioning->count * map->shard_count + SAMPLED_SHARDS - 1) / SAMPLED_SHARDS;
+    return place % stride == 0 ? place / stride : SAMPLED_SHARDS;
+}
+
+/* Asks all shards about one of the tables that they have of it. */
+static void round_ask(struct cluster *cluster, struct statistics_round *round,
+                      const struct table *table, const struct stored_table *stored) {
+    const struct route_map *map = route_map_of(&cluster->route, table);
+    struct statistics_ask *asks =
+        arena_array(&round->round_arena, struct statistics_ask, map->shard_count);
+    for (uint32_t i = 0; i < map->shard_count; i++) {
+        struct ask *ask = &asks[i].ask;
+        asks[i] =
+            (struct statistics_ask){.index = stored->index,
+                                    .sampled = sampled_place(table->definition, stored, map, i),
+                                    .round = round};
+        ask->owner = ASK_OF_STATISTICS;
+        ask->arena = &round->gathered_arena;
+        struct message *message = ask_shard(cluster, ask, MESSAGE_STATISTICS, map->shards[i]);
+        message->statistics = (struct statistics){(uint32_t)stored->id};
+        if (ask->state == ASK_SENT) round->pending++;
+    }
+}
+
+static void round_close(struct statistics_round *round) {
+    struct arena arena = round->round_arena; /* it lives in it */
+    round->entry->round = NULL;
+    arena_close(&round->gathered_arena);
+    arena_close(&arena);
+}
+
+static bool entry_may_refresh(const struct cluster *cluster, const struct statistics_entry *entry) {
+    return entry->round == NULL && cluster->statistics_asked < PENDING_MAX &&
+           cluster->route.configuration != NULL;
+}
+
+static void entry_refresh(struct cluster *cluster, struct statistics_entry *entry,
+                          const struct table *table) {
+    const struct table_definition *definition = table->definition;
+    struct arena arena;
+    arena_open(&arena, cluster->options.source, 0);
+    struct statistics_round *round = arena_new(&arena, struct statistics_round);
+    round->entry = entry;
+    round->round_arena = arena;
+    arena_open(&round->gathered_arena, cluster->options.source, 0);
+    round->gathered.sampled_count = definition->index_count;
+    round->gathered.samples = arena_array(&round->gathered_arena, struct key_sample,
+                                          definition->index_count * SAMPLED_SHARDS);
+    entry->round = round;
+    entry->asked_us = cluster->now_us;
+    struct stored_table stored = {0};
+    while (table_next_stored(definition, &stored))
+        if (stored.partition > 0 || definition->partitioning == NULL)
+            round_ask(cluster, round, table, &stored);
+    entry->pause_us = MAX((uint64_t)REFRESH_US, round->pending * ASK_PAUSE_US);
+    cluster->statistics_asked += round->pending;
+    if (round->pending == 0) round_close(round);
+}
+
+static void sample_read(struct reader *reader, struct arena *arena, struct key_sample *sample) {
+    uint32_t count = reader_u8(reader);
+    struct slice *keys = arena_array(arena, struct slice, count);
+    for (uint32_t i = 0; i < count; i++) keys[i] = reader_take(reader, reader_u8(reader));
+    if (count > 0 && !reader->failed) *sample = (struct key_sample){keys, count};
+}
+
+/* The samples that one shard gave: of all indexes, or of one that is a table of its own. */
+static void samples_gather(struct statistics_round *round, uint32_t first, uint32_t shard,
+                           struct slice samples) {
+    if (shard >= SAMPLED_SHARDS) return;
+    struct table_statistics *all = &round->gathered;
+    struct reader reader = reader_of(samples);
+    for (uint32_t i = first; i < all->sampled_count && reader_left(&reader) > 0; i++)
+        sample_read(&reader, &round->gathered_arena, &all->samples[i * SAMPLED_SHARDS + shard]);
+}
+
+static void counts_gather(struct table_statistics *all, const struct counted *counted) {
+    all->rows += counted->rows;
+    struct reader reader = reader_of(counted->distinct);
+    for (uint32_t i = 0; i < all->sampled_count && reader_left(&reader) >= 8; i++) {
+        uint64_t distinct = reader_u64(&reader);
+        bool is_many = distinct > counted->rows / 2;
+        all->distinct[i] = is_many ? all->distinct[i] + distinct : MAX(all->distinct[i], distinct);
+    }
+}
+
+void statistics_on_answer(struct cluster *cluster, struct ask *ask) {
+    struct statistics_ask *own = CONTAINER_OF(ask, struct statistics_ask, ask);
+    struct statistics_round *round = own->round;
+    struct statistics_entry *entry = round->entry;
+    CHECK(round->pending > 0 && cluster->statistics_asked > 0);
+    const struct counted *counted = &ask->answer.counted;
+    if (ask->state == ASK_ANSWERED && ask->answer.header.kind == MESSAGE_COUNTED &&
+        counted->status == STATUS_OK) {
+        round->gathered.bytes += counted->bytes_used;
+        if (own->index == 0) counts_gather(&round->gathered, counted);
+        if (own->index == 0 && own->sampled < SAMPLED_SHARDS)
+            round->gathered.sample_rows[own->sampled] = counted->sample_rows;
+        samples_gather(round, own->index, own->sampled, counted->samples);
+    }
+    cluster->statistics_asked--;
+    if (--round->pending > 0) return;
+    struct arena before = entry->known_arena;
+    entry->known = round->gathered;
+    entry->known_arena = round->gathered_arena;
+    round->gathered_arena = before;
+    round_close(round);
+}
+
+/* ---- shares ---- */
+
+/* 0 to 1: where `key` lies between two others, when what follows their common bytes is read as a
+ * number. */
+static double place_between(struct slice low, struct slice high, struct slice key) {
+    size_t common = 0, size = MIN(low.size, high.size);
+    while (common < size && low.data[common] == high.data[common]) common++;
+    double numbers[3] = {0, 0, 0};
+    const struct slice keys[3] = {low, high, key};
+    for (int i = 0; i < 3; i++)
+        for (size_t k = common; k < common + 8; k++)
+            numbers[i] = numbers[i] * 256 + (k < keys[i].size ? keys[i].data[k] : 0);
+    if (numbers[1] <= numbers[0]) return 0.5;
+    return MAX(0.0, MIN(1.0, (numbers[2] - numbers[0]) / (numbers[1] - numbers[0])));
+}
+
+/* The share of entries that are below the key. */
+static double share_below(const struct key_sample *sample, struct slice key) {
+    uint32_t low = 0, high = sample->count;
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        if (slice_compare(sample->keys[middle], key) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    if (low == 0 || low == sample->count) return low == 0 ? 0 : 1;
+    return (low - 1 + place_between(sample->keys[low - 1], sample->keys[low], key)) /
+           (sample->count - 1);
+}
+
+bool statistics_share(const struct table_statistics *statistics, uint32_t index,
+                      const struct key_range *range, double *share_out) {
+    double sum = 0;
+    uint32_t count = 0;
+    bool is_sampled = index < statistics->sampled_count;
+    for (uint32_t i = 0; is_sampled && i < SAMPLED_SHARDS; i++) {
+        const struct key_sample *sample = &statistics->samples[index * SAMPLED_SHARDS + i];
+        if (sample->count == 0) continue;
+        double above = range->upper.size == 0 ? 1 : share_below(sample, range->upper);
+        sum += MAX(0.0, above - share_below(sample, range->lower));
+        count++;
+    }
+    *share_out = count > 0 ? sum / count : 0;
+    return count > 0;
+}
+
+uint32_t statistics_rows(const struct table_statistics *statistics, const struct table *table,
+                         struct slice rows[SAMPLE_ROWS_ALL]) {
+    uint32_t count = 0, shard_count = 0;
+    for (uint32_t i = 0; i < SAMPLED_SHARDS; i++)
+        shard_count += statistics->sample_rows[i].size > 0;
+    for (uint32_t i = 0; i < SAMPLED_SHARDS; i++) {
+        struct reader reader = reader_of(statistics->sample_rows[i]);
+        const uint32_t end =
+            count + SAMPLE_ROWS_ALL / MAX(shard_count, 1u); /* each has its share */
+        while (reader_left(&reader) > 0 && count < end) {
+            const struct slice row = reader_take(&reader, reader_u16(&reader));
+            if (reader.failed) break;
+            if (row_verify(table->layout, row) == STATUS_OK) rows[count++] = row;
+        }
+    }
+    return count;
+}
+
+/* ---- asking ---- */
+
+const struct table_statistics *cluster_statistics(struct cluster *cluster,
+                                                  const struct table *table) {
+    if (table_is_local(table)) return local_statistics(table);
+    if (cluster->route.configuration == NULL) return NULL;
+    struct statistics_entry *entry = entry_of(cluster, table);
+    bool is_old = entry->asked_us == 0 || cluster->now_us >= entry->asked_us + entry->pause_us;
+    if (is_old && entry_may_refresh(cluster, entry)) entry_refresh(cluster, entry, table);
+    return entry->known.samples != NULL ? &entry->known : NULL;
+}
+
+const struct table_statistics *cluster_statistics_first(struct cluster *cluster,
+                                                        struct waiter *waiter,
+                                                        const struct table *table) {
+    const struct table_statistics *known = cluster_statistics(cluster, table);
+    const uint64_t until_us = cluster->now_us + FIRST_WAIT_US;
+    while (known == NULL && cluster->route.configuration != NULL && cluster->now_us < until_us) {
+        if (entry_of(cluster, table)->round == NULL) return NULL;
+        if (cluster_wait_change(cluster, waiter, cluster->now_us + LOOK_AGAIN_US) != STATUS_OK)
+            return NULL;
+        known = cluster_statistics(cluster, table);
+    }
+    return known;
+}
+
+enum status cluster_statistics_refresh(struct cluster *cluster, struct waiter *waiter,
+                                       const struct table *table) {
+    if (table_is_local(table)) return STATUS_OK;
+    struct statistics_entry *entry = entry_of(cluster, table);
+    const uint64_t until_us = cluster->now_us + REFRESH_US;
+    bool is_asked = false;
+    while (cluster->now_us < until_us && !(is_asked && entry->round == NULL)) {
+        bool may_ask = !is_asked && entry_may_refresh(cluster, entry);
+        if (may_ask) entry_refresh(cluster, entry, table);
+        is_asked = is_asked || may_ask;
+        enum status status = cluster_wait_change(cluster, waiter, cluster->now_us + LOOK_AGAIN_US);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}
+
+void statistics_close(struct cluster *cluster) {
+    uint64_t cursor = 0;
+    for (struct statistics_entry *entry;
+         (entry = map_next(&cluster->statistics, &cursor, NULL)) != NULL;) {
+        arena_close(&entry->known_arena);
+        if (entry->round != NULL) round_close(entry->round);
+    }
+    map_close(&cluster->statistics);
+}

@@ -1,0 +1,478 @@
+/* program/run.c: the interpreter: filter, outputs and assignments of one row.
+ *
+ * Instructions are 12 bytes with three operands that may name columns and parameters directly, so
+ * the usual filter is one instruction. Registers are cleared before each section: one that was not
+ * written is NULL, and none points into an earlier row.
+ *
+ * Truth in registers is INT 1, INT 0 or NULL. A warning is counted and remembered (the first one's
+ * status); in a strict assignment it ends the row.
+ */
+#include "row/program/private.h"
+#include "row/sieve.h"
+#include "row/temporal.h"
+
+void program_warn(struct program_run *run, enum status status) {
+    if (status == STATUS_OK) return;
+    if (run->warning_count == 0) run->warning_first = status;
+    run->warning_count++;
+}
+
+const struct value *program_column_value(struct program_run *run, uint32_t column,
+                                         struct value *place) {
+    if (run->row_values != NULL) return &run->row_values[column];
+    row_read(run->program->input, &run->row, column, run->scratch, place);
+    return place;
+}
+
+enum status program_value_as(struct program_run *run, const struct column_type *type,
+                             const struct value *value, struct value *out) {
+    *out = *value;
+    if (value->kind == VALUE_NULL || value_fits(value, type)) return STATUS_OK;
+    return value_convert(value, type, &run->options, run->scratch, out);
+}
+
+/* --- operations --- */
+
+/* 0 or 1 */
+static struct value truth(int is_true) {
+    struct value value;
+    value_put(&value, value_head_of(VALUE_INT, 0), (uint64_t)is_true);
+    return value;
+}
+
+static int truth_in(const struct value *value) {
+    if (value->kind == VALUE_NULL) return -1;
+    return value->kind == VALUE_INT ? value->i != 0 : value_truth(value);
+}
+
+static struct value truth_of(int three_valued) {
+    return three_valued < 0 ? value_null() : truth(three_valued);
+}
+
+static bool order_satisfies(uint8_t op, int order) {
+    enum { LESS = 1, EQUAL = 2, GREATER = 4 };
+    static const uint8_t orders[] = {
+        [PROGRAM_EQ] = EQUAL,
+        [PROGRAM_NE] = LESS | GREATER,
+        [PROGRAM_LT] = LESS,
+        [PROGRAM_LE] = LESS | EQUAL,
+        [PROGRAM_GT] = GREATER,
+        [PROGRAM_GE] = GREATER | EQUAL,
+        [PROGRAM_NULL_SAFE_EQ] = EQUAL,
+    };
+    return (orders[op] >> ((order >= 0) + (order > 0)) & 1) != 0;
+}
+
+static uint16_t known_collation(const struct program_code *code) {
+    return code->c == COLLATION_NONE ? COLLATION_BINARY : code->c;
+}
+
+/* Neither is NULL. */
+static inline enum status order_of(const struct program_code *code, const struct value *a,
+                                   const struct value *b, int *order_out) {
+    if (value_orders_by_int(a, b))
+        *order_out = (a->i > b->i) - (a->i < b->i);
+    else if (a->kind == VALUE_STRING && b->kind == VALUE_STRING)
+        *order_out = collation_compare(known_collation(code), value_slice(a), value_slice(b));
+    else
+        return value_compare_under(a, b, known_collation(code), order_out);
+    return STATUS_OK;
+}
+
+/* *truth_out: 1, 0, or -1 for NULL. */
+static enum status compare(struct program_run *run, const struct program_code *code,
+                           int *truth_out) {
+    struct value a_place, b_place;
+    const struct value *a = program_operand_value(run, code->a, &a_place);
+    const struct value *b = program_operand_value(run, code->b, &b_place);
+    if (a->kind == VALUE_NULL || b->kind == VALUE_NULL) {
+        *truth_out = code->op == PROGRAM_NULL_SAFE_EQ ? a->kind == b->kind : -1;
+        return STATUS_OK;
+    }
+    int order;
+    enum status status = order_of(code, a, b, &order);
+    *truth_out = order_satisfies(code->op, order);
+    return status;
+}
+
+static struct value logic(uint8_t op, int a, int b) {
+    if (op == PROGRAM_AND) {
+        if (a == 0 || b == 0) return truth(false);
+        return a < 0 || b < 0 ? value_null() : truth(true);
+    }
+    if (op == PROGRAM_OR) {
+        if (a > 0 || b > 0) return truth(true);
+        return a < 0 || b < 0 ? value_null() : truth(false);
+    }
+    return a < 0 || b < 0 ? value_null() : truth(a != b);
+}
+
+static enum status in_list(struct program_run *run, const struct program_code *code,
+                           const struct value *a, struct value *out) {
+    const struct value *list = &run->params[code->b & 0x3fff];
+    bool has_null = false;
+    *out = value_null();
+    if (a->kind == VALUE_NULL) return STATUS_OK;
+    for (uint32_t i = 0; i < code->d; i++) {
+        int order;
+        if (list[i].kind == VALUE_NULL) {
+            has_null = true;
+            continue;
+        }
+        enum status status = order_of(code, a, &list[i], &order);
+        if (status != STATUS_OK) return status;
+        if (order == 0) {
+            *out = truth(true);
+            return STATUS_OK;
+        }
+    }
+    if (!has_null) *out = truth(false);
+    return STATUS_OK;
+}
+
+static struct value like(const struct program_code *code, const struct value *a,
+                         const struct value *b) {
+    uint8_t a_memory[VALUE_TEXT_BYTES_MAX], b_memory[VALUE_TEXT_BYTES_MAX];
+    if (a->kind == VALUE_NULL || b->kind == VALUE_NULL) return value_null();
+    return truth(collation_like(known_collation(code), value_text(a, a_memory),
+                                value_text(b, b_memory), code->d));
+}
+
+/* Errors pass; warnings are counted, or are errors in a strict assignment. */
+static enum status settle(struct program_run *run, enum status status) {
+    if (status == STATUS_OK || status == STATUS_OUT_OF_RANGE) return status;
+    bool is_warning =
+        status == STATUS_DIVISION_BY_ZERO || status == STATUS_TRUNCATED || status == STATUS_INVALID;
+    if (!is_warning || (run->strict && run->row_values != NULL)) return status;
+    program_warn(run, status);
+    return STATUS_OK;
+}
+
+static enum status cast(struct program_run *run, const struct program_code *code,
+                        const struct value *a, struct value *out) {
+    const struct column_type *type = program_type(run->program, code->d);
+    struct value made;
+    enum status status = value_convert(a, type, &run->options, run->scratch, &made);
+    bool no_date = status == STATUS_INVALID && column_kind_is_temporal(type->kind);
+    *out = no_date ? value_null() : made;
+    if (status == STATUS_UNSUPPORTED) return status;
+    program_warn(run, status);
+    return STATUS_OK;
+}
+
+static enum status store(struct program_run *run, const struct program_code *code,
+                         const struct value *a) {
+    const struct column_type *type = &run->program->input->columns[code->d].type;
+    struct value *column = &run->row_values[code->d];
+    run->bad_column = code->d;
+    if (a->kind == VALUE_NULL && !column_type_is_nullable(type)) {
+        if (run->strict) return STATUS_INVALID;
+        program_warn(run, STATUS_INVALID);
+        *column = column_type_zero(type);
+        return STATUS_OK;
+    }
+    struct value made;
+    enum status status = program_value_as(run, type, a, &made);
+    if (status == STATUS_UNSUPPORTED || (status != STATUS_OK && run->strict)) return status;
+    program_warn(run, status);
+    *column = made;
+    return STATUS_OK;
+}
+
+static struct value in_sieve(const struct value *a, const struct value *sieve) {
+    if (a->kind == VALUE_NULL) return value_null();
+    bool is_asked = (a->kind == VALUE_INT || a->kind == VALUE_UINT) && sieve->kind == VALUE_STRING;
+    return truth(!is_asked || sieve_may_have(value_slice(sieve), a));
+}
+
+/* --- texts made of one --- */
+
+/* False: there is no number. */
+static bool number_of(const struct value *value, int64_t *out) {
+    if (value->kind == VALUE_UINT) {
+        *out = (int64_t)MIN(value->u, (uint64_t)INT64_MAX);
+    } else if (value->kind == VALUE_INT) {
+        *out = value->i;
+    } else {
+        return false;
+    }
+    return true;
+}
+
+/* `count` characters from the place on, which is 1 for the first; places below are nowhere. */
+static struct slice part_from(uint8_t charset, struct slice text, int64_t place, int64_t count) {
+    if (place <= 0 || count <= 0) return SLICE_EMPTY;
+    size_t from = charset_offset(charset, text, (size_t)place - 1);
+    struct slice rest = slice_part(text, from, text.size);
+    rest.size = charset_offset(charset, rest, (size_t)count);
+    return rest;
+}
+
+/* LEFT, RIGHT, SUBSTRING, by their first number. */
+static struct slice part_by(uint8_t op, uint8_t charset, struct slice text, int64_t b,
+                            int64_t count) {
+    if (op == PROGRAM_LEFT) return part_from(charset, text, 1, b);
+    if (op == PROGRAM_SUBSTRING && b >= 0) return part_from(charset, text, b, count);
+    int64_t chars = (int64_t)charset_length(charset, text);
+    if (op == PROGRAM_SUBSTRING)
+        return part_from(charset, text, b < -chars ? 0 : chars + b + 1, count);
+    return part_from(charset, text, chars - MIN(MAX(b, INT64_C(0)), chars) + 1, count);
+}
+
+static struct value text_part(struct program_run *run, const struct program_code *code,
+                              struct slice text) {
+    struct value places[2];
+    int64_t b, count = INT64_MAX;
+    bool is_known = number_of(program_operand_value(run, code->b, &places[0]), &b) &&
+                    (code->d == OPERAND_NONE ||
+                     number_of(program_operand_value(run, code->d, &places[1]), &count));
+    if (!is_known) return value_null();
+    uint16_t collation = known_collation(code);
+    uint8_t charset = collation_charset(collation)->id;
+    return value_of_string(part_by(code->op, charset, text, b, count), collation);
+}
+
+static struct value changed_text(struct program_run *run, const struct program_code *code,
+                                 const struct value *a) {
+    if (a->kind != VALUE_STRING) return value_null();
+    if (code->op <= PROGRAM_SUBSTRING) return text_part(run, code, value_slice(a));
+    uint16_t collation = known_collation(code);
+    enum letter_case to = code->op == PROGRAM_UPPER ? LETTER_UPPER : LETTER_LOWER;
+    return value_of_string(collation_change_case(collation, value_slice(a), to, run->scratch),
+                           collation);
+}
+
+/* --- parts of dates --- */
+
+static struct value date_part(uint8_t op, const struct value *a) {
+    if (a->kind != VALUE_DATE && a->kind != VALUE_DATETIME) return value_null();
+    const struct date_time t = temporal_unpack(a->i);
+    switch (op) {
+    case PROGRAM_YEAR: return value_of_int(t.year);
+    case PROGRAM_QUARTER: return value_of_int((t.month + 2) / 3);
+    case PROGRAM_MONTH: return value_of_int(t.month);
+    case PROGRAM_DAY: return value_of_int(t.day);
+    default: return value_of_temporal(VALUE_DATE, temporal_date_of(a->i), 0);
+    }
+}
+
+/* --- instructions --- */
+
+static bool jumps(uint8_t op, const struct value *a) {
+    switch (op) {
+    case PROGRAM_JUMP_IF_TRUE: return truth_in(a) > 0;
+    case PROGRAM_JUMP_IF_FALSE: return truth_in(a) == 0;
+    case PROGRAM_JUMP_UNLESS_TRUE: return truth_in(a) <= 0;
+    case PROGRAM_JUMP_IF_NULL: return a->kind == VALUE_NULL;
+    default: return a->kind != VALUE_NULL;
+    }
+}
+
+/* Everything but comparisons and jumps. */
+static enum status operate(struct program_run *run, const struct program_code *code) {
+    struct value a_place, b_place, *dst = &run->registers[code->dst];
+    const struct value *a = program_operand_value(run, code->a, &a_place), *b;
+    switch ((enum program_op)code->op) {
+    case PROGRAM_AND:
+    case PROGRAM_OR:
+    case PROGRAM_XOR:
+        b = program_operand_value(run, code->b, &b_place);
+        *dst = logic(code->op, truth_in(a), truth_in(b));
+        return STATUS_OK;
+    case PROGRAM_ARITHMETIC:
+        b = program_operand_value(run, code->b, &b_place);
+        return settle(run,
+                      value_arithmetic((enum arithmetic_op)code->aux, a, b, run->scratch, dst));
+    case PROGRAM_LIKE:
+        b = program_operand_value(run, code->b, &b_place);
+        *dst = like(code, a, b);
+        return STATUS_OK;
+    case PROGRAM_IN: return in_list(run, code, a, dst);
+    case PROGRAM_IN_SIEVE:
+        b = program_operand_value(run, code->b, &b_place);
+        *dst = in_sieve(a, b);
+        return STATUS_OK;
+    case PROGRAM_LEFT:
+    case PROGRAM_RIGHT:
+    case PROGRAM_SUBSTRING:
+    case PROGRAM_LOWER:
+    case PROGRAM_UPPER: *dst = changed_text(run, code, a); return STATUS_OK;
+    case PROGRAM_YEAR:
+    case PROGRAM_QUARTER:
+    case PROGRAM_MONTH:
+    case PROGRAM_DAY:
+    case PROGRAM_DATE: *dst = date_part(code->op, a); return STATUS_OK;
+    case PROGRAM_MOVE: *dst = *a; return STATUS_OK;
+    case PROGRAM_NOT: {
+        int is_true = truth_in(a);
+        *dst = truth_of(is_true < 0 ? -1 : !is_true);
+        return STATUS_OK;
+    }
+    case PROGRAM_IS_NULL: *dst = truth(a->kind == VALUE_NULL); return STATUS_OK;
+    case PROGRAM_IS_NOT_NULL: *dst = truth(a->kind != VALUE_NULL); return STATUS_OK;
+    case PROGRAM_IS_TRUE: *dst = truth(truth_in(a) > 0); return STATUS_OK;
+    case PROGRAM_IS_FALSE: *dst = truth(truth_in(a) == 0); return STATUS_OK;
+    case PROGRAM_NEGATE: return settle(run, value_negate(a, run->scratch, dst));
+    case PROGRAM_BIT_NOT: return settle(run, value_bit_not(a, dst));
+    case PROGRAM_CAST: return cast(run, code, a, dst);
+    case PROGRAM_STORE: return store(run, code, a);
+    case PROGRAM_EQ:
+    case PROGRAM_NE:
+    case PROGRAM_LT:
+    case PROGRAM_LE:
+    case PROGRAM_GT:
+    case PROGRAM_GE:
+    case PROGRAM_NULL_SAFE_EQ:
+    case PROGRAM_JUMP:
+    case PROGRAM_JUMP_IF_TRUE:
+    case PROGRAM_JUMP_IF_FALSE:
+    case PROGRAM_JUMP_UNLESS_TRUE:
+    case PROGRAM_JUMP_IF_NULL:
+    case PROGRAM_JUMP_IF_NOT_NULL: break;
+    }
+    UNREACHABLE();
+}
+
+enum status program_run_section(struct program_run *run, enum program_section section,
+                                struct slice row) {
+    const struct program *program = run->program;
+    struct program_section_range range = program->sections[section];
+    run->row = row_open(program->input, row.data);
+    if (range.start == range.end) return STATUS_OK;
+    memset(run->registers, 0, program->register_count * sizeof(struct value));
+    const struct program_code *first = program->code, *end = first + range.end;
+    enum status status = STATUS_OK;
+    for (const struct program_code *next = first + range.start;
+         next < end && status == STATUS_OK;) {
+        const struct program_code *code = next++;
+        if (code->op >= PROGRAM_EQ && code->op <= PROGRAM_NULL_SAFE_EQ) {
+            int is_true;
+            status = compare(run, code, &is_true);
+            run->registers[code->dst] = truth_of(is_true);
+            /* Most of a filter is such pairs: the jump need not wait for the register. */
+            if (next < end && next->op == PROGRAM_JUMP_UNLESS_TRUE && next->a == code->dst)
+                next = is_true > 0 ? next + 1 : first + next->d;
+        } else if (code->op == PROGRAM_JUMP) {
+            next = first + code->d;
+        } else if (code->op > PROGRAM_JUMP && code->op <= PROGRAM_JUMP_IF_NOT_NULL) {
+            struct value place;
+            if (jumps(code->op, program_operand_value(run, code->a, &place)))
+                next = first + code->d;
+        } else {
+            status = operate(run, code);
+        }
+    }
+    return status;
+}
+
+/* --- a run --- */
+
+static enum status limit_of(const struct program *program, const struct value *params,
+                            uint64_t *limit_out) {
+    *limit_out = UINT64_MAX;
+    if (program->limit == OPERAND_NONE) return STATUS_OK;
+    const struct value *limit = &params[program->limit & 0x3fff];
+    bool legal = limit->kind == VALUE_UINT || (limit->kind == VALUE_INT && limit->i >= 0);
+    if (legal) *limit_out = limit->u;
+    return legal ? STATUS_OK : STATUS_INVALID;
+}
+
+enum status program_start(const struct program *program, const struct value *params,
+                          uint32_t param_count, struct arena *arena, struct program_run **out) {
+    *out = NULL;
+    if (param_count < program->param_count) return STATUS_INVALID;
+    struct program_run *run = arena_new(arena, struct program_run);
+    run->program = program;
+    run->params = params;
+    run->arena = arena;
+    run->scratch = arena;
+    run->registers = arena_array(arena, struct value, program->register_count);
+    memset(run->registers, 0, program->register_count * sizeof(struct value));
+    run->output_values = arena_array(arena, struct value, program->output->column_count);
+    enum status status = limit_of(program, params, &run->limit);
+    if (status == STATUS_OK) *out = run;
+    return status;
+}
+
+void program_set_scratch(struct program_run *run, struct arena *scratch) { run->scratch = scratch; }
+uint64_t program_limit(const struct program_run *run) { return run->limit; }
+uint32_t program_warnings(const struct program_run *run, enum status *first_out) {
+    *first_out = run->warning_first;
+    return run->warning_count;
+}
+
+enum status program_accepts(struct program_run *run, struct slice row, bool *accepts_out) {
+    const struct program *program = run->program;
+    *accepts_out = true;
+    if (program->filter == OPERAND_NONE) return STATUS_OK;
+    enum status status = program_run_section(run, SECTION_FILTER, row);
+    if (status != STATUS_OK) return status;
+    struct value place;
+    const struct value *condition = program_operand_value(run, program->filter, &place);
+    *accepts_out = truth_in(condition) > 0;
+    return STATUS_OK;
+}
+
+/* An expression's value need not have its column's exact form: 1 as DECIMAL(3,1) is 1.0. */
+static enum status output_values(struct program_run *run) {
+    const struct program *program = run->program;
+    for (uint32_t i = 0; i < program->output_count; i++) {
+        struct value place;
+        const struct value *value = program_operand_value(run, program->outputs[i].operand, &place);
+        enum status status = program_value_as(run, program_type(program, program->outputs[i].type),
+                                              value, &run->output_values[i]);
+        if (status == STATUS_UNSUPPORTED) return status;
+        program_warn(run, status);
+    }
+    return STATUS_OK;
+}
+
+enum status program_output(struct program_run *run, struct slice row, struct buffer *out,
+                           struct slice *row_out) {
+    const struct program *program = run->program;
+    size_t start = out->size;
+    CHECK(!program_has_groups(program));
+    if (program->output == program->input) {
+        buffer_append(out, row);
+    } else if (program->plain_columns != NULL) {
+        row_project(program->input, row, program->plain_columns, program->output, out);
+    } else {
+        enum status status = program_run_section(run, SECTION_OUTPUT, row);
+        if (status == STATUS_OK) status = output_values(run);
+        if (status != STATUS_OK) return status;
+        return row_encode(program->output, run->output_values, out, row_out);
+    }
+    *row_out = slice_of(out->data + start, out->size - start);
+    return STATUS_OK;
+}
+
+static bool row_changed(struct program_run *run, struct slice row) {
+    const struct program *program = run->program;
+    for (uint32_t i = 0; i < program->assigned_count; i++) {
+        uint32_t column = program->assigned[i];
+        struct value old = row_value(program->input, row, column, run->scratch);
+        const struct row_column *layout = &program->input->columns[column];
+        if (!row_stored_alike(layout, &old, &run->row_values[column])) return true;
+    }
+    return false;
+}
+
+enum status program_assign(struct program_run *run, struct slice row, enum assign_mode mode,
+                           struct buffer *out, struct assign_result *result_out) {
+    const struct program *program = run->program;
+    struct value *values = arena_array(run->scratch, struct value, program->input->column_count);
+    row_values(program->input, row, run->scratch, values);
+    *result_out = (struct assign_result){.changed = false};
+    run->row_values = values;
+    run->strict = mode == ASSIGN_STRICT;
+    run->bad_column = program->assigned_count > 0 ? program->assigned[0] : 0;
+    enum status status = program_run_section(run, SECTION_ASSIGN, row);
+    if (status == STATUS_OK) {
+        result_out->changed = row_changed(run, row);
+        status = row_encode(program->input, values, out, &result_out->row);
+    }
+    result_out->bad_column = run->bad_column;
+    run->row_values = NULL;
+    run->strict = false;
+    return status;
+}

@@ -1,0 +1,245 @@
+/* json/args.c: which document is an arg, which value is a document?
+ *
+ *   (JSON-ARGS-1) TRUE, FALSE and the results of conditions are JSON's true and false; what has
+ *       passed through a column or a variable is 1 or 0.
+ *   (JSON-ARGS-2) A document that is NULL, or a path that names nothing, makes the result NULL.
+ */
+#include "sql/expr/json/args.h"
+
+#include "sql/expr/base64.h"
+
+static const char *name_of(const struct expr *expr, struct eval_context *context) {
+    return expr->kind == EXPR_CALL ? function_name_lower(expr, context->arena) : "cast_as_json";
+}
+
+enum status json_tell_text(const struct expr *expr, struct eval_context *context, uint32_t arg,
+                           const struct json_fault *fault) {
+    return diagnostics_error(context->diagnostics, ER_INVALID_JSON_TEXT_IN_PARAM, (unsigned)arg + 1,
+                             name_of(expr, context), fault->text, (unsigned)fault->at, "");
+}
+
+struct slice json_text_of(struct eval_context *context, const struct value *value) {
+    struct slice text;
+    enum status status = charset_convert(collation_charset(value->collation)->id, CHARSET_UTF8MB4,
+                                         value_slice(value), context->arena, &text);
+    CHECK(status == STATUS_OK || status == STATUS_TRUNCATED || status == STATUS_INVALID);
+    return text;
+}
+
+static enum status text_as_utf8(struct eval_context *context, const struct value *value,
+                                struct slice *out) {
+    if (collation_charset(value->collation)->id == CHARSET_BINARY)
+        return diagnostics_error(context->diagnostics, ER_INVALID_JSON_CHARSET, "binary");
+    *out = json_text_of(context, value);
+    return STATUS_OK;
+}
+
+enum status json_read_text(struct eval_context *context, struct slice text,
+                           struct json_reading *reading, struct json *out) {
+    reading->waiter = context->waiter;
+    enum status status = json_read(text, context->arena, reading, out);
+    if (status == STATUS_CANCELLED) return diagnostics_status(context->diagnostics, status);
+    if (status != STATUS_FULL) return status;
+    status = diagnostics_over_budget(context->diagnostics);
+    CHECK(status != STATUS_OK);
+    return STATUS_CANCELLED;
+}
+
+enum status json_document_of(const struct expr *expr, struct eval_context *context, uint32_t arg,
+                             const struct value *value, struct json *out) {
+    if (value->kind != VALUE_JSON && value->kind != VALUE_STRING)
+        return diagnostics_error(context->diagnostics, ER_INVALID_TYPE_FOR_JSON, (unsigned)arg + 1,
+                                 name_of(expr, context));
+    struct slice text = value_slice(value);
+    enum status status =
+        value->kind == VALUE_JSON ? STATUS_OK : text_as_utf8(context, value, &text);
+    if (status != STATUS_OK) return status;
+    struct json_reading reading = {.is_normal = value->kind == VALUE_JSON};
+    status = json_read_text(context, text, &reading, out);
+    if (status == STATUS_TOO_LARGE)
+        return diagnostics_error(context->diagnostics, ER_JSON_DOCUMENT_TOO_DEEP);
+    if (status != STATUS_INVALID) return status;
+    return json_tell_text(expr, context, arg, &reading.fault);
+}
+
+static bool is_opaque(const struct value *value) {
+    return value->kind == VALUE_BIT || (value->kind == VALUE_STRING &&
+                                        collation_charset(value->collation)->id == CHARSET_BINARY);
+}
+
+/* Bytes that are no text are one in a document: their type's number and themselves in base 64. */
+static struct slice opaque_text(const struct expr *arg, struct eval_context *context,
+                                const struct value *value) {
+    enum mysql_type type =
+        arg->kind == EXPR_COLUMN ? column_type_mysql(&arg->type) : MYSQL_TYPE_VAR_STRING;
+    if (type == MYSQL_TYPE_VAR_STRING) type = MYSQL_TYPE_VARCHAR; /* as tables have it */
+    struct slice bytes = value->kind == VALUE_STRING
+                             ? value_slice(value)
+                             : value_text(value, arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX));
+    struct buffer text = buffer_of(context->arena);
+    buffer_printf(&text, "base64:type%d:", (int)type);
+    buffer_append(&text, base64_write(bytes, context));
+    return buffer_slice(&text);
+}
+
+enum status json_part_of(const struct expr *expr, struct eval_context *context, uint32_t arg,
+                         const struct value *value, struct json *out) {
+    if (value->kind == VALUE_JSON) return json_document_of(expr, context, arg, value, out);
+    if (is_opaque(value)) {
+        *out = (struct json){.kind = JSON_STRING,
+                             .text = opaque_text(expr->args[arg], context, value)};
+        return STATUS_OK;
+    }
+    if (value->kind == VALUE_STRING) {
+        *out = (struct json){.kind = JSON_STRING};
+        return text_as_utf8(context, value, &out->text);
+    }
+    if (value->kind == VALUE_INT && expr_is_truth(expr->args[arg])) { /* JSON-ARGS-1 */
+        *out = (struct json){.kind = value->i != 0 ? JSON_TRUE : JSON_FALSE};
+        return STATUS_OK;
+    }
+    struct value whole = *value;
+    if (value->kind == VALUE_DATETIME || value->kind == VALUE_TIME) whole.scale = FSP_MAX;
+    *out = json_of_value(&whole, context->arena);
+    return STATUS_OK;
+}
+
+enum status json_read_document(const struct expr *expr, struct eval_context *context, uint32_t arg,
+                               struct json *out, bool *is_null_out) {
+    struct value value;
+    enum status status = expr_eval(expr->args[arg], context, &value);
+    if (status != STATUS_OK) return status;
+    *is_null_out = value_is_null(&value);
+    return *is_null_out ? STATUS_OK : json_document_of(expr, context, arg, &value, out);
+}
+
+enum status json_read_part(const struct expr *expr, struct eval_context *context, uint32_t arg,
+                           struct json *out) {
+    struct value value;
+    enum status status = expr_eval(expr->args[arg], context, &value);
+    return status == STATUS_OK ? json_part_of(expr, context, arg, &value, out) : status;
+}
+
+/* ---- places ---- */
+
+enum status json_read_path(const struct expr *expr, struct eval_context *context, uint32_t arg,
+                           struct json_path *out, bool *is_null_out) {
+    struct slice text;
+    size_t bad_at;
+    enum status status = function_read_text(expr->args[arg], context, &text, is_null_out);
+    if (status != STATUS_OK || *is_null_out) return status;
+    status = json_path_parse(text, context->arena, out, &bad_at);
+    if (status == STATUS_UNSUPPORTED)
+        return diagnostics_unsupported(context->diagnostics, "this JSON path");
+    if (status == STATUS_OK) return status;
+    return diagnostics_error(context->diagnostics, ER_INVALID_JSON_PATH, (unsigned)bad_at, "");
+}
+
+enum status json_search_begin(const struct expr *expr, struct eval_context *context,
+                              struct json_search *search) {
+    *search =
+        (struct json_search){.places = {.walk = {.context = context}, .arena = context->arena}};
+    return json_read_document(expr, context, 0, &search->document, &search->is_null);
+}
+
+enum status json_search_path(const struct expr *expr, struct eval_context *context, uint32_t arg,
+                             struct json_search *search) {
+    struct json_path path;
+    enum status status = json_read_path(expr, context, arg, &path, &search->is_null);
+    if (status != STATUS_OK || search->is_null) return status;
+    search->is_wild = search->is_wild || path.is_wild;
+    search->places.mark = JSON_MARK_FIRST + arg;
+    json_path_find(&path, 0, &search->document, &search->places);
+    return search->places.walk.status;
+}
+
+enum status json_read_place(const struct expr *expr, struct eval_context *context, uint32_t arg,
+                            struct json **out) {
+    struct json_search *search = arena_new(context->arena, struct json_search);
+    *out = NULL;
+    enum status status = json_search_begin(expr, context, search);
+    if (status != STATUS_OK || search->is_null) return status;
+    *out = &search->document;
+    if (arg >= expr->arg_count) return STATUS_OK;
+    status = json_search_path(expr, context, arg, search);
+    if (status == STATUS_OK && search->is_wild)
+        return diagnostics_error(context->diagnostics, ER_INVALID_JSON_PATH_WILDCARD);
+    bool is_there = status == STATUS_OK && !search->is_null && search->places.count > 0;
+    *out = is_there ? search->places.items[0] : NULL;
+    return status;
+}
+
+enum status json_read_choice(const struct expr *expr, struct eval_context *context,
+                             bool *wants_one_out, bool *is_null_out) {
+    struct slice choice;
+    enum status status = function_read_text(expr->args[1], context, &choice, is_null_out);
+    if (status != STATUS_OK || *is_null_out) return status;
+    *wants_one_out = slice_equal_nocase(choice, SLICE_LITERAL("one"));
+    if (*wants_one_out || slice_equal_nocase(choice, SLICE_LITERAL("all"))) return STATUS_OK;
+    return diagnostics_error(context->diagnostics, ER_JSON_BAD_ONE_OR_ALL_ARG,
+                             function_name_lower(expr, context->arena));
+}
+
+/* ---- names ---- */
+
+enum status json_key_of(struct eval_context *context, const struct value *value,
+                        struct slice *out) {
+    if (value_is_null(value))
+        return diagnostics_error(context->diagnostics, ER_JSON_DOCUMENT_NULL_KEY);
+    return value->kind == VALUE_STRING ? text_as_utf8(context, value, out)
+                                       : function_text(context, value, out);
+}
+
+void json_resolve_key(struct function_call *call, uint32_t arg) {
+    struct expr **key = &call->expr->args[arg];
+    bool is_bytes = coerce_is_text(*key) && (*key)->type.collation == COLLATION_BINARY;
+    if (!is_bytes) *key = coerce_text(call->arena, *key, COLLATION_UTF8MB4_BIN);
+}
+
+/* ---- results ---- */
+
+enum status json_tell_size(struct eval_context *context) {
+    return diagnostics_error(context->diagnostics, ER_WARN_ALLOWED_PACKET_OVERFLOWED,
+                             "json_binary::serialize", (long)context->packet_bytes_max);
+}
+
+enum status json_give_text(const struct json *json, struct eval_context *context,
+                           enum json_layout layout, struct slice *out) {
+    struct buffer text = buffer_of(context->arena);
+    struct json_writer writer = {.text = &text,
+                                 .bytes_max = MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX),
+                                 .waiter = context->waiter,
+                                 .layout = layout};
+    json_write(json, &writer);
+    *out = buffer_slice(&text);
+    if (writer.status == STATUS_OK && text.size <= writer.bytes_max) return STATUS_OK;
+    if (writer.status == STATUS_CANCELLED)
+        return diagnostics_status(context->diagnostics, writer.status);
+    if (writer.status == STATUS_INVALID)
+        return diagnostics_error(context->diagnostics, ER_JSON_DOCUMENT_TOO_DEEP);
+    return json_tell_size(context);
+}
+
+enum status json_give(const struct json *json, struct eval_context *context, struct value *out) {
+    struct slice text;
+    enum status status = json_give_text(json, context, JSON_NORMAL, &text);
+    if (status == STATUS_OK) *out = json_value_of_text(text);
+    return status;
+}
+
+enum status function_json_cast(const struct expr *expr, struct eval_context *context,
+                               const struct value *value, struct value *out) {
+    struct json json;
+    enum status status = expr->operation == CAST_EXPLICIT && value->kind == VALUE_STRING
+                             ? json_document_of(expr, context, 0, value, &json)
+                             : json_part_of(expr, context, 0, value, &json);
+    return status == STATUS_OK ? json_give(&json, context, out) : status;
+}
+
+enum status json_resolve(struct function_call *call) {
+    struct expr *expr = call->expr;
+    expr->type = (struct column_type){.kind = COLUMN_JSON, .collation = COLLATION_UTF8MB4_BIN};
+    expr->collation = COLLATION_UTF8MB4_BIN;
+    expr->coercibility = COERCE_IMPLICIT;
+    return STATUS_OK;
+}

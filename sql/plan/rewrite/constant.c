@@ -1,0 +1,191 @@
+/* rewrite/constant.c: what do a block's conditions say before any of its rows is read?
+ *
+ *   a = 5 AND b > a + 1    is  a = 5 AND b > 6: an index of b may know
+ *   a = 5 AND a = 6        is  a = 5 AND 5 = 6
+ *   ? = 1 AND ..           is asked once, before the first row (plan_node.gate)
+ *   5 = 6 AND ..           there is no row, and nothing is read
+ *
+ *   (CONSTANT-1) A column gives way to a constant only where `=` means that both are the very same
+ *       value: whole numbers of one signedness, dates. 'a' = 'A', and 1.0 = 1.00.
+ *   (CONSTANT-2) Columns that are compared with each other stay: rewrite/equal.c adds what follows,
+ *       and the join order wants to know what connects two tables. So do ORs, which are keys as
+ *       they are (access.c).
+ *   (CONSTANT-3) Computed here is only what no setting of the session changes: not 1 / 3.
+ */
+#include "sql/expr/node.h"
+#include "sql/plan/private.h"
+
+#define CONDITIONS_MAX 64 /* longer lists are left as they are */
+
+/* ---- constants ---- */
+
+/* (CONSTANT-3) */
+static bool is_foldable(const struct expr *expr) {
+    switch ((enum expr_kind)expr->kind) {
+    case EXPR_AND:
+    case EXPR_OR:
+    case EXPR_XOR:
+    case EXPR_NOT:
+    case EXPR_IS_NULL:
+    case EXPR_IS_TRUE:
+    case EXPR_IS_FALSE:
+    case EXPR_COMPARE:
+    case EXPR_BETWEEN:
+    case EXPR_IN: return true;
+    case EXPR_ARITHMETIC:
+        return expr->operation == ARITHMETIC_ADD || expr->operation == ARITHMETIC_SUB ||
+               expr->operation == ARITHMETIC_MUL;
+    default: return false;
+    }
+}
+
+static struct expr *folded(struct planner *planner, struct expr *expr) {
+    return is_foldable(expr) ? expr_fold(planner->arena, expr) : expr;
+}
+
+/* Of a condition without columns. */
+static struct expr *folded_all(struct planner *planner, struct expr *expr) {
+    struct expr *copy = NULL;
+    for (uint32_t i = 0; i < expr->arg_count && is_foldable(expr); i++) {
+        struct expr *arg = folded_all(planner, expr->args[i]);
+        if (arg == expr->args[i]) continue;
+        if (copy == NULL) copy = expr_copy(planner->arena, expr);
+        copy->args[i] = arg;
+    }
+    return folded(planner, copy == NULL ? expr : copy);
+}
+
+/* ---- columns that are constants ---- */
+
+/* CONSTANT-1 */
+static bool is_same_value(const struct column_type *column, const struct column_type *constant) {
+    if (column_kind_is_integer(column->kind))
+        return column_kind_is_integer(constant->kind) && (column->flags & COLUMN_ZEROFILL) == 0 &&
+               column_type_value_kind(column) == column_type_value_kind(constant);
+    bool is_date = column->kind == COLUMN_DATE || column->kind == COLUMN_DATETIME;
+    return is_date && column->kind == constant->kind && column->scale == constant->scale;
+}
+
+/* `column = constant`, either way round: the two sides. */
+static bool is_decided(const struct condition_pending *condition, const struct expr **column,
+                       struct expr **constant) {
+    const struct expr *expr = condition->expr;
+    bool is_equality =
+        !condition->is_used && expr->kind == EXPR_COMPARE && expr->operation == PROGRAM_EQ;
+    for (uint32_t i = 0; is_equality && i < 2; i++) {
+        *column = expr->args[i];
+        *constant = expr->args[1 - i];
+        bool is_known = ((*constant)->flags & EXPR_STATEMENT_CONSTANT) != 0 &&
+                        ((*constant)->flags & EXPR_HAS_SUBQUERY) == 0;
+        if ((*column)->kind == EXPR_COLUMN && is_known &&
+            is_same_value(&(*column)->type, &(*constant)->type))
+            return true;
+    }
+    return false;
+}
+
+/* Nodes that make nothing of their arguments but what their own type says. */
+static bool is_transparent(const struct expr *expr) {
+    switch ((enum expr_kind)expr->kind) {
+    case EXPR_COMPARE:
+    case EXPR_BETWEEN:
+    case EXPR_IN:
+    case EXPR_IS_NULL:
+    case EXPR_ARITHMETIC:
+    case EXPR_NEGATE:
+    case EXPR_CAST: return true;
+    default: return false;
+    }
+}
+
+/* The expression with the constant in place of the column; itself when it does not read it, or
+ * hides it where it must stay. */
+static struct expr *with_constant(struct planner *planner, struct expr *expr,
+                                  const struct expr *column, struct expr *constant) {
+    if (expr->kind == EXPR_COLUMN && expr->slot == column->slot) return constant;
+    if (!is_transparent(expr)) return expr;
+    struct expr *copy = NULL;
+    for (uint32_t i = 0; i < expr->arg_count; i++) {
+        struct expr *arg = with_constant(planner, expr->args[i], column, constant);
+        if (arg == expr->args[i]) continue;
+        if (copy == NULL) copy = expr_copy(planner->arena, expr);
+        copy->args[i] = arg;
+    }
+    if (copy == NULL) return expr;
+    expr_inherit(copy);
+    return folded(planner, copy);
+}
+
+/* CONSTANT-2 */
+static bool may_change(const struct condition_pending *condition) {
+    const struct expr *expr = condition->expr;
+    bool joins = expr->kind == EXPR_COMPARE && expr->operation == PROGRAM_EQ &&
+                 expr->args[0]->kind == EXPR_COLUMN && expr->args[1]->kind == EXPR_COLUMN;
+    return !condition->is_used && !condition->is_for_whole_rows && !joins &&
+           (expr->flags & EXPR_HAS_SUBQUERY) == 0;
+}
+
+void plan_carry_constants(struct planner *planner, struct conditions *where) {
+    const struct expr *column;
+    struct expr *constant;
+    if (where->count < 2 || where->count > CONDITIONS_MAX) return;
+    if (!rule_is_on(planner, RULE_CONSTANT_PROPAGATION)) return;
+    for (uint32_t i = 0; i < where->count; i++) {
+        if (!is_decided(&where->items[i], &column, &constant)) continue;
+        for (uint32_t k = 0; k < where->count; k++) {
+            struct condition_pending *other = &where->items[k];
+            if (k == i || !may_change(other)) continue;
+            struct expr *changed = with_constant(planner, other->expr, column, constant);
+            if (changed == other->expr) continue;
+            other->expr = changed;
+            other->slots = slots_new(planner);
+            expr_slots(changed, other->slots);
+            rule_fired(planner, RULE_CONSTANT_PROPAGATION);
+        }
+    }
+}
+
+/* ---- conditions that read no row ---- */
+
+/* 1, 0, or -1 when it is to be told of at each execution. */
+static int truth_of(struct planner *planner, const struct expr *constant) {
+    struct diagnostics diagnostics;
+    diagnostics_open(&diagnostics, planner->arena, 0);
+    struct eval_context context = {.arena = planner->arena, .diagnostics = &diagnostics};
+    int truth;
+    enum status status = expr_truth(constant, &context, &truth);
+    return status != STATUS_OK || diagnostics.warning_count > 0 ? -1 : truth > 0;
+}
+
+void plan_gate_take(struct planner *planner, struct conditions *where, const uint64_t *known,
+                    struct plan_gate *gate) {
+    *gate = (struct plan_gate){0};
+    if (!rule_is_on(planner, RULE_CONSTANT_CONDITIONS)) return;
+    for (uint32_t i = 0; i < where->count; i++) {
+        struct condition_pending *item = &where->items[i];
+        bool is_ours = !item->is_used && !item->is_for_whole_rows &&
+                       slots_contain(planner, known, item->slots);
+        if (!is_ours) continue;
+        item->is_used = true;
+        rule_fired(planner, RULE_CONSTANT_CONDITIONS);
+        struct expr *condition = folded_all(planner, item->expr);
+        int truth = condition->kind == EXPR_CONSTANT ? truth_of(planner, condition) : -1;
+        gate->is_shut |= truth == 0;
+        if (truth >= 0) continue;
+        if (gate->conditions == NULL)
+            gate->conditions = arena_array(planner->arena, struct expr *, where->count);
+        gate->conditions[gate->count++] = condition;
+    }
+}
+
+struct plan_node *plan_gate_close(struct planner *planner, struct plan_node *node,
+                                  const struct plan_gate *gate) {
+    if (gate->is_shut) {
+        struct plan_node *never = node_new(planner, PLAN_NEVER, NULL);
+        never->slots = node->slots;
+        never->slot_count = node->slot_count;
+        return never;
+    }
+    node->gate = *gate;
+    return node;
+}

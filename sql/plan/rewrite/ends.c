@@ -1,0 +1,150 @@
+/* rewrite/ends.c: MIN and MAX without reading the table.
+ *
+ * The smallest value of a column is in the first row of an index that begins with it, or that goes
+ * on with it behind parts which are one value each; the greatest is in the last. So an aggregate of
+ * nothing but MIN and MAX reads, for each of them, one row:
+ *
+ *   GROUP (MIN(a), MAX(b)) > scan  becomes  GROUP > UNION ALL of: first row by a, last row by b
+ *
+ *   (ENDS-1) Only when the path decides all conditions: with a filter the first row that passes may
+ *       be the last of the table.
+ *   (ENDS-2) NULLs, which come first, are left out by the range.
+ */
+#include "sql/expr/aggregate.h"
+#include "sql/expr/node.h"
+#include "sql/plan/private.h"
+
+static bool is_end(const struct bound_aggregate *aggregate, const struct plan_scan *scan) {
+    enum aggregate_kind kind = aggregate_kind_of(aggregate);
+    if (kind != AGGREGATE_KIND_MIN && kind != AGGREGATE_KIND_MAX) return false;
+    const struct expr *arg = aggregate->args[0];
+    bool is_column = arg->kind == EXPR_COLUMN && arg->table == scan->bound;
+    /* ENUM and SET are compared as texts, but stand in the order of their numbers. */
+    return is_column && arg->type.kind != COLUMN_ENUM && arg->type.kind != COLUMN_SET;
+}
+
+static bool may_read_ends(const struct plan_node *grouped) {
+    const struct plan_group *group = grouped->group;
+    const struct plan_node *node = grouped->input;
+    if (node->kind != PLAN_SCAN || group->key_count > 0 || group->aggregate_count == 0)
+        return false;
+    const struct plan_scan *scan = node->scan;
+    if (scan->filter_count + scan->pushed_count > 0 || scan->path->kind == ACCESS_POINT)
+        return false; /* ENDS-1 */
+    if (scan->path->arm_count > 0 || scan->is_gathered) return false;
+    for (uint32_t i = 0; i < group->aggregate_count; i++)
+        if (!is_end(&group->aggregates[i], scan)) return false;
+    return true;
+}
+
+static bool part_has_null(const struct access_part *part) {
+    for (uint32_t i = 0; i < part->interval_count; i++)
+        if ((part->intervals[i].flags & (ACCESS_IS_NULL | ACCESS_NULL_SAFE)) != 0) return true;
+    return false;
+}
+
+/* The path goes on with all values of this part but NULL. */
+static void path_leave_out_nulls(struct planner *planner, struct access_path *path, uint32_t part) {
+    struct access_part *parts = arena_array(planner->arena, struct access_part, part + 1);
+    if (part > 0) memcpy(parts, path->parts, part * sizeof *parts);
+    struct access_interval *interval = arena_new(planner->arena, struct access_interval);
+    interval->flags = ACCESS_NOT_NULL;
+    parts[part] = (struct access_part){.intervals = interval, .interval_count = 1};
+    path->parts = parts;
+    path->part_count = part + 1;
+    path->kind = ACCESS_RANGE;
+}
+
+/* The same rows in the order of the column; or NULL. */
+static struct access_path *path_by(struct planner *planner, const struct access_path *given,
+                                   uint32_t column) {
+    const struct table_definition *definition = given->table->definition;
+    struct access_path *path = arena_new(planner->arena, struct access_path);
+    for (uint32_t i = 0; i < definition->index_count; i++) {
+        const struct index_definition *index = &definition->indexes[i];
+        bool is_usable = index->state == INDEX_PUBLIC && !index->is_invisible;
+        if (!is_usable || (given->kind != ACCESS_FULL && i != given->index)) continue;
+        *path = *given;
+        path->index = i;
+        path->rows = 1;
+        uint32_t part = 0;
+        if (plan_path_order(path, column, &part) != PATH_RISES) continue;
+        if (part < path->part_count && part_has_null(&path->parts[part])) continue; /* ENDS-2 */
+        bool is_open = part >= path->part_count && part < index->part_count;
+        if (is_open) path_leave_out_nulls(planner, path, part);
+        return path;
+    }
+    return NULL;
+}
+
+/* One row: the first or the last of the path. */
+static enum status scan_of_end(struct planner *planner, const struct plan_scan *scan,
+                               const struct bound_aggregate *aggregate, struct plan_scan **out) {
+    struct access_path *path = path_by(planner, scan->path, aggregate->args[0]->column);
+    if (path == NULL) return STATUS_NOT_FOUND;
+    const struct scan_want want = {.table = (struct bound_table *)(uintptr_t)scan->bound,
+                                   .known = slots_new(planner),
+                                   .row_slot = UINT32_MAX};
+    enum status status = plan_scan_with(planner, &want, path, out);
+    if (status != STATUS_OK) return status;
+    const struct column_type type = column_type_bigint(0);
+    (*out)->order = SCAN_INDEX_ORDER;
+    (*out)->is_descending = aggregate_kind_of(aggregate) == AGGREGATE_KIND_MAX;
+    (*out)->limit = expr_constant(planner->arena, value_of_int(1), &type);
+    return STATUS_OK;
+}
+
+static struct plan_node *node_of_end(struct planner *planner, const struct plan_node *whole,
+                                     struct plan_scan *scan) {
+    struct plan_node *node = node_new(planner, PLAN_SCAN, NULL);
+    node->scan = scan;
+    node->slots = whole->slots;
+    node->slot_count = whole->slot_count;
+    node->rows = node->cost = 1;
+    return node;
+}
+
+/* The rows one after the other. */
+static struct plan_node *node_of_ends(struct planner *planner, const struct plan_group *group,
+                                      struct plan_node **ends) {
+    uint32_t count = group->aggregate_count;
+    struct plan_node *node = node_new(planner, PLAN_SET, ends[0]);
+    struct bound_item *items = arena_array(planner->arena, struct bound_item, count);
+    node->input = NULL;
+    node->set.arms = arena_array(planner->arena, struct plan_set_arm, count);
+    node->set.arm_count = node->set.item_count = count;
+    node->set.items = items;
+    node->set.is_of_one_table = 1;
+    for (uint32_t i = 0; i < count; i++) {
+        struct expr *column = group->aggregates[i].args[0];
+        struct plan_query *query = arena_new(planner->arena, struct plan_query);
+        items[i] = (struct bound_item){.expr = column, .type = column->type, .slot = column->slot};
+        *query = (struct plan_query){.root = ends[i], .items = items, .item_count = count};
+        node->set.arms[i] =
+            (struct plan_set_arm){.op = i == 0 ? ARM_FIRST : ARM_UNION, .is_all = 1, .plan = query};
+    }
+    return node;
+}
+
+bool plan_read_ends(struct planner *planner, struct plan_node *grouped) {
+    if (!rule_is_on(planner, RULE_INDEX_ENDS) || !may_read_ends(grouped)) return false;
+    const struct plan_group *group = grouped->group;
+    uint32_t count = group->aggregate_count, scan_count = planner->scan_count;
+    struct plan_node **ends = arena_array(planner->arena, struct plan_node *, count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct plan_scan *scan;
+        enum status status =
+            scan_of_end(planner, grouped->input->scan, &group->aggregates[i], &scan);
+        if (status != STATUS_OK) {
+            planner->scan_count = scan_count;
+            return false;
+        }
+        ends[i] = node_of_end(planner, grouped->input, scan);
+    }
+    rule_fired(planner, RULE_INDEX_ENDS);
+    planner->scan_count--; /* the scan that is not made */
+    const struct plan_gate gate = grouped->input->gate;
+    grouped->input = count == 1 ? ends[0] : node_of_ends(planner, group, ends);
+    grouped->input->gate = gate;
+    return true;
+}

@@ -1,0 +1,200 @@
+/* rewrite/exists.c: EXISTS, NOT EXISTS, and IN over rows that depend on the outer one, as joins.
+ *
+ *   WHERE EXISTS (SELECT * FROM u WHERE u.t_id = t.id AND u.n > 5)      t SEMI JOIN u ON ..
+ *   WHERE NOT EXISTS (..)                                               t ANTI JOIN u ON ..
+ *
+ * Both give rows of t alone, each at most once: the first match decides. So u is looked up for many
+ * rows in a request, or read once and hashed, where PLAN_APPLY would run it for each row.
+ *
+ *   (EXISTS-1) Whatever FROM holds, if nothing but WHERE and inner ONs reads the outer row; without
+ *       groups, limits and subqueries of its own. Several tables are joined by themselves and read
+ *       as a whole, so there must be many rows that ask.
+ *   (EXISTS-2) NOT IN is one only if neither side can be NULL: an unknown comparison is no match,
+ *       and yet refuses the row.
+ *   (EXISTS-3) The inner side of an outer join that no condition reads is left out: there is a row
+ *       with it or without it.
+ */
+#include "sql/plan/cost.h"
+#include "sql/plan/join.h"
+
+struct question {
+    const struct bound_subquery *subquery;
+    bool is_negated;
+};
+
+static struct question question_of(const struct condition_pending *condition) {
+    const struct expr *expr = condition->expr;
+    struct question question = {.is_negated = expr->kind == EXPR_NOT};
+    if (question.is_negated) expr = expr->args[0];
+    if (!condition->is_used && expr->kind == EXPR_SLOT) question.subquery = expr->subquery;
+    return question;
+}
+
+static bool reads(struct planner *planner, const struct expr *expr, const uint64_t *slots) {
+    uint64_t *read = slots_new(planner);
+    expr_slots(expr, read);
+    return slots_meet(planner, read, slots);
+}
+
+/* Are its rows the same for each row that asks? */
+static bool is_own_table(const struct bound_table *table) {
+    switch (table->kind) {
+    case BOUND_BASE:
+    case BOUND_VIRTUAL: return true;
+    case BOUND_DERIVED: return !table->is_lateral && !table->query->is_correlated;
+    case BOUND_CTE: return !table->cte->is_open && !table->cte->query->is_correlated;
+    case BOUND_JSON:
+    case BOUND_VIEW: return false;
+    }
+    UNREACHABLE();
+}
+
+/* Its ON, or one inside it. */
+static bool on_reads(struct planner *planner, const struct bound_from *from,
+                     const uint64_t *slots) {
+    for (uint32_t i = 0; from->kind == FROM_JOIN && i < from->condition_count; i++)
+        if (reads(planner, from->conditions[i], slots)) return true;
+    return from->kind == FROM_JOIN &&
+           (on_reads(planner, from->left, slots) || on_reads(planner, from->right, slots));
+}
+
+/* `outer`: slots of the rows that ask. */
+static bool is_own_from(struct planner *planner, const struct bound_from *from,
+                        const uint64_t *outer) {
+    if (from->kind == FROM_TABLE) return is_own_table(from->table);
+    if (from->join == BOUND_LEFT && on_reads(planner, from, outer)) return false;
+    return from->join != BOUND_STRAIGHT && is_own_from(planner, from->left, outer) &&
+           is_own_from(planner, from->right, outer);
+}
+
+/* EXISTS-1 */
+static const struct bound_select *block_asked(struct planner *planner,
+                                              const struct bound_subquery *subquery) {
+    const struct bound_query *query = subquery->query;
+    if (!subquery->is_correlated || query->arm_count != 1 || query->limit != NULL) return NULL;
+    const struct bound_select *select = query->arms[0].select;
+    if (select == NULL || select->from == NULL) return NULL;
+    bool is_plain = !select->is_grouped && select->having_count == 0 && select->window_count == 0 &&
+                    select->row_subquery_count == 0 && select->group_subquery_count == 0;
+    uint64_t *outer = slots_new(planner);
+    for (uint32_t i = 0; i < subquery->outer_slot_count; i++)
+        slots_set(outer, subquery->outer_slots[i]);
+    return is_plain && is_own_from(planner, select->from, outer) ? select : NULL;
+}
+
+/* What another subquery gives is there only above FROM. */
+static bool waits_for_subquery(const struct bound_subquery *subquery) {
+    for (uint32_t i = 0; subquery->operands != NULL && i < subquery->column_count; i++)
+        if ((subquery->operands[i]->flags & EXPR_HAS_SUBQUERY) != 0) return true;
+    return false;
+}
+
+/* EXISTS-2 */
+static bool has_no_null(const struct bound_subquery *subquery) {
+    for (uint32_t i = 0; i < subquery->column_count; i++)
+        if ((subquery->comparisons[i]->flags & EXPR_NULLABLE) != 0) return false;
+    return true;
+}
+
+static bool may_join(struct planner *planner, const struct question *question) {
+    const struct bound_select *select =
+        question->subquery != NULL ? block_asked(planner, question->subquery) : NULL;
+    if (select == NULL || (select->semijoins_off & SEMIJOIN_FIRSTMATCH) != 0) return false;
+    if (waits_for_subquery(question->subquery)) return false;
+    if (question->subquery->kind == SUBQUERY_EXISTS) return true;
+    return question->subquery->kind == SUBQUERY_IN &&
+           (!question->is_negated || has_no_null(question->subquery));
+}
+
+/* The comparison of IN, with what the select item is in place of its slot. */
+static struct expr *compared(struct planner *planner, const struct bound_select *select,
+                             struct expr *expr) {
+    for (uint32_t i = 0; expr->kind == EXPR_SLOT && i < select->item_count; i++)
+        if (select->items[i].slot == expr->slot) return select->items[i].expr;
+    if (expr->arg_count == 0) return expr;
+    struct expr *copy = arena_new(planner->arena, struct expr);
+    *copy = *expr;
+    copy->args = arena_array(planner->arena, struct expr *, expr->arg_count);
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        copy->args[i] = compared(planner, select, expr->args[i]);
+    return copy;
+}
+
+/* Units that its conditions read; all when they read none. */
+static uint64_t units_asked(const struct planner *planner, const struct join_units *units,
+                            const struct conditions *on) {
+    uint64_t read = 0, all = 0;
+    for (uint32_t i = 0; i < units->count; i++) {
+        all |= BIT(i);
+        for (uint32_t k = 0; k < on->count; k++)
+            if (slots_meet(planner, on->items[k].slots, units->items[i].slots)) read |= BIT(i);
+    }
+    return read != 0 ? read : all;
+}
+
+/* EXISTS-3 */
+static const struct bound_from *from_needed(struct planner *planner, const struct bound_from *from,
+                                            const struct conditions *on) {
+    while (from->kind == FROM_JOIN && from->join == BOUND_LEFT) {
+        uint64_t *slots = slots_new(planner);
+        join_slots_of_from(planner, from->right, slots);
+        for (uint32_t i = 0; i < on->count; i++)
+            if (slots_meet(planner, on->items[i].slots, slots)) return from;
+        from = from->left;
+    }
+    return from;
+}
+
+static struct join_unit unit_of(struct planner *planner, const struct question *question,
+                                const struct join_units *units) {
+    const struct bound_subquery *subquery = question->subquery;
+    const struct bound_select *select = subquery->query->arms[0].select;
+    struct conditions *on = arena_new(planner->arena, struct conditions);
+    plan_merge(planner, select);
+    for (uint32_t i = 0; i < select->where_count; i++)
+        conditions_add(planner, on, select->where[i]);
+    for (uint32_t i = 0; subquery->kind == SUBQUERY_IN && i < subquery->column_count; i++)
+        conditions_add(planner, on, compared(planner, select, subquery->comparisons[i]));
+    struct join_unit unit = {.kind = question->is_negated ? JOIN_ANTI : JOIN_SEMI, .on = on};
+    unit.from = join_from_merged(planner, from_needed(planner, select->from, on), on);
+    unit.after = units_asked(planner, units, on);
+    return unit;
+}
+
+static double rows_of(struct planner *planner, const struct bound_from *from) {
+    if (from->kind == FROM_JOIN)
+        return rows_of(planner, from->left) + rows_of(planner, from->right);
+    const struct bound_select *merged = plan_merged_select(planner, from->table);
+    if (merged != NULL) return rows_of(planner, merged->from);
+    if (from->table->kind != BOUND_BASE) return 0; /* made once, whoever asks */
+    const struct table_statistics *statistics = plan_statistics(planner, from->table->base);
+    return statistics == NULL ? ROWS_SUPPOSED : (double)statistics->rows;
+}
+
+/* EXISTS-1: is it less to read the tables than to ask for each row? */
+static bool is_worth_reading(struct planner *planner, const struct join_unit *unit,
+                             const struct conditions *where, const uint64_t *known,
+                             const struct join_units *units) {
+    if (unit->from->kind == FROM_TABLE) return true;
+    double rows = rows_of(planner, unit->from);
+    return join_rows(planner, units, where, known) * COST_REQUEST > OUTWEIGHS * rows;
+}
+
+enum status join_questions(struct planner *planner, struct conditions *where, const uint64_t *known,
+                           struct join_units *units) {
+    if (!rule_is_on(planner, RULE_SEMIJOIN) || !rule_is_on(planner, RULE_FIRSTMATCH))
+        return STATUS_OK;
+    for (uint32_t i = 0; i < where->count && units->count < JOIN_UNITS_MAX; i++) {
+        const struct question question = question_of(&where->items[i]);
+        if (!may_join(planner, &question) || !subquery_is_pending(planner, question.subquery))
+            continue;
+        const struct join_unit unit = unit_of(planner, &question, units);
+        if (!is_worth_reading(planner, &unit, where, known, units)) continue;
+        subquery_place(planner, question.subquery);
+        where->items[i].is_used = true;
+        rule_fired(planner, RULE_FIRSTMATCH);
+        enum status status = join_unit_add(planner, units, &unit);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}

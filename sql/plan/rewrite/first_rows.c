@@ -1,0 +1,159 @@
+/* rewrite/first_rows.c: how much of a statement with LIMIT is done for its first rows alone?
+ *
+ *   SELECT p.day, u.name, (SELECT COUNT(*) FROM reply r WHERE r.post = p.id)
+ *   FROM post p LEFT JOIN user u ON u.id = p.user ORDER BY p.day DESC LIMIT 20
+ *
+ * An outer join loses no row of its outer side, and a subquery of the select list none at all. So
+ * the first posts are found first, and twenty of them are joined and asked about:
+ *
+ *   LIMIT > SORT > APPLY > LEFT JOIN u > SORT, first rows > SCAN p
+ *
+ *   (FIRST-ROWS-1) All conditions are tried before, and the order reads nothing that comes later.
+ *   (FIRST-ROWS-2) As many rows come through as are wanted, or more: the sort and the limit above
+ *       stay, since a join may give its rows in another order.
+ *   (FIRST-ROWS-3) A plan is for few rows or for many: its LIMIT is weighed like a range
+ *       (plan/range.c).
+ */
+#include "sql/plan/join.h"
+
+#define FIRST_ROWS_MAX 4096 /* of so many, all might as well be joined */
+
+uint8_t plan_limit_class(const struct expr *limit, const struct expr *offset,
+                         struct eval_context *eval) {
+    uint64_t sum = 0;
+    const struct expr *const parts[] = {limit, offset};
+    for (uint32_t i = 0; i < ARRAY_COUNT(parts); i++) {
+        struct value value;
+        if (parts[i] == NULL) continue;
+        if (eval == NULL || expr_eval(parts[i], eval, &value) != STATUS_OK) return 0;
+        bool is_count = value.kind == VALUE_UINT || (value.kind == VALUE_INT && value.i >= 0);
+        sum += is_count ? MIN(value.u, (uint64_t)FIRST_ROWS_MAX) : 0;
+    }
+    return sum >= FIRST_ROWS_MAX;
+}
+
+/* Nothing above FROM and WHERE but what gives a row for each row. */
+static bool keeps_rows(const struct bound_select *select) {
+    bool is_plain = select->from != NULL && !select->is_grouped && !select->is_distinct &&
+                    select->having_count == 0 && select->window_call_count == 0 &&
+                    (select->options & AST_SELECT_CALC_FOUND_ROWS) == 0;
+    for (uint32_t i = 0; i < select->item_count + select->hidden_item_count && is_plain; i++)
+        is_plain = (select->items[i].expr->flags & (EXPR_NOT_DETERMINISTIC | EXPR_WAITS)) == 0;
+    return is_plain;
+}
+
+void plan_first_rows_begin(struct planner *planner, const struct bound_query *query) {
+    const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
+    planner->limited = NULL;
+    if (query->limit == NULL || select == NULL || planner->modify != NULL) return;
+    if (!rule_is_on(planner, RULE_EARLY_LIMIT) || !keeps_rows(select)) return;
+    bool is_alone = select->table_count == 1 && select->row_subquery_count == 0;
+    if (is_alone && select->tables[0]->kind == BOUND_BASE) return; /* plan/order.c */
+    if (planner->limit == NULL) {                                  /* FIRST-ROWS-3 */
+        planner->limit = query->limit;
+        planner->offset = query->offset;
+    }
+    if (plan_limit_class(query->limit, query->offset, planner->input->eval) == 0)
+        planner->limited = query;
+}
+
+/* What the rows are sorted by, as FROM has it; NULL: something else. */
+static struct expr *order_in_from(struct planner *planner, const struct bound_select *select,
+                                  struct expr *expr) {
+    const uint8_t later = EXPR_HAS_SUBQUERY | EXPR_NOT_DETERMINISTIC | EXPR_WAITS;
+    expr = plan_order_expr(planner, select, expr);
+    return (expr->flags & later) == 0 && expr->kind != EXPR_SLOT ? expr : NULL;
+}
+
+/* Does the order read any of the slots? Also when nobody knows. */
+static bool order_reads(struct planner *planner, const uint64_t *set) {
+    const struct bound_query *query = planner->limited;
+    for (uint32_t i = 0; i < query->order_count; i++) {
+        const struct expr *expr =
+            order_in_from(planner, query->arms[0].select, query->order[i].expr);
+        uint64_t *read = slots_new(planner);
+        if (expr == NULL) return true;
+        expr_slots(expr, read);
+        if (slots_meet(planner, read, set)) return true;
+    }
+    return false;
+}
+
+static bool is_of_limited(const struct planner *planner, const struct conditions *where) {
+    return planner->limited != NULL && where->block == planner->limited->arms[0].select;
+}
+
+static bool is_awaited(struct planner *planner, const struct join_unit *unit,
+                       const struct conditions *where) {
+    for (uint32_t i = 0; i < where->count; i++)
+        if (!where->items[i].is_used && slots_meet(planner, where->items[i].slots, unit->slots))
+            return true;
+    return order_reads(planner, unit->slots);
+}
+
+/* (FIRST-ROWS-1) Outer joins that may come last; whoever needs one of them keeps it early. */
+void plan_first_rows_units(struct planner *planner, const struct conditions *where,
+                           struct join_units *units) {
+    uint64_t late = 0, all = BIT(units->count) - 1, before;
+    if (!is_of_limited(planner, where) || units->is_straight) return;
+    for (uint32_t i = 0; i < units->count; i++) {
+        const struct join_unit *unit = &units->items[i];
+        if (unit->kind == JOIN_LEFT && !is_awaited(planner, unit, where)) late |= BIT(i);
+    }
+    do {
+        before = late;
+        for (uint32_t i = 0; i < units->count; i++)
+            if ((late & BIT(i)) == 0) late &= ~units->items[i].after;
+    } while (late != before);
+    for (uint32_t i = 0; i < units->count; i++)
+        if ((late & BIT(i)) != 0) units->items[i].after |= all & ~late;
+    units->late = late;
+}
+
+static struct plan_node *limit_make(struct planner *planner, struct plan_node *node,
+                                    const struct bound_query *query) {
+    struct plan_node *limit = node_new(planner, PLAN_LIMIT, node);
+    limit->limit.limit = query->limit;
+    limit->limit.offset = query->offset;
+    limit->limit.keeps_offset = 1;
+    plan_mark_hasty(limit);
+    bool is_pushed =
+        node->kind == PLAN_SCAN && !node->scan->is_gathered && node->scan->filter_count == 0;
+    if (!is_pushed) return limit;
+    node->scan->limit = query->limit;
+    node->scan->offset_in_limit = query->offset;
+    return limit;
+}
+
+static struct plan_node *sort_make(struct planner *planner, struct plan_node *node,
+                                   const struct bound_query *query) {
+    const struct bound_select *select = query->arms[0].select;
+    struct plan_node *sort = node_new(planner, PLAN_SORT, node);
+    struct bound_order *order = arena_array(planner->arena, struct bound_order, query->order_count);
+    for (uint32_t i = 0; i < query->order_count; i++)
+        order[i] = (struct bound_order){order_in_from(planner, select, query->order[i].expr),
+                                        query->order[i].is_descending};
+    sort->sort.order = order;
+    sort->sort.order_count = query->order_count;
+    sort->sort.limit = query->limit;
+    sort->sort.offset = query->offset;
+    plan_push_top(planner, sort, select);
+    return sort;
+}
+
+struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *node,
+                                  const struct conditions *where) {
+    if (!is_of_limited(planner, where)) return node;
+    for (uint32_t i = 0; i < where->count; i++) /* FIRST-ROWS-1 */
+        if (!where->items[i].is_used) return node;
+    const struct bound_query *query = planner->limited;
+    uint64_t *others = slots_new(planner), *own = node_slots(planner, node);
+    for (uint32_t i = 0; i < planner->slot_words; i++) others[i] = ~own[i];
+    if (order_reads(planner, others)) return node;
+    planner->limited = NULL;
+    rule_fired(planner, RULE_EARLY_LIMIT);
+    bool is_ordered = query->order_count == 0 ||
+                      (node->kind == PLAN_SCAN &&
+                       plan_scan_in_order(planner, node->scan, query, query->arms[0].select));
+    return is_ordered ? limit_make(planner, node, query) : sort_make(planner, node, query);
+}

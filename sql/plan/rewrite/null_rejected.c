@@ -1,0 +1,59 @@
+/* rewrite/null_rejected.c: can a condition be true for a row whose columns from one side of a join
+ * are all NULL?
+ *
+ * A value is NULL as soon as an operand is, for all operators that say so below; AND, OR, IS and
+ * functions are asked on their own. "No" is always safe.
+ */
+#include "sql/plan/private.h"
+
+static bool reads(const struct expr *expr, const uint64_t *slots) {
+    return (slots[expr->slot / 64] >> expr->slot % 64 & 1) != 0;
+}
+
+static bool any_is_null(const struct expr *expr, const uint64_t *slots);
+
+bool plan_is_null_with(const struct expr *expr, const uint64_t *slots) {
+    switch ((enum expr_kind)expr->kind) {
+    case EXPR_COLUMN:
+    case EXPR_SLOT: return reads(expr, slots);
+    case EXPR_COMPARE: return expr->operation != PROGRAM_NULL_SAFE_EQ && any_is_null(expr, slots);
+    case EXPR_IN:
+    case EXPR_BETWEEN: return plan_is_null_with(expr->args[0], slots);
+    case EXPR_LIKE:
+    case EXPR_XOR:
+    case EXPR_NOT:
+    case EXPR_ARITHMETIC:
+    case EXPR_NEGATE:
+    case EXPR_BIT_NOT:
+    case EXPR_CAST: return any_is_null(expr, slots);
+    default: return false;
+    }
+}
+
+static bool any_is_null(const struct expr *expr, const uint64_t *slots) {
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (plan_is_null_with(expr->args[i], slots)) return true;
+    return false;
+}
+
+static bool all_are_rejected(const struct expr *expr, const uint64_t *slots) {
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (!plan_rejects_null(expr->args[i], slots)) return false;
+    return true;
+}
+
+static bool any_is_rejected(const struct expr *expr, const uint64_t *slots) {
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (plan_rejects_null(expr->args[i], slots)) return true;
+    return false;
+}
+
+bool plan_rejects_null(const struct expr *expr, const uint64_t *slots) {
+    switch ((enum expr_kind)expr->kind) {
+    case EXPR_AND: return any_is_rejected(expr, slots);
+    case EXPR_OR: return all_are_rejected(expr, slots);
+    case EXPR_IS_NULL:
+        return (expr->flags & EXPR_IS_NEGATED) != 0 && plan_is_null_with(expr->args[0], slots);
+    default: return plan_is_null_with(expr, slots);
+    }
+}

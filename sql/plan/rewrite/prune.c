@@ -1,0 +1,199 @@
+/* rewrite/prune.c: which columns need not be brought, though the statement names them?
+ *
+ * Those that only pushed conditions and keys read, and those of EXISTS (SELECT * ..). That is known
+ * when the plan is complete: then all its expressions are looked through, scans get programs with
+ * fewer outputs, and operators keep fewer slots.
+ *
+ *   (PRUNE-1) A slot that is read anywhere in the plan stays everywhere.
+ *   (PRUNE-2) A plan with an operator whose expressions are not all in its node stays as it is.
+ */
+#include "base/grow.h"
+#include "sql/plan/private.h"
+
+#define PRUNED_NODES_MAX 512 /* of a plan that is pruned: this does not give way */
+
+struct pruning {
+    struct planner *planner;
+    uint64_t *read, *dropped; /* slots */
+    struct plan_node **nodes;
+    uint32_t node_count, node_capacity;
+    bool *is_listed; /* by number of a DERIVED, which several nodes may name */
+    bool is_opaque;  /* PRUNE-2 */
+};
+
+static bool has_slot(const uint64_t *slots, uint32_t slot) {
+    return (slots[slot / 64] >> slot % 64 & 1) != 0;
+}
+
+/* ---- what is read ---- */
+
+static void note_node(struct pruning *pruning, struct plan_node *node) {
+    if (node == NULL || pruning->is_listed[node->number]) return;
+    pruning->is_listed[node->number] = node->kind == PLAN_DERIVED;
+    pruning->nodes = array_grow(pruning->planner->sets, pruning->nodes, pruning->node_count,
+                                &pruning->node_capacity, sizeof *pruning->nodes);
+    pruning->nodes[pruning->node_count++] = node;
+}
+
+static void note_exprs(struct pruning *pruning, struct expr **exprs, uint32_t count) {
+    for (uint32_t i = 0; exprs != NULL && i < count; i++) expr_slots(exprs[i], pruning->read);
+}
+
+static void note_order(struct pruning *pruning, const struct bound_order *order, uint32_t count) {
+    for (uint32_t i = 0; i < count; i++) expr_slots(order[i].expr, pruning->read);
+}
+
+static void note_items(struct pruning *pruning, const struct bound_item *items, uint32_t count) {
+    for (uint32_t i = 0; i < count; i++) {
+        slots_set(pruning->read, items[i].slot);
+        if (items[i].expr != NULL) expr_slots(items[i].expr, pruning->read);
+    }
+}
+
+static void note_query(struct pruning *pruning, const struct plan_query *query) {
+    if (query == NULL) return;
+    note_items(pruning, query->items, query->item_count);
+    note_node(pruning, query->root);
+}
+
+/* Not by path->slots: the sets of a union's arms are gone. */
+static void note_path(struct pruning *pruning, const struct access_path *path) {
+    if (path == NULL) return;
+    for (uint32_t i = 0; i < path->arm_count; i++) note_path(pruning, path->arms[i]);
+    for (uint32_t i = 0; i < path->part_count; i++) {
+        for (uint32_t k = 0; k < path->parts[i].interval_count; k++) {
+            const struct access_interval *interval = &path->parts[i].intervals[k];
+            if (interval->low != NULL) expr_slots(interval->low, pruning->read);
+            if (interval->search != NULL) expr_slots(interval->search, pruning->read);
+            if (interval->high != NULL) expr_slots(interval->high, pruning->read);
+        }
+    }
+}
+
+static void note_scan(struct pruning *pruning, const struct plan_scan *scan) {
+    note_path(pruning, scan->path);
+    if (scan->partitions != NULL) {
+        note_path(pruning, scan->partitions->partitions.path);
+        note_path(pruning, scan->partitions->subpartitions.path);
+    }
+    note_exprs(pruning, scan->parameters, scan->parameter_count);
+    note_exprs(pruning, scan->filter, scan->filter_count);
+}
+
+static void note_group(struct pruning *pruning, const struct plan_group *group) {
+    note_exprs(pruning, group->keys, group->key_count);
+    for (uint32_t i = 0; i < group->aggregate_count; i++) {
+        const struct bound_aggregate *aggregate = &group->aggregates[i];
+        note_exprs(pruning, aggregate->args, aggregate->arg_count);
+        note_order(pruning, aggregate->order, aggregate->order_count);
+    }
+}
+
+static void note_apply(struct pruning *pruning, const struct plan_apply *apply) {
+    const struct bound_subquery *subquery = apply->subquery;
+    note_exprs(pruning, subquery->operands, subquery->column_count);
+    note_exprs(pruning, subquery->inner_columns, subquery->column_count);
+    note_exprs(pruning, subquery->comparisons, subquery->column_count);
+    for (uint32_t i = 0; i < subquery->outer_slot_count; i++)
+        slots_set(pruning->read, subquery->outer_slots[i]);
+    note_query(pruning, apply->plan);
+}
+
+static void note_operator(struct pruning *pruning, const struct plan_node *node) {
+    switch (node->kind) {
+    case PLAN_SCAN: note_scan(pruning, node->scan); return;
+    case PLAN_LOOKUP:
+    case PLAN_HASH: /* its keys are among the conditions */
+    case PLAN_LOOP:
+    case PLAN_EACH:
+        note_exprs(pruning, node->join->conditions, node->join->condition_count);
+        note_node(pruning, node->join->apply);
+        return;
+    case PLAN_FILTER:
+        note_exprs(pruning, node->filter.conditions, node->filter.condition_count);
+        return;
+    case PLAN_APPLY:
+        for (uint32_t i = 0; i < node->apply.count; i++) note_apply(pruning, &node->apply.items[i]);
+        return;
+    case PLAN_SET:
+        for (uint32_t i = 0; i < node->set.arm_count; i++)
+            note_query(pruning, node->set.arms[i].plan);
+        return;
+    case PLAN_GROUP: note_group(pruning, node->group); return;
+    case PLAN_PROJECT:
+    case PLAN_DISTINCT: note_items(pruning, node->project.items, node->project.count); return;
+    case PLAN_SORT: note_order(pruning, node->sort.order, node->sort.order_count); return;
+    case PLAN_AGAIN: note_node(pruning, (struct plan_node *)(uintptr_t)node->owner); return;
+    case PLAN_VIRTUAL:
+    case PLAN_JSON:
+    case PLAN_VALUES:
+    case PLAN_WINDOW: pruning->is_opaque = true; return;
+    case PLAN_ONCE:
+    case PLAN_NEVER:
+    case PLAN_DERIVED:
+    case PLAN_WORK:
+    case PLAN_LIMIT: return;
+    }
+}
+
+/* The list of nodes grows while it is gone through. */
+static void note_all(struct pruning *pruning) {
+    for (uint32_t i = 0; i < pruning->node_count; i++) {
+        const struct plan_node *node = pruning->nodes[i];
+        note_operator(pruning, node);
+        note_exprs(pruning, node->gate.conditions, node->gate.count);
+        note_node(pruning, node->input);
+        note_node(pruning, node->inner);
+        note_query(pruning, node->query);
+        note_query(pruning, node->step);
+    }
+}
+
+/* ---- what is not ---- */
+
+static void scan_prune(struct pruning *pruning, struct plan_scan *scan) {
+    if (scan->is_grouped || scan->is_top || scan->row_slot != UINT32_MAX) return;
+    struct plan_scan pruned = *scan;
+    pruned.columns =
+        arena_array(pruning->planner->arena, struct bound_column *, scan->column_count + 1);
+    pruned.column_count = 0;
+    for (uint32_t i = 0; i < scan->column_count; i++) {
+        struct bound_column *column = scan->columns[i];
+        if (column == NULL) continue;
+        if (has_slot(pruning->read, column->slot))
+            pruned.columns[pruned.column_count++] = column;
+        else
+            slots_set(pruning->dropped, column->slot);
+    }
+    if (pruned.column_count == scan->column_count) return;
+    if (plan_scan_push(pruning->planner, &pruned, NULL) == STATUS_OK) *scan = pruned;
+}
+
+/* Into a list of its own: nodes share theirs. */
+static void node_prune(const struct pruning *pruning, struct plan_node *node) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < node->slot_count; i++)
+        count += !has_slot(pruning->dropped, node->slots[i]);
+    if (count == node->slot_count) return;
+    uint32_t *slots = arena_array(pruning->planner->arena, uint32_t, count + 1);
+    for (uint32_t i = 0, at = 0; i < node->slot_count; i++)
+        if (!has_slot(pruning->dropped, node->slots[i])) slots[at++] = node->slots[i];
+    node->slots = slots;
+    node->slot_count = count;
+}
+
+void plan_prune(struct planner *planner, const struct plan_query *query) {
+    if (planner->scan_count < 2 || planner->node_count > PRUNED_NODES_MAX ||
+        !rule_is_on(planner, RULE_COLUMN_PRUNING))
+        return;
+    struct pruning pruning = {.planner = planner,
+                              .read = slots_new(planner),
+                              .dropped = slots_new(planner),
+                              .is_listed = arena_alloc_zeroed(planner->sets, planner->node_count)};
+    note_query(&pruning, query);
+    note_all(&pruning);
+    if (pruning.is_opaque) return;
+    for (uint32_t i = 0; i < pruning.node_count; i++)
+        if (pruning.nodes[i]->kind == PLAN_SCAN) scan_prune(&pruning, pruning.nodes[i]->scan);
+    for (uint32_t i = 0; i < pruning.node_count; i++) node_prune(&pruning, pruning.nodes[i]);
+}
