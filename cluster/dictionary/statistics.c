@@ -206,18 +206,23 @@ void statistics_on_answer(struct cluster *cluster, struct ask *ask) {
 
 /* ---- shares ---- */
 
+/* Eight bytes of a key from a place on, as a number; zeros stand behind its end. */
+static uint64_t number_at(struct slice key, size_t at) {
+    uint64_t number = 0;
+    for (size_t i = at; i < MIN(key.size, at + 8); i++)
+        number |= (uint64_t)key.data[i] << 8 * (at + 7 - i);
+    return number;
+}
+
 /* 0 to 1: where `key` lies between two others, when what follows their common bytes is read as a
  * number. */
 static double place_between(struct slice low, struct slice high, struct slice key) {
     size_t common = 0, size = MIN(low.size, high.size);
     while (common < size && low.data[common] == high.data[common]) common++;
-    double numbers[3] = {0, 0, 0};
-    const struct slice keys[3] = {low, high, key};
-    for (int i = 0; i < 3; i++)
-        for (size_t k = common; k < common + 8; k++)
-            numbers[i] = numbers[i] * 256 + (k < keys[i].size ? keys[i].data[k] : 0);
-    if (numbers[1] <= numbers[0]) return 0.5;
-    return MAX(0.0, MIN(1.0, (numbers[2] - numbers[0]) / (numbers[1] - numbers[0])));
+    uint64_t from = number_at(low, common), to = number_at(high, common);
+    if (to <= from) return 0.5;
+    uint64_t at = number_at(key, common);
+    return at <= from ? 0 : MIN(1.0, (double)(at - from) / (double)(to - from));
 }
 
 /* The share of entries that are below the key. */
