@@ -37,8 +37,7 @@ static enum status row_put_off(struct distinct_stage *self, struct execution *ex
 }
 
 static bool has_room(const struct distinct_stage *self, const struct execution *execution) {
-    return self->seen.count == 0 || !partitions_may_add(&self->parts) ||
-           !exec_is_full(execution, self->arena);
+    return self->seen.count == 0 || partitions_has_room(&self->parts, execution, self->arena);
 }
 
 static void forget_seen(struct distinct_stage *self) {

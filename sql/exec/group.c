@@ -14,13 +14,13 @@
 #include <stdlib.h>
 
 #include "row/text/collation.h"
-#include "sql/exec/spill.h"
+#include "sql/exec/different.h"
 
 struct group_stage {
     struct stage stage;
     struct arena *arena; /* of the groups that are in memory */
     struct partitions parts;
-    struct value *input_values; /* of a row that goes to a file */
+    struct different *different; /* NULL: no aggregate may wait */
     /* Keys; of a rollup also the level: how many keys are in force. Notes: aggregate_states. */
     struct value_table groups;
     uint32_t *order; /* of a rollup's groups; NULL: as they came */
@@ -33,8 +33,8 @@ struct group_stage {
 
 /* May another group be made? */
 static bool has_room(const struct group_stage *self, const struct execution *execution) {
-    bool may_wait = !self->stage.node->group->has_rollup && partitions_may_add(&self->parts);
-    return self->groups.count == 0 || !may_wait || !exec_is_full(execution, self->arena);
+    return self->groups.count == 0 || self->stage.node->group->has_rollup ||
+           partitions_has_room(&self->parts, execution, self->arena);
 }
 
 /* By self->keys. ROW_NONE: the group is not there and memory is full. */
@@ -60,41 +60,26 @@ static void group_merge(struct aggregate_state *states, const struct plan_group 
                     count);
 }
 
-static enum status group_add(struct aggregate_state *states, const struct plan_group *plan,
-                             struct execution *execution) {
-    for (uint32_t i = 0; i < plan->aggregate_count; i++) {
-        if (plan->partials != NULL) {
+static enum status group_add(struct group_stage *self, struct execution *execution,
+                             uint32_t group) {
+    const struct plan_group *plan = self->stage.node->group;
+    struct aggregate_state *states = value_table_note(&self->groups, group);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < plan->aggregate_count && status == STATUS_OK; i++) {
+        if (plan->partials != NULL)
             group_merge(states, plan, execution, i);
-            continue;
-        }
-        enum status status = aggregate_add(&plan->aggregates[i], &states[i], execution->eval);
-        if (status != STATUS_OK) return status;
+        else if (self->different != NULL && aggregate_may_wait(&plan->aggregates[i]))
+            status = different_add(self->different, execution, group, i);
+        else
+            status = aggregate_add(&plan->aggregates[i], &states[i], execution->eval);
     }
-    return STATUS_OK;
-}
-
-/* The row's group has to wait. */
-static enum status row_put_off(struct group_stage *self, struct execution *execution,
-                               uint64_t hash) {
-    const struct plan_node *input = self->stage.node->input;
-    for (uint32_t i = 0; i < input->slot_count; i++) {
-        self->input_values[i] = execution->slots[input->slots[i]];
-    }
-    const struct packed_row *row =
-        row_pack(execution->eval->arena, self->input_values, input->slot_count, hash);
-    return partitions_add(&self->parts, execution, row);
+    return status;
 }
 
 /* The next row of the input, or of the file that is read. */
 static enum status row_take(struct group_stage *self, struct execution *execution) {
     if (self->parts.reading == NULL) return stage_step(self->stage.input, execution);
-    const struct plan_node *input = self->stage.node->input;
-    struct packed_row *row;
-    enum status status = partitions_read(&self->parts, execution, &row);
-    for (uint32_t i = 0; status == STATUS_OK && i < input->slot_count; i++) {
-        execution->slots[input->slots[i]] = row->values[i];
-    }
-    return status;
+    return partitions_read_slots(&self->parts, execution, self->stage.node->input);
 }
 
 /* `group` may be any number: `recent` outlives the groups. */
@@ -118,9 +103,10 @@ static enum status group_add_row(struct group_stage *self, struct execution *exe
         if (!has_keys(self, *group)) {
             uint64_t hash = value_table_hash(&self->groups, self->keys);
             *group = group_find(self, execution, hash);
-            if (*group == ROW_NONE) return row_put_off(self, execution, hash);
+            if (*group == ROW_NONE)
+                return partitions_add_slots(&self->parts, execution, self->stage.node->input, hash);
         }
-        enum status status = group_add(value_table_note(&self->groups, *group), plan, execution);
+        enum status status = group_add(self, execution, *group);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
@@ -167,7 +153,7 @@ static enum status group_read(struct group_stage *self, struct execution *execut
     }
     if (plan->has_rollup) rollup_sort(self);
     self->is_read = true;
-    return STATUS_OK;
+    return self->different == NULL ? STATUS_OK : different_finish(self->different, execution);
 }
 
 static void groups_forget(struct group_stage *self) {
@@ -218,6 +204,7 @@ static void group_rewind(struct stage *stage, struct execution *execution) {
     struct group_stage *self = (struct group_stage *)stage;
     groups_forget(self);
     partitions_reset(&self->parts, execution);
+    if (self->different != NULL) different_reset(self->different, execution);
     stage->input->rewind(stage->input, execution);
 }
 
@@ -232,7 +219,7 @@ struct stage *exec_group_open(struct execution *execution, const struct plan_nod
         self->collations[i] = node->group->keys[i]->type.collation;
     }
     self->collations[node->group->key_count] = COLLATION_BINARY; /* of the level */
-    self->input_values = arena_array(execution->arena, struct value, node->input->slot_count + 1);
+    self->different = different_open(execution, node->group, &self->groups);
     self->stage.node = node;
     groups_forget(self);
     return &self->stage;

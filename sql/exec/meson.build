@@ -3,6 +3,7 @@ sources = files(
     'asked.c',
     'block.c',
     'derived.c',
+    'different.c',
     'distinct.c',
     'each.c',
     'exec.c',

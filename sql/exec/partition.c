@@ -12,11 +12,15 @@
  *   (PARTITION-1) Only one level is written at a time: blocks of writers are needed until their
  *       input is at its end.
  *   (PARTITION-2) The deepest parts are begun first, so at most 16 files a level are open.
+ *   (PARTITION-3) Once a row has gone to a file there is no room for the rest of its input, though
+ *       other operators may give memory back: a key would be both here and there.
  */
 #include "sql/exec/spill.h"
 
-bool partitions_may_add(const struct partitions *parts) {
-    return parts->level < PARTITION_LEVEL_MAX;
+bool partitions_has_room(const struct partitions *parts, const struct execution *execution,
+                         const struct arena *arena) {
+    if (parts->added_count > 0) return false; /* PARTITION-3 */
+    return parts->level == PARTITION_LEVEL_MAX || !exec_is_full(execution, arena);
 }
 
 /* Hashes of values may differ in few bits: they are spread first. */
@@ -27,7 +31,8 @@ static uint32_t part_of(uint64_t hash, uint32_t level) {
 
 enum status partitions_add(struct partitions *parts, struct execution *execution,
                            const struct packed_row *row) {
-    CHECK(partitions_may_add(parts));
+    CHECK(parts->level < PARTITION_LEVEL_MAX);
+    parts->added_count++;
     if (parts->write_arena == NULL) {
         parts->write_arena = exec_arena_open(execution);
         parts->read_arena = exec_arena_open(execution);
@@ -38,6 +43,27 @@ enum status partitions_add(struct partitions *parts, struct execution *execution
         if (status != STATUS_OK) return status;
     }
     return spill_add(execution, *spill, row);
+}
+
+enum status partitions_add_slots(struct partitions *parts, struct execution *execution,
+                                 const struct plan_node *node, uint64_t hash) {
+    struct arena *arena = execution->eval->arena;
+    const struct arena_mark mark = arena_mark(arena);
+    struct value *values = arena_array(arena, struct value, node->slot_count);
+    for (uint32_t i = 0; i < node->slot_count; i++) values[i] = execution->slots[node->slots[i]];
+    enum status status =
+        partitions_add(parts, execution, row_pack(arena, values, node->slot_count, hash));
+    arena_release(arena, &mark);
+    return status;
+}
+
+enum status partitions_read_slots(struct partitions *parts, struct execution *execution,
+                                  const struct plan_node *node) {
+    struct packed_row *row;
+    enum status status = partitions_read(parts, execution, &row);
+    for (uint32_t i = 0; status == STATUS_OK && i < node->slot_count; i++)
+        execution->slots[node->slots[i]] = row->values[i];
+    return status;
 }
 
 /* PARTITION-2 */
@@ -62,6 +88,7 @@ enum status partitions_next(struct partitions *parts, struct execution *executio
     }
     if (parts->reading != NULL) spill_close(execution, parts->reading);
     parts->reading = NULL;
+    parts->added_count = 0;
     arena_reset(parts->write_arena); /* PARTITION-1 */
     arena_reset(parts->read_arena);
     struct partition *part = parts->waiting;
@@ -84,6 +111,7 @@ void partitions_reset(struct partitions *parts, struct execution *execution) {
     if (parts->reading != NULL) spill_close(execution, parts->reading);
     parts->reading = NULL;
     parts->level = 0;
+    parts->added_count = 0;
     for (struct partition *part; (part = parts->waiting) != NULL;) {
         parts->waiting = part->next;
         spill_close(execution, part->spill);

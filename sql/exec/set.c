@@ -7,8 +7,11 @@
  *   UNION        a + b          1
  *   EXCEPT       max(a - b, 0)  a > 0 and b = 0
  *   INTERSECT    min(a, b)      a > 0 and b > 0
+ *
+ *   (EXEC-SET-1) When the counted rows fill the memory, others go to files with their arm's number
+ *       (exec/partition.c). A file has them in the order of the arms, and is counted as these are.
  */
-#include "sql/exec/execution.h"
+#include "sql/exec/spill.h"
 
 struct row_counts { /* the note of a row */
     uint64_t count, in_arm;
@@ -22,6 +25,8 @@ struct set_stage {
     struct value *items;
     uint16_t *collations;
     struct value_table rows;
+    struct partitions parts;
+    uint32_t counted_arms; /* that are in the rows' `count` */
     uint32_t row_at;
     uint64_t given; /* of the row at row_at */
 };
@@ -39,6 +44,15 @@ static enum status arm_step(struct set_stage *self, struct execution *execution,
     return status;
 }
 
+/* One arm after the other. */
+static enum status arms_step(struct set_stage *self, struct execution *execution) {
+    for (; self->arm_at < self->stage.node->set.arm_count; self->arm_at++) {
+        enum status status = arm_step(self, execution, self->arm_at);
+        if (status != STATUS_END) return status;
+    }
+    return STATUS_END;
+}
+
 static void fill_slots(const struct set_stage *self, struct execution *execution,
                        const struct value *items) {
     const struct plan_node *node = self->stage.node;
@@ -53,13 +67,19 @@ static struct row_counts *counts_of(const struct set_stage *self, uint32_t row) 
     return value_table_note(&self->rows, row);
 }
 
-static void count_row(struct set_stage *self) {
+static enum status count_row(struct set_stage *self, struct execution *execution, uint32_t arm) {
+    uint32_t count = self->stage.node->set.item_count;
     uint64_t hash = value_table_hash(&self->rows, self->items);
     uint32_t row = value_table_find(&self->rows, hash, self->items);
-    if (row == ROW_NONE) {
-        row = value_table_add(&self->rows, hash, self->items, self->stage.node->set.item_count);
+    if (row == ROW_NONE && self->rows.count > 0 &&
+        !partitions_has_room(&self->parts, execution, self->rows.arena)) { /* EXEC-SET-1 */
+        self->items[count] = value_of_uint(arm);
+        return partitions_add(&self->parts, execution,
+                              row_pack(execution->eval->arena, self->items, count + 1, hash));
     }
+    if (row == ROW_NONE) row = value_table_add(&self->rows, hash, self->items, count);
     counts_of(self, row)->in_arm++;
+    return STATUS_OK;
 }
 
 static uint64_t combine(const struct plan_set_arm *arm, uint64_t before, uint64_t in_arm) {
@@ -74,36 +94,55 @@ static uint64_t combine(const struct plan_set_arm *arm, uint64_t before, uint64_
     UNREACHABLE();
 }
 
-static enum status count_arms(struct set_stage *self, struct execution *execution) {
-    const struct plan_node *node = self->stage.node;
-    value_table_open(&self->rows, execution->arena, self->collations, node->set.item_count,
-                     sizeof(struct row_counts));
-    for (uint32_t arm = 0; arm < node->set.arm_count; arm++) {
-        enum status status;
-        while ((status = arm_step(self, execution, arm)) == STATUS_OK) {
-            count_row(self);
-            exec_forget(execution);
-            status = exec_pause(execution);
-            if (status != STATUS_OK) return status;
-        }
-        if (status != STATUS_END) return status;
+/* The arms before this one have no more rows. */
+static enum status arms_end(struct set_stage *self, struct execution *execution, uint32_t arm) {
+    for (; self->counted_arms < arm; self->counted_arms++) {
+        const struct plan_set_arm *ended = &self->stage.node->set.arms[self->counted_arms];
         for (uint32_t row = 0; row < self->rows.count; row++) {
             struct row_counts *counts = counts_of(self, row);
-            counts->count = combine(&node->set.arms[arm], counts->count, counts->in_arm);
-            counts->in_arm = 0;
-            status = exec_pause(execution);
+            *counts = (struct row_counts){combine(ended, counts->count, counts->in_arm), 0};
+            enum status status = exec_pause(execution);
             if (status != STATUS_OK) return status;
         }
     }
-    self->is_made = true;
-    self->row_at = 0;
-    self->given = 0;
     return STATUS_OK;
 }
 
-static enum status counted_next(struct set_stage *self, struct execution *execution) {
-    enum status status = self->is_made ? STATUS_OK : count_arms(self, execution);
+/* The next row of the arms, or of the file that is read, into `items`. */
+static enum status row_take(struct set_stage *self, struct execution *execution,
+                            uint32_t *arm_out) {
+    uint32_t count = self->stage.node->set.item_count;
+    struct packed_row *row;
+    bool is_input = self->parts.reading == NULL;
+    enum status status =
+        is_input ? arms_step(self, execution) : partitions_read(&self->parts, execution, &row);
     if (status != STATUS_OK) return status;
+    if (!is_input) memcpy(self->items, row->values, count * sizeof *self->items);
+    *arm_out = is_input ? self->arm_at : (uint32_t)row->values[count].u;
+    return STATUS_OK;
+}
+
+static enum status count_rows(struct set_stage *self, struct execution *execution) {
+    arena_reset(self->rows.arena);
+    value_table_forget(&self->rows);
+    self->counted_arms = self->row_at = 0;
+    self->given = 0;
+    self->is_made = true;
+    enum status status;
+    uint32_t arm;
+    while ((status = row_take(self, execution, &arm)) == STATUS_OK) {
+        status = arms_end(self, execution, arm);
+        if (status == STATUS_OK) status = count_row(self, execution, arm);
+        exec_forget(execution);
+        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status != STATUS_OK) return status;
+    }
+    if (status != STATUS_END) return status;
+    return arms_end(self, execution, self->stage.node->set.arm_count);
+}
+
+/* END: all that was counted has been given. */
+static enum status counted_take(struct set_stage *self, struct execution *execution) {
     while (self->row_at < self->rows.count && self->given == counts_of(self, self->row_at)->count) {
         self->row_at++;
         self->given = 0;
@@ -114,27 +153,28 @@ static enum status counted_next(struct set_stage *self, struct execution *execut
     return STATUS_OK;
 }
 
-/* ---- UNION ALL ---- */
-
-static enum status passing_next(struct set_stage *self, struct execution *execution) {
-    while (self->arm_at < self->stage.node->set.arm_count) {
-        enum status status = arm_step(self, execution, self->arm_at);
-        if (status == STATUS_OK) fill_slots(self, execution, self->items);
-        if (status != STATUS_END) return status;
-        self->arm_at++;
+static enum status counted_next(struct set_stage *self, struct execution *execution) {
+    enum status status = self->is_made ? STATUS_OK : count_rows(self, execution);
+    while (status == STATUS_OK && counted_take(self, execution) == STATUS_END) {
+        status = partitions_next(&self->parts, execution);
+        if (status == STATUS_OK) status = count_rows(self, execution);
     }
-    return STATUS_END;
+    return status;
 }
 
 static enum status set_next(struct stage *stage, struct execution *execution) {
     struct set_stage *self = (struct set_stage *)stage;
-    return self->is_counted ? counted_next(self, execution) : passing_next(self, execution);
+    if (self->is_counted) return counted_next(self, execution);
+    enum status status = arms_step(self, execution);
+    if (status == STATUS_OK) fill_slots(self, execution, self->items);
+    return status;
 }
 
 static void set_rewind(struct stage *stage, struct execution *execution) {
     struct set_stage *self = (struct set_stage *)stage;
     self->is_made = false;
     self->arm_at = 0;
+    partitions_reset(&self->parts, execution);
     for (uint32_t i = 0; i < stage->node->set.arm_count; i++) {
         if (self->arms[i] != NULL) self->arms[i]->rewind(self->arms[i], execution);
     }
@@ -155,5 +195,8 @@ struct stage *exec_set_open(struct execution *execution, const struct plan_node 
         const struct plan_set_arm *arm = &node->set.arms[i];
         if (arm->op != ARM_UNION || !arm->is_all) self->is_counted = true;
     }
+    if (self->is_counted)
+        value_table_open(&self->rows, exec_arena_open(execution), self->collations, count,
+                         sizeof(struct row_counts));
     return &self->stage;
 }

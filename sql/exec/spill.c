@@ -179,7 +179,8 @@ static enum status reader_fill(struct execution *execution, struct spill_reader 
     if (left >= need) return STATUS_OK;
     uint8_t *block = reader->block;
     if (reader->capacity < need) {
-        reader->capacity = MAX(need, BLOCK_BYTES); /* EXEC-SPILL-2 */
+        /* (EXEC-SPILL-2) Blocks that were too small stay in the arena, so there are few. */
+        reader->capacity = MAX(MAX(need, BLOCK_BYTES), reader->capacity + reader->capacity / 2);
         block = arena_alloc(reader->arena, reader->capacity);
     }
     if (left > 0) memmove(block, reader->block + reader->from, left);

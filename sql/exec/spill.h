@@ -83,10 +83,12 @@ struct partitions {
     struct spill_reader reader;
     struct spill *reading; /* or NULL: rows come from the operator's input */
     uint32_t level;        /* of what is read */
+    uint64_t added_count;  /* of its rows */
 };
 /* Zeroed memory is one. */
-/* May rows of what is read now go to files? */
-bool partitions_may_add(const struct partitions *parts);
+/* May a new key of what is read now stay in the arena? Otherwise its row is to be added here. */
+bool partitions_has_room(const struct partitions *parts, const struct execution *execution,
+                         const struct arena *arena);
 MUST_USE enum status partitions_add(struct partitions *parts, struct execution *execution,
                                     const struct packed_row *row);
 /* What was read is at its end: begins with the next part. END: there is none. */
@@ -96,6 +98,11 @@ MUST_USE static inline enum status partitions_read(struct partitions *parts,
                                                    struct packed_row **row_out) {
     return spill_read(execution, &parts->reader, row_out);
 }
+/* The node's slots, as a row; and back from the next row of the file that is read. */
+MUST_USE enum status partitions_add_slots(struct partitions *parts, struct execution *execution,
+                                          const struct plan_node *node, uint64_t hash);
+MUST_USE enum status partitions_read_slots(struct partitions *parts, struct execution *execution,
+                                           const struct plan_node *node);
 /* Forgets all. */
 void partitions_reset(struct partitions *parts, struct execution *execution);
 

@@ -230,6 +230,21 @@ static bool takes_null(enum aggregate_kind kind) {
     return kind == AGGREGATE_KIND_ANY_VALUE || kind >= AGGREGATE_KIND_JSON_ARRAY;
 }
 
+/* Args, then what they are ordered by. END: the row does not count. */
+static inline enum status entry_eval(const struct bound_aggregate *aggregate,
+                                     struct eval_context *context, struct value *values) {
+    for (uint32_t i = 0; i < entry_width(aggregate); i++) {
+        const struct expr *expr = i < aggregate->arg_count
+                                      ? aggregate->args[i]
+                                      : aggregate->order[i - aggregate->arg_count].expr;
+        enum status status = expr_eval(expr, context, &values[i]);
+        if (status != STATUS_OK) return status;
+        bool is_arg_null = i < aggregate->arg_count && value_is_null(&values[i]);
+        if (is_arg_null && !takes_null(aggregate_kind_of(aggregate))) return STATUS_END;
+    }
+    return STATUS_OK;
+}
+
 enum status aggregate_add(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                           struct eval_context *context) {
     uint32_t width = entry_width(aggregate);
@@ -237,23 +252,36 @@ enum status aggregate_add(const struct bound_aggregate *aggregate, struct aggreg
     struct value single, *values = &single;
     if (kind == AGGREGATE_KIND_ANY_VALUE && state->count > 0) return STATUS_OK;
     if (width > 1) values = arena_array(context->arena, struct value, width);
-    for (uint32_t i = 0; i < width; i++) {
-        const struct expr *expr = i < aggregate->arg_count
-                                      ? aggregate->args[i]
-                                      : aggregate->order[i - aggregate->arg_count].expr;
-        enum status status = expr_eval(expr, context, &values[i]);
-        if (status != STATUS_OK) return status;
-        bool is_arg_null = i < aggregate->arg_count && value_is_null(&values[i]);
-        if (is_arg_null && !takes_null(kind)) return STATUS_OK;
-    }
+    enum status status = entry_eval(aggregate, context, values);
+    if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
     if (aggregate->is_distinct && is_repeated(aggregate, state, values)) return STATUS_OK;
     if (is_of_bit_strings(aggregate)) return add_bit_string(aggregate, state, context, values);
     if (kind == AGGREGATE_KIND_JSON_OBJECT) {
-        enum status status = aggregate_json_key(context, &values[0]);
+        status = aggregate_json_key(context, &values[0]);
         if (status != STATUS_OK) return status;
     }
     add_values(aggregate, state, values);
     return STATUS_OK;
+}
+
+bool aggregate_may_wait(const struct bound_aggregate *aggregate) {
+    if (!aggregate->is_distinct) return false;
+    enum aggregate_kind kind = aggregate_kind_of(aggregate);
+    return kind == AGGREGATE_KIND_COUNT || kind == AGGREGATE_KIND_SUM || kind == AGGREGATE_KIND_AVG;
+}
+
+enum status aggregate_unknown(const struct bound_aggregate *aggregate,
+                              const struct aggregate_state *state, struct eval_context *context,
+                              struct value *args_out) {
+    enum status status = entry_eval(aggregate, context, args_out);
+    if (status != STATUS_OK || state->entries == NULL) return status;
+    uint64_t hash = value_table_hash(state->entries, args_out);
+    return value_table_find(state->entries, hash, args_out) == ROW_NONE ? STATUS_OK : STATUS_END;
+}
+
+void aggregate_add_unknown(const struct bound_aggregate *aggregate, struct aggregate_state *state,
+                           const struct value *args) {
+    add_values(aggregate, state, args);
 }
 
 /* ---- merging ---- */

@@ -88,6 +88,15 @@ void aggregate_open(const struct bound_aggregate *aggregate, struct aggregate_st
 /* The row is in context->slots. */
 MUST_USE enum status aggregate_add(const struct bound_aggregate *aggregate,
                                    struct aggregate_state *state, struct eval_context *context);
+/* COUNT, SUM and AVG of different values: somebody else may tell which ones are, and later. */
+bool aggregate_may_wait(const struct bound_aggregate *aggregate);
+/* The args of the row in context->slots. END: the state has had them, or they do not count. */
+MUST_USE enum status aggregate_unknown(const struct bound_aggregate *aggregate,
+                                       const struct aggregate_state *state,
+                                       struct eval_context *context, struct value *args_out);
+/* Such args, which will not come again; they are not remembered. */
+void aggregate_add_unknown(const struct bound_aggregate *aggregate, struct aggregate_state *state,
+                           const struct value *args);
 /* A partial result that row/program.h made of some rows: COUNT, SUM, MIN, MAX or the first; `count`
  * of the values for AVG, else NULL. */
 void aggregate_merge(const struct bound_aggregate *aggregate, struct aggregate_state *state,

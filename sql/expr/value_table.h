@@ -24,6 +24,10 @@ struct value_table {
 /* Rows live in the arena; when it is reset the table is opened anew. */
 void value_table_open(struct value_table *table, struct arena *arena, const uint16_t *collations,
                       uint32_t key_count, size_t note_bytes);
+/* The same with what it was opened with. */
+static inline void value_table_forget(struct value_table *table) {
+    value_table_open(table, table->arena, table->collations, table->key_count, table->note_bytes);
+}
 /* Equal keys hash equally: 1 and 1.0, 'a' and 'A' in a _ci collation. */
 uint64_t value_table_hash(const struct value_table *table, const struct value *keys);
 /* The newest row with these keys, or ROW_NONE; and the next older one. */
