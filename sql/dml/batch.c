@@ -6,8 +6,9 @@
  *
  *   | written | duplicate | rest |        a batch without duplicates is one request
  *
- * A statement that reads all its rows before it writes any has a batch as large as itself. It is
- * written as others are, in pieces, unless its rows may refer to each other.
+ * A statement that reads all its rows before it writes any keeps them in its batch, and beyond what
+ * an operator may keep in a file. They are written as others are, in pieces, unless they may refer
+ * to each other.
  */
 #include "base/grow.h"
 #include "row/text/collation.h"
@@ -44,6 +45,54 @@ bool dml_batch_is_full(const struct dml_batch *batch) {
     return batch->bytes >= BATCH_LISTS_BYTES_MAX && has_key_lists(batch->table);
 }
 
+/* ---- writes that wait ---- */
+
+enum status dml_batch_put_off(struct dml_batch *batch) {
+    struct execution *execution = batch->execution;
+    if (batch->later == NULL && !exec_is_full(execution, batch->arena)) return STATUS_OK;
+    enum status status =
+        batch->later != NULL ? STATUS_OK : spill_open(execution, execution->arena, &batch->later);
+    for (uint32_t i = 0; i < batch->count && status == STATUS_OK; i++) {
+        const struct row_write *write = &batch->writes[i];
+        const struct value rows[] = {value_of_string(write->row, COLLATION_BINARY),
+                                     value_of_string(write->old_row, COLLATION_BINARY)};
+        const struct arena_mark mark = arena_mark(batch->arena);
+        status = spill_add(execution, batch->later,
+                           row_pack(batch->arena, rows, ARRAY_COUNT(rows), write->kind));
+        arena_release(batch->arena, &mark);
+        if (status == STATUS_OK) status = exec_pause(execution);
+    }
+    batch->count = 0;
+    batch->bytes = 0;
+    arena_reset(batch->arena);
+    return status;
+}
+
+static enum status resume_one(struct dml_batch *batch) {
+    struct packed_row *row;
+    enum status status = spill_read(batch->execution, &batch->reader, &row);
+    if (status != STATUS_OK) return status;
+    const struct row_write write = {.kind = (enum row_write_kind)row->tag,
+                                    .row = arena_copy(batch->arena, value_slice(&row->values[0])),
+                                    .old_row =
+                                        arena_copy(batch->arena, value_slice(&row->values[1]))};
+    dml_batch_add(batch, &write);
+    return exec_pause(batch->execution);
+}
+
+enum status dml_batch_resume(struct dml_batch *batch) {
+    struct execution *execution = batch->execution;
+    if (batch->later == NULL) return STATUS_END;
+    enum status status = spill_flush(execution, batch->later);
+    if (status == STATUS_OK && batch->reader.spill == NULL)
+        spill_reader_open(&batch->reader, batch->later, execution->arena);
+    while (status == STATUS_OK && !dml_batch_is_full(batch)) status = resume_one(batch);
+    if (status != STATUS_END) return status;
+    spill_close(execution, batch->later);
+    batch->later = NULL;
+    return STATUS_OK;
+}
+
 /* ---- duplicates ---- */
 
 static void print_key(struct execution *execution, const struct txn_error *error,
@@ -51,13 +100,14 @@ static void print_key(struct execution *execution, const struct txn_error *error
     const struct index_definition *index = &error->table->definition->indexes[error->index];
     for (uint32_t i = 0; i < index->part_count; i++) {
         uint32_t column = index->parts[i].column;
-        struct value value = row_value(error->table->layout, error->row, column, execution->arena);
+        struct value value =
+            row_value(error->table->layout, error->row, column, execution->eval->arena);
         if (index->parts[i].flags & INDEX_PART_ARRAY) value = dml_array_shown(execution, error);
         struct slice text =
             value_is_null(&value)
                 ? SLICE_LITERAL("NULL")
                 : value_text_typed(&value, &error->table->definition->columns[column].type,
-                                   execution->arena);
+                                   execution->eval->arena);
         if (i > 0) buffer_append_byte(out, '-');
         buffer_append(out, text);
     }
@@ -68,14 +118,14 @@ static const char *duplicate_text(struct execution *execution, const struct txn_
                                   struct slice shown) {
     const struct table_definition *table = error->table->definition;
     if (shown.size == 0) shown = table->name;
-    struct buffer key = buffer_of(execution->arena);
+    struct buffer key = buffer_of(execution->eval->arena);
     print_key(execution, error, &key);
     struct slice name = table->indexes[error->index].name;
     size_t size = MIN(key.size, (size_t)64); /* whole characters */
     for (int i = 0; i < 3 && size < key.size && (key.data[size] & 0xc0) == 0x80; i++) size--;
-    return arena_printf(execution->arena, "Duplicate entry '%.*s' for key '%.*s.%.*s'", (int)size,
-                        (const char *)key.data, (int)shown.size, (const char *)shown.data,
-                        (int)name.size, (const char *)name.data);
+    return arena_printf(execution->eval->arena, "Duplicate entry '%.*s' for key '%.*s.%.*s'",
+                        (int)size, (const char *)key.data, (int)shown.size,
+                        (const char *)shown.data, (int)name.size, (const char *)name.data);
 }
 
 enum status dml_duplicate_error(struct execution *execution, const struct txn_error *error,
@@ -97,7 +147,9 @@ void dml_count_rows(struct execution *execution, enum row_write_kind kind, uint6
 static enum status batch_write(struct dml_batch *batch, const struct write_spec *spec,
                                struct arena *arena) {
     const struct dml_sending sending = {batch->execution->context->txn, batch->relations, arena};
+    const struct arena_mark mark = arena_mark(arena);
     enum status status = dml_send(&sending, spec);
+    if (arena != batch->execution->arena) arena_release(arena, &mark); /* the requests */
     if (status == STATUS_OK) dml_count_rows(batch->execution, spec->writes[0].kind, spec->count);
     return status;
 }
@@ -117,7 +169,7 @@ enum status dml_write_one(struct dml_batch *batch, const struct row_write *write
     if (exec_refuses(execution)) return STATUS_INVALID;
     enum status status = filter(batch, &own, &spec.count);
     if (status != STATUS_OK || spec.count == 0) return status;
-    status = batch_write(batch, &spec, execution->arena);
+    status = batch_write(batch, &spec, execution->eval->arena);
     if (status == STATUS_OK || status == STATUS_DUPLICATE) return status;
     return exec_refused(execution, status);
 }
@@ -142,7 +194,7 @@ static enum status batch_duplicate(struct dml_batch *batch, uint32_t at) {
 
 /* Writes `count` of them. END: the first one is a duplicate that has been dealt with. DUPLICATE: a
  * later one is; how many come before it is in *clean_out. */
-static enum status batch_send(struct dml_batch *batch, uint32_t at, struct write_spec *spec,
+static enum status piece_send(struct dml_batch *batch, uint32_t at, struct write_spec *spec,
                               uint32_t *clean_out) {
     struct txn *txn = batch->execution->context->txn;
     spec->table = batch->table;
@@ -186,7 +238,7 @@ static uint32_t portion(const struct dml_batch *batch, uint32_t at, uint32_t mos
     return count;
 }
 
-enum status dml_batch_flush(struct dml_batch *batch, enum write_extent extent) {
+enum status dml_batch_send(struct dml_batch *batch, enum write_extent extent) {
     uint32_t most = batch->is_one_change ? batch->count : BATCH_ROWS_MAX;
     uint32_t at = 0, piece = most, clean = 0;
     bool was_refused = false;
@@ -203,7 +255,7 @@ enum status dml_batch_flush(struct dml_batch *batch, enum write_extent extent) {
             continue;
         }
         if (spec.count == batch->count && !was_refused) spec.extent = extent;
-        enum status status = batch_send(batch, at, &spec, &clean);
+        enum status status = piece_send(batch, at, &spec, &clean);
         if (status == STATUS_OK) {
             at += spec.count;
             piece = MIN(MAX(PIECE_FIRST, piece * 2), most);
@@ -220,6 +272,15 @@ enum status dml_batch_flush(struct dml_batch *batch, enum write_extent extent) {
     batch->first_row += batch->count;
     batch->count = 0;
     batch->bytes = 0;
-    if (batch->arena != batch->execution->arena) arena_reset(batch->arena);
     return STATUS_OK;
+}
+
+void dml_batch_forget(struct dml_batch *batch) {
+    if (batch->arena != batch->execution->arena) arena_reset(batch->arena);
+}
+
+enum status dml_batch_flush(struct dml_batch *batch, enum write_extent extent) {
+    enum status status = dml_batch_send(batch, extent);
+    if (status == STATUS_OK) dml_batch_forget(batch);
+    return status;
 }

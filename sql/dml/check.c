@@ -14,12 +14,12 @@ static struct slice shown_name(const struct execution *execution,
                                const struct check_definition *check) {
     const struct exec_copy *copy = execution->context->copy;
     if (copy == NULL || check->ordinal == 0) return check->name;
-    return table_check_name(copy->shown_table, check->ordinal, execution->arena);
+    return table_check_name(copy->shown_table, check->ordinal, execution->eval->arena);
 }
 
 static enum status tell_violated(struct execution *execution,
                                  const struct check_definition *check) {
-    const char *name = arena_text(execution->arena, shown_name(execution, check));
+    const char *name = arena_text(execution->eval->arena, shown_name(execution, check));
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     if ((execution->eval->mode & EVAL_IGNORE) == 0)
         return diagnostics_error(diagnostics, ER_CHECK_CONSTRAINT_VIOLATED, name);
@@ -45,8 +45,8 @@ enum status dml_check_row(struct execution *execution, const struct bound_checks
 }
 
 static enum status tell_not_shown(struct execution *execution, const struct dml_view *view) {
-    const char *schema = arena_text(execution->arena, view->check->schema);
-    const char *name = arena_text(execution->arena, view->check->view);
+    const char *schema = arena_text(execution->eval->arena, view->check->schema);
+    const char *name = arena_text(execution->eval->arena, view->check->view);
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     if ((execution->eval->mode & EVAL_IGNORE) == 0)
         return diagnostics_error(diagnostics, ER_VIEW_CHECK_FAILED, schema, name);

@@ -53,6 +53,5 @@ enum status dml_copy_flush(struct dml_batch *batch, struct exec_copy *copy) {
     batch->first_row += batch->count;
     batch->count = 0;
     batch->bytes = 0;
-    arena_reset(batch->arena);
     return STATUS_OK;
 }

@@ -345,7 +345,6 @@ static bool generated_fits(const struct insertion *insertion, uint64_t generated
 
 static enum status redraw_row(struct insertion *insertion, struct row_write *write) {
     uint64_t generated;
-    /* the values outlive the batch: AFTER triggers look at them */
     row_values(insertion->table->layout, write->row, insertion->execution->eval->arena,
                insertion->values);
     enum status status = counter_next(insertion, &generated);
@@ -388,14 +387,15 @@ static enum status flush(struct insertion *insertion, enum write_extent extent) 
 }
 
 /* The row alone, and AFTER INSERT if it became one. */
-static enum status flush_row(struct insertion *insertion) {
+static enum status send_row(struct insertion *insertion) {
     uint64_t before = insertion->batch.written + insertion->replaced;
-    enum status status = flush(insertion, WRITE_PART);
+    enum status status = raise_counter(insertion);
+    if (status == STATUS_OK) status = dml_batch_send(&insertion->batch, WRITE_PART);
     bool is_there = insertion->batch.written + insertion->replaced > before;
     return status == STATUS_OK && is_there ? fire(insertion, AST_AFTER) : status;
 }
 
-/* Rows that had to wait until all were read: DML-INSERT-2. */
+/* Rows of a table with triggers that had to wait until all were read. */
 static enum status flush_each(struct insertion *insertion) {
     struct dml_batch *batch = &insertion->batch;
     uint32_t count = batch->count;
@@ -404,25 +404,42 @@ static enum status flush_each(struct insertion *insertion) {
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
         batch->writes = &writes[i];
         batch->count = 1;
-        row_values(insertion->table->layout, writes[i].row, insertion->execution->arena,
+        exec_forget(insertion->execution);
+        row_values(insertion->table->layout, writes[i].row, insertion->execution->eval->arena,
                    insertion->values);
-        status = flush_row(insertion);
+        status = send_row(insertion);
     }
     batch->writes = writes;
+    if (status == STATUS_OK) dml_batch_forget(batch);
     return status;
+}
+
+/* DML-INSERT-2 */
+static enum status flush_kept(struct insertion *insertion) {
+    enum status status;
+    do {
+        status = dml_has_triggers(insertion->execution) ? flush_each(insertion)
+                                                        : flush(insertion, WRITE_PART);
+        exec_forget(insertion->execution);
+    } while (status == STATUS_OK && (status = dml_batch_resume(&insertion->batch)) == STATUS_OK);
+    return status == STATUS_END ? STATUS_OK : status;
 }
 
 static enum status after_row(struct insertion *insertion) {
     insertion->row_at++;
     enum status status = exec_pause(insertion->execution);
-    if (status == STATUS_OK && dml_has_triggers(insertion->execution) && !insertion->reads_target)
-        return flush_row(insertion);
-    bool is_due = insertion->plan->names_source || /* DML-INSERT-5 */
-                  (!insertion->reads_target && dml_batch_is_full(&insertion->batch));
-    if (status != STATUS_OK || !is_due) return status;
-    status = flush(insertion, WRITE_PART);
+    if (status != STATUS_OK) return status;
+    if (insertion->reads_target) return dml_batch_put_off(&insertion->batch);
+    if (dml_has_triggers(insertion->execution))
+        status = send_row(insertion);
+    else if (insertion->plan->names_source || dml_batch_is_full(&insertion->batch))
+        status = flush(insertion, WRITE_PART); /* DML-INSERT-5 */
+    else
+        return STATUS_OK;
+    if (status != STATUS_OK) return status;
+    dml_batch_forget(&insertion->batch);
     if (insertion->plan->subquery_count == 0) exec_forget(insertion->execution); /* DML-INSERT-6 */
-    return status;
+    return STATUS_OK;
 }
 
 /* DEFAULT in a row. */
@@ -617,8 +634,7 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
     insertion->batch.settle = insertion_settle;
     insertion->batch.context = insertion;
     if (insertion->counter_column >= 0) insertion->batch.redraw = redraw;
-    bool keeps_each = dml_has_triggers(execution) && insertion->reads_target;
-    bool has_batches = !keeps_each && (plan->query != NULL || plan->row_count > 1);
+    bool has_batches = plan->query != NULL || plan->row_count > 1;
     if (has_batches) insertion->batch.arena = exec_arena_open(execution); /* DML-INSERT-6 */
     if (execution->context->copy == NULL) return;
     execution->eval->arena = exec_arena_open(execution); /* exec_forget empties it */
@@ -665,7 +681,7 @@ enum status dml_insert(struct execution *execution, struct exec_result *result) 
     if (status != STATUS_OK) return status;
     status =
         insertion.plan->query != NULL ? insert_selected(&insertion) : insert_listed(&insertion);
-    if (status == STATUS_OK && dml_has_triggers(execution)) status = flush_each(&insertion);
+    if (status == STATUS_OK && insertion.reads_target) status = flush_kept(&insertion);
     if (status != STATUS_OK) return status;
     bool is_whole = execution->context->is_autocommit && insertion.plan->query == NULL &&
                     insertion.plan->subquery_count == 0 &&

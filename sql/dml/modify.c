@@ -15,6 +15,10 @@
  *       table that is there under two names has one batch: what the second one sets goes into the
  *       row that the first wrote.
  *   (DML-MODIFY-4) A row whose bytes stay the same is matched, not changed, and not written.
+ *   (DML-MODIFY-6) Nothing of a row stays in memory behind its batch. Writes that wait for the end
+ *       go to a file, but for those that the statement comes back to (KEEP_IN_MEMORY). When the keys
+ *       of a join's only target fill the memory, rows with other keys wait in files, too
+ *       (exec/partition.c).
  */
 #include "row/convert.h"
 #include "row/text/collation.h"
@@ -28,6 +32,9 @@ struct met_row {    /* the note of its primary key, as bytes */
     uint32_t place; /* of its write in the batch, from 1 */
 };
 
+/* When are rows written? DML-MODIFY-2, DML-MODIFY-5, DML-MODIFY-6 */
+enum keeping { KEEP_BATCH, KEEP_ALL, KEEP_IN_MEMORY };
+
 struct modification {
     struct execution *execution;
     const struct plan_modify *plan;
@@ -35,10 +42,12 @@ struct modification {
         *homes; /* by target: the first target of the same table, whose batch and keys it uses */
     struct dml_batch *batches; /* by home */
     struct value_table *met;   /* by home: of met_row; NULL with one table */
-    uint64_t *raises_to; /* by home: the largest value that an AUTO_INCREMENT column was set to */
+    uint64_t *raises_to;  /* by home: the largest value that an AUTO_INCREMENT column was set to */
+    struct value *values; /* of the row at hand, by column */
     uint64_t matched, changed;
     enum dml_null on_null;
-    uint8_t keeps_all; /* DML-MODIFY-2, DML-MODIFY-5 */
+    enum keeping keeping;
+    struct partitions parts; /* DML-MODIFY-6 */
 };
 
 /* ---- one row ---- */
@@ -95,7 +104,7 @@ static enum status encode(struct execution *execution, struct dml_update *update
     if (update->generated->all_count > 0)
         generated = dml_arrays_complete(table, update->values, execution->eval->arena);
     if (generated != STATUS_OK) return exec_refused(execution, generated);
-    struct buffer bytes = buffer_of(execution->arena);
+    struct buffer bytes = buffer_of(update->arena);
     buffer_reserve(&bytes, row_size_max(layout, update->values));
     enum status status = row_encode(layout, update->values, &bytes, &update->row);
     return status == STATUS_OK ? STATUS_OK : exec_refused(execution, status);
@@ -119,14 +128,15 @@ static enum status settle_nulls(struct execution *execution, struct dml_update *
 static enum status fire_before(struct execution *execution, struct dml_update *update) {
     const struct table *table = update->table->base;
     if (!dml_has_triggers(execution)) return STATUS_OK;
-    struct value *old = arena_array(execution->arena, struct value, table->layout->column_count);
-    row_values(table->layout, update->old_row, execution->arena, old);
+    struct arena *arena = execution->eval->arena;
+    struct value *old = arena_array(arena, struct value, table->layout->column_count);
+    row_values(table->layout, update->old_row, arena, old);
     const struct trigger_row row = {.table = table,
                                     .time = AST_BEFORE,
                                     .event = AST_ON_UPDATE,
                                     .old = old,
                                     .new = update->values,
-                                    .arena = execution->arena};
+                                    .arena = arena};
     enum status status = dml_fire(execution, &row);
     return status == STATUS_OK ? settle_nulls(execution, update) : status;
 }
@@ -152,8 +162,15 @@ enum status dml_update_row(struct execution *execution, struct dml_update *updat
     return STATUS_OK;
 }
 
-static struct met_row *met_row_of(struct modification *modification, uint32_t target,
-                                  struct slice row) {
+/* DML-MODIFY-6 */
+static bool has_room(const struct modification *modification, const struct value_table *met) {
+    return met->count == 0 || modification->plan->bound->target_count > 1 ||
+           partitions_has_room(&modification->parts, modification->execution, met->arena);
+}
+
+/* END: the source's row has been put off. */
+static enum status met_row_of(struct modification *modification, uint32_t target, struct slice row,
+                              struct met_row **out) {
     const struct table *table = modification->plan->bound->targets[target].table->base;
     struct value_table *met = &modification->met[modification->homes[target]];
     struct buffer bytes = buffer_of(modification->execution->eval->arena);
@@ -161,8 +178,14 @@ static struct met_row *met_row_of(struct modification *modification, uint32_t ta
     struct value key = value_of_string(buffer_slice(&bytes), COLLATION_BINARY);
     uint64_t hash = value_table_hash(met, &key);
     uint32_t found = value_table_find(met, hash, &key);
+    if (found == ROW_NONE && !has_room(modification, met)) {
+        enum status status = partitions_add_slots(&modification->parts, modification->execution,
+                                                  modification->plan->source, hash);
+        return status == STATUS_OK ? STATUS_END : status;
+    }
     if (found == ROW_NONE) found = value_table_add(met, hash, &key, 1);
-    return value_table_note(met, found);
+    *out = value_table_note(met, found);
+    return STATUS_OK;
 }
 
 /* An AUTO_INCREMENT column that was set: its counter has to be above the value. */
@@ -193,13 +216,17 @@ static enum status update_target(struct modification *modification, uint32_t tar
                                 .view = {.check = &to->view_check,
                                          .applies = modification->plan->view_applies[target],
                                          .table = to->table},
-                                .checks = &to->checks};
-    update.values = arena_array(execution->arena, struct value, layout->column_count);
+                                .checks = &to->checks,
+                                .arena = modification->batches[modification->homes[target]].arena};
+    const struct arena_mark mark = arena_mark(update.arena);
+    update.values = modification->values;
     row_values(layout, row, execution->eval->arena, update.values);
     enum status status = dml_update_row(execution, &update);
-    *row_out = update.row;
-    if (status == STATUS_OK) note_counter(modification, target, &update);
-    return status == STATUS_OK && !update.is_changed ? STATUS_END : status;
+    if (status != STATUS_OK) return status;
+    note_counter(modification, target, &update);
+    *row_out = update.is_changed ? update.row : row;
+    if (!update.is_changed) arena_release(update.arena, &mark);
+    return update.is_changed ? STATUS_OK : STATUS_END;
 }
 
 /* `met` is NULL with one table. */
@@ -211,8 +238,7 @@ static enum status write_target(struct modification *modification, uint32_t targ
     if (is_delete && is_written) return STATUS_OK;
     /* the batch keeps all its writes: a join's UPDATE reads everything first (DML-MODIFY-2) */
     struct row_write *earlier = is_written ? &batch->writes[met->place - 1] : NULL;
-    struct row_write write = {.kind = is_delete ? ROW_DELETE : ROW_UPDATE};
-    write.old_row = arena_copy(modification->execution->arena, old_row);
+    struct row_write write = {.kind = is_delete ? ROW_DELETE : ROW_UPDATE, .old_row = old_row};
     if (!is_delete) {
         struct slice from = earlier != NULL ? earlier->row : write.old_row;
         enum status status = update_target(modification, target, from, &write.row);
@@ -229,6 +255,7 @@ static enum status write_target(struct modification *modification, uint32_t targ
         earlier->row = write.row;
         return STATUS_OK;
     }
+    write.old_row = arena_copy(batch->arena, old_row);
     dml_batch_add(batch, &write);
     if (met != NULL) met->place = batch->count;
     return STATUS_OK;
@@ -242,7 +269,8 @@ static enum status modify_target(struct modification *modification, uint32_t tar
     struct slice old_row = value_slice(bytes);
     struct met_row *met = NULL;
     if (modification->met != NULL) {
-        met = met_row_of(modification, target, old_row);
+        enum status status = met_row_of(modification, target, old_row, &met);
+        if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
         if ((met->met & UINT64_C(1) << target) != 0) return STATUS_OK;
         met->met |= UINT64_C(1) << target;
     }
@@ -264,21 +292,37 @@ static enum status flush_target(struct modification *modification, uint32_t targ
     modification->raises_to[target] = 0;
     const struct row_write *writes = batch->writes;
     uint32_t count = batch->count;
-    status = dml_batch_flush(batch, WRITE_PART);
+    status = dml_batch_send(batch, WRITE_PART);
     modification->changed -= batch->ignored - ignored;
     bool is_fired = dml_has_triggers(modification->execution) && batch->ignored == ignored;
-    for (uint32_t i = 0; i < count && is_fired && status == STATUS_OK; i++)
+    for (uint32_t i = 0; i < count && is_fired && status == STATUS_OK; i++) {
+        struct arena *arena = modification->execution->eval->arena;
+        const struct arena_mark mark = arena_mark(arena);
         status = dml_fire_write(modification->execution, batch->table, AST_AFTER, &writes[i]);
+        arena_release(arena, &mark);
+    }
+    if (status == STATUS_OK) dml_batch_forget(batch);
     return status;
+}
+
+static enum status after_target(struct modification *modification, uint32_t target) {
+    uint32_t home = modification->homes[target];
+    struct dml_batch *batch = &modification->batches[home];
+    switch (modification->keeping) {
+    case KEEP_BATCH:
+        if (!dml_batch_is_full(batch) && !dml_has_triggers(batch->execution)) return STATUS_OK;
+        return flush_target(modification, home);
+    case KEEP_ALL: return dml_batch_put_off(batch);
+    case KEEP_IN_MEMORY: return STATUS_OK;
+    }
+    UNREACHABLE();
 }
 
 static enum status modify_row(struct modification *modification) {
     const struct plan_modify *plan = modification->plan;
     for (uint32_t i = 0; i < plan->bound->target_count; i++) {
         enum status status = modify_target(modification, i);
-        bool is_due = !modification->keeps_all && (dml_batch_is_full(&modification->batches[i]) ||
-                                                   dml_has_triggers(modification->execution));
-        if (status == STATUS_OK && is_due) status = flush_target(modification, i);
+        if (status == STATUS_OK) status = after_target(modification, i);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
@@ -291,50 +335,75 @@ static uint32_t home_of(const struct bound_modify *bound, uint32_t target) {
     return home;
 }
 
-static enum status modification_open(struct modification *modification,
-                                     struct execution *execution) {
-    const struct plan_modify *plan = execution->context->plan->modify;
-    const struct bound_modify *bound = plan->bound;
-    uint32_t count = bound->target_count;
-    *modification = (struct modification){.execution = execution,
-                                          .plan = plan,
-                                          .on_null = dml_null_of(execution, 2),
-                                          .keeps_all = plan->moves_rows};
+static enum status target_open(struct modification *modification, uint32_t target) {
+    struct execution *execution = modification->execution;
+    const struct bound_modify *bound = modification->plan->bound;
+    const struct table *table = bound->targets[target].table->base;
+    struct dml_batch *batch = &modification->batches[target];
+    uint32_t home = modification->homes[target] = home_of(bound, target);
+    dml_batch_open(batch, execution, table);
+    batch->arena = exec_arena_open(execution);
+    batch->relations = dml_relations_open(execution, table, NULL);
+    if (bound->is_ignore) batch->on_duplicate = DUPLICATE_IGNORE;
+    enum status status = STATUS_OK;
+    if (modification->plan->takes_keys || dml_has_triggers(execution))
+        status = dml_relations_return(batch->relations, &batch->is_one_change);
+    if (batch->is_one_change || (home != target && !bound->is_delete))
+        modification->keeping = KEEP_IN_MEMORY;
+    else if (bound->target_count > 1 && batch->relations != NULL)
+        modification->keeping = MAX(modification->keeping, (enum keeping)KEEP_ALL);
+    return status;
+}
+
+static void met_open(struct modification *modification) {
+    static const uint16_t of_bytes = COLLATION_BINARY;
+    struct execution *execution = modification->execution;
+    uint32_t count = modification->plan->bound->target_count;
+    modification->met = arena_array(execution->arena, struct value_table, count);
+    for (uint32_t i = 0; i < count; i++)
+        value_table_open(&modification->met[i], exec_arena_open(execution), &of_bytes, 1,
+                         sizeof(struct met_row));
+}
+
+static enum status targets_open(struct modification *modification) {
+    struct execution *execution = modification->execution;
+    const struct bound_modify *bound = modification->plan->bound;
+    uint32_t count = bound->target_count, width = 0;
     CHECK(count <= 64);
+    modification->on_null = dml_null_of(execution, 2);
+    modification->keeping = modification->plan->moves_rows ? KEEP_ALL : KEEP_BATCH;
     modification->homes = arena_array(execution->arena, uint32_t, count);
     modification->batches = arena_array(execution->arena, struct dml_batch, count);
     modification->raises_to = arena_alloc_zeroed(execution->arena, count * sizeof(uint64_t));
-    for (uint32_t i = 0; i < count; i++) {
-        modification->homes[i] = home_of(bound, i);
-        const struct table *table = bound->targets[i].table->base;
-        dml_batch_open(&modification->batches[i], execution, table);
-        struct dml_relations *relations = dml_relations_open(execution, table, NULL);
-        modification->batches[i].relations = relations;
-        bool is_joined = count > 1 && relations != NULL, returns;
-        enum status status = dml_relations_return(relations, &returns);
-        if (status != STATUS_OK) return status;
-        modification->keeps_all |= is_joined || returns;
-        modification->batches[i].is_one_change = returns;
-        if (bound->is_ignore) modification->batches[i].on_duplicate = DUPLICATE_IGNORE;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
+        width = MAX(width, (uint32_t)bound->targets[i].table->base->layout->column_count);
+        status = target_open(modification, i);
     }
-    if (bound->source->table_count == 1) return STATUS_OK;
-    static const uint16_t of_bytes = COLLATION_BINARY;
-    modification->met = arena_array(execution->arena, struct value_table, count);
-    for (uint32_t i = 0; i < count; i++) {
-        value_table_open(&modification->met[i], execution->arena, &of_bytes, 1,
-                         sizeof(struct met_row));
-    }
-    return STATUS_OK;
+    modification->values = arena_array(execution->arena, struct value, width);
+    if (bound->source->table_count > 1) met_open(modification);
+    return status;
 }
 
 /* (DML-MODIFY-5) A target whose children are among those that still wait. */
 static bool is_awaited(const struct modification *modification, uint32_t target) {
     const struct dml_batch *batches = modification->batches;
     for (uint32_t i = 0; i < modification->plan->bound->target_count; i++)
-        if (batches[i].count > 0 &&
+        if (!dml_batch_is_empty(&batches[i]) &&
             dml_relations_refer(batches[i].relations, batches[target].table))
             return true;
     return false;
+}
+
+/* With the writes that were put off. */
+static enum status flush_kept(struct modification *modification, uint32_t target) {
+    enum status status;
+    do {
+        exec_forget(modification->execution);
+        status = flush_target(modification, target);
+    } while (status == STATUS_OK &&
+             (status = dml_batch_resume(&modification->batches[target])) == STATUS_OK);
+    return status == STATUS_END ? STATUS_OK : status;
 }
 
 /* In a circle of foreign keys somebody has to be first. */
@@ -344,15 +413,33 @@ static enum status flush_all(struct modification *modification) {
     for (uint32_t round = 0; round < count; round++)
         for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
             if (round + 1 == count || !is_awaited(modification, i))
-                status = flush_target(modification, i);
+                status = flush_kept(modification, i);
     return status;
+}
+
+/* The next row of the source, and then of those that were put off (DML-MODIFY-6). */
+static enum status source_step(struct modification *modification, struct stage *root) {
+    struct execution *execution = modification->execution;
+    struct partitions *parts = &modification->parts;
+    for (;;) {
+        enum status status =
+            parts->reading == NULL
+                ? stage_step(root, execution)
+                : partitions_read_slots(parts, execution, modification->plan->source);
+        if (status != STATUS_END) return status;
+        status = partitions_next(parts, execution);
+        if (status != STATUS_OK) return status;
+        arena_reset(modification->met->arena);
+        value_table_forget(modification->met);
+    }
 }
 
 static enum status modify_rows(struct modification *modification) {
     struct execution *execution = modification->execution;
     struct stage *root;
-    enum status status = stage_open(execution, modification->plan->source, &root);
-    while (status == STATUS_OK && (status = stage_step(root, execution)) == STATUS_OK) {
+    enum status status = targets_open(modification);
+    if (status == STATUS_OK) status = stage_open(execution, modification->plan->source, &root);
+    while (status == STATUS_OK && (status = source_step(modification, root)) == STATUS_OK) {
         status = modify_row(modification);
         if (status == STATUS_OK) status = exec_pause(execution);
         exec_forget(execution);
@@ -501,13 +588,12 @@ static enum status check_safe(const struct execution *execution) {
 }
 
 enum status dml_modify(struct execution *execution, struct exec_result *result) {
-    struct modification modification;
+    struct modification modification = {.execution = execution,
+                                        .plan = execution->context->plan->modify};
     enum status safe = check_safe(execution);
     if (safe != STATUS_OK) return safe;
     if (execution->context->plan->modify->bound->is_ignore) execution->eval->mode |= EVAL_IGNORE;
-    enum status status = modification_open(&modification, execution);
-    if (status != STATUS_OK) return status;
-    status = modify_pushed(&modification);
+    enum status status = modify_pushed(&modification);
     if (status == STATUS_UNSUPPORTED) status = modify_rows(&modification);
     if (status == STATUS_OK) modification_result(&modification, result);
     return status;

@@ -20,9 +20,9 @@ static const char *chooser_text(struct execution *execution, const struct partit
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
     if (rule->partitioning->flags & PARTITIONING_COLUMNS) return "from column_list";
     struct value value =
-        row_value(rule->key->row, row, rule->partitioning->columns[0], execution->arena);
+        row_value(rule->key->row, row, rule->partitioning->columns[0], execution->eval->arena);
     if (value_is_null(&value)) return "NULL";
-    return arena_text(execution->arena, value_text(&value, memory));
+    return arena_text(execution->eval->arena, value_text(&value, memory));
 }
 
 static bool is_named(const struct partition_set *partitions, int32_t place) {

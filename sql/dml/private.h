@@ -5,7 +5,7 @@
 #define SQL_DML_PRIVATE_H
 
 #include "sql/dml/dml.h"
-#include "sql/exec/execution.h"
+#include "sql/exec/spill.h"
 
 MUST_USE enum status dml_insert(struct execution *execution, struct exec_result *result);
 MUST_USE enum status dml_modify(struct execution *execution, struct exec_result *result);
@@ -62,8 +62,9 @@ struct dml_update {
     enum dml_null on_null;
     const struct bound_checks *checks;
     struct dml_view view;
-    bool is_changed;  /* out */
-    struct slice row; /* out, in the execution's arena */
+    struct arena *arena; /* for `row` */
+    bool is_changed;     /* out */
+    struct slice row;    /* out */
 };
 MUST_USE enum status dml_update_row(struct execution *execution, struct dml_update *update);
 
@@ -123,6 +124,8 @@ struct dml_batch {
     size_t bytes;
     uint64_t first_row; /* number of writes[0] in the statement, from 1; for messages */
     uint64_t written, ignored;
+    struct spill *later;        /* writes that were put off; NULL: none */
+    struct spill_reader reader; /* of those, once they are resumed */
     bool is_one_change; /* its rows may refer to each other: all are written before any is judged */
 };
 void dml_batch_open(struct dml_batch *batch, struct execution *execution,
@@ -131,7 +134,19 @@ void dml_batch_open(struct dml_batch *batch, struct execution *execution,
 void dml_batch_add(struct dml_batch *batch, const struct row_write *write);
 /* Enough for one request? */
 bool dml_batch_is_full(const struct dml_batch *batch);
+/* Afterwards the batch is empty; the bytes of its writes stay until dml_batch_forget. */
+MUST_USE enum status dml_batch_send(struct dml_batch *batch, enum write_extent extent);
+void dml_batch_forget(struct dml_batch *batch);
+/* Both. */
 MUST_USE enum status dml_batch_flush(struct dml_batch *batch, enum write_extent extent);
+/* For who keeps all writes until the last is made, behind each: those that memory does not hold go
+ * to a file, and the batch's arena, which must be its own, is emptied. */
+MUST_USE enum status dml_batch_put_off(struct dml_batch *batch);
+/* An empty batch is filled with the next of them, in their order. END: none is left. */
+MUST_USE enum status dml_batch_resume(struct dml_batch *batch);
+static inline bool dml_batch_is_empty(const struct dml_batch *batch) {
+    return batch->count == 0 && batch->later == NULL;
+}
 /* One write beside those of the batch; DUPLICATE is passed on, other refusals are in the
  * diagnostics. */
 MUST_USE enum status dml_write_one(struct dml_batch *batch, const struct row_write *write);

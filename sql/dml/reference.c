@@ -95,13 +95,13 @@ struct dml_relations *dml_relations_open(struct execution *execution, const stru
 static const char *relation_text(struct execution *execution, const struct relation *relation) {
     const struct table_definition *child = relation->child->definition;
     const struct exec_copy *copy = execution->context->copy;
-    struct buffer text = buffer_of(execution->arena);
+    struct buffer text = buffer_of(execution->eval->arena);
     quote_name(&text, child->database);
     buffer_append_byte(&text, '.');
     quote_name(&text, copy != NULL ? copy->shown_table : child->name);
     buffer_append(&text, SLICE_LITERAL(", "));
     reference_print(&text, child, relation->reference);
-    return arena_text(execution->arena, buffer_slice(&text));
+    return arena_text(execution->eval->arena, buffer_slice(&text));
 }
 
 static enum status tell_broken(struct execution *execution, enum mysql_error error,

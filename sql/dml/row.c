@@ -46,16 +46,16 @@ static const char *incorrect_text(struct execution *execution,
                                   const struct value *given) {
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
     struct slice text = given != NULL ? value_text(given, memory) : SLICE_EMPTY;
-    return arena_printf(execution->arena, "Incorrect %s value: '%.*s' for column '%.*s' at row %u",
-                        kind_word(column), (int)MIN(text.size, (size_t)128),
-                        (const char *)text.data, (int)column->name.size,
-                        (const char *)column->name.data,
+    return arena_printf(execution->eval->arena,
+                        "Incorrect %s value: '%.*s' for column '%.*s' at row %u", kind_word(column),
+                        (int)MIN(text.size, (size_t)128), (const char *)text.data,
+                        (int)column->name.size, (const char *)column->name.data,
                         (unsigned)MAX(execution->eval->diagnostics->row_number, 1u));
 }
 
 static const char *column_text(struct execution *execution, const char *what,
                                const struct column_definition *column) {
-    return arena_printf(execution->arena, "%s for column '%.*s' at row %u", what,
+    return arena_printf(execution->eval->arena, "%s for column '%.*s' at row %u", what,
                         (int)column->name.size, (const char *)column->name.data,
                         (unsigned)MAX(execution->eval->diagnostics->row_number, 1u));
 }
@@ -82,7 +82,7 @@ static const char *strange_text(struct execution *execution, const struct column
         given->kind == VALUE_STRING ? collation_charset(given->collation)->id : CHARSET_BINARY;
     uint8_t to = collation_charset(column->type.collation)->id;
     text = slice_part(text, strange_place(from, to, text, execution->eval->arena), text.size);
-    struct buffer shown = buffer_of(execution->arena);
+    struct buffer shown = buffer_of(execution->eval->arena);
     for (size_t i = 0; i < MIN(text.size, (size_t)6); i++) {
         bool is_plain = text.data[i] >= 0x20 && text.data[i] < 0x7f;
         buffer_printf(&shown, is_plain ? "%c" : "\\x%02X", text.data[i]);
@@ -106,14 +106,14 @@ static struct complaint json_complaint(struct execution *execution,
             "Cannot create a JSON value from a string with CHARACTER SET 'binary'."};
     }
     enum status status = STATUS_INVALID;
-    if (is_text) status = json_parse(value_slice(given), execution->arena, &json, &fault);
+    if (is_text) status = json_parse(value_slice(given), execution->eval->arena, &json, &fault);
     if (status == STATUS_TOO_LARGE) {
         return (struct complaint){ER_JSON_DOCUMENT_TOO_DEEP,
                                   "The JSON document exceeds the maximum depth."};
     }
     return (struct complaint){
         ER_INVALID_JSON_TEXT,
-        arena_printf(execution->arena,
+        arena_printf(execution->eval->arena,
                      "Invalid JSON text: \"%s\" at position %zu in value for column '%.*s'.",
                      fault.text, fault.at, (int)column->name.size,
                      (const char *)column->name.data)};
@@ -185,7 +185,7 @@ static enum status convert_null(struct execution *execution, const struct column
     *out = value_null();
     if (column_type_is_nullable(&column->type) || on_null == DML_NULL_LATER) return STATUS_OK;
     struct diagnostics *diagnostics = execution->eval->diagnostics;
-    const char *name = arena_text(execution->arena, column->name);
+    const char *name = arena_text(execution->eval->arena, column->name);
     if (on_null == DML_NULL_ERROR) return diagnostics_error(diagnostics, ER_BAD_NULL_ERROR, name);
     diagnostics_warn(diagnostics, CONDITION_WARNING, ER_BAD_NULL_ERROR, name);
     *out = column_type_zero(&column->type);
@@ -275,7 +275,7 @@ enum status dml_convert(struct execution *execution, const struct column_definit
     if (is_shortened(execution, column, given, out)) {
         struct diagnostics *diagnostics = execution->eval->diagnostics;
         diagnostics_warn(diagnostics, CONDITION_NOTE, WARN_DATA_TRUNCATED,
-                         arena_text(execution->arena, column->name),
+                         arena_text(execution->eval->arena, column->name),
                          (long)MAX(diagnostics->row_number, 1u));
     }
     return STATUS_OK;
@@ -317,7 +317,7 @@ static enum status default_missing(struct execution *execution,
                    execution->context->copy != NULL; /* a column that ALTER TABLE adds */
     if (is_free) return STATUS_OK;
     struct diagnostics *diagnostics = execution->eval->diagnostics;
-    const char *name = arena_text(execution->arena, column->name);
+    const char *name = arena_text(execution->eval->arena, column->name);
     if (is_strict(execution)) return diagnostics_error(diagnostics, ER_NO_DEFAULT_FOR_FIELD, name);
     diagnostics_warn(diagnostics, CONDITION_WARNING, ER_NO_DEFAULT_FOR_FIELD, name);
     return STATUS_OK;

@@ -12,6 +12,7 @@
  *       error 1062.
  *   (DML-SETTLE-4) REPLACE takes no row away whose key it did not name: where a generated value is
  *       taken, as a column's largest is in the end, that is error 1062.
+ *   (DML-SETTLE-5) Each duplicate has temporaries of its own: small rows may meet large ones.
  */
 #include "row/text/collation.h"
 #include "sql/dml/insert.h"
@@ -30,22 +31,22 @@ static void key_position(struct slice row, struct arena *arena, struct scan_spec
     spec->position_count = 1;
 }
 
-/* NOT_FOUND: (DML-SETTLE-1). The row's bytes are in the execution's arena. */
+/* NOT_FOUND: (DML-SETTLE-1). The row's bytes are temporaries. */
 static enum status read_old_row(struct insertion *insertion, struct slice row, uint32_t index,
                                 struct slice *old_out) {
     struct execution *execution = insertion->execution;
     struct scan_spec spec = {
         .table = insertion->table, .index = index, .lock_mode = LOCK_EXCLUSIVE};
     if (index_is_multi_valued(&insertion->table->definition->indexes[index]))
-        dml_array_positions(row, execution->arena, &spec);
+        dml_array_positions(row, execution->eval->arena, &spec);
     else
-        key_position(row, execution->arena, &spec);
+        key_position(row, execution->eval->arena, &spec);
     struct scan *scan;
-    enum status status = scan_open(execution->context->txn, &spec, execution->arena, &scan);
+    enum status status = scan_open(execution->context->txn, &spec, execution->eval->arena, &scan);
     if (status != STATUS_OK) return exec_refused(execution, status);
     struct scan_batch batch;
     status = scan_next(scan, &batch);
-    if (status == STATUS_OK) *old_out = arena_copy(execution->arena, batch.rows[0].bytes);
+    if (status == STATUS_OK) *old_out = arena_copy(execution->eval->arena, batch.rows[0].bytes);
     scan_close(scan);
     if (status == STATUS_END) return STATUS_NOT_FOUND;
     return status == STATUS_OK ? STATUS_OK : exec_refused(execution, status);
@@ -78,7 +79,7 @@ static bool is_generated_key(const struct insertion *insertion, const struct row
     uint64_t number;
     struct value value =
         row_value(insertion->table->layout, write->row, (uint32_t)insertion->counter_column,
-                  insertion->execution->arena);
+                  insertion->execution->eval->arena);
     return value_to_uint(&value, &number) == STATUS_OK && number > insertion->explicit_max;
 }
 
@@ -109,7 +110,7 @@ static enum status replace(struct insertion *insertion, const struct row_write *
 static void load_old_row(struct insertion *insertion, struct slice old_row, struct value *values) {
     struct execution *execution = insertion->execution;
     const struct bound_table *table = insertion->plan->table;
-    row_values(insertion->table->layout, old_row, execution->arena, values);
+    row_values(insertion->table->layout, old_row, execution->eval->arena, values);
     for (uint32_t i = 0; i < table->column_count; i++) {
         if (table->columns[i] != NULL) execution->slots[table->columns[i]->slot] = values[i];
     }
@@ -120,7 +121,7 @@ static void load_new_row(struct insertion *insertion, struct slice row) {
     if (insertion->plan->new_row_slot == UINT32_MAX) return;
     for (uint32_t i = 0; i < insertion->plan->table->column_count; i++) {
         execution->slots[insertion->plan->new_row_slot + i] =
-            row_value(insertion->table->layout, row, i, execution->arena);
+            row_value(insertion->table->layout, row, i, execution->eval->arena);
     }
 }
 
@@ -132,10 +133,11 @@ static enum status update_old(struct insertion *insertion, struct slice old_row)
                                 .generated = &insertion->plan->generated,
                                 .applies = execution->context->plan->on_duplicate,
                                 .old_row = old_row,
+                                .arena = execution->eval->arena,
                                 .checks = &insertion->plan->checks,
                                 .view = insertion->view,
                                 .on_null = insertion->on_null,
-                                .values = arena_array(execution->arena, struct value,
+                                .values = arena_array(execution->eval->arena, struct value,
                                                       insertion->table->layout->column_count)};
     load_old_row(insertion, old_row, update.values);
     enum status status = dml_update_row(execution, &update);
@@ -181,8 +183,17 @@ static enum status update(struct insertion *insertion, const struct row_write *w
 enum status insertion_settle(struct dml_batch *batch, uint32_t at, uint32_t index) {
     struct insertion *insertion = batch->context;
     const struct row_write *write = &batch->writes[at];
-    return insertion->plan->is_replace ? replace(insertion, write, index)
-                                       : update(insertion, write, index);
+    struct eval_context *eval = insertion->execution->eval;
+    struct arena *outer = eval->arena;
+    if (insertion->settle_arena == NULL)
+        insertion->settle_arena = exec_arena_open(insertion->execution);
+    arena_reset(insertion->settle_arena); /* DML-SETTLE-5 */
+    eval->arena = insertion->settle_arena;
+    enum status status = insertion->plan->is_replace ? replace(insertion, write, index)
+                                                     : update(insertion, write, index);
+    if (status == STATUS_OK) status = exec_pause(insertion->execution);
+    eval->arena = outer;
+    return status;
 }
 
 enum status insertion_subqueries(struct insertion *insertion) {

@@ -19,8 +19,9 @@ enum status dml_fire(struct execution *execution, const struct trigger_row *row)
 static struct value *values_of(struct execution *execution, const struct table *table,
                                struct slice row) {
     if (row.size == 0) return NULL;
-    struct value *values = arena_array(execution->arena, struct value, table->layout->column_count);
-    row_values(table->layout, row, execution->arena, values);
+    struct value *values =
+        arena_array(execution->eval->arena, struct value, table->layout->column_count);
+    row_values(table->layout, row, execution->eval->arena, values);
     return values;
 }
 
@@ -34,6 +35,6 @@ enum status dml_fire_write(struct execution *execution, const struct table *tabl
                                     .event = events[write->kind],
                                     .old = values_of(execution, table, write->old_row),
                                     .new = values_of(execution, table, write->row),
-                                    .arena = execution->arena};
+                                    .arena = execution->eval->arena};
     return execution->context->fire(execution->eval->session, &row);
 }

@@ -174,6 +174,30 @@ static bool source_moves_rows(const struct bound_modify *bound, const struct pla
     return false;
 }
 
+static bool target_may_set(const struct bound_target *target, uint32_t column) {
+    for (uint32_t i = 0; i < target->assignment_count; i++)
+        if (target->assignments[i].column == column) return true;
+    const struct column_definition *definition = &target->table->base->definition->columns[column];
+    return (definition->options & (COLUMN_GENERATED | COLUMN_ON_UPDATE_NOW)) != 0;
+}
+
+static bool target_may_set_key(const struct bound_target *target) {
+    const struct table_definition *table = target->table->base->definition;
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        const struct index_definition *index = &table->indexes[i];
+        for (uint32_t k = 0; k < index->part_count && (i == 0 || index->kind == INDEX_UNIQUE); k++)
+            if (target_may_set(target, index->parts[k].column)) return true;
+    }
+    return false;
+}
+
+/* Foreign keys refer to unique keys: what leaves those alone has no actions. */
+static bool modify_takes_keys(const struct bound_modify *bound) {
+    for (uint32_t i = 0; i < bound->target_count; i++)
+        if (bound->is_delete || target_may_set_key(&bound->targets[i])) return true;
+    return false;
+}
+
 /* ORDER BY and LIMIT of UPDATE and DELETE are planned as a query's. */
 static struct plan_node *source_order(struct planner *planner, const struct bound_modify *bound,
                                       struct plan_node *node) {
@@ -214,6 +238,7 @@ enum status plan_modify(struct planner *planner, const struct bound_modify *boun
     if (status != STATUS_OK) return status;
     plan->source = source_order(planner, bound, plan->source);
     plan->moves_rows = source_moves_rows(bound, plan->source);
+    plan->takes_keys = modify_takes_keys(bound);
     plan->change = plan_change_make(planner, bound);
     status = plan_set_values(planner, bound, plan);
     *out = plan;

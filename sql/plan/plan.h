@@ -253,6 +253,7 @@ struct plan_modify {
     struct plan_node ***view_applies; /* the same of bound_target.view_check */
     /* a changed row could be met again by the source: all are read before any is written */
     uint8_t moves_rows;
+    uint8_t takes_keys;         /* a value of a unique key may go, and children with it */
     struct plan_change *change; /* the whole statement as one request to the fragments; or NULL */
 };
 

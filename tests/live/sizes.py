@@ -141,6 +141,17 @@ def writers_leave_little(c, isolation):
     expect(len(bytes_kept) == 4 and max(bytes_kept) < 1 << 20, f"bytes of old versions: {bytes_kept}")
 
 
+def large_changes(c):
+    """What is changed, as it was and as it becomes, is more than a statement's budget."""
+    c.mysql("CREATE DATABASE d")
+    answers(c, "CREATE TABLE t (id INT PRIMARY KEY, u INT UNIQUE, up INT, b MEDIUMBLOB,"
+               " FOREIGN KEY (up) REFERENCES t (id)); CREATE TABLE k (id INT PRIMARY KEY);"
+               f"INSERT INTO k SELECT n FROM {numbers(3)}; INSERT INTO t SELECT id, id, 0, REPEAT('x', 140000) FROM k", "")
+    answers(c, "UPDATE t SET b = CONCAT(SUBSTR(b, 2), 'y'); SELECT ROW_COUNT()", "1000")
+    answers(c, "UPDATE t JOIN k USING (id) SET up = id; SELECT ROW_COUNT()", "999")
+    answers(c, "INSERT INTO t (id) SELECT id FROM k ON DUPLICATE KEY UPDATE u = -1 - u; SELECT ROW_COUNT()", "2000")
+
+
 def nobody_ended(c, pids):
     expect({node: c.pid(node) for node in NODES} == pids, c.tool("status", check=False))
 
@@ -162,6 +173,8 @@ def main():
             cases.run(f"old versions go beside an idle transaction, {isolation}", writers_leave_little, c, isolation)
         cases.run("who gives memory back is served when there is none", full_memory, c)
         cases.run("no daemon has ended", nobody_ended, c, pids)
+    with Cluster("--embedded") as c:
+        cases.run("a statement changes more than its budget holds", large_changes, c)
     cases.end()
 
 
