@@ -28,8 +28,8 @@ def value():
     return TEXT[at:at + ROW_BYTES]
 
 
-def connect(port):
-    return pymysql.connect(host="127.0.0.1", port=port, user="root", database="s", autocommit=True, read_timeout=60)
+def connect(port, read_timeout=60):
+    return pymysql.connect(host="127.0.0.1", port=port, user="root", database="s", autocommit=True, read_timeout=read_timeout)
 
 
 def fill(port, first, end):

@@ -1,0 +1,48 @@
+#!/usr/bin/python3
+"""updates.py SECONDS: sysbench's updates of an index never fill a small memory, nor do they beside an idle transaction.
+
+32 threads on a pool with two replicas and 256 MB, half of the time each way. No statement may fail, and the storage daemons hold
+hardly more at the end than in the middle. The last line is "N passed, N failed".
+"""
+import os
+import re
+import sys
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from stalls import Cases, Cluster, connect, expect  # noqa: E402
+from live import output_of  # noqa: E402
+
+GROWTH_MAX = 1.1
+
+
+def resident_kib(cluster):
+    with open(f"/proc/{cluster.pid('store1')}/status", encoding="latin1") as status:
+        return int(re.search(r"VmRSS:\s*(\d+)", status.read())[1])
+
+
+def stays_flat(statements, seconds):
+    with Cluster("--replicas", "2", "--memory", "256M") as cluster:
+        sysbench = ["sysbench", "oltp_update_index", "--mysql-host=127.0.0.1", f"--mysql-port={cluster.port}", "--mysql-user=root",
+                    "--mysql-db=s", "--table-size=50000", "--threads=32", f"--time={seconds // 2}"]
+        cluster.mysql("CREATE DATABASE s")
+        output_of([*sysbench, "prepare"])
+        idle, sizes, count = connect(cluster.port).cursor(), [], 0
+        for statement in statements:
+            idle.execute(statement)
+        for _ in range(2):
+            count += int(re.search(r"transactions:\s*(\d+)", output_of([*sysbench, "run"], timeout=seconds + 60))[1])
+            sizes.append(resident_kib(cluster))
+        print(f"     {count} updates; a storage daemon has {sizes[0]} KiB, then {sizes[1]}", flush=True)
+        expect(sizes[1] <= sizes[0] * GROWTH_MAX, "it grows")
+
+
+def main():
+    seconds = max(int(sys.argv[1]) // 2 if len(sys.argv) > 1 else 0, 60)
+    cases = Cases()
+    cases.run("updates alone", stays_flat, (), seconds)
+    cases.run("beside an idle transaction", stays_flat, ("BEGIN", "SELECT COUNT(*) FROM sbtest1"), seconds)
+    cases.end()
+
+
+if __name__ == "__main__":
+    main()
