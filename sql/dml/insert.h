@@ -23,10 +23,10 @@ struct insertion {
     uint64_t draw_next;             /* rows to draw for, when their number is not known */
     uint64_t raise_to;              /* largest explicit value of the batch */
     uint64_t first_generated, last_counter;
-    uint64_t explicit_max;      /* that a row named */
-    bool has_explicit;          /* a row names its value itself */
-    uint32_t redraw_count;      /* DML-INSERT-7 */
-    struct arena *settle_arena; /* DML-SETTLE-5; NULL: there was no duplicate yet */
+    uint64_t explicit_max; /* that a row named */
+    bool has_explicit;     /* a row names its value itself */
+    uint32_t redraw_count; /* DML-INSERT-7 */
+    struct aside settling; /* DML-SETTLE-5 */
     /* counts of settled duplicates */
     uint64_t replaced, deleted, updated, touched;
 };

@@ -47,7 +47,8 @@ struct modification {
     uint64_t matched, changed;
     enum dml_null on_null;
     enum keeping keeping;
-    struct partitions parts; /* DML-MODIFY-6 */
+    struct slot_image source; /* of a join's row */
+    struct partitions parts;  /* DML-MODIFY-6 */
 };
 
 /* ---- one row ---- */
@@ -318,13 +319,17 @@ static enum status after_target(struct modification *modification, uint32_t targ
     UNREACHABLE();
 }
 
+/* Assignments write into the slots, where a join has its outer row for the next match. */
 static enum status modify_row(struct modification *modification) {
     const struct plan_modify *plan = modification->plan;
+    if (modification->met != NULL)
+        slot_image_take(&modification->source, modification->execution->slots);
     for (uint32_t i = 0; i < plan->bound->target_count; i++) {
         enum status status = modify_target(modification, i);
         if (status == STATUS_OK) status = after_target(modification, i);
         if (status != STATUS_OK) return status;
     }
+    slot_image_restore(&modification->source, modification->execution->slots);
     return STATUS_OK;
 }
 
@@ -355,10 +360,11 @@ static enum status target_open(struct modification *modification, uint32_t targe
     return status;
 }
 
-static void met_open(struct modification *modification) {
+static void join_open(struct modification *modification) {
     static const uint16_t of_bytes = COLLATION_BINARY;
     struct execution *execution = modification->execution;
     uint32_t count = modification->plan->bound->target_count;
+    slot_image_open(&modification->source, execution->arena, modification->plan->source);
     modification->met = arena_array(execution->arena, struct value_table, count);
     for (uint32_t i = 0; i < count; i++)
         value_table_open(&modification->met[i], exec_arena_open(execution), &of_bytes, 1,
@@ -381,7 +387,7 @@ static enum status targets_open(struct modification *modification) {
         status = target_open(modification, i);
     }
     modification->values = arena_array(execution->arena, struct value, width);
-    if (bound->source->table_count > 1) met_open(modification);
+    if (bound->source->table_count > 1) join_open(modification);
     return status;
 }
 

@@ -183,16 +183,12 @@ static enum status update(struct insertion *insertion, const struct row_write *w
 enum status insertion_settle(struct dml_batch *batch, uint32_t at, uint32_t index) {
     struct insertion *insertion = batch->context;
     const struct row_write *write = &batch->writes[at];
-    struct eval_context *eval = insertion->execution->eval;
-    struct arena *outer = eval->arena;
-    if (insertion->settle_arena == NULL)
-        insertion->settle_arena = exec_arena_open(insertion->execution);
-    arena_reset(insertion->settle_arena); /* DML-SETTLE-5 */
-    eval->arena = insertion->settle_arena;
+    exec_aside_clear(insertion->execution, &insertion->settling); /* DML-SETTLE-5 */
+    exec_aside_enter(insertion->execution, &insertion->settling);
     enum status status = insertion->plan->is_replace ? replace(insertion, write, index)
                                                      : update(insertion, write, index);
     if (status == STATUS_OK) status = exec_pause(insertion->execution);
-    eval->arena = outer;
+    exec_aside_leave(insertion->execution, &insertion->settling);
     return status;
 }
 

@@ -31,7 +31,7 @@ struct applied {
 struct apply_stage {
     struct stage stage;
     struct applied *items;
-    struct arena *temporaries; /* APPLY-1 */
+    struct aside temporaries;  /* APPLY-1 */
     struct gatherer *gatherer; /* or NULL */
     bool has_begun;            /* those that run first have run */
 };
@@ -119,9 +119,10 @@ static enum status run(struct execution *execution, const struct bound_subquery 
 
 enum status exec_subquery(struct execution *execution, const struct bound_subquery *subquery,
                           struct stage *root) {
-    execution->hold_count++;
+    struct holds *held = NULL;
+    exec_hold(execution, &held);
     enum status status = run(execution, subquery, root, execution->arena);
-    execution->hold_count--;
+    exec_let_go(&held);
     return status;
 }
 
@@ -149,23 +150,9 @@ static bool is_current(const struct applied *applied, const struct bound_subquer
 }
 
 /* APPLY-1 */
-struct held {
-    struct arena *arena;
-    uint32_t hold_count;
-};
-
-static struct held subquery_begin(struct apply_stage *self, struct execution *execution) {
-    struct held held = {execution->eval->arena, execution->hold_count};
-    if (self->temporaries == NULL) self->temporaries = exec_arena_open(execution);
-    arena_reset(self->temporaries);
-    execution->eval->arena = self->temporaries;
-    execution->hold_count = 0;
-    return held;
-}
-
-static void subquery_end(struct execution *execution, const struct held *held) {
-    execution->eval->arena = held->arena;
-    execution->hold_count = held->hold_count;
+static void subquery_begin(struct apply_stage *self, struct execution *execution) {
+    exec_aside_clear(execution, &self->temporaries);
+    exec_aside_enter(execution, &self->temporaries);
 }
 
 static enum status root_begin(struct execution *execution, const struct plan_apply *plan,
@@ -178,7 +165,7 @@ static enum status root_begin(struct execution *execution, const struct plan_app
 static enum status apply_run(struct apply_stage *self, struct execution *execution,
                              const struct plan_apply *plan, struct applied *applied) {
     const struct bound_subquery *subquery = plan->subquery;
-    struct held held = subquery_begin(self, execution);
+    subquery_begin(self, execution);
     enum status status = root_begin(execution, plan, applied);
     if (status == STATUS_OK && is_kept(subquery)) {
         status = member_set_make(execution, subquery, applied->root, &applied->members);
@@ -194,7 +181,7 @@ static enum status apply_run(struct apply_stage *self, struct execution *executi
     applied->is_known = status == STATUS_OK;
     for (uint32_t i = 0; i < width_of(subquery); i++)
         applied->result[i] = execution->slots[subquery->slot + i];
-    subquery_end(execution, &held);
+    exec_aside_leave(execution, &self->temporaries);
     return status;
 }
 

@@ -12,35 +12,26 @@
 
 struct each_stage {
     struct stage stage;
-    struct arena *temporaries; /* of the inner side, so that its rows may be forgotten */
-    bool has_outer, has_matched;
+    struct aside temporaries; /* of the inner side, so that its rows may be forgotten */
+    struct holds *outer;      /* NULL: no outer row is at hand */
+    bool has_matched;
 };
-
-static void let_outer_go(struct each_stage *self, struct execution *execution) {
-    if (self->has_outer) execution->hold_count--;
-    self->has_outer = false;
-}
 
 static enum status next_outer(struct each_stage *self, struct execution *execution) {
     struct stage *inner = self->stage.inner;
     enum status status = stage_step(self->stage.input, execution);
     if (status != STATUS_OK) return status;
-    self->has_outer = true;
     self->has_matched = false;
-    execution->hold_count++;
+    exec_hold(execution, &self->outer);
     inner->rewind(inner, execution);
-    arena_reset(self->temporaries);
+    exec_aside_clear(execution, &self->temporaries);
     return STATUS_OK;
 }
 
 static enum status inner_step(struct each_stage *self, struct execution *execution) {
-    struct arena *arena = execution->eval->arena;
-    uint32_t hold_count = execution->hold_count;
-    execution->eval->arena = self->temporaries;
-    execution->hold_count = 0;
+    exec_aside_enter(execution, &self->temporaries);
     enum status status = stage_step(self->stage.inner, execution);
-    execution->eval->arena = arena;
-    execution->hold_count = hold_count;
+    exec_aside_leave(execution, &self->temporaries);
     return status;
 }
 
@@ -65,10 +56,10 @@ static enum status next_match(struct each_stage *self, struct execution *executi
 static enum status each_next(struct stage *stage, struct execution *execution) {
     struct each_stage *self = (struct each_stage *)stage;
     for (;;) {
-        enum status status = self->has_outer ? STATUS_OK : next_outer(self, execution);
+        enum status status = self->outer != NULL ? STATUS_OK : next_outer(self, execution);
         if (status == STATUS_OK) status = next_match(self, execution);
-        if (status != STATUS_END || !self->has_outer) return status;
-        let_outer_go(self, execution);
+        if (status != STATUS_END || self->outer == NULL) return status;
+        exec_let_go(&self->outer);
         if (!self->has_matched && exec_join_gives_alone(stage->node->join)) {
             exec_null_slots(execution, stage->node->inner);
             return STATUS_OK;
@@ -79,7 +70,7 @@ static enum status each_next(struct stage *stage, struct execution *execution) {
 }
 
 static void each_rewind(struct stage *stage, struct execution *execution) {
-    let_outer_go((struct each_stage *)stage, execution);
+    exec_let_go(&((struct each_stage *)stage)->outer);
     stage->input->rewind(stage->input, execution);
     stage->inner->rewind(stage->inner, execution);
 }
@@ -89,6 +80,5 @@ struct stage *exec_each_open(struct execution *execution, const struct plan_node
     struct each_stage *self = arena_new(execution->arena, struct each_stage);
     self->stage.next = each_next;
     self->stage.rewind = each_rewind;
-    self->temporaries = exec_arena_open(execution);
     return &self->stage;
 }

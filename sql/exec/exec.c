@@ -158,6 +158,37 @@ struct arena *exec_arena_open(struct execution *execution) {
     return &own->arena;
 }
 
+void exec_forget_slow(struct execution *execution) {
+    struct arena *arena = execution->eval->arena;
+    size_t before = arena->used_bytes;
+    if (execution->holds->count > 0)
+        arena_release(arena, &execution->holds->floor);
+    else
+        arena_reset(arena);
+    /* A row that made something large took as long as many others: see exec_pause. */
+    execution->since_pause += (uint32_t)((before - arena->used_bytes) / (8 * ARENA_CHUNK_BYTES));
+    execution->forgotten_at = arena->at;
+    execution->forgotten_bytes = arena->used_bytes;
+}
+
+void exec_aside_clear(struct execution *execution, struct aside *aside) {
+    if (aside->arena == NULL) aside->arena = exec_arena_open(execution);
+    arena_reset(aside->arena);
+    aside->holds.floor = arena_mark(aside->arena); /* who was left early lets go when it rewinds */
+}
+
+void exec_aside_enter(struct execution *execution, struct aside *aside) {
+    aside->outer_arena = execution->eval->arena;
+    aside->outer_holds = execution->holds;
+    execution->eval->arena = aside->arena;
+    execution->holds = &aside->holds;
+}
+
+void exec_aside_leave(struct execution *execution, const struct aside *aside) {
+    execution->eval->arena = aside->outer_arena;
+    execution->holds = aside->outer_holds;
+}
+
 void exec_abandon(struct exec_context *context) {
     for (struct exec_arena *own = context->arenas; own != NULL; own = own->next) {
         arena_close(&own->arena);
@@ -272,6 +303,7 @@ enum status execution_open(struct execution *execution, struct exec_context *con
                                     .eval = context->eval,
                                     .arena = context->arena,
                                     .eval_arena = context->eval->arena,
+                                    .holds = &execution->own_holds,
                                     .paused_us = context->waiter->now_us,
                                     .found_rows = UINT64_MAX};
     execution->slots =

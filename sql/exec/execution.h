@@ -10,6 +10,13 @@
 /* An operator of a plan in one execution. */
 struct stage;
 
+/* Rows that stay in the slots while others pass, as the outer one of a join does, and may have
+ * values in an arena of temporaries. See exec_forget. */
+struct holds {
+    uint32_t count;
+    struct arena_mark floor; /* where the arena stood at the newest */
+};
+
 /* One run of one plan, or of one subquery's plan inside it. */
 struct execution {
     struct exec_context *context;
@@ -21,10 +28,11 @@ struct execution {
     /* By plan_node.number: rows that a scan finds here instead of asking (exec/gather.c). NULL:
      * none does. */
     const struct scan_batch **gathered;
-    uint64_t paused_us;   /* when the fiber was last resumed */
-    uint32_t hold_count;  /* see exec_forget */
-    uint32_t since_pause; /* rows since exec_pause looked */
-    uint64_t found_rows;  /* of SQL_CALC_FOUND_ROWS; UINT64_MAX: not counted */
+    uint64_t paused_us;     /* when the fiber was last resumed */
+    struct holds *holds;    /* of eval->arena */
+    struct holds own_holds; /* of the one that the execution began with */
+    uint32_t since_pause;   /* rows since exec_pause looked */
+    uint64_t found_rows;    /* of SQL_CALC_FOUND_ROWS; UINT64_MAX: not counted */
     /* Where the arena of temporaries stood when it was reset last: most rows leave none. */
     const uint8_t *forgotten_at;
     size_t forgotten_bytes;
@@ -124,20 +132,37 @@ MUST_USE enum status exec_skip_find(struct execution *execution, const struct pl
 /* A row of the scan's output layout into the slots. */
 void exec_load_row(struct execution *execution, const struct plan_scan *plan, struct slice row);
 
+void exec_forget_slow(struct execution *execution);
 /* Temporaries of a row that has been dealt with are not needed any more: called by whoever takes
- * rows from an operator, at each row. Does nothing while a row further out is still in the
- * slots. */
+ * rows from an operator, at each row. Those of a row that is held stay. */
 static inline void exec_forget(struct execution *execution) {
     struct arena *arena = execution->eval->arena;
     bool is_unused =
         arena->at == execution->forgotten_at && arena->used_bytes == execution->forgotten_bytes;
-    if (is_unused || execution->hold_count > 0 || arena == execution->arena) return;
-    /* A row that made something large took as long as many others: see exec_pause. */
-    execution->since_pause += (uint32_t)(arena->used_bytes / (8 * ARENA_CHUNK_BYTES));
-    arena_reset(arena);
-    execution->forgotten_at = arena->at;
-    execution->forgotten_bytes = arena->used_bytes;
+    if (!is_unused && arena != execution->arena) exec_forget_slow(execution);
 }
+/* The row in the slots stays until exec_let_go. *held_io is the holder's; NULL: it holds none. */
+static inline void exec_hold(struct execution *execution, struct holds **held_io) {
+    if (*held_io != NULL) return;
+    *held_io = execution->holds;
+    execution->holds->count++;
+    execution->holds->floor = arena_mark(execution->eval->arena);
+}
+static inline void exec_let_go(struct holds **held_io) {
+    if (*held_io != NULL) (*held_io)->count--;
+    *held_io = NULL;
+}
+
+/* Temporaries of their own, for what runs many rows while one of the statement stays. Zeroed memory
+ * is one. */
+struct aside {
+    struct arena *arena, *outer_arena;
+    struct holds holds, *outer_holds;
+};
+/* Forgets all that it has; before its first use, too. */
+void exec_aside_clear(struct execution *execution, struct aside *aside);
+void exec_aside_enter(struct execution *execution, struct aside *aside);
+void exec_aside_leave(struct execution *execution, const struct aside *aside);
 
 /* An arena that dies with the execution and may be reset before: for what is kept for a batch of
  * rows. */

@@ -27,7 +27,8 @@ struct kept_join_stage {
     struct block_join *block; /* EXEC-JOIN-3; or NULL */
     struct value *values;     /* of the row at hand */
     uint32_t match;           /* next one to try */
-    bool is_read, has_outer, has_matched;
+    struct holds *outer;      /* NULL: no outer row is at hand */
+    bool is_read, has_matched;
 };
 
 enum status exec_join_keys(struct execution *execution, struct expr **exprs, uint32_t count,
@@ -125,18 +126,12 @@ static enum status read_inner(struct kept_join_stage *self, struct execution *ex
     return status;
 }
 
-static void let_outer_go(struct kept_join_stage *self, struct execution *execution) {
-    if (self->has_outer) execution->hold_count--;
-    self->has_outer = false;
-}
-
 static enum status next_outer(struct kept_join_stage *self, struct execution *execution) {
     const struct plan_join *join = self->stage.node->join;
     enum status status = stage_step(self->stage.input, execution);
     if (status != STATUS_OK) return status;
-    self->has_outer = true;
     self->has_matched = false;
-    execution->hold_count++;
+    exec_hold(execution, &self->outer);
     self->match = 0;
     if (self->key_count == 0) return STATUS_OK;
     bool is_whole;
@@ -184,13 +179,13 @@ static enum status kept_join_next(struct stage *stage, struct execution *executi
     }
     if (self->block != NULL) return block_join_next(self->block, execution, stage->input);
     for (;;) {
-        if (!self->has_outer) {
+        if (self->outer == NULL) {
             enum status status = next_outer(self, execution);
             if (status != STATUS_OK) return status;
         }
         enum status status = next_match(self, execution);
         if (status != STATUS_END) return status;
-        let_outer_go(self, execution);
+        exec_let_go(&self->outer);
         if (!self->has_matched && exec_join_gives_alone(stage->node->join)) { /* EXEC-JOIN-2 */
             exec_null_slots(execution, stage->node->inner);
             return STATUS_OK;
@@ -202,7 +197,7 @@ static enum status kept_join_next(struct stage *stage, struct execution *executi
 
 static void kept_join_rewind(struct stage *stage, struct execution *execution) {
     struct kept_join_stage *self = (struct kept_join_stage *)stage;
-    let_outer_go(self, execution);
+    exec_let_go(&self->outer);
     if (self->block != NULL) block_join_close(self->block, execution);
     self->block = NULL;
     inner_forget(self);

@@ -46,7 +46,8 @@ struct lookup_stage {
     uint32_t unmatched_at;   /* LOOKUP-2 */
     uint64_t outer_count;    /* of all batches */
     struct ordered *ordered; /* LOOKUP-4; NULL: as inner rows come */
-    bool has_batch, has_ahead, is_held;
+    bool has_batch, has_ahead;
+    struct holds *held; /* the inner row, while it has pairs left */
 };
 
 /* ---- a batch of outer rows ---- */
@@ -143,16 +144,6 @@ static enum status start_batch(struct lookup_stage *self, struct execution *exec
                                                                   : STATUS_OK;
 }
 
-/* While an inner row has pairs left its values must stay: exec_forget is held off. */
-static void hold(struct lookup_stage *self, struct execution *execution) {
-    if (!self->is_held) execution->hold_count++;
-    self->is_held = true;
-}
-static void let_go(struct lookup_stage *self, struct execution *execution) {
-    if (self->is_held) execution->hold_count--;
-    self->is_held = false;
-}
-
 /* ---- pairs ---- */
 
 /* The next inner row into the slots. END: the batch has no more. */
@@ -195,10 +186,10 @@ static enum status next_pair(struct lookup_stage *self, struct execution *execut
             if (!passes) continue;
             self->has_matched[outer] = true;
             if (join->kind == JOIN_ANTI) continue;
-            if (self->pair_at < self->pair_end) hold(self, execution);
+            if (self->pair_at < self->pair_end) exec_hold(execution, &self->held);
             return STATUS_OK;
         }
-        let_go(self, execution);
+        exec_let_go(&self->held);
         enum status status = next_inner(self, execution);
         if (status != STATUS_OK) return status;
     }
@@ -290,7 +281,7 @@ static void lookup_close(struct stage *stage, struct execution *execution) {
 static void lookup_rewind(struct stage *stage, struct execution *execution) {
     struct lookup_stage *self = (struct lookup_stage *)stage;
     lookup_close(stage, execution);
-    let_go(self, execution);
+    exec_let_go(&self->held);
     asking_rewind(&self->batch.asking);
     self->has_batch = self->has_ahead = false;
     stage->input->rewind(stage->input, execution);

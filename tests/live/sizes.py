@@ -147,6 +147,7 @@ def large_changes(c):
     answers(c, "CREATE TABLE t (id INT PRIMARY KEY, u INT UNIQUE, up INT, b MEDIUMBLOB,"
                " FOREIGN KEY (up) REFERENCES t (id)); CREATE TABLE k (id INT PRIMARY KEY);"
                f"INSERT INTO k SELECT n FROM {numbers(3)}; INSERT INTO t SELECT id, id, 0, REPEAT('x', 140000) FROM k", "")
+    answers(c, "SELECT LENGTH(MAX(CONCAT(t.b, t.b, t.b, k.id))) FROM t STRAIGHT_JOIN k ON k.id + 0 >= t.id WHERE t.id = 0", "420003")
     answers(c, "UPDATE t SET b = CONCAT(SUBSTR(b, 2), 'y'); SELECT ROW_COUNT()", "1000")
     answers(c, "UPDATE t JOIN k USING (id) SET up = id; SELECT ROW_COUNT()", "999")
     answers(c, "INSERT INTO t (id) SELECT id FROM k ON DUPLICATE KEY UPDATE u = -1 - u; SELECT ROW_COUNT()", "2000")
