@@ -10,7 +10,7 @@
  *   (CHECKER-6) Versions that are superseded never fill half of the memory for long (CORE V1),
  *       whoever idles or never reads. For a moment they may: one UPDATE of all rows does it, or
  *       writers while a new system shard has not heard from all SQL daemons yet. Nobody can know
- *       what may go while he does not hear the system shard, or it does not hear a SQL daemon.
+ *       what may go while he does not hear the system shard, or it and a SQL daemon are cut off.
  * But for the work and the memory of a step it sees effects alone, so it holds for any way to keep
  * these rules.
  */

@@ -266,12 +266,16 @@ static void node_name(struct town_node *node, struct town *town, const char *kin
     snprintf(node->name, sizeof node->name, "%s%u", kind, index + 1);
 }
 
-/* Whether news of live snapshots can reach the node: from the SQL daemons over the system shard. */
+/* Whether news of live snapshots can reach the node: from the SQL daemons over the system shard. A
+ * daemon that gets no answers does not know which it was given (seed 5469 of the wide world). */
 static bool town_hears_horizon(const struct town *town, uint16_t node) {
     uint16_t system_node = town->checker.system_node;
     if (system_node == 0 || !sim_is_heard(town->sim, system_node, node)) return false;
-    for (uint32_t i = 0; i < town->options.front_count; i++)
-        if (!sim_is_heard(town->sim, town->fronts[i].node, system_node)) return false;
+    for (uint32_t i = 0; i < town->options.front_count; i++) {
+        uint16_t front = town->fronts[i].node;
+        if (!sim_is_heard(town->sim, front, system_node)) return false;
+        if (!sim_is_heard(town->sim, system_node, front)) return false;
+    }
     return true;
 }
 
