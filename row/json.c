@@ -46,7 +46,10 @@ static bool next_is(const struct json_parser *p, uint8_t byte) {
 }
 
 static void skip_space(struct json_parser *p) {
-    while (p->at < p->end && (*p->at == ' ' || (*p->at >= '\t' && *p->at <= '\r'))) p->at++;
+    while (p->at < p->end && (*p->at == ' ' || (*p->at >= '\t' && *p->at <= '\r'))) {
+        bool is_due = (size_t)(++p->at - p->start) % PIECE_BYTES == 0;
+        if (is_due && p->reading->waiter != NULL) waiter_pass(p->reading->waiter);
+    }
 }
 
 /* ---- strings ---- */
@@ -153,9 +156,12 @@ static enum status read_string(struct json_parser *p, struct slice *out) {
 
 /* ---- numbers and words ---- */
 
+/* Not all of them when they are too many for a number. */
 static size_t skip_digits(struct json_parser *p) {
     const uint8_t *start = p->at;
-    while (p->at < p->end && *p->at >= '0' && *p->at <= '9') p->at++;
+    const uint8_t *limit =
+        start + MIN((size_t)(p->end - start), (size_t)TEXT_PARSED_DOUBLE_BYTES_MAX + 1);
+    while (p->at < limit && *p->at >= '0' && *p->at <= '9') p->at++;
     return (size_t)(p->at - start);
 }
 

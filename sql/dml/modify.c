@@ -16,8 +16,8 @@
  *       row that the first wrote.
  *   (DML-MODIFY-4) A row whose bytes stay the same is matched, not changed, and not written.
  *   (DML-MODIFY-6) Nothing of a row stays in memory behind its batch. Writes that wait for the end
- *       go to a file, but for those that the statement comes back to (KEEP_IN_MEMORY). When the keys
- *       of a join's only target fill the memory, rows with other keys wait in files, too
+ *       go to a file, but for those that the statement comes back to (KEEP_IN_MEMORY). When the
+ *       keys of a join's only target fill the memory, rows with other keys wait in files, too
  *       (exec/partition.c).
  */
 #include "row/convert.h"
