@@ -3,7 +3,8 @@
  *
  * A schema change is asked for by meta, enters through the log (V3) and is answered once it is
  * confirmed; a backfill when this replica has finished its own. Meta asks again after a fail-over:
- * what is in force already is answered OK.
+ * what is in force already is answered OK. SCHEMA_AWAIT changes nothing and keeps nobody out: it
+ * asks whether the writers of a table that were there at some moment have left.
  *
  * Old versions that live snapshots need stay as long as there is memory. When it is short the
  * oldest snapshot ends on this replica: its history begins behind it (V1), what only it needed
@@ -29,6 +30,8 @@ struct schema_wait {
 struct service {
     struct pool schema_waits; /* requests of meta that wait for their record, or a backfill */
     struct list schema_waiting;
+    uint32_t awaited_version; /* of the last SCHEMA_AWAIT in this term; 0: there was none */
+    uint16_t awaited_round;
 };
 
 void shard_service_open(struct shard *shard) {
@@ -60,9 +63,23 @@ static void schema_answer(struct shard *shard, const struct message_header *head
     answer->done.status = (uint8_t)status;
 }
 
+/* A round that begins again, for a late request or on another primary, only waits for more. */
+static enum status schema_await(struct shard *shard, const struct put_schema *schema) {
+    struct service *service = shard->service;
+    if (service->awaited_version != schema->version || service->awaited_round != schema->index_id)
+        participant_await(shard);
+    service->awaited_version = schema->version;
+    service->awaited_round = schema->index_id;
+    return participant_has_awaited(shard, schema->table_id) ? STATUS_BUSY : STATUS_OK;
+}
+
 void shard_on_schema(struct shard *shard, const struct message *message, struct effects *out) {
     CHECK(shard_is_primary(shard));
     const struct put_schema *schema = &message->put_schema;
+    if (schema->schema_change == SCHEMA_AWAIT) {
+        schema_answer(shard, &message->header, schema_await(shard, schema), out);
+        return;
+    }
     struct record record = {.kind = RECORD_SCHEMA,
                             .schema = {schema->schema_change, schema->table_id, schema->version,
                                        schema->index_id, schema->definition}};
@@ -100,6 +117,7 @@ void shard_on_schema_confirmed(struct shard *shard, struct log_waiter *waiter,
 }
 
 void shard_service_step_down(struct shard *shard, struct effects *out) {
+    shard->service->awaited_version = 0;
     LIST_EACH(link, &shard->service->schema_waiting) {
         struct schema_wait *wait = CONTAINER_OF(link, struct schema_wait, link);
         if (list_holds(&wait->waiter.link)) list_remove(&wait->waiter.link);

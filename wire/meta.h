@@ -16,7 +16,7 @@ enum ddl_kind {
     DDL_PUT_OBJECT = 8,     /* a named entry that shards do not see: view, database option, ... */
     DDL_DROP_OBJECT = 9,
     /* with the nonce of an ALTER that was answered BUSY: its new unique indexes have an entry of
-     * every row now */
+     * every row now, or every row meets its unproven constraints */
     DDL_FILLED = 10,
     /* they cannot: two rows have the same key, or the fill failed; or the requester of any change
      * gives up: what has begun goes back, if it can */
@@ -58,6 +58,9 @@ enum schema_change {
     SCHEMA_REPLACE = 5,  /* as CREATE, and another table goes for it: never FULL, BUSY at most */
     SCHEMA_REVERT =
         6, /* ALTER to the definition of before, which nobody has left: waits for none */
+    /* No change, and not in the log: BUSY while a transaction has written to the table that was
+     * open when the shard first heard of this `version` and round (`index_id`). */
+    SCHEMA_AWAIT = 7,
 };
 #define SCHEMA_FIELDS(F)                                                                           \
     F(u8, schema_change) F(u32, table_id) F(u32, version) F(u16, index_id) F(bytes, definition)

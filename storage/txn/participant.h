@@ -94,6 +94,7 @@ struct transaction {
     struct slice branch;   /* PREPARED: the name of the branch that it is; in its arena. Or empty */
     uint8_t branch_state;  /* enum branch_state */
     bool is_daemon_gone;   /* closed connection or ended incarnation (X4) */
+    bool is_awaited;       /* it was open when the last round of SCHEMA_AWAIT began */
     struct orphan *orphan; /* the coordinator's work on it */
     struct arena transaction_arena;
 };
@@ -181,6 +182,10 @@ void participant_on_daemon_gone(struct shard *shard, uint32_t incarnation, struc
 bool participant_take_daemon_over(struct shard *shard);
 /* Whether a transaction of that daemon is open here. */
 bool participant_has_daemon(const struct shard *shard, uint32_t incarnation);
+/* SCHEMA_AWAIT: those that are open now are awaited; whether one of them has written to the table
+ * and is still there. */
+void participant_await(struct shard *shard);
+bool participant_has_awaited(const struct shard *shard, uint32_t table_id);
 /* A replica whose rows are given up: forgets its prepared ones. */
 void participant_forget(struct shard *shard);
 /* This replica stops being primary: unconfirmed work goes, prepared ones stay as records. */

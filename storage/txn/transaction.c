@@ -146,12 +146,31 @@ void txn_free(struct shard *shard, struct transaction *txn) {
     pool_give(&participants->pool, txn);
 }
 
+static bool txn_has_table(const struct transaction *txn, uint32_t table_id) {
+    for (uint32_t i = 0; i < txn->table_count; i++)
+        if (txn->tables[i] == table_id) return true;
+    return false;
+}
+
 void txn_note_table(struct transaction *txn, struct table *table) {
     CHECK(txn->table_count <= txn->table_capacity);
-    for (uint32_t i = 0; i < txn->table_count; i++)
-        if (txn->tables[i] == table->table_id) return;
+    if (txn_has_table(txn, table->table_id)) return;
     txn->tables = array_grow(&txn->transaction_arena, txn->tables, txn->table_count,
                              &txn->table_capacity, sizeof *txn->tables);
     txn->tables[txn->table_count++] = table->table_id;
     table->use_count++;
+}
+
+void participant_await(struct shard *shard) {
+    LIST_EACH(link, &shard->participants->transactions) {
+        CONTAINER_OF(link, struct transaction, link)->is_awaited = true;
+    }
+}
+
+bool participant_has_awaited(const struct shard *shard, uint32_t table_id) {
+    LIST_EACH(link, &shard->participants->transactions) {
+        const struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
+        if (txn->is_awaited && txn_has_table(txn, table_id)) return true;
+    }
+    return false;
 }
