@@ -146,7 +146,8 @@ void local_table_rename(struct locals *locals, const struct table *table, struct
 const struct table *local_table_find(const struct locals *locals, struct slice database,
                                      struct slice name);
 
-/* A REBUILD_TABLE or EXCHANGE_PARTITION under way: its new table waits for rows. */
+/* A REBUILD_TABLE or EXCHANGE_PARTITION under way: its new table waits for rows. Or an ALTER_TABLE
+ * with unproven constraints: the table's own rows wait for a look. */
 struct ddl_copying {
     uint64_t nonce;
     uint32_t copy_id; /* of the new table; it is in the newest dictionary, hidden */
@@ -175,7 +176,7 @@ struct ddl_change {
     uint32_t partitioned_id;                   /* EXCHANGE_PARTITION: with that table's */
     uint16_t partition;                        /* partition at this place */
     uint32_t based_on;                         /* schema version that was looked at */
-    struct ddl_copying *copying;               /* REBUILD, EXCHANGE: filled in with BUSY */
+    struct ddl_copying *copying;               /* filled in with BUSY; or NULL */
     struct schema *held; /* released once the change is sent: no change passes a version that
                             somebody holds (V3). NULL: the caller holds none */
 };
@@ -185,8 +186,8 @@ struct ddl_change {
  * have changed, retry. */
 MUST_USE enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
                                  const struct ddl_change *change);
-/* After cluster_ddl returned BUSY: the rows are in the new table (OK), or could not be copied
- * (anything else: the change is taken back). Returns as cluster_ddl does; a failed copy's own
+/* After cluster_ddl returned BUSY: the rows are in the new table or meet the constraints (OK), or
+ * not (anything else: the change is taken back). Returns as cluster_ddl does; a failed copy's own
  * status is the caller's to tell. */
 MUST_USE enum status cluster_ddl_copied(struct cluster *cluster, struct waiter *waiter,
                                         const struct ddl_copying *copying, enum status outcome);

@@ -132,8 +132,9 @@ struct job {
     uint32_t table_id, old_table_id; /* TRUNCATE, REBUILD: the one that goes */
     uint32_t version;                /* of `current` */
     uint32_t next_index_id;
-    struct slice current; /* definition that is entering, or has entered, the shards */
-    struct slice target;  /* that it shall come to */
+    uint32_t first_index_id; /* ALTER: the indexes that it adds have this id or a later one */
+    struct slice current;    /* definition that is entering, or has entered, the shards */
+    struct slice target;     /* that it shall come to */
     /* A REBUILD that is an exchange: what the other table shall come to (else empty), and the place
      * of its partition. */
     struct slice partitioned;
@@ -146,7 +147,8 @@ struct changes {
     struct arena job_arena;
     struct job job;
     struct message_header job_request; /* whom to answer; request_id 0: nobody has asked yet */
-    bool is_backfilled;                /* DRAIN: in the shards */
+    bool is_backfilled;                /* DRAIN: the shards have done their part */
+    bool needs_proof;                  /* of the requester: that the rows meet new constraints */
     bool is_fill_asked;
     uint8_t fill_answer;  /* 0: none yet; DDL_FILLED, DDL_UNFILLABLE */
     enum status given_up; /* CANCELLED: by the requester (JOB-4) */
@@ -199,6 +201,8 @@ bool references_follow(struct table_definition *child, const struct table_defini
                        const struct table_definition *after, struct arena *arena);
 void references_rename(struct decision *decision, const struct table_definition *before,
                        const struct table_definition *after);
+/* Has a table that refers to the request's one changed since the requester looked? */
+bool references_are_newer(const struct decision *decision, const struct ddl *ddl);
 uint32_t job_map_of(const struct table_definition *definition);
 struct job job_open(const struct message *request);
 struct slice job_encode(const struct job *job, struct arena *arena);
@@ -215,6 +219,22 @@ MUST_USE enum status job_given_up(const struct controller *controller);
 uint64_t job_late_at(const struct changes *changes);
 /* The requester lives. */
 bool job_is_wanted(const struct controller *controller, const struct job *job);
+
+/* ---- constraints that an ALTER adds to rows that are there (constraint.c) ---- */
+
+/* `next` has the target's constraints and the indexes of the step behind `now`: the constraints get
+ * their states of that step. Whether that is a change. */
+bool constraints_step(struct table_definition *next, const struct table_definition *now,
+                      const struct table_definition *target, struct arena *arena);
+/* Is it a step of constraints, and of nothing else? */
+bool constraints_step_alone(const struct table_definition *before,
+                            const struct table_definition *after, struct arena *arena);
+/* Whether the transactions are over that may have written without a look at those of `current`. The
+ * job's run is used for it. */
+bool constraints_await(struct controller *controller, const struct table_definition *current,
+                       struct arena *arena);
+/* Does `now` have all indexes of the target in public? (job.c) */
+bool job_has_indexes(const struct table_definition *now, const struct table_definition *target);
 
 /* ---- the tables that shards have of a definition (stored.c) ---- */
 

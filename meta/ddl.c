@@ -255,9 +255,17 @@ static enum status ddl_drop_object(const struct ddl_run *run) {
     return STATUS_OK;
 }
 
+/* Would children have a word to say about it? */
+static bool kind_concerns_children(uint8_t kind) {
+    return kind == DDL_DROP_TABLE || kind == DDL_TRUNCATE_TABLE || kind == DDL_ALTER_TABLE ||
+           kind == DDL_REBUILD_TABLE || kind == DDL_EXCHANGE_PARTITION;
+}
+
 enum status ddl_decide(struct decision *decision, const struct message *request,
                        uint32_t *refused_out) {
     const struct ddl_run run = {decision, &decision->state->dictionary, &request->ddl, refused_out};
+    if (kind_concerns_children(run.ddl->ddl_kind) && references_are_newer(decision, run.ddl))
+        return STATUS_OLD_SCHEMA;
     switch ((enum ddl_kind)request->ddl.ddl_kind) {
     case DDL_CREATE_DATABASE: return ddl_create_database(&run);
     case DDL_DROP_DATABASE: return ddl_drop_database(&run);

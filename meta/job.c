@@ -12,13 +12,15 @@
  *          new unique index     delete-only -> write-only -(shards, requester)----> public
  *          index that goes      write-only -> (unique: delete-only) -> gone
  *          columns and options  with the first step
+ *          new constraints      with the indexes, and behind them: constraint.c
  *   REBUILD            rebuild.c: rows are copied into a new table
  *
  *   - The job is in the store before its first SCHEMA is sent, and at its next step before that
  *     step's: a new controller goes on where this one was; everything it repeats is taken as done.
  *   (JOB-1) The requester fills hidden tables of new unique indexes (it is asked by DDL_DONE with
  *       BUSY). When it says that it cannot, or dies, the target loses those indexes, and the job
- *       goes back the same way.
+ *       goes back the same way. So it is with its proof that the rows meet new constraints: these
+ *       go first, at once, and then all indexes that the job has added.
  *   (JOB-4) The requester may give up: it was killed, or has waited as long as it wants to for
  *       open transactions and running statements. Then shards that have taken the definition get
  *       the one of before again, at once (SCHEMA_REVERT), or the step is finished and the next one
@@ -29,10 +31,12 @@
  */
 #include "meta/controller_private.h"
 
+#define UNHEARD_S 30
+
 /* ---- the job as bytes ---- */
 
 struct slice job_encode(const struct job *job, struct arena *arena) {
-    size_t size = 64 + job->current.size + job->target.size + job->partitioned.size;
+    size_t size = 80 + job->current.size + job->target.size + job->partitioned.size;
     struct writer writer = writer_of(arena_alloc(arena, size), size);
     writer_u8(&writer, job->kind);
     writer_u8(&writer, job->phase);
@@ -49,6 +53,7 @@ struct slice job_encode(const struct job *job, struct arena *arena) {
     writer_slice(&writer, job->target);
     writer_u16(&writer, job->partition);
     writer_slice(&writer, job->partitioned);
+    writer_u32(&writer, job->first_index_id);
     CHECK(!writer.failed);
     return writer_written(&writer);
 }
@@ -74,6 +79,7 @@ static void job_decode(struct slice bytes, struct arena *arena, struct job *job_
         job_out->partition = reader_u16(&reader);
         job_out->partitioned = arena_copy(arena, reader_slice(&reader));
     }
+    if (reader_left(&reader) > 0) job_out->first_index_id = reader_u32(&reader);
     CHECK(!reader.failed); /* we wrote it */
 }
 
@@ -103,6 +109,14 @@ static const struct index_definition *index_by_id(const struct table_definition 
     for (uint32_t i = 1; i < definition->index_count; i++)
         if (definition->indexes[i].id == id) return &definition->indexes[i];
     return NULL;
+}
+
+bool job_has_indexes(const struct table_definition *now, const struct table_definition *target) {
+    for (uint32_t i = 1; i < target->index_count; i++) {
+        const struct index_definition *index = index_by_id(now, target->indexes[i].id);
+        if (index == NULL || index->state != INDEX_PUBLIC) return false;
+    }
+    return true;
 }
 
 /* An index of the target, given what it is now (NULL: not there). */
@@ -150,12 +164,13 @@ static bool alter_next(const struct table_definition *now, const struct table_de
     next_out->indexes = indexes;
     next_out->index_count = (uint16_t)count;
     stored_follow(next_out, target, now, arena);
-    return is_changed;
+    return constraints_step(next_out, now, target, arena) || is_changed;
 }
 
 static bool definition_is_target(const struct table_definition *definition,
                                  const struct table_definition *target) {
-    if (definition->index_count != target->index_count) return false;
+    if (definition->index_count != target->index_count || table_has_coming(definition))
+        return false;
     for (uint32_t i = 1; i < definition->index_count; i++)
         if (definition->indexes[i].state != INDEX_PUBLIC) return false;
     return true;
@@ -305,7 +320,7 @@ static enum status alter_begin(struct decision *decision, const struct message *
     if (status != STATUS_OK) return status;
     struct job job = job_open(request);
     job.table_id = table->id;
-    job.next_index_id = table->next_index_id;
+    job.next_index_id = job.first_index_id = table->next_index_id;
     job.version = decision_next_version(decision);
     job_number(decision, target, now, &job.next_index_id);
     target->schema_version = job.version;
@@ -344,9 +359,10 @@ static void job_begin_shards(struct controller *controller) {
         .before = before == NULL ? NULL : meta_table_definition(before, arena),
         .make = job->kind == DDL_TRUNCATE_TABLE ? SCHEMA_REPLACE : SCHEMA_CREATE,
         .alter = job->step == ALTER_BACK ? SCHEMA_REVERT : SCHEMA_ALTER};
-    bool is_of_partitions = change.before != NULL && change.alter == SCHEMA_ALTER &&
-                            stored_are_kept(change.before, definition, arena);
-    if (is_of_partitions) change.alter = 0; /* STORED-3 */
+    bool are_kept = change.before != NULL && change.alter == SCHEMA_ALTER &&
+                    (stored_are_kept(change.before, definition, arena) ||
+                     constraints_step_alone(change.before, definition, arena));
+    if (are_kept) change.alter = 0; /* STORED-3, CONSTRAINT-2 */
     run_begin(controller, &changes->job_run, job_map_of(definition));
     stored_enter(&changes->job_run, &change);
     if (changes->job_run.item_count == 0) controller->is_decision_wanted = true;
@@ -381,7 +397,8 @@ void job_on_decided(struct controller *controller) {
     job_decode(controller->state.dictionary.job, &scratch, &stored);
     bool is_same = stored.kind != 0 && stored.nonce == changes->job.nonce &&
                    stored.version == changes->job.version && stored.phase == changes->job.phase &&
-                   stored.step == changes->job.step && changes->job.kind != 0;
+                   stored.step == changes->job.step && stored.status == changes->job.status &&
+                   changes->job.kind != 0;
     bool is_other_job = stored.nonce != changes->job.nonce;
     arena_close(&scratch);
     if (is_same) return;
@@ -389,6 +406,10 @@ void job_on_decided(struct controller *controller) {
     job_decode(controller->state.dictionary.job, &changes->job_arena, &changes->job);
     changes->job_run.is_active = false;
     changes->is_backfilled = changes->is_fill_asked = false;
+    changes->needs_proof =
+        changes->job.kind == DDL_ALTER_TABLE &&
+        table_has_constraint(job_definition(changes->job.target, &changes->job_arena),
+                             CONSTRAINT_UNPROVEN);
     changes->fill_answer = 0;
     changes->since_us = controller->now_us;
     if (is_other_job || changes->job.status != STATUS_OK) changes->given_up = STATUS_OK;
@@ -479,20 +500,27 @@ static void job_next_step(struct controller *controller, struct decision *decisi
         job_finish(decision, &job);
         return;
     }
+    if (table_has_coming(current) && !table_has_coming(&next)) {
+        *target = table_with_coming(target, decision->arena);
+        job.target = job_definition_bytes(target, decision->arena);
+    }
     job_put(decision, &job, &next);
 }
 
-/* The target without the indexes that `now` does not have in public. */
+/* The target without the indexes that `now` does not have in public; without its constraints that
+ * are coming, and the indexes that came with them. */
 static void job_drop_coming(struct decision *decision, struct job *job,
                             const struct table_definition *now, struct table_definition *target) {
     struct index_definition *kept =
         arena_array(decision->arena, struct index_definition, target->index_count);
     uint16_t count = 0;
+    uint32_t gone_id = table_has_coming(target) ? job->first_index_id : UINT32_MAX;
     for (uint32_t i = 0; i < target->index_count; i++) {
         const struct index_definition *index = index_by_id(now, target->indexes[i].id);
-        if (i == 0 || (index != NULL && index->state == INDEX_PUBLIC))
+        if (i == 0 || (index != NULL && index->state == INDEX_PUBLIC && index->id < gone_id))
             kept[count++] = target->indexes[i];
     }
+    *target = table_without_coming(target, decision->arena);
     const struct table_definition whole = *target;
     target->indexes = kept;
     target->index_count = count;
@@ -508,24 +536,31 @@ static void job_give_up(struct controller *controller, struct decision *decision
     struct table_definition *target = job_definition(job.target, decision->arena);
     job_drop_coming(decision, &job, current, target);
     job.status = (uint8_t)status;
-    struct table_definition next;
+    struct table_definition next = table_without_coming(current, decision->arena);
     job.version = decision_next_version(decision);
     job.phase = JOB_SHARDS;
-    (void)alter_next(current, target, decision->arena, &next);
+    job.step = 0;
+    if (!table_has_coming(current)) (void)alter_next(current, target, decision->arena, &next);
     job_put(decision, &job, &next);
 }
 
 /* ---- giving up (JOB-4) ---- */
 
+/* What the requester does itself takes its time. One that a new controller does not hear of may
+ * have stopped asking while there was none. */
 uint64_t job_late_at(const struct changes *changes) {
-    bool waits = changes->job.kind != 0 && changes->job.status == STATUS_OK && changes->wait_s != 0;
-    return waits ? changes->since_us + (uint64_t)changes->wait_s * 1000000 : UINT64_MAX;
+    bool is_unheard = changes->needs_proof && changes->job_request.request_id == 0;
+    uint32_t wait_s = is_unheard ? UNHEARD_S : changes->wait_s;
+    bool waits = changes->job.kind != 0 && changes->job.status == STATUS_OK && wait_s != 0 &&
+                 !changes->is_fill_asked;
+    return waits ? changes->since_us + (uint64_t)wait_s * 1000000 : UINT64_MAX;
 }
 
 enum status job_given_up(const struct controller *controller) {
     const struct changes *changes = &controller->changes;
     if (changes->job.status != STATUS_OK) return STATUS_OK; /* it goes back already */
     if (changes->given_up != STATUS_OK) return changes->given_up;
+    if (changes->needs_proof && !job_is_wanted(controller, &changes->job)) return STATUS_ABORTED;
     return controller->now_us >= job_late_at(changes) ? STATUS_TIMEOUT : STATUS_OK;
 }
 
@@ -545,14 +580,10 @@ static void job_go_back(struct controller *controller, struct decision *decision
     job_put(decision, &job, before);
 }
 
-/* Whether indexes that are to be public are not yet. */
+/* Whether indexes or constraints that are to be public are not yet. */
 static bool job_is_coming(const struct table_definition *now,
                           const struct table_definition *target) {
-    for (uint32_t i = 1; i < target->index_count; i++) {
-        const struct index_definition *index = index_by_id(now, target->indexes[i].id);
-        if (index == NULL || index->state != INDEX_PUBLIC) return true;
-    }
-    return false;
+    return !job_has_indexes(now, target) || table_has_coming(now);
 }
 
 /* While statements still use the version before: the way back begins behind them. When only what
@@ -571,6 +602,10 @@ static bool job_drain(struct controller *controller, struct decision *decision) 
         dictionary_answer(controller, &changes->job_request, &done);
         changes->job_request.request_id = 0;
         return false;
+    }
+    if (table_has_coming(current)) { /* whoever has not heard of them need not */
+        job_give_up(controller, decision, status);
+        return true;
     }
     job_drop_coming(decision, &job, current, target);
     job.status = (uint8_t)status;
@@ -611,11 +646,32 @@ static void job_thaw(struct controller *controller, struct decision *decision) {
     job_finish(decision, &job);
 }
 
+/* Everybody keeps to the unproven constraints: the requester says whether the rows do. */
+static bool job_decide_proof(struct controller *controller, struct decision *decision) {
+    struct changes *changes = &controller->changes;
+    if (changes->fill_answer == DDL_FILLED) {
+        job_next_step(controller, decision);
+        return true;
+    }
+    enum status status = changes->job_run.failed;
+    if (status == STATUS_OK) status = job_given_up(controller);
+    if (changes->fill_answer == DDL_UNFILLABLE) status = STATUS_DUPLICATE;
+    if (status != STATUS_OK) {
+        job_give_up(controller, decision, status);
+        return true;
+    }
+    const struct table_definition *current = job_definition(changes->job.current, decision->arena);
+    changes->is_backfilled = constraints_await(controller, current, decision->arena);
+    return false;
+}
+
 /* Everybody has left the version before: fill what is new, then the next step. */
 static bool job_decide_drained(struct controller *controller, struct decision *decision) {
     struct changes *changes = &controller->changes;
     struct table_definition *current = job_definition(changes->job.current, decision->arena);
     struct table_definition *target = job_definition(changes->job.target, decision->arena);
+    if (table_has_constraint(current, CONSTRAINT_UNPROVEN))
+        return job_decide_proof(controller, decision);
     bool has_unique = has_new_index(current, target, INDEX_UNIQUE);
     bool has_ordered = has_new_index(current, target, INDEX_ORDERED);
     bool is_given_up = changes->given_up != STATUS_OK && changes->job.status == STATUS_OK;
@@ -660,7 +716,7 @@ bool job_decide(struct controller *controller, struct decision *decision) {
     return job_decide_drained(controller, decision);
 }
 
-/* The requester is asked to fill hidden tables, once for each time it asks. */
+/* The requester is asked to fill hidden tables or for its proof, once for each time it asks. */
 static void job_ask_fill(struct controller *controller) {
     struct changes *changes = &controller->changes;
     if (changes->is_fill_asked || changes->fill_answer != 0) return;
@@ -668,19 +724,22 @@ static void job_ask_fill(struct controller *controller) {
     struct table_definition *current = job_definition(changes->job.current, &changes->job_arena);
     struct table_definition *target = job_definition(changes->job.target, &changes->job_arena);
     bool is_copy = changes->job.kind == DDL_REBUILD_TABLE;
-    if (!is_copy && !has_new_index(current, target, INDEX_UNIQUE)) return;
+    bool is_proof = table_has_constraint(current, CONSTRAINT_UNPROVEN);
+    if (!is_copy && !is_proof && !has_new_index(current, target, INDEX_UNIQUE)) return;
     struct ddl_done ask = {STATUS_BUSY, changes->job.nonce, changes->job.version,
                            changes->job.table_id};
     dictionary_answer(controller, &changes->job_request, &ask);
     changes->is_fill_asked = true;
 }
 
-/* (JOB-4) What goes back needs nobody. A frozen table is thawed first: that takes no time. */
+/* (JOB-4) What goes back needs nobody. A frozen table is thawed first, and a step that enters no
+ * shard is made: that takes no time. */
 static void job_let_go(struct controller *controller) {
     struct changes *changes = &controller->changes;
     enum status status = (enum status)changes->job.status;
     if (changes->job_request.request_id == 0 || changes->job.kind != DDL_ALTER_TABLE) return;
     if (status != STATUS_CANCELLED && status != STATUS_TIMEOUT) return;
+    if (changes->job.phase == JOB_SHARDS && changes->job_run.item_count == 0) return;
     struct ddl_done done = {changes->job.status, changes->job.nonce, changes->job.version, 0};
     dictionary_answer(controller, &changes->job_request, &done);
     changes->job_request.request_id = 0;

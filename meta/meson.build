@@ -1,4 +1,5 @@
 meta_sources = files(
+    'constraint.c',
     'controller.c',
     'ddl.c',
     'decision.c',

@@ -3,16 +3,22 @@
  * They name their parent in the child's definition, so the children change with it, in the same
  * decision: there is no version of the dictionary in which one does not find the other. Shards know
  * nothing of foreign keys and keep their definitions.
+ *
+ * Whether a parent may go, be emptied or changed is the requester's to say, who looks at its
+ * children. It looks again when one of them is newer than what it saw.
  */
 #include "meta/controller_private.h"
+
+static bool reference_names(const struct reference_definition *reference, struct slice database,
+                            struct slice name) {
+    return slice_equal(reference->database, database) && slice_equal(reference->table, name);
+}
 
 /* `after` has the columns of `before` at their places. */
 static bool reference_follow(struct reference_definition *reference,
                              const struct table_definition *before,
                              const struct table_definition *after, struct arena *arena) {
-    bool is_meant = slice_equal(reference->database, before->database) &&
-                    slice_equal(reference->table, before->name);
-    if (!is_meant) return false;
+    if (!reference_names(reference, before->database, before->name)) return false;
     struct slice *columns = arena_array(arena, struct slice, reference->part_count);
     for (uint16_t i = 0; i < reference->part_count; i++) {
         int32_t place = table_find_column(before, reference->parent_columns[i]);
@@ -63,4 +69,20 @@ void references_rename(struct decision *decision, const struct table_definition 
         decision_put_table(decision, table->id, table->next_index_id,
                            job_definition_bytes(&child, decision->arena));
     }
+}
+
+bool references_are_newer(const struct decision *decision, const struct ddl *ddl) {
+    const struct meta_dictionary *dictionary = &decision->state->dictionary;
+    uint64_t cursor = 0;
+    if (ddl->based_on == 0 || ddl->based_on >= dictionary->version) return false;
+    for (const struct meta_table *table;
+         (table = map_next(&dictionary->tables, &cursor, NULL)) != NULL;) {
+        struct table_definition child;
+        if (table->version <= ddl->based_on ||
+            table_read_constraints(table->definition_bytes, decision->arena, &child) != STATUS_OK)
+            continue;
+        for (uint32_t i = 0; i < child.reference_count; i++)
+            if (reference_names(&child.references[i], ddl->database, ddl->name)) return true;
+    }
+    return false;
 }

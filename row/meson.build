@@ -18,6 +18,7 @@ row_sources = files(
     'row.c',
     'table.c',
     'table_codec.c',
+    'table_constraint.c',
     'table_stored.c',
     'temporal.c',
     'temporal_text.c',

@@ -281,6 +281,7 @@ static bool index_legal(const struct table_definition *table, uint32_t place) {
 /* A made name may be longer than others: the table has been renamed since. */
 static bool check_legal(const struct check_definition *check) {
     bool is_named = check->ordinal != 0 || name_legal(check->name);
+    if (check->is_enforced > 1 || check->state > CONSTRAINT_UNPROVEN) return false;
     return is_named && check->text.size > 0 && text_legal(check->text);
 }
 
@@ -294,6 +295,7 @@ static bool reference_legal(const struct table_definition *table,
         if (reference->columns[i] >= table->column_count) return false;
         if (!name_legal(reference->parent_columns[i])) return false;
     }
+    if (reference->state > CONSTRAINT_TRUSTED) return false;
     return reference->on_delete <= REFERENCE_SET_NULL && reference->on_update <= REFERENCE_SET_NULL;
 }
 

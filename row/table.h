@@ -116,13 +116,26 @@ static inline uint16_t index_list_column(const struct index_definition *index) {
     return index->parts[part < 0 ? 0 : part].column;
 }
 
+/* A CHECK or FOREIGN KEY that an ALTER TABLE adds to rows that are there is coming until it is
+ * public. Meanwhile it is in no list, and may be taken back. See NOTES: A constraint that comes. */
+enum constraint_state {
+    CONSTRAINT_PUBLIC = 0,
+    CONSTRAINT_UNPROVEN = 1, /* it refuses what would break it, and has no actions */
+    CONSTRAINT_UNUSED = 2,   /* a key with a new column that is NULL: who gives it a value waits */
+    CONSTRAINT_TRUSTED = 3,  /* a key under foreign_key_checks = 0: it only waits for its index */
+};
+
 /* A condition that the table's rows meet. */
 struct check_definition {
     struct slice name; /* its own, or <table>_chk_<ordinal>, whatever the table's name is */
     uint32_t ordinal;  /* 0: it has a name of its own */
     uint8_t is_enforced;
+    uint8_t state;     /* enum constraint_state; coming and not is_enforced: it was NOT ENFORCED */
     struct slice text; /* SQL text, printed from the tree */
 };
+static inline bool check_refuses(const struct check_definition *check) {
+    return check->is_enforced || check->state != CONSTRAINT_PUBLIC;
+}
 
 /* What becomes of a row whose parent goes or gets another key. */
 enum reference_action {
@@ -140,6 +153,7 @@ struct reference_definition {
     const uint16_t *columns;            /* of this table */
     const struct slice *parent_columns; /* by name, for the same reason */
     uint8_t on_delete, on_update;       /* enum reference_action */
+    uint8_t state;                      /* enum constraint_state */
 };
 
 /* How a table's rows are divided (PARTITION BY; row/partition.h says which one has a row). */
@@ -227,6 +241,15 @@ struct slice table_reference_name(struct slice table, uint32_t ordinal, struct a
 /* As they are listed: check_count of them. */
 const struct check_definition **table_checks_by_name(const struct table_definition *table,
                                                      struct arena *arena);
+
+/* Constraints that are coming (row/table_constraint.c). Is one in this state; in any? */
+bool table_has_constraint(const struct table_definition *table, enum constraint_state state);
+bool table_has_coming(const struct table_definition *table);
+/* The definition as it is without them, or when they have come; its lists are new ones then. */
+struct table_definition table_without_coming(const struct table_definition *table,
+                                             struct arena *arena);
+struct table_definition table_with_coming(const struct table_definition *table,
+                                          struct arena *arena);
 
 /* By name without regard to case; -1 when there is none. Hidden columns have no name here. */
 int32_t table_find_column(const struct table_definition *table, struct slice name);

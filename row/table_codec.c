@@ -14,6 +14,8 @@
 /* Among the flags of a partitioning: that of its subpartitions follows. Then each item has a second
  * name, and the first of a partition alone its name and values. */
 #define HAS_SUBPARTITIONS 128u
+/* A constraint's state stands above its is_enforced or on_delete, in the same number. */
+#define STATE_UNIT 16u
 
 /* --- writing --- */
 
@@ -52,7 +54,7 @@ static void put_index(struct buffer *out, const struct index_definition *index) 
 static void put_check(struct buffer *out, const struct check_definition *check) {
     put_varint(out, check->ordinal);
     put_text(out, check->ordinal == 0 ? check->name : SLICE_EMPTY);
-    put_varint(out, check->is_enforced);
+    put_varint(out, check->state * STATE_UNIT + check->is_enforced);
     put_text(out, check->text);
 }
 
@@ -61,7 +63,7 @@ static void put_reference(struct buffer *out, const struct reference_definition 
     put_text(out, reference->ordinal == 0 ? reference->name : SLICE_EMPTY);
     put_text(out, reference->database);
     put_text(out, reference->table);
-    put_varint(out, reference->on_delete);
+    put_varint(out, reference->state * STATE_UNIT + reference->on_delete);
     put_varint(out, reference->on_update);
     put_varint(out, reference->part_count);
     for (uint16_t i = 0; i < reference->part_count; i++) {
@@ -200,7 +202,9 @@ static void take_check(struct decoder *decoder, struct slice table,
     *check = (struct check_definition){.ordinal = (uint32_t)take_number(decoder, UINT32_MAX)};
     check->name = take_text(decoder);
     if (check->ordinal != 0) check->name = table_check_name(table, check->ordinal, decoder->arena);
-    check->is_enforced = (uint8_t)take_number(decoder, 1);
+    uint64_t number = take_number(decoder, UINT8_MAX);
+    check->is_enforced = (uint8_t)(number % STATE_UNIT);
+    check->state = (uint8_t)(number / STATE_UNIT);
     check->text = take_text(decoder);
 }
 
@@ -211,7 +215,9 @@ static void take_reference(struct decoder *decoder, struct slice table,
     if (out->ordinal != 0) out->name = table_reference_name(table, out->ordinal, decoder->arena);
     out->database = take_text(decoder);
     out->table = take_text(decoder);
-    out->on_delete = (uint8_t)take_number(decoder, UINT8_MAX);
+    uint64_t number = take_number(decoder, UINT8_MAX);
+    out->on_delete = (uint8_t)(number % STATE_UNIT);
+    out->state = (uint8_t)(number / STATE_UNIT);
     out->on_update = (uint8_t)take_number(decoder, UINT8_MAX);
     out->part_count = take_count(decoder, INDEX_PART_COUNT_MAX);
     uint16_t *columns = arena_array(decoder->arena, uint16_t, out->part_count);

@@ -3,8 +3,9 @@
  * The request carries a nonce; meta does a nonce once, so it is sent again after every loss, until
  * meta answers or has been silent for too long. The answer comes when every live SQL daemon plans
  * with the new version, this one included. A change that needs our help (entries of a new unique
- * index; copied rows) is answered BUSY first. Who is killed says that he gives up, and goes on
- * waiting: meta knows whether it is done, and lets him go at once if it is not.
+ * index; copied rows; a look at all rows for a new constraint) is answered BUSY first. Who is
+ * killed says that he gives up, and goes on waiting: meta knows whether it is done, and lets him go
+ * at once if it is not.
  */
 #include "cluster/cluster_private.h"
 #include "wire/pack.h"
@@ -88,9 +89,12 @@ static bool ddl_is_cancelled(struct waiter *waiter, enum cancel_cause *cause_io)
     return true;
 }
 
-/* Asks, fills when it is asked to, and asks again. BUSY: rows are to be copied. */
+/* Who does what BUSY asks for. */
+enum ddl_helper { HELPER_HERE, HELPER_CALLER };
+
+/* Asks, fills when it is asked to, and asks again. BUSY: it is the caller's turn. */
 static enum status ddl_run(struct cluster *cluster, struct waiter *waiter, struct ddl *ddl,
-                           struct ddl_done *done_out) {
+                           enum ddl_helper helper, struct ddl_done *done_out) {
     enum cancel_cause cause = CANCEL_NOT;
     enum status status;
     while (true) {
@@ -100,8 +104,8 @@ static enum status ddl_run(struct cluster *cluster, struct waiter *waiter, struc
             continue;
         }
         if (status != STATUS_OK || done_out->status != STATUS_BUSY) break;
-        if (ddl->ddl_kind == DDL_REBUILD_TABLE || ddl->ddl_kind == DDL_EXCHANGE_PARTITION) break;
         if (ddl->ddl_kind == DDL_UNFILLABLE) continue;
+        if (helper == HELPER_CALLER) break;
         status = ddl_fill(cluster, waiter, done_out->table_id);
         if (status == STATUS_CANCELLED && !ddl_is_cancelled(waiter, &cause)) break;
         ddl->ddl_kind = status == STATUS_OK ? DDL_FILLED : DDL_UNFILLABLE;
@@ -140,7 +144,9 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
     if (change->held != NULL) schema_release(cluster, change->held);
     struct ddl_done done = {0};
     bool is_too_large = ddl.definition.size > DEFINITION_BYTES_MAX;
-    enum status status = is_too_large ? STATUS_TOO_LARGE : ddl_run(cluster, waiter, &ddl, &done);
+    enum ddl_helper helper = change->copying != NULL ? HELPER_CALLER : HELPER_HERE;
+    enum status status =
+        is_too_large ? STATUS_TOO_LARGE : ddl_run(cluster, waiter, &ddl, helper, &done);
     call_arena_give(cluster, call);
     if (status != STATUS_OK) return status;
     if (change->refused_out != NULL) *change->refused_out = done.table_id;
@@ -156,7 +162,7 @@ enum status cluster_ddl_copied(struct cluster *cluster, struct waiter *waiter,
     struct ddl_done done = {0};
     enum cancel_cause cause = CANCEL_NOT;
     if (waiter->cancel != CANCEL_NOT) (void)ddl_is_cancelled(waiter, &cause);
-    enum status status = ddl_run(cluster, waiter, &ddl, &done);
+    enum status status = ddl_run(cluster, waiter, &ddl, HELPER_HERE, &done);
     if (status == STATUS_OK) status = ddl_await(cluster, waiter, &done);
     if (cause != CANCEL_NOT && waiter->cancel == CANCEL_NOT) waiter_cancel(waiter, cause);
     return status;

@@ -90,7 +90,7 @@ MUST_USE enum status bind_view_made(const struct bind_input *input, const struct
 MUST_USE enum status bind_expression(const struct bind_input *input, const struct ast_expr *ast,
                                      struct expr **expr_out, uint32_t *rand_state_count_out);
 /* A CHECK or generated column, kept as text, of a table that need not be there yet: as INSERT will
- * bind it. */
+ * bind it. A column is read from the slot that has its place. */
 MUST_USE enum status bind_row_expression(const struct bind_input *input,
                                          const struct table_definition *definition,
                                          struct slice text, struct expr **expr_out);

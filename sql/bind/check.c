@@ -55,7 +55,7 @@ enum status bind_checks(struct binder *binder, struct bound_table *table,
     if (definition->check_count == 0) return STATUS_OK;
     row_scope_open(binder, &own, table);
     for (uint32_t i = 0; i < definition->check_count && status == STATUS_OK; i++)
-        if (definition->checks[i].is_enforced)
+        if (check_refuses(&definition->checks[i]))
             status = bind_one(binder, &definition->checks[i], out);
     row_scope_close(binder, &own);
     out->row_slot = own.row.new_row_slot;

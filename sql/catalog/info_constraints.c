@@ -63,8 +63,9 @@ static enum status rows_of_usage(struct info_row *row, const struct table_defini
             status = info_emit(row);
         }
     }
-    for (uint32_t i = 0; i < definition->reference_count && status == STATUS_OK; i++)
-        status = usage_of_reference(row, definition, &definition->references[i]);
+    const struct table_definition shown = table_without_coming(definition, row->arena);
+    for (uint32_t i = 0; i < shown.reference_count && status == STATUS_OK; i++)
+        status = usage_of_reference(row, definition, &shown.references[i]);
     return status;
 }
 
@@ -102,12 +103,13 @@ static enum status rows_of_constraints(struct info_row *row,
                                            i == 0 ? "PRIMARY KEY" : "UNIQUE", 1};
         if (is_constraint(definition, i)) status = emit_constraint(row, definition, &key);
     }
-    for (uint32_t i = 0; i < definition->reference_count && status == STATUS_OK; i++) {
-        const struct constraint_row key = {definition->references[i].name, "FOREIGN KEY", 1};
+    const struct table_definition shown = table_without_coming(definition, row->arena);
+    for (uint32_t i = 0; i < shown.reference_count && status == STATUS_OK; i++) {
+        const struct constraint_row key = {shown.references[i].name, "FOREIGN KEY", 1};
         status = emit_constraint(row, definition, &key);
     }
-    const struct check_definition **checks = table_checks_by_name(definition, row->arena);
-    for (uint32_t i = 0; i < definition->check_count && status == STATUS_OK; i++) {
+    const struct check_definition **checks = table_checks_by_name(&shown, row->arena);
+    for (uint32_t i = 0; i < shown.check_count && status == STATUS_OK; i++) {
         const struct constraint_row check = {checks[i]->name, "CHECK", checks[i]->is_enforced};
         status = emit_constraint(row, definition, &check);
     }
@@ -124,8 +126,9 @@ static enum status rows_of_checks(struct info_row *row, const struct table_defin
                                   const struct table *base) {
     enum status status = STATUS_OK;
     if (base == NULL) return STATUS_OK;
-    const struct check_definition **checks = table_checks_by_name(definition, row->arena);
-    for (uint32_t i = 0; i < definition->check_count && status == STATUS_OK; i++) {
+    const struct table_definition shown = table_without_coming(definition, row->arena);
+    const struct check_definition **checks = table_checks_by_name(&shown, row->arena);
+    for (uint32_t i = 0; i < shown.check_count && status == STATUS_OK; i++) {
         info_literal(row, CATALOG);
         info_text(row, definition->database);
         info_text(row, checks[i]->name);
@@ -149,6 +152,7 @@ static enum status rows_of_references(struct info_row *row,
          i++) {
         const struct reference_definition *reference = &definition->references[i];
         struct relation relation;
+        if (reference->state != CONSTRAINT_PUBLIC) continue;
         info_literal(row, CATALOG);
         info_text(row, definition->database);
         info_text(row, reference->name);

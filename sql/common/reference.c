@@ -88,3 +88,14 @@ void reference_print(struct buffer *out, const struct table_definition *child,
     print_action(out, "DELETE", reference->on_delete);
     print_action(out, "UPDATE", reference->on_update);
 }
+
+const char *reference_text(const struct table_definition *child, struct slice shown,
+                           const struct reference_definition *reference, struct arena *arena) {
+    struct buffer text = buffer_of(arena);
+    quote_name(&text, child->database);
+    buffer_append_byte(&text, '.');
+    quote_name(&text, shown);
+    buffer_append(&text, SLICE_LITERAL(", "));
+    reference_print(&text, child, reference);
+    return arena_text(arena, buffer_slice(&text));
+}

@@ -26,6 +26,9 @@ int32_t index_on_columns(const struct table_definition *table, const uint16_t *c
 /* CONSTRAINT `c` FOREIGN KEY (`a`) REFERENCES `t` (`id`) ON DELETE CASCADE */
 void reference_print(struct buffer *out, const struct table_definition *child,
                      const struct reference_definition *reference);
+/* The same behind "`db`.`shown`, ", as errors have it. */
+const char *reference_text(const struct table_definition *child, struct slice shown,
+                           const struct reference_definition *reference, struct arena *arena);
 /* "NO ACTION", "CASCADE" .. */
 const char *reference_action_text(uint8_t action);
 

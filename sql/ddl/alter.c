@@ -11,7 +11,8 @@
  *       that go, columns, the rest, keys.
  *   (ALTER-2) A new unique key may fail on the rows. Alone it is made online; with other changes,
  *       which would stay, all is one copy. A key that failed online is tried by copy, which meets
- *       the row and can tell its value.
+ *       the row and can tell its value. A new CHECK or FOREIGN KEY is online, too, when only
+ *       others of these and ordinary keys come with it, or when no row can break it.
  *   (ALTER-3) A definition that changed under us (OLD_SCHEMA) is looked at again from the start.
  */
 #include "sql/catalog/privilege.h"
@@ -57,14 +58,11 @@ static enum status drop_index(struct ddl_alter *alter, struct slice name) {
     return STATUS_OK;
 }
 
-/* Rows that are there are checked for a new foreign key as they are copied. */
 static enum status add_index(struct ddl_alter *alter, const struct ast_key *key) {
     if (key->kind == AST_KEY_PRIMARY) alter->needs_copy = true;
     if (key->kind == AST_KEY_FULLTEXT) alter->changes_words = true;
-    bool checks_rows =
+    alter->adds_reference |=
         key->kind == AST_KEY_FOREIGN && alter->table.session->settings->checks_references;
-    alter->needs_copy |= checks_rows;
-    alter->adds_reference |= checks_rows;
     for (uint32_t i = 0; i < key->parts.count; i++)
         if (key->parts.items[i].expr != NULL) alter->needs_copy = true;
     return ddl_index_add(&alter->table, key);
@@ -91,13 +89,6 @@ static enum status change_index(struct ddl_alter *alter, const struct ast_alter 
 }
 
 /* ---- conditions ---- */
-
-/* Rows that are there are checked as they are copied. */
-static enum status add_check(struct ddl_alter *alter, const struct ast_check *check,
-                             struct slice owner) {
-    if (check->enforced != AST_NO) alter->needs_copy = true;
-    return ddl_check_add(&alter->table, check, owner);
-}
 
 /* PRIMARY, a unique key, a FOREIGN KEY or a CHECK; one of them has the name. */
 static enum status drop_constraint(struct ddl_alter *alter, struct slice name) {
@@ -151,7 +142,7 @@ static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *
     case AST_ALTER_DISABLE_KEYS: return STATUS_OK; /* as InnoDB: dumps write it around their rows */
     case AST_ALTER_DROP_CHECK: return ddl_check_drop(&alter->table, action->name);
     case AST_ALTER_DROP_CONSTRAINT: return drop_constraint(alter, action->name);
-    case AST_ALTER_ADD_CHECK: return add_check(alter, action->check, SLICE_EMPTY);
+    case AST_ALTER_ADD_CHECK: return ddl_check_add(&alter->table, action->check, SLICE_EMPTY);
     case AST_ALTER_CHECK_ENFORCED: return ddl_check_enforce(alter, action);
     case AST_ALTER_DROP_FOREIGN: return ddl_reference_drop(&alter->table, action->name);
     case AST_ALTER_ORDER_BY: return ignore_order(alter);
@@ -251,6 +242,7 @@ static enum status alter_open(struct ddl_alter *alter, struct session *session,
     table_encode(old->definition, &bytes);
     status = table_decode(buffer_slice(&bytes), session->frame->arena, &copy);
     CHECK(status == STATUS_OK);
+    *copy = table_without_coming(copy, session->frame->arena); /* another's: ALTER-3 follows */
     alter->old = copy;
     ddl_table_of(&alter->table, session, copy);
     alter->table.before = copy;
@@ -265,9 +257,9 @@ static bool is_same(const struct ddl_alter *alter, const struct table_definition
     return slice_equal(buffer_slice(&old), buffer_slice(&made));
 }
 
-/* (ALTER-2) A new unique key, and not it alone. */
-static bool mixes_unique(const struct ddl_alter *alter, const struct table_definition *wanted) {
-    struct table_definition rest = *wanted;
+/* (ALTER-2) Something new that may fail on the rows, and not it alone. */
+static bool is_mixed(const struct ddl_alter *alter, const struct table_definition *wanted) {
+    struct table_definition rest = table_without_coming(wanted, alter->table.arena);
     struct index_definition *kept =
         arena_array(alter->table.arena, struct index_definition, wanted->index_count);
     bool has_unique = false;
@@ -278,8 +270,10 @@ static bool mixes_unique(const struct ddl_alter *alter, const struct table_defin
         has_unique |= is_new && index->kind == INDEX_UNIQUE;
         if (!is_new) kept[rest.index_count++] = *index;
     }
+    kept[0].id = alter->old->indexes[0].id; /* that of a row id was made anew */
     rest.indexes = kept;
-    return has_unique && !is_same(alter, &rest);
+    if (has_unique) return table_has_coming(wanted) || !is_same(alter, &rest);
+    return table_has_constraint(wanted, CONSTRAINT_UNPROVEN) && !is_same(alter, &rest);
 }
 
 static struct ddl_change change_of(const struct ddl_alter *alter, enum ddl_kind kind,
@@ -317,6 +311,23 @@ static enum status alter_by_copy(struct ddl_alter *alter, struct table_definitio
     return status != STATUS_OK ? status : alter_refused(session, &change, switched);
 }
 
+/* DUPLICATE is meta's word for a requester that says no when it is asked: with a proof that holds,
+ * or none, it was killed. */
+static enum status alter_by_proof(struct ddl_alter *alter, const struct table_definition *coming) {
+    struct session *session = alter->table.session;
+    struct ddl_copying proving;
+    struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, coming);
+    change.copying = &proving;
+    enum status status = dictionary_change(session, &change);
+    if (status == STATUS_DUPLICATE) status = STATUS_CANCELLED;
+    if (status != STATUS_BUSY) return alter_refused(session, &change, status);
+    status = ddl_proof_run(session, schema_table_by_id(session->schema, proving.copy_id),
+                           &session->frame->answer->affected_rows);
+    enum status ended = dictionary_copied(session, &proving, status);
+    if (ended == STATUS_DUPLICATE) ended = STATUS_CANCELLED;
+    return status != STATUS_OK ? status : alter_refused(session, &change, ended);
+}
+
 /* Always a copy: there is nobody who would have to wait for it. */
 static enum status alter_temporary(struct ddl_alter *alter, struct table_definition *definition) {
     struct session *session = alter->table.session;
@@ -346,10 +357,14 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_wish *
     if (status != STATUS_OK) return status;
     if (is_same(alter, definition)) return STATUS_OK;
     if (ddl_is_temporary(alter->old)) return alter_temporary(alter, definition);
+    const struct table_definition coming = ddl_proof_wanted(alter, definition);
+    bool needs_proof = table_has_constraint(&coming, CONSTRAINT_UNPROVEN);
+    bool is_too_slow = wish->way == WAY_INSTANT && (needs_proof || alter->adds_reference);
     bool is_copy = alter->needs_copy || alter->changes_words || wish->way == WAY_COPY ||
-                   mixes_unique(alter, definition);
+                   is_too_slow || is_mixed(alter, &coming);
+    if (!is_copy && needs_proof) return alter_by_proof(alter, &coming);
     if (!is_copy) {
-        struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, definition);
+        struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, &coming);
         status = dictionary_change(session, &change);
         bool is_copied = status == STATUS_UNSUPPORTED || status == STATUS_DUPLICATE; /* ALTER-2 */
         if (!is_copied) return alter_refused(session, &change, status);
@@ -420,7 +435,7 @@ static enum status column_extras(struct ddl_alter *alter, const struct ast_colum
     if (column->is_primary) alter->needs_copy = true;
     enum status status = ddl_column_keys(&alter->table, column);
     for (uint32_t i = 0; i < column->checks.count && status == STATUS_OK; i++)
-        status = add_check(alter, &column->checks.items[i], column->name);
+        status = ddl_check_add(&alter->table, &column->checks.items[i], column->name);
     return status;
 }
 

@@ -290,9 +290,7 @@ enum status ddl_check_enforce(struct ddl_alter *alter, const struct ast_alter *a
     if (place < 0)
         return diagnostics_error(table->diagnostics, ER_CHECK_CONSTRAINT_NOT_FOUND,
                                  ddl_text(table, action->name));
-    bool is_enforced = action->flag != AST_NO;
-    if (is_enforced && !table->checks[place].is_enforced) alter->needs_copy = true;
-    table->checks[place].is_enforced = is_enforced;
+    table->checks[place].is_enforced = action->flag != AST_NO;
     return STATUS_OK;
 }
 

@@ -8,6 +8,7 @@
  *   check.c     conditions (CHECK)             reference.c foreign keys
  *   full_text.c FULLTEXT keys                  partition.c   PARTITION BY, partition_value.c
  *   alter_column.c, partition_alter.c, partition_exchange.c  actions of ALTER TABLE
+ *   proof.c     do the rows that are there meet a new constraint?
  *
  * A definition is built in the statement's arena and given to meta whole; ids are meta's. See
  * NOTES: Schema changes.
@@ -80,7 +81,7 @@ struct ddl_alter {
     int32_t *sources;                   /* by column: its place in `old`; -1: a new one */
     bool needs_copy;                    /* rows have to be written anew; see NOTES: ALTER by copy */
     bool changes_words;                 /* a FULLTEXT key comes or goes, which is a copy, too */
-    bool adds_reference;                /* and checked for a foreign key */
+    bool adds_reference;                /* a foreign key, for which rows are checked */
     bool
         renames_referred; /* a column that other tables refer to: they follow what stays in place */
 };
@@ -218,6 +219,12 @@ MUST_USE enum status ddl_copy_rows(const struct ddl_alter *alter, const struct t
 MUST_USE enum status ddl_copy_alike(struct session *session, const struct table *from,
                                     struct slice partition, const struct table *copy,
                                     struct slice shown);
+/* Constraints for rows that stay where they are (ddl/proof.c). The wanted definition, in which new
+ * ones are coming; and whether all rows meet those that are unproven: 1452, 3819. */
+struct table_definition ddl_proof_wanted(const struct ddl_alter *alter,
+                                         const struct table_definition *wanted);
+MUST_USE enum status ddl_proof_run(struct session *session, const struct table *table,
+                                   uint64_t *row_count_out);
 struct slice ddl_index_name(const struct ddl_table *table, struct slice wanted);
 
 /* CREATE TABLE .. SELECT (ddl/select.c): the columns, given and selected; then, the table being

@@ -2,13 +2,15 @@
  *
  * Each table that is dropped is one change of the dictionary. A DROP of several first looks whether
  * all are there, as MySQL 8 does, so it fails before the first goes; only a failure of meta in
- * between can leave some. A RENAME is one change, whatever it names.
+ * between can leave some. A RENAME is one change, whatever it names. A table that has got a child
+ * while its request waited for its turn (OLD_SCHEMA) is looked at again.
  */
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
-#include "sql/common/quote.h"
 #include "sql/common/reference.h"
 #include "sql/ddl/ddl.h"
+
+#define ATTEMPTS_MAX 100
 
 static enum status drop_send(struct session *session, enum ddl_kind kind, struct slice database,
                              struct slice name) {
@@ -56,6 +58,19 @@ static enum status check_parent(struct session *session, const struct ast_names 
                              arena_text(arena, child->definition->name));
 }
 
+/* NOT_FOUND, without an error: another session was faster. */
+static enum status drop_one(struct session *session, const struct ast_names *names, uint32_t place,
+                            struct slice database) {
+    enum status status = STATUS_OLD_SCHEMA;
+    for (uint32_t i = 0; i < ATTEMPTS_MAX && status == STATUS_OLD_SCHEMA; i++) {
+        status = check_parent(session, names, place);
+        if (status != STATUS_OK) return status;
+        status = drop_send(session, DDL_DROP_TABLE, database, names->items[place].object);
+    }
+    return status == STATUS_OK || status == STATUS_NOT_FOUND ? status
+                                                             : ddl_refused(session, status);
+}
+
 enum status ddl_drop_table_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_drop *drop = statement->drop;
     struct buffer missing = buffer_of(session->frame->arena), gone = missing;
@@ -81,10 +96,10 @@ enum status ddl_drop_table_run(struct session *session, const struct ast_stateme
         if (own != NULL) temporary_drop(session, own);
         bool is_over = own != NULL || drop->is_temporary;
         if (is_over || schema_table(session->schema, database, name->object) == NULL) continue;
-        status = drop_send(session, DDL_DROP_TABLE, database, name->object);
-        bool is_gone = status == STATUS_NOT_FOUND; /* another session was faster */
+        status = drop_one(session, &drop->names, i, database);
+        bool is_gone = status == STATUS_NOT_FOUND;
         if (is_gone) append_name(&gone, database, name->object);
-        if (status != STATUS_OK && !is_gone) return ddl_refused(session, status);
+        if (status != STATUS_OK && !is_gone) return status;
         status = is_gone ? STATUS_OK : ddl_triggers_drop(session, database, name->object);
     }
     return status == STATUS_OK ? tell_missing(session, drop, &gone) : status;
@@ -93,16 +108,11 @@ enum status ddl_drop_table_run(struct session *session, const struct ast_stateme
 static enum status check_truncate(struct session *session, struct slice database,
                                   struct slice name) {
     const struct reference_definition *reference;
-    struct buffer text = buffer_of(session->frame->arena);
     const struct table *child = ddl_referring_table(session, database, name, NULL, &reference);
     if (child == NULL) return STATUS_OK;
-    quote_name(&text, child->definition->database);
-    buffer_append_byte(&text, '.');
-    quote_name(&text, child->definition->name);
-    buffer_append(&text, SLICE_LITERAL(", "));
-    reference_print(&text, child->definition, reference);
     return diagnostics_error(session->frame->diagnostics, ER_TRUNCATE_ILLEGAL_FK,
-                             arena_text(session->frame->arena, buffer_slice(&text)));
+                             reference_text(child->definition, child->definition->name, reference,
+                                            session->frame->arena));
 }
 
 /* An empty one in its place. */
@@ -127,9 +137,13 @@ enum status ddl_truncate_run(struct session *session, const struct ast_statement
     if (own != NULL) return truncate_temporary(session, own);
     status = ddl_name(session, name, PRIVILEGE(DROP), &database);
     if (status == STATUS_OK) status = catalog_table(session, name, &table);
-    if (status == STATUS_OK) status = check_truncate(session, database, name->object);
     if (status != STATUS_OK) return status;
-    status = drop_send(session, DDL_TRUNCATE_TABLE, database, name->object);
+    status = STATUS_OLD_SCHEMA;
+    for (uint32_t i = 0; i < ATTEMPTS_MAX && status == STATUS_OLD_SCHEMA; i++) {
+        status = check_truncate(session, database, name->object);
+        if (status != STATUS_OK) return status;
+        status = drop_send(session, DDL_TRUNCATE_TABLE, database, name->object);
+    }
     return status == STATUS_OK ? STATUS_OK : ddl_refused(session, status);
 }
 

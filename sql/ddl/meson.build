@@ -17,6 +17,7 @@ sources = files(
     'partition_value.c',
     'password.c',
     'place.c',
+    'proof.c',
     'reference.c',
     'role.c',
     'select.c',

@@ -328,7 +328,8 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
         status = privilege_check_table(table->session, PRIVILEGE(SELECT),
                                        like->definition->database, like->definition->name);
     if (status != STATUS_OK) return status;
-    ddl_table_of(table, table->session, like->definition);
+    const struct table_definition shown = table_without_coming(like->definition, table->arena);
+    ddl_table_of(table, table->session, &shown);
     table->definition.database = database;
     table->definition.name = name;
     table->definition.id = table->definition.schema_version = 0;
@@ -339,7 +340,7 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
     for (uint32_t i = 0; i < table->index_count; i++)
         table->indexes[i].id = 0, table->indexes[i].hidden_table_id = 0;
     table->reference_count = table->kept_reference_count = 0; /* as MySQL */
-    const struct check_definition **sorted = table_checks_by_name(like->definition, table->arena);
+    const struct check_definition **sorted = table_checks_by_name(&shown, table->arena);
     for (uint32_t i = 0; i < table->check_count; i++) {
         table->checks[i] = *sorted[i];
         table->checks[i].ordinal = i + 1;

@@ -16,6 +16,8 @@
  *       RESTRICT; 15 actions may follow from each other.
  *   (DML-REFERENCE-5) However many writes a batch has, keys of so many at a time are looked for: a
  *       list of positions goes along with each request that a scan needs.
+ *   (DML-REFERENCE-6) A key that is not public may be taken back, so it changes no row: each action
+ *       is RESTRICT. Who gives an unused one a value waits until it is public, or gone.
  */
 #include "sql/dml/reference.h"
 
@@ -23,7 +25,6 @@
 
 #include "base/grow.h"
 #include "row/text/collation.h"
-#include "sql/common/quote.h"
 #include "sql/common/reference.h"
 #include "sql/dml/copy.h"
 
@@ -95,13 +96,8 @@ struct dml_relations *dml_relations_open(struct execution *execution, const stru
 static const char *relation_text(struct execution *execution, const struct relation *relation) {
     const struct table_definition *child = relation->child->definition;
     const struct exec_copy *copy = execution->context->copy;
-    struct buffer text = buffer_of(execution->eval->arena);
-    quote_name(&text, child->database);
-    buffer_append_byte(&text, '.');
-    quote_name(&text, copy != NULL ? copy->shown_table : child->name);
-    buffer_append(&text, SLICE_LITERAL(", "));
-    reference_print(&text, child, relation->reference);
-    return arena_text(execution->eval->arena, buffer_slice(&text));
+    return reference_text(child, copy != NULL ? copy->shown_table : child->name,
+                          relation->reference, execution->eval->arena);
 }
 
 static enum status tell_broken(struct execution *execution, enum mysql_error error,
@@ -172,7 +168,7 @@ struct key_source {
     const struct row_layout *layout;
     const uint16_t *columns;
     uint16_t count;
-    const struct key_layout *key;
+    const struct key_layout *key; /* NULL: there is no such index */
 };
 
 /* NOT_FOUND: a NULL is among them. INVALID: the index can hold no such value. */
@@ -184,6 +180,7 @@ static enum status key_between(const struct key_source *source, struct slice row
         values[i] = row_value(source->layout, row, source->columns[i], arena);
         if (value_is_null(&values[i])) return STATUS_NOT_FOUND;
     }
+    if (source->key == NULL) return STATUS_INVALID;
     enum status status = key_of_values(source->key, values, source->count, &key);
     *key_out = buffer_slice(&key);
     return status == STATUS_OK ? STATUS_OK : STATUS_INVALID;
@@ -217,45 +214,60 @@ struct parent_question {
     uint32_t refused_count;
 };
 
-static void parent_keys(struct dml_relations *relations, const struct write_spec *spec,
-                        struct parent_question *question) {
+/* Without a parent, the child's own index tells whether a row's key changes. */
+static const struct key_layout *parent_key_layout(const struct relation *relation) {
+    if (relation->parent != NULL) return relation->parent->index_keys[relation->parent_index];
+    int32_t own = index_on_columns(relation->child->definition, relation->reference->columns,
+                                   relation->reference->part_count, INDEX_WANT_FIRST);
+    return own < 0 ? NULL : relation->child->index_keys[own];
+}
+
+static void parent_keys(const struct write_spec *spec, struct parent_question *question,
+                        struct arena *arena) {
     const struct relation *relation = question->relation;
     const struct reference_definition *reference = relation->reference;
-    const struct key_source source = {
-        relations->table->layout, reference->columns, reference->part_count,
-        relation->parent == NULL ? relations->table->index_keys[0]
-                                 : relation->parent->index_keys[relation->parent_index]};
-    question->is_refused = arena_alloc_zeroed(relations->arena, spec->count);
+    const struct key_source source = {relation->child->layout, reference->columns,
+                                      reference->part_count, parent_key_layout(relation)};
+    question->is_refused = arena_alloc_zeroed(arena, spec->count);
     for (uint32_t i = 0; i < spec->count; i++) {
         const struct row_write *write = &spec->writes[i];
         struct slice key;
-        if (write->kind == ROW_DELETE || is_same_key(&source, write, relations->arena)) continue;
-        enum status status = key_between(&source, write->row, relations->arena, &key);
+        if (write->kind == ROW_DELETE || is_same_key(&source, write, arena)) continue;
+        enum status status = key_between(&source, write->row, arena, &key);
         if (status == STATUS_NOT_FOUND) continue;
         bool may_be_there = status == STATUS_OK && relation->parent != NULL;
-        if (may_be_there) key_add(&question->keys, key, i, relations->arena);
+        if (may_be_there) key_add(&question->keys, key, i, arena);
         question->is_refused[i] = !may_be_there;
         question->refused_count += !may_be_there;
     }
-    keys_finish(&question->keys, POSITION_POINTS, relations->arena);
+    keys_finish(&question->keys, POSITION_POINTS, arena);
 }
 
-static enum status parent_ask(struct dml_relations *relations, struct txn *txn,
-                              struct parent_question *question) {
+static enum status parent_open(struct txn *txn, struct parent_question *question,
+                               enum lock_mode lock_mode, struct arena *arena) {
     struct wanted_keys *keys = &question->keys;
-    question->is_found = arena_alloc_zeroed(relations->arena, keys->position_count + 1);
+    question->is_found = arena_alloc_zeroed(arena, keys->position_count + 1);
     if (keys->position_count == 0) return STATUS_OK;
-    /* a table that is copied, and references itself: its rows are still, and cannot be locked */
-    bool is_frozen = relations->execution->context->copy != NULL &&
-                     (question->relation->parent->definition->options & TABLE_FROZEN) != 0;
     const struct scan_spec spec = {.table = question->relation->parent,
                                    .index = question->relation->parent_index,
                                    .position_kind = POSITION_POINTS,
                                    .positions = keys->positions,
                                    .position_count = keys->position_count,
-                                   .lock_mode = is_frozen ? LOCK_NONE : LOCK_SHARED,
+                                   .lock_mode = lock_mode,
                                    .flags = READ_KEYS_ONLY};
-    return scan_open(txn, &spec, relations->arena, &question->scan);
+    return scan_open(txn, &spec, arena, &question->scan);
+}
+
+static enum status parent_ask(struct dml_relations *relations, struct txn *txn,
+                              struct parent_question *question) {
+    const struct relation *relation = question->relation;
+    bool has_values = question->keys.position_count + question->refused_count > 0;
+    if (has_values && relation->reference->state == CONSTRAINT_UNUSED)
+        return STATUS_OLD_SCHEMA; /* DML-REFERENCE-6 */
+    /* a table that is copied, and references itself: its rows are still, and cannot be locked */
+    bool is_frozen = relations->execution->context->copy != NULL && relation->parent != NULL &&
+                     (relation->parent->definition->options & TABLE_FROZEN) != 0;
+    return parent_open(txn, question, is_frozen ? LOCK_NONE : LOCK_SHARED, relations->arena);
 }
 
 /* All writes that ask for the key at this position. */
@@ -294,7 +306,7 @@ static enum status parents_ask(struct dml_relations *relations, const struct dml
         bool is_own = relation->parent == relations->table;
         if (is_own != (asking == ASKING_ITSELF)) continue;
         questions[i].relation = relation;
-        parent_keys(relations, spec, &questions[i]);
+        parent_keys(spec, &questions[i], relations->arena);
         status = parent_ask(relations, sending->txn, &questions[i]);
     }
     return status;
@@ -311,6 +323,21 @@ static enum status parents_answer(struct dml_relations *relations,
     return STATUS_OK;
 }
 
+enum status dml_parents_find(struct txn *txn, const struct relation *relation,
+                             const struct write_spec *spec, struct arena *arena) {
+    enum status status = STATUS_OK;
+    for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
+        const struct write_spec piece = piece_at(spec, at);
+        struct parent_question question = {.relation = relation};
+        parent_keys(&piece, &question, arena);
+        status = parent_open(txn, &question, LOCK_NONE, arena);
+        if (status == STATUS_OK) status = parent_answer(&question);
+        questions_close(&question, 1);
+        if (status == STATUS_OK && question.refused_count > 0) status = STATUS_NOT_FOUND;
+    }
+    return status;
+}
+
 /* ---- children ---- */
 
 /* Is the table among those that this chain of actions has changed? (DML-REFERENCE-4) */
@@ -322,6 +349,8 @@ static bool is_changed_already(const struct dml_relations *relations, const stru
 
 static uint8_t action_of(const struct dml_relations *relations, const struct relation *relation,
                          enum row_write_kind kind) {
+    if (relation->reference->state != CONSTRAINT_PUBLIC)
+        return REFERENCE_RESTRICT; /* DML-REFERENCE-6 */
     if (kind == ROW_DELETE) return relation->reference->on_delete;
     uint8_t action = relation->reference->on_update;
     return is_changed_already(relations, relation->child) ? (uint8_t)REFERENCE_RESTRICT : action;
@@ -486,7 +515,7 @@ static void drop_refused(struct dml_relations *relations, const struct relation 
 static enum status filter_by_parent(struct dml_relations *relations,
                                     const struct relation *relation, struct write_spec *spec) {
     struct parent_question question = {.relation = relation};
-    parent_keys(relations, spec, &question);
+    parent_keys(spec, &question, relations->arena);
     enum status status = parent_ask(relations, relations->execution->context->txn, &question);
     if (status == STATUS_OK) status = parent_answer(&question);
     questions_close(&question, 1);

@@ -3,6 +3,7 @@
 #ifndef SQL_DML_REFERENCE_H
 #define SQL_DML_REFERENCE_H
 
+#include "sql/common/reference.h"
 #include "sql/dml/private.h"
 
 /* What the foreign keys of one table ask of its writers; NULL for a table without any, or with
@@ -22,6 +23,10 @@ MUST_USE enum status dml_send(const struct dml_sending *sending, const struct wr
 /* IGNORE: takes out what dml_send would refuse, with a warning each. `count_io`: of the writes. */
 MUST_USE enum status dml_relations_filter(struct dml_relations *relations, struct row_write *writes,
                                           uint32_t *count_io);
+/* Have these rows their parents, at the transaction's snapshot? Nothing is written or locked, nor
+ * told. NOT_FOUND: one has none. */
+MUST_USE enum status dml_parents_find(struct txn *txn, const struct relation *relation,
+                                      const struct write_spec *spec, struct arena *arena);
 /* Does the table reference itself, so that a write's parent may be the one before it? */
 bool dml_relations_are_own(const struct dml_relations *relations);
 /* Can actions that follow from a change of the table come back to it? */

@@ -232,8 +232,9 @@ struct slice show_create_table(struct session *session, const struct table_defin
         if (definition->indexes[i].state == INDEX_PUBLIC)
             put_index(session, &out, definition, &definition->indexes[i]);
     }
-    put_references(&out, definition);
-    put_checks(session, &out, definition);
+    const struct table_definition shown = table_without_coming(definition, session->frame->arena);
+    put_references(&out, &shown);
+    put_checks(session, &out, &shown);
     bool has_counter = base != NULL && table_auto_increment_column(definition) >= 0;
     put_options(&out, definition, has_counter ? catalog_counter(session, base) : 0);
     if (definition->partitioning != NULL) partition_print_clause(&out, definition);

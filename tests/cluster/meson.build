@@ -3,6 +3,7 @@ cluster_tests = [
     'absent',
     'change',
     'cluster',
+    'constraint',
     'ddl',
     'exchange',
     'fellow',

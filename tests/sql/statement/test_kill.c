@@ -105,6 +105,34 @@ Test(kill, of_changes_of_tables) {
     expect_no_lock_left("TRUNCATE u", "REPLACE INTO u SELECT * FROM t");
 }
 
+/* The second ALTER waits for its turn, behind what is left to be done of the first. */
+Test(kill, of_new_constraints_leaves_all_or_nothing) {
+    static const char *const count =
+        "SELECT (SELECT COUNT(*) FROM information_schema.table_constraints WHERE table_name = 'u'),"
+        " (SELECT COUNT(*) FROM information_schema.statistics WHERE table_name = 'u')";
+    expect(VICTIM, "ALTER TABLE u ADD c INT DEFAULT 1", "ok 0");
+    for (uint32_t wait_count = 1; wait_count <= WAITS_MAX; wait_count++) {
+        sql_pool_cancel_at(session_world_pool(world), wait_count);
+        const char *answer =
+            session_world_ask(world, VICTIM,
+                              "ALTER TABLE u ADD CONSTRAINT f FOREIGN KEY (c) REFERENCES t (id), "
+                              "ADD CONSTRAINT k CHECK (c > 0)");
+        bool is_made = strcmp(answer, "ok 4") == 0;
+        cr_assert(is_made || strcmp(answer, "error 1317") == 0, "at %u: %s", wait_count, answer);
+        bool has_ended = sql_pool_wait_count(session_world_pool(world)) < wait_count;
+        sql_pool_cancel_at(session_world_pool(world), 0);
+        expect(OTHER, "INSERT INTO u VALUES (9, 9, '', 9)", is_made ? "error 1452" : "ok 1");
+        expect(OTHER, "DELETE FROM u WHERE id = 9", is_made ? "ok 0" : "ok 1");
+        expect(OTHER, wait_count % 2 ? "ALTER TABLE t COMMENT 'a'" : "ALTER TABLE t COMMENT 'b'",
+               "ok 0");
+        expect(OTHER, count, is_made ? "4|3" : "2|2");
+        if (is_made)
+            expect(OTHER, "ALTER TABLE u DROP FOREIGN KEY f, DROP KEY f, DROP CHECK k", "ok 0");
+        if (has_ended) return;
+    }
+    cr_assert_fail("it waits more than %u times", WAITS_MAX);
+}
+
 Test(kill, of_programs_that_call_one_another_and_have_a_few_steps_each) {
     expect(VICTIM, "SET max_sp_recursion_depth = 12", "ok 0");
     expect(VICTIM, "CREATE PROCEDURE p(n INT) IF n > 0 THEN CALL p(n - 1); CALL p(n - 1); END IF",

@@ -1,0 +1,85 @@
+/* constraint.c: in which steps does a table with rows get a CHECK or FOREIGN KEY, while all go on
+ * writing? They are steps of an ALTER (job.c); See NOTES: A constraint that comes.
+ *
+ *   its index   write-only      public                                            public
+ *   unproven    not there  -->  unproven --(two rounds, the requester's proof)--> public
+ *   unused      unused     -->  unused   ---------------------------------------> public
+ *   trusted     not there  -->  public
+ *
+ *   (CONSTRAINT-1) Nobody is asked to look for children before their index is public. An unused key
+ *       is there earlier, with its column, and has none.
+ *   (CONSTRAINT-2) Shards know nothing of constraints: a step of these alone enters none, so it
+ *       waits for no transaction and keeps no writer out.
+ *   (CONSTRAINT-3) When no statement uses the version before, the shards are asked until the
+ *       transactions have ended that were open then and wrote to the table or its parents; when all
+ *       have said so, once more. Only then the requester looks at the rows.
+ */
+#include "meta/controller_private.h"
+
+#define AWAIT_ROUNDS 2 /* CONSTRAINT-3 */
+
+/* ---- steps ---- */
+
+bool constraints_step(struct table_definition *next, const struct table_definition *now,
+                      const struct table_definition *target, struct arena *arena) {
+    bool is_unused = table_has_constraint(target, CONSTRAINT_UNUSED);
+    bool is_trusted = !is_unused && !table_has_constraint(target, CONSTRAINT_UNPROVEN);
+    if (!job_has_indexes(next, target)) {
+        if (!is_unused) *next = table_without_coming(next, arena); /* CONSTRAINT-1 */
+    } else if (is_trusted || (table_has_coming(now) && job_has_indexes(now, target))) {
+        *next = table_with_coming(next, arena);
+    }
+    return table_has_coming(now) != table_has_coming(next);
+}
+
+static struct slice bytes_of_rest(const struct table_definition *definition, struct arena *arena) {
+    struct table_definition rest = *definition;
+    rest.schema_version = 0;
+    rest.check_count = rest.reference_count = 0;
+    return job_definition_bytes(&rest, arena);
+}
+
+bool constraints_step_alone(const struct table_definition *before,
+                            const struct table_definition *after, struct arena *arena) {
+    return table_has_coming(before) != table_has_coming(after) &&
+           slice_equal(bytes_of_rest(before, arena), bytes_of_rest(after, arena));
+}
+
+/* ---- transactions of before (CONSTRAINT-3) ---- */
+
+static void await_table(struct changes *changes, const struct table_definition *definition,
+                        uint16_t round) {
+    struct stored_table stored = {0};
+    while (table_next_stored(definition, &stored)) {
+        const struct schema_item item = {.change = SCHEMA_AWAIT,
+                                         .table_id = (uint32_t)stored.id,
+                                         .version = changes->job.version,
+                                         .index_id = round};
+        if (stored.index == 0) run_add(&changes->job_run, &item);
+    }
+}
+
+static void await_begin(struct controller *controller, const struct table_definition *current,
+                        uint16_t round, struct arena *arena) {
+    struct changes *changes = &controller->changes;
+    /* in every shard: a parent may have another map */
+    run_begin(controller, &changes->job_run, MAP_DEFAULT);
+    await_table(changes, current, round);
+    for (uint32_t i = 0; i < current->reference_count; i++) {
+        const struct reference_definition *reference = &current->references[i];
+        const struct meta_table *parent =
+            dictionary_table(&controller->state.dictionary, reference->database, reference->table);
+        if (reference->state == CONSTRAINT_UNPROVEN && parent != NULL)
+            await_table(changes, meta_table_definition(parent, arena), round);
+    }
+}
+
+bool constraints_await(struct controller *controller, const struct table_definition *current,
+                       struct arena *arena) {
+    const struct schema_run *run = &controller->changes.job_run;
+    if (run->is_active && !run_is_done(run)) return false;
+    uint16_t round = run->is_active ? run->items[0].index_id : 0;
+    if (round == AWAIT_ROUNDS) return true;
+    await_begin(controller, current, round + 1, arena);
+    return false;
+}
