@@ -6,6 +6,14 @@
  * what is in force already is answered OK. SCHEMA_AWAIT changes nothing and keeps nobody out: it
  * asks whether the writers of a table that were there at some moment have left.
  *
+ * A new definition waits for the transactions that have written to its table, and keeps new ones out
+ * so that its moment comes. These may hold, in another shard, what the others wait for:
+ *
+ *   closed --(CLOSED_US)--> open --(the writers that it waited for have left)--> closed ...
+ *
+ *   (SHARD-SERVICE-1) However long a transaction stays, others are kept out for CLOSED_US. Only when
+ *       that was too short again and again it is doubled, so that the change comes in the end.
+ *
  * Old versions that live snapshots need stay as long as there is memory. When it is short the
  * oldest snapshot ends on this replica: its history begins behind it (V1), what only it needed
  * goes, and who reads at it is told.
@@ -15,6 +23,9 @@
 #include "storage/txn/run.h"
 
 #define SCHEMA_WAITS_MAX     1024
+#define CLOSED_US            30000u
+#define CLOSED_SHORT_COUNT   8 /* times, before it grows */
+#define CLOSED_DOUBLINGS_MAX 16u
 #define MEMORY_SHORT_PERCENT 87
 #define GARBAGE_URGENT_SHARE 16 /* more than this part of memory: it is collected faster */
 #define SNAPSHOT_SHARE       64 /* a snapshot that holds less than this part of memory is let be */
@@ -27,11 +38,19 @@ struct schema_wait {
     bool is_backfill;
 };
 
+/* The SCHEMA_ALTER that was last told to wait for writers (SHARD-SERVICE-1). */
+struct closing {
+    uint32_t table_id, version;
+    uint32_t count;    /* of times that the table was closed for it */
+    uint64_t until_us; /* it is closed; 0: it is open */
+};
+
 struct service {
     struct pool schema_waits; /* requests of meta that wait for their record, or a backfill */
     struct list schema_waiting;
     uint32_t awaited_version; /* of the last SCHEMA_AWAIT in this term; 0: there was none */
     uint16_t awaited_round;
+    struct closing closing;
 };
 
 void shard_service_open(struct shard *shard) {
@@ -73,6 +92,24 @@ static enum status schema_await(struct shard *shard, const struct put_schema *sc
     return participant_has_awaited(shard, schema->table_id) ? STATUS_BUSY : STATUS_OK;
 }
 
+/* (SHARD-SERVICE-1) Meta's asking again is the clock. */
+static bool schema_stays_closed(struct shard *shard, const struct put_schema *schema) {
+    struct closing *closing = &shard->service->closing;
+    uint64_t now_us = shard->store->now_us;
+    if (closing->table_id != schema->table_id || closing->version != schema->version)
+        *closing = (struct closing){.table_id = schema->table_id, .version = schema->version};
+    if (closing->until_us == 0) {
+        if (closing->count > 0 && participant_has_awaited(shard, schema->table_id)) return false;
+        closing->count++;
+        uint32_t doublings = closing->count - MIN(closing->count, (uint32_t)CLOSED_SHORT_COUNT);
+        closing->until_us = now_us + ((uint64_t)CLOSED_US << MIN(doublings, CLOSED_DOUBLINGS_MAX));
+    }
+    if (now_us < closing->until_us) return true;
+    closing->until_us = 0;
+    participant_await(shard);
+    return false;
+}
+
 void shard_on_schema(struct shard *shard, const struct message *message, struct effects *out) {
     CHECK(shard_is_primary(shard));
     const struct put_schema *schema = &message->put_schema;
@@ -84,6 +121,9 @@ void shard_on_schema(struct shard *shard, const struct message *message, struct 
                             .schema = {schema->schema_change, schema->table_id, schema->version,
                                        schema->index_id, schema->definition}};
     enum status status = schema_check(&shard->schema, &record.schema, out->arena);
+    struct table *table = schema_peek(&shard->schema, schema->table_id);
+    if (status == STATUS_BUSY && schema->schema_change == SCHEMA_ALTER && table->is_closing)
+        table->is_closing = schema_stays_closed(shard, schema);
     if (record_size(&record) > redo_record_bytes_max(shard->store->redo)) status = STATUS_TOO_LARGE;
     struct schema_wait *wait =
         status == STATUS_OK ? pool_take(&shard->service->schema_waits) : NULL;
@@ -118,6 +158,7 @@ void shard_on_schema_confirmed(struct shard *shard, struct log_waiter *waiter,
 
 void shard_service_step_down(struct shard *shard, struct effects *out) {
     shard->service->awaited_version = 0;
+    shard->service->closing = (struct closing){0};
     LIST_EACH(link, &shard->service->schema_waiting) {
         struct schema_wait *wait = CONTAINER_OF(link, struct schema_wait, link);
         if (list_holds(&wait->waiter.link)) list_remove(&wait->waiter.link);

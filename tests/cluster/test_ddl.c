@@ -478,6 +478,74 @@ Test(ddl, a_change_waits_for_transactions_as_long_as_it_is_told) {
     give_up_beside_a_transaction(add_unique, 1, STATUS_TIMEOUT);
 }
 
+/* Transactions of two rows, one after the other, each of which stays for a while. */
+struct steady {
+    int64_t next_id;
+    uint64_t stay_us, until_us;
+    uint64_t longest_us; /* that a row was refused */
+};
+
+static void insert_patiently(struct realm_fiber *fiber, struct txn *txn, struct steady *steady) {
+    uint64_t from_us = fiber->waiter.now_us;
+    enum status status = STATUS_OLD_SCHEMA;
+    for (uint32_t i = 0; i < 2000 && status == STATUS_OLD_SCHEMA; i++) {
+        if (i > 0) rest(fiber, 5000);
+        struct schema *schema = schema_hold(fiber->cluster);
+        status = realm_insert(fiber, txn, realm_table(fiber->cluster, "t"), steady->next_id, 1);
+        schema_release(fiber->cluster, schema);
+    }
+    cr_assert_eq(status, STATUS_OK, "%s", status_name(status));
+    steady->next_id++;
+    steady->longest_us = MAX(steady->longest_us, fiber->waiter.now_us - from_us);
+}
+
+static void write_steadily(struct realm_fiber *fiber) {
+    struct steady *steady = fiber->argument;
+    while (fiber->waiter.now_us < steady->until_us) {
+        struct txn *txn = realm_begin(fiber, TXN_EXPLICIT);
+        for (uint32_t i = 0; i < 2; i++) {
+            insert_patiently(fiber, txn, steady);
+            rest(fiber, steady->stay_us / 2);
+        }
+        cr_assert_eq(realm_commit(txn), STATUS_OK);
+    }
+}
+
+/* Of four such writers, for so long; the change is made before they end. */
+static uint64_t longest_beside_a_change(struct realm *realm, uint64_t stay_us, uint64_t for_us) {
+    struct steady writers[4];
+    enum status status = STATUS_BUSY;
+    uint64_t longest_us = 0;
+    for (uint32_t i = 0; i < ARRAY_COUNT(writers); i++) {
+        writers[i] = (struct steady){100000 * (i + 1), stay_us, realm->now_us + for_us, 0};
+        realm_spawn(realm, NODE_SQL_FIRST, write_steadily, &writers[i]);
+        realm_run_for(realm, stay_us / 4);
+    }
+    realm_spawn(realm, NODE_SQL_FIRST + 1, add_plain, &status);
+    realm_run_for(realm, for_us - stay_us);
+    cr_assert_eq(status, STATUS_OK, "%s", status_name(status));
+    realm_run_fibers(realm, 10000000);
+    for (uint32_t i = 0; i < ARRAY_COUNT(writers); i++)
+        longest_us = MAX(longest_us, writers[i].longest_us);
+    return longest_us;
+}
+
+/* SHARD-SERVICE-1 */
+Test(ddl, a_change_that_waits_for_a_transaction_lets_others_write) {
+    struct realm *realm = realm_open(&wide);
+    realm_call(realm, NODE_SQL_FIRST, create_plain, NULL);
+    realm_spawn(realm, NODE_SQL_FIRST, write_for_long, NULL);
+    cr_assert_lt(longest_beside_a_change(realm, 8000, 4000000), 100000);
+    realm_close(realm);
+}
+
+Test(ddl, a_change_is_made_beside_transactions_that_are_all_long) {
+    struct realm *realm = realm_open(&wide);
+    realm_call(realm, NODE_SQL_FIRST, create_plain, NULL);
+    cr_assert_lt(longest_beside_a_change(realm, 400000, 40000000), 2000000);
+    realm_close(realm);
+}
+
 static void put_one(struct realm_fiber *fiber) { CHECK(put_object(fiber, 8) == STATUS_OK); }
 
 static void drop_one(struct realm_fiber *fiber) {
