@@ -13,6 +13,7 @@
 #include "row/temporal.h"
 #include "row/text/collation.h"
 #include "sql/dml/private.h"
+#include "sql/expr/node.h"
 #include "sql/expr/timezone.h"
 
 /* ---- messages ---- */
@@ -82,13 +83,8 @@ static const char *strange_text(struct execution *execution, const struct column
         given->kind == VALUE_STRING ? collation_charset(given->collation)->id : CHARSET_BINARY;
     uint8_t to = collation_charset(column->type.collation)->id;
     text = slice_part(text, strange_place(from, to, text, execution->eval->arena), text.size);
-    struct buffer shown = buffer_of(execution->eval->arena);
-    for (size_t i = 0; i < MIN(text.size, (size_t)6); i++) {
-        bool is_plain = text.data[i] >= 0x20 && text.data[i] < 0x7f;
-        buffer_printf(&shown, is_plain ? "%c" : "\\x%02X", text.data[i]);
-    }
-    if (text.size > 6) buffer_append(&shown, SLICE_LITERAL("..."));
-    struct value part = value_of_string(buffer_slice(&shown), COLLATION_UTF8MB4_BIN);
+    struct value part =
+        value_of_string(expr_bytes_escaped(execution->eval->arena, text), COLLATION_UTF8MB4_BIN);
     return incorrect_text(execution, column, &part);
 }
 

@@ -69,6 +69,16 @@ const char *expr_bytes_shown(struct arena *arena, uint8_t charset, struct slice 
     return shown;
 }
 
+struct slice expr_bytes_escaped(struct arena *arena, struct slice bytes) {
+    struct buffer shown = buffer_of(arena);
+    for (size_t i = 0; i < MIN(bytes.size, (size_t)6); i++) {
+        bool is_plain = bytes.data[i] >= 0x20 && bytes.data[i] < 0x7f;
+        buffer_printf(&shown, is_plain ? "%c" : "\\x%02X", bytes.data[i]);
+    }
+    if (bytes.size > 6) buffer_append(&shown, SLICE_LITERAL("..."));
+    return buffer_slice(&shown);
+}
+
 static uint8_t charset_of(const struct expr *arg, const struct value *value) {
     switch (value->kind) {
     case VALUE_STRING: return collation_charset(value->collation)->id;
@@ -151,12 +161,20 @@ static enum status cast_to_text(const struct expr *expr, struct eval_context *co
                                 const struct value *value, struct value *out) {
     uint8_t from = charset_of(expr->args[0], value);
     const struct charset *to = collation_charset(expr->type.collation);
-    enum status status;
-    struct slice text = converted(context, from, to->id, text_of(expr, context, value), &status);
-    if (status != STATUS_OK && mode_of(expr) == CAST_BESIDE) return tell_lacking(expr, context);
-    bool is_explicit = mode_of(expr) == CAST_EXPLICIT;
-    bool is_checked = from == CHARSET_BINARY && (is_explicit || charset_is_recoded(to->id));
+    bool is_explicit = mode_of(expr) == CAST_EXPLICIT, is_beside = mode_of(expr) == CAST_BESIDE;
+    bool is_recoded = charset_is_recoded(to->id);
+    bool is_checked = from == CHARSET_BINARY && (is_explicit || is_beside || is_recoded);
+    enum status status = STATUS_OK;
+    struct slice given = text_of(expr, context, value);
+    struct slice text =
+        is_checked && !is_recoded ? given : converted(context, from, to->id, given, &status);
+    if (status != STATUS_OK && is_beside) return tell_lacking(expr, context);
     size_t valid = is_checked ? charset_check(to->id, text) : text.size;
+    if (valid < text.size && is_beside && !is_recoded)
+        return diagnostics_error(
+            context->diagnostics, ER_CANNOT_CONVERT_STRING,
+            arena_text(context->arena, expr_bytes_escaped(context->arena, given)), "binary",
+            to->name);
     if (valid < text.size) {
         struct slice rest = slice_part(text, valid, text.size);
         const char *shown = expr_bytes_shown(context->arena, to->id, rest);

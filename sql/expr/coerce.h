@@ -26,7 +26,7 @@ struct expr *coerce_cast_telling(struct arena *arena, struct expr *arg,
 /* `arg` as text of the collation's character set, in that collation. */
 struct expr *coerce_text(struct arena *arena, struct expr *arg, uint16_t collation);
 /* The same for a text of another character set beside the others of an operation: a character that
- * theirs lacks is error 1267, not '?' (CAST_BESIDE). */
+ * theirs lacks is error 1267, not '?'; bytes that are no text of it are 3854 (CAST_BESIDE). */
 struct expr *coerce_text_beside(struct arena *arena, struct expr *arg, uint16_t collation,
                                 const char *operation);
 
@@ -34,6 +34,9 @@ struct expr *coerce_text_beside(struct arena *arena, struct expr *arg, uint16_t 
  * text or of another character set, and sets the node's collation and coercibility; its type's
  * collation too. Error 1267 and kin. */
 MUST_USE enum status coerce_texts(struct function_call *call, uint32_t from, uint32_t count);
+/* The same for a text, args[0], and what is put into it or taken out: it alone says whether the
+ * result is bytes. */
+MUST_USE enum status coerce_texts_of_first(struct function_call *call, uint32_t count);
 /* The same for a comparison, which needs a decided collation: COERCE_NONE is an error as well. */
 MUST_USE enum status coerce_texts_to_compare(struct function_call *call, uint32_t from,
                                              uint32_t count);
@@ -61,7 +64,8 @@ uint32_t coerce_text_length(const struct expr *arg);
 /* VARCHAR or the TEXT kind that holds so many characters; VARBINARY or BLOB under
  * COLLATION_BINARY. */
 struct column_type coerce_text_type(uint64_t length_chars, uint16_t collation);
-bool coerce_is_text(const struct expr *arg); /* its values are VALUE_STRING */
+bool coerce_is_text(const struct expr *arg);  /* its values are VALUE_STRING */
+bool coerce_is_bytes(const struct expr *arg); /* a binary string, or BIT */
 /* X'41': bytes beside texts, a number beside numbers; a BIT column is a number. */
 bool coerce_is_bit_literal(const struct expr *arg);
 /* The name for texts like 1267's: '=', 'concat'. */

@@ -9,6 +9,10 @@
  *                                that is bound closer
  *   same set, other collation    the one that is bound closer; of two columns the _bin one, or none
  *                                (COERCE_NONE)
+ *
+ * A BIT column is bytes here, and bound as close as any column.
+ *   (COERCE-COLLATION-1) Bytes that become part of a text are checked: no result claims a character
+ *       set that its bytes are not of.
  */
 #include "sql/expr/coerce.h"
 
@@ -24,6 +28,11 @@ bool coerce_is_bit_literal(const struct expr *arg) {
     return arg->type.kind == COLUMN_BIT && arg->coercibility == COERCE_LITERAL;
 }
 
+bool coerce_is_bytes(const struct expr *arg) {
+    return arg->type.kind == COLUMN_BIT ||
+           (coerce_is_text(arg) && arg->type.collation == COLLATION_BINARY);
+}
+
 static struct collation_mix mix_of(const struct function_call *call, const struct expr *arg) {
     struct collation_mix mix = {.collation = arg->collation, .coercibility = arg->coercibility};
     if (arg->type.kind == COLUMN_JSON) {
@@ -33,6 +42,9 @@ static struct collation_mix mix_of(const struct function_call *call, const struc
     bool has_set = coerce_is_text(arg) || coerce_is_bit_literal(arg) ||
                    arg->type.kind == COLUMN_ENUM || arg->type.kind == COLUMN_SET;
     if (has_set) return mix;
+    if (arg->type.kind == COLUMN_BIT)
+        return (struct collation_mix){.collation = COLLATION_BINARY,
+                                      .coercibility = COERCE_IMPLICIT};
     mix.collation = call->connection_collation;
     mix.coercibility = arg->type.kind == COLUMN_NULL ? COERCE_IGNORABLE : COERCE_NUMERIC;
     mix.is_ascii = 1;
@@ -204,12 +216,36 @@ static void take_collation(struct function_call *call, uint32_t from, uint32_t c
     expr->type.collation = mix->collation;
 }
 
+/* COERCE-COLLATION-1 */
+static void bytes_into_text(struct function_call *call, uint32_t from, uint32_t count,
+                            uint16_t collation) {
+    struct expr **args = call->expr->args;
+    for (uint32_t i = from; i < from + count && collation != COLLATION_BINARY; i++) {
+        if (coerce_is_bytes(args[i]))
+            args[i] =
+                coerce_text_beside(call->arena, args[i], collation, coerce_operation(call->expr));
+    }
+}
+
 enum status coerce_texts(struct function_call *call, uint32_t from, uint32_t count) {
     CHECK(from + count <= call->expr->arg_count);
     struct collation_mix mix;
     enum status status = mix_args(call, call->expr->args + from, count, &mix);
-    if (status == STATUS_OK) take_collation(call, from, count, &mix);
-    return status;
+    if (status != STATUS_OK) return status;
+    bytes_into_text(call, from, count, mix.collation);
+    take_collation(call, from, count, &mix);
+    return STATUS_OK;
+}
+
+enum status coerce_texts_of_first(struct function_call *call, uint32_t count) {
+    const struct expr *first = call->expr->args[0];
+    const struct collation_mix mix = mix_of(call, first);
+    bool has_bytes = false;
+    for (uint32_t i = 0; i < count; i++) has_bytes |= coerce_is_bytes(call->expr->args[i]);
+    if (!has_bytes || first->type.kind == COLUMN_NULL) return coerce_texts(call, 0, count);
+    bytes_into_text(call, 0, count, mix.collation);
+    take_collation(call, 0, count, &mix);
+    return STATUS_OK;
 }
 
 enum status coerce_texts_to_compare(struct function_call *call, uint32_t from, uint32_t count) {

@@ -37,6 +37,8 @@ MUST_USE enum status expr_tell(struct eval_context *context, enum mysql_error nu
 const char *expr_text_shown(struct arena *arena, struct slice text);
 /* The first bytes of what is no text, as MySQL's errors show them. */
 const char *expr_bytes_shown(struct arena *arena, uint8_t charset, struct slice text);
+/* The other way that they have: \xFD\x83P, six bytes at most. */
+struct slice expr_bytes_escaped(struct arena *arena, struct slice bytes);
 /* Warning or, in strict mode, error 1292 "Truncated incorrect <what> value: '<value>'". */
 void expr_tell_truncated(struct eval_context *context, const char *what, const struct value *value);
 /* Warning or error 1365 as sql_mode says. */

@@ -172,6 +172,7 @@ bool function_format_moment(const struct expr *expr, struct eval_context *contex
 /* The pattern comes into the connection's character set, in which the result is. */
 static enum status resolve_format(struct function_call *call) {
     struct expr **args = call->expr->args;
+    if (coerce_is_bytes(args[1])) args[1] = coerce_text(call->arena, args[1], COLLATION_BINARY);
     args[1] = coerce_text(call->arena, args[1], call->connection_collation);
     uint64_t length = (uint64_t)coerce_text_length(args[1]) * FORMAT_LETTER_CHARS_MAX;
     function_type_ascii(call, MIN(length, (uint64_t)UINT32_MAX / 4));

@@ -28,6 +28,13 @@ static enum status eval_quote(const struct expr *expr, struct eval_context *cont
     return status;
 }
 
+static enum status resolve_unquote(struct function_call *call) {
+    struct expr **arg = &call->expr->args[0];
+    if (coerce_is_bytes(*arg))
+        *arg = coerce_text_beside(call->arena, *arg, COLLATION_UTF8MB4_BIN, "json_unquote");
+    return resolve_text(call);
+}
+
 static enum status eval_unquote(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
     struct value value;
@@ -35,7 +42,7 @@ static enum status eval_unquote(const struct expr *expr, struct eval_context *co
     *out = value_null();
     enum status status = expr_eval(expr->args[0], context, &value);
     if (status != STATUS_OK || value_is_null(&value)) return status;
-    bool has_letters = value.kind == VALUE_STRING && value.collation != COLLATION_BINARY;
+    bool has_letters = value.kind == VALUE_STRING;
     status =
         has_letters ? json_key_of(context, &value, &text) : function_text(context, &value, &text);
     if (status != STATUS_OK) return status;
@@ -146,6 +153,6 @@ static const struct function functions[] = {
      0},
     {"JSON_STORAGE_SIZE", FUNCTION_SCALAR, 1, 1, NULLABLE, function_resolve_int, eval_storage_size,
      0},
-    {"JSON_UNQUOTE", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_text, eval_unquote, 0},
+    {"JSON_UNQUOTE", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_unquote, eval_unquote, 0},
 };
 const struct function_list function_json_texts = {functions, ARRAY_COUNT(functions)};

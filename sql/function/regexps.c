@@ -88,6 +88,7 @@ static enum status to_wide(const struct search *search, struct slice text, struc
         UErrorCode code = U_ZERO_ERROR;
         enum status status = charset_convert(charset, CHARSET_UTF8MB4, piece, arena, &utf8);
         CHECK(status == STATUS_OK || status == STATUS_TRUNCATED || status == STATUS_INVALID);
+        if (charset == CHARSET_BINARY) utf8 = piece; /* a '?' would mean something in a pattern */
         u_strFromUTF8WithSub(out->units + out->size, left, &size, (const char *)utf8.data,
                              (int32_t)utf8.size, 0xfffd, NULL, &code);
         CHECK(U_SUCCESS(code));

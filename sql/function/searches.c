@@ -162,7 +162,9 @@ static enum status eval_strcmp(const struct expr *expr, struct eval_context *con
 
 static enum status resolve_substring_index(struct function_call *call) {
     uint32_t length = coerce_text_length(call->expr->args[0]);
-    enum status status = coerce_texts_to_compare(call, 0, 2);
+    bool has_bytes = coerce_is_bytes(call->expr->args[0]) || coerce_is_bytes(call->expr->args[1]);
+    enum status status =
+        has_bytes ? coerce_texts_of_first(call, 2) : coerce_texts_to_compare(call, 0, 2);
     function_type_derived(call, length);
     return status;
 }

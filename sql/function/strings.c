@@ -42,7 +42,7 @@ static enum status resolve_concat_ws(struct function_call *call) {
 /* TRIM and its like: what is trimmed off is text, too. */
 static enum status resolve_trim(struct function_call *call) {
     uint64_t length = lengths(call, 0, 1);
-    enum status status = coerce_texts(call, 0, call->expr->arg_count);
+    enum status status = coerce_texts_of_first(call, call->expr->arg_count);
     function_type_derived(call, length);
     return status;
 }
@@ -93,7 +93,7 @@ static enum status resolve_pad(struct function_call *call) {
     struct expr **args = call->expr->args, *length = args[1];
     args[1] = args[2];
     args[2] = length;
-    enum status status = coerce_texts(call, 0, 2);
+    enum status status = coerce_texts_of_first(call, 2);
     args[2] = args[1];
     args[1] = length;
     function_type_derived(call, constant_length(length));
@@ -105,7 +105,7 @@ static enum status resolve_insert(struct function_call *call) {
     struct expr **args = call->expr->args, *place = args[1];
     uint64_t length = lengths(call, 0, 1) + lengths(call, 3, 1);
     args[1] = args[3];
-    enum status status = coerce_texts(call, 0, 2);
+    enum status status = coerce_texts_of_first(call, 2);
     args[3] = args[1];
     args[1] = place;
     function_type_derived(call, length);
@@ -116,7 +116,7 @@ static enum status resolve_replace(struct function_call *call) {
     uint64_t length = lengths(call, 0, 1);
     uint64_t new_length = lengths(call, 2, 1);
     if (new_length > 1) length = MIN(length * new_length, (uint64_t)TEXT_LENGTH_UNKNOWN);
-    enum status status = coerce_texts(call, 0, 3);
+    enum status status = coerce_texts_of_first(call, 3);
     function_type_derived(call, length);
     return status;
 }
