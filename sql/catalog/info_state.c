@@ -34,11 +34,11 @@ enum status info_global_variables(struct info_row *row) {
     return rows_of_variables(row, AST_SCOPE_GLOBAL);
 }
 
-/* ---- counters, of one SQL daemon or of all ---- */
+/* ---- counters, of one session, one SQL daemon or all ---- */
 
 enum { COUNTERS_MAX = TALLY_COUNT + 60 };
 
-enum counter_sum { COUNTER_ADDS, COUNTER_GREATEST };
+enum counter_sum { COUNTER_ADDS, COUNTER_GREATEST, COUNTER_OWN /* adds; each session has one */ };
 struct counter {
     const char *name; /* NULL: Com_ and the tally's */
     uint64_t number;
@@ -56,7 +56,6 @@ static uint32_t put_connections(const struct sql_server *server, struct counter 
         {"Max_used_connections", counters->max_used_connections, COUNTER_ADDS},
         {"Prepared_stmt_count", server->prepared_count, COUNTER_ADDS},
         {"Queries", counters->questions, COUNTER_ADDS},
-        {"Questions", counters->questions, COUNTER_ADDS},
         {"Slow_queries", counters->slow_queries, COUNTER_ADDS},
         {"Threads_cached", 0, COUNTER_ADDS},
         {"Threads_connected", counters->threads_connected, COUNTER_ADDS},
@@ -67,55 +66,57 @@ static uint32_t put_connections(const struct sql_server *server, struct counter 
     return ARRAY_COUNT(list);
 }
 
-static uint32_t put_executions(const struct sql_server *server, struct counter *out) {
-    const struct exec_counts *executed = &server->executed;
+static uint32_t put_executions(const struct work_counts *work, struct counter *out) {
+    const struct exec_counts *executed = &work->executed;
     const struct counter list[] = {
-        {"Created_tmp_disk_tables", executed->tables_on_disk, COUNTER_ADDS},
-        {"Created_tmp_files", executed->files, COUNTER_ADDS},
-        {"Created_tmp_tables", executed->kept_tables, COUNTER_ADDS},
-        {"Select_full_join", executed->full_joins, COUNTER_ADDS},
-        {"Select_full_range_join", executed->range_joins, COUNTER_ADDS},
-        {"Select_range", executed->ranges, COUNTER_ADDS},
-        {"Select_range_check", 0, COUNTER_ADDS}, /* plans are not made anew for each row */
-        {"Select_scan", executed->scans, COUNTER_ADDS},
-        {"Sort_merge_passes", executed->sort_merges, COUNTER_ADDS},
-        {"Sort_range", executed->sort_ranges, COUNTER_ADDS},
-        {"Sort_rows", executed->sort_rows, COUNTER_ADDS},
-        {"Sort_scan", executed->sort_scans, COUNTER_ADDS},
+        {"Created_tmp_disk_tables", executed->tables_on_disk, COUNTER_OWN},
+        {"Created_tmp_files", executed->files, COUNTER_OWN},
+        {"Created_tmp_tables", executed->kept_tables, COUNTER_OWN},
+        {"Questions", work->questions, COUNTER_OWN},
+        {"Select_full_join", executed->full_joins, COUNTER_OWN},
+        {"Select_full_range_join", executed->range_joins, COUNTER_OWN},
+        {"Select_range", executed->ranges, COUNTER_OWN},
+        {"Select_range_check", 0, COUNTER_OWN}, /* plans are not made anew for each row */
+        {"Select_scan", executed->scans, COUNTER_OWN},
+        {"Sort_merge_passes", executed->sort_merges, COUNTER_OWN},
+        {"Sort_range", executed->sort_ranges, COUNTER_OWN},
+        {"Sort_rows", executed->sort_rows, COUNTER_OWN},
+        {"Sort_scan", executed->sort_scans, COUNTER_OWN},
     };
     memcpy(out, list, sizeof list);
     return ARRAY_COUNT(list);
 }
 
-static uint32_t put_handlers(const struct sql_server *server, struct counter *out) {
-    const struct exec_counts *executed = &server->executed;
-    const struct transaction_counts *transactions = &server->transactions;
+static uint32_t put_handlers(const struct work_counts *work, struct counter *out) {
+    const struct exec_counts *executed = &work->executed;
+    const struct transaction_counts *transactions = &work->transactions;
     const struct counter list[] = {
-        {"Handler_commit", transactions->commits, COUNTER_ADDS},
-        {"Handler_delete", executed->rows_deleted, COUNTER_ADDS},
-        {"Handler_prepare", transactions->prepares, COUNTER_ADDS},
-        {"Handler_read_first", executed->whole_reads, COUNTER_ADDS},
-        {"Handler_read_key", executed->keys_read, COUNTER_ADDS},
-        {"Handler_rollback", transactions->rollbacks, COUNTER_ADDS},
-        {"Handler_savepoint", transactions->savepoints, COUNTER_ADDS},
-        {"Handler_savepoint_rollback", transactions->savepoint_rollbacks, COUNTER_ADDS},
-        {"Handler_update", executed->rows_updated, COUNTER_ADDS},
-        {"Handler_write", executed->rows_inserted, COUNTER_ADDS},
+        {"Handler_commit", transactions->commits, COUNTER_OWN},
+        {"Handler_delete", executed->rows_deleted, COUNTER_OWN},
+        {"Handler_prepare", transactions->prepares, COUNTER_OWN},
+        {"Handler_read_first", executed->whole_reads, COUNTER_OWN},
+        {"Handler_read_key", executed->keys_read, COUNTER_OWN},
+        {"Handler_rollback", transactions->rollbacks, COUNTER_OWN},
+        {"Handler_savepoint", transactions->savepoints, COUNTER_OWN},
+        {"Handler_savepoint_rollback", transactions->savepoint_rollbacks, COUNTER_OWN},
+        {"Handler_update", executed->rows_updated, COUNTER_OWN},
+        {"Handler_write", executed->rows_inserted, COUNTER_OWN},
     };
     memcpy(out, list, sizeof list);
     return ARRAY_COUNT(list);
 }
 
 /* An open table is its decoded definition, which all sessions share. */
-static uint32_t put_tables(const struct sql_server *server, struct counter *out) {
+static uint32_t put_tables(const struct sql_server *server, const struct work_counts *work,
+                           struct counter *out) {
     const struct schema_counts tables = schema_counts(server->options.cluster);
     const struct counter list[] = {
         {"Open_table_definitions", tables.opened - tables.closed, COUNTER_ADDS},
         {"Open_tables", tables.opened - tables.closed, COUNTER_ADDS},
         {"Opened_table_definitions", tables.opened, COUNTER_ADDS},
         {"Opened_tables", tables.opened, COUNTER_ADDS},
-        {"Table_locks_immediate", server->transactions.tables_passed, COUNTER_ADDS},
-        {"Table_locks_waited", server->transactions.tables_waited, COUNTER_ADDS},
+        {"Table_locks_immediate", work->transactions.tables_passed, COUNTER_ADDS},
+        {"Table_locks_waited", work->transactions.tables_waited, COUNTER_ADDS},
         {"Table_open_cache_hits", tables.hits, COUNTER_ADDS},
         {"Table_open_cache_misses", tables.opened, COUNTER_ADDS},
         {"Table_open_cache_overflows", tables.overflows, COUNTER_ADDS},
@@ -140,22 +141,32 @@ static uint32_t put_server(const struct sql_server *server, struct counter *out)
 }
 
 /* How many. The tallies come first. */
-static uint32_t counters_of(const struct sql_server *server, struct counter out[COUNTERS_MAX]) {
+static uint32_t counters_of(const struct sql_server *server, const struct work_counts *work,
+                            struct counter out[COUNTERS_MAX]) {
     uint32_t count = 0;
     for (; count < TALLY_COUNT; count++)
-        out[count] = (struct counter){.number = server->tallies[count]};
+        out[count] = (struct counter){.number = work->tallies[count], .sum = COUNTER_OWN};
     count += put_connections(server, out + count);
-    count += put_executions(server, out + count);
-    count += put_handlers(server, out + count);
-    count += put_tables(server, out + count);
+    count += put_executions(work, out + count);
+    count += put_handlers(work, out + count);
+    count += put_tables(server, work, out + count);
     count += put_server(server, out + count);
     CHECK(count <= COUNTERS_MAX);
     return count;
 }
 
+static uint32_t counters_of_daemon(const struct sql_server *server,
+                                   struct counter out[COUNTERS_MAX]) {
+    struct work_counts work = server->handed_in;
+    LIST_EACH(link, &server->sessions) {
+        work_counts_add(&work, &CONTAINER_OF(link, struct session, link)->counts);
+    }
+    return counters_of(server, &work, out);
+}
+
 void counters_answer(const struct sql_server *server, struct buffer *out) {
     struct counter counters[COUNTERS_MAX];
-    uint32_t count = counters_of(server, counters);
+    uint32_t count = counters_of_daemon(server, counters);
     for (uint32_t i = 0; i < count; i++) {
         struct value value = value_of_uint(counters[i].number);
         value_encode(&value, out);
@@ -168,7 +179,7 @@ static void counters_add(struct counter *counters, uint32_t count, struct slice 
     for (uint32_t i = 0; i < count; i++) {
         struct value value = value_decode(&reader, arena);
         if (reader.failed) return;
-        if (counters[i].sum == COUNTER_ADDS)
+        if (counters[i].sum != COUNTER_GREATEST)
             counters[i].number += value.u;
         else
             counters[i].number = MAX(counters[i].number, value.u);
@@ -199,17 +210,33 @@ static enum status rows_of_tls(struct info_row *row) {
     return info_emit(row);
 }
 
-/* Of all SQL daemons, with GLOBAL or without: nothing is counted for one session. */
-enum status info_status(struct info_row *row) {
+static void counters_take_own(const struct session *session, struct counter *counters) {
+    struct counter own[COUNTERS_MAX];
+    uint32_t count = counters_of(session->server, &session->counts, own);
+    for (uint32_t i = 0; i < count; i++)
+        if (own[i].sum == COUNTER_OWN) counters[i] = own[i];
+}
+
+/* What no session counts is of all SQL daemons, with GLOBAL or without. */
+static enum status rows_of_status(struct info_row *row, enum ast_scope scope) {
     struct counter counters[COUNTERS_MAX];
     struct consult_answers answers;
-    uint32_t count = counters_of(row->session->server, counters);
+    uint32_t count = counters_of_daemon(row->session->server, counters);
     enum status status = fellows_ask(row->session, FELLOW_COUNTERS, SLICE_EMPTY, &answers);
     if (status != STATUS_OK) return status;
     for (uint32_t i = 0; i < answers.count; i++)
         counters_add(counters, count, answers.items[i].text, row->arena);
+    if (scope != AST_SCOPE_GLOBAL) counters_take_own(row->session, counters);
     status = rows_of_counters(row, counters, count);
     return status == STATUS_OK ? rows_of_tls(row) : status;
+}
+
+enum status info_session_status(struct info_row *row) {
+    return rows_of_status(row, AST_SCOPE_NONE);
+}
+
+enum status info_global_status(struct info_row *row) {
+    return rows_of_status(row, AST_SCOPE_GLOBAL);
 }
 
 /* ---- plugins ---- */

@@ -83,7 +83,7 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
         .insert_id = session->frame->recall->insert_id_next,
         .clock_ns = session->server->options.clock_ns,
         .spill_files = session->server->options.spill_files,
-        .counts = &session->server->executed,
+        .counts = &session->counts.executed,
         .keep_bytes = settings->keep_bytes,
     };
 }
@@ -165,7 +165,7 @@ static enum transaction_use use_of(const struct query *query, const struct bound
 static enum status count_query(struct session *session, const struct query *query,
                                const struct plan_entry *entry) {
     if (query->is_own || session->frame->account == NULL) return STATUS_OK; /* the server's own */
-    session->server->tallies[tally_of(entry->ast)]++;
+    session->counts.tallies[tally_of(entry->ast)]++;
     bool is_update = entry->bound->kind != BOUND_QUERY && !query->is_explained;
     return is_update && session->run == NULL ? limit_count(session, LIMITED_UPDATES) : STATUS_OK;
 }

@@ -180,7 +180,7 @@ static enum status wait_for(struct session *session, const struct table_access *
     uint64_t since_us = session->waiter->now_us;
     uint64_t limit_us = (uint64_t)session->settings->table_lock_wait_s * 1000000;
     if (!is_blocked(session, access)) return STATUS_OK;
-    session->server->transactions.tables_waited++;
+    session->counts.transactions.tables_waited++;
     if (session->transaction->is_running) limit_us = 0; /* the statement around holds the version */
     while (is_blocked(session, access)) {
         if (session->waiter->now_us - since_us >= limit_us)
@@ -235,7 +235,7 @@ enum status table_lock_pass_accesses(struct session *session, const struct bound
         enum status status = table_lock_pass(session, &access);
         if (status != STATUS_OK) return status;
     }
-    session->server->transactions.tables_passed += bound->access_count;
+    session->counts.transactions.tables_passed += bound->access_count;
     return STATUS_OK;
 }
 

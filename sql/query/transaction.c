@@ -123,7 +123,7 @@ static enum status transaction_commit(struct session *session) {
     enum status status = table_lock_pass_commit(session);
     if (status != STATUS_OK) return status; /* it stays open */
     status = txn_commit(transaction->txn, &transaction->floor);
-    session->server->transactions.commits++;
+    session->counts.transactions.commits++;
     transaction_forget(session);
     if (status == STATUS_UNKNOWN_OUTCOME) session->must_close = 1; /* (TRANSACTION-2) */
     if (status == STATUS_TOO_LARGE)
@@ -134,7 +134,7 @@ static enum status transaction_commit(struct session *session) {
 
 void transaction_roll_back(struct session *session) {
     struct transaction *transaction = transaction_of(session);
-    session->server->transactions.rollbacks += transaction->txn != NULL;
+    session->counts.transactions.rollbacks += transaction->txn != NULL;
     if (transaction->txn != NULL) txn_rollback(transaction->txn, &transaction->floor);
     transaction_forget(session);
     if (transaction->branch_phase == BRANCH_IS_NONE) return;
@@ -411,7 +411,7 @@ enum status transaction_prepare(struct session *session) {
     enum status status = table_lock_pass_commit(session);
     if (status != STATUS_OK) return status; /* it stays as it is */
     status = txn_prepare(transaction->txn, &transaction->floor);
-    session->server->transactions.prepares++;
+    session->counts.transactions.prepares++;
     transaction->branch_phase = BRANCH_IS_NONE;
     transaction_forget(session);
     return tell_rolled_back(session, status);
@@ -468,7 +468,7 @@ enum status savepoint_run(struct session *session, const struct ast_statement *s
         transaction->is_explicit = 1;
         transaction->statement_count++; /* TRANSACTION-3 */
         savepoint_set(transaction, name);
-        session->server->transactions.savepoints++;
+        session->counts.transactions.savepoints++;
         return STATUS_OK;
     }
     struct savepoint *found = *savepoint_find(transaction, name);
@@ -481,7 +481,7 @@ enum status savepoint_run(struct session *session, const struct ast_statement *s
         return STATUS_OK;
     }
     transaction->savepoints = found;
-    session->server->transactions.savepoint_rollbacks++;
+    session->counts.transactions.savepoint_rollbacks++;
     enum status status = txn_rollback_to(transaction->txn, found->number);
     if (status == STATUS_OK) return STATUS_OK;
     transaction_roll_back(session);

@@ -32,6 +32,16 @@ struct transaction_counts {
         tables_waited; /* a statement's tables, by whether LOCK TABLES held it up */
 };
 
+/* A session counts what it does for itself alone; the server's are added up when they are asked
+ * for. Nothing but uint64_t. */
+struct work_counts {
+    uint64_t questions;
+    struct exec_counts executed;
+    struct transaction_counts transactions;
+    uint64_t tallies[TALLY_COUNT + 1]; /* statements */
+};
+void work_counts_add(struct work_counts *sum, const struct work_counts *more);
+
 struct sql_server {
     struct sql_server_options options;
     struct chunk_source *source;
@@ -42,9 +52,7 @@ struct sql_server {
     struct list sessions; /* in the order of their opening */
     struct map sessions_by_id;
     uint64_t statement_bytes_max;
-    uint64_t tallies[TALLY_COUNT + 1]; /* statements, for SHOW STATUS */
-    struct exec_counts executed;
-    struct transaction_counts transactions;
+    struct work_counts handed_in; /* by sessions that have ended, or begun to count anew */
     uint32_t prepared_count;
 
     struct variable_store globals;    /* settings.c: what differs from the list's defaults */

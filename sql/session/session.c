@@ -23,3 +23,17 @@ void session_quote_name(const struct session *session, struct buffer *out, struc
     else
         quote_name_with(out, name, session->settings->sql_mode & SQL_MODE_ANSI_QUOTES ? '"' : '`');
 }
+
+void work_counts_add(struct work_counts *sum, const struct work_counts *more) {
+    enum { COUNT = sizeof *sum / sizeof(uint64_t) };
+    uint64_t sums[COUNT], mores[COUNT];
+    memcpy(sums, sum, sizeof sums);
+    memcpy(mores, more, sizeof mores);
+    for (uint32_t i = 0; i < COUNT; i++) sums[i] += mores[i];
+    memcpy(sum, sums, sizeof sums);
+}
+
+void session_hand_in_counts(struct session *session) {
+    work_counts_add(&session->server->handed_in, &session->counts);
+    session->counts = (struct work_counts){0};
+}

@@ -100,8 +100,9 @@ struct session {
     struct charset_sink *charset_sink;     /* query/charset_sink.c */
     struct table_lock_holder *table_locks; /* query/table_lock.c */
     struct tracking *tracking;             /* query/track.c */
-    struct routine_run *run; /* routine/run.c: the innermost stored program under way, or NULL */
-    uint32_t run_steps;      /* of all its programs, since they gave way */
+    struct routine_run *run;   /* routine/run.c: the innermost stored program under way, or NULL */
+    uint32_t run_steps;        /* of all its programs, since they gave way */
+    struct work_counts counts; /* whoever does what is counted */
 };
 
 static inline struct cluster *session_cluster(const struct session *session) {
@@ -116,6 +117,8 @@ void session_set_database(struct session *session, struct slice name);
 static inline uint64_t session_id_asked_by_null(const struct session *session) {
     return session->settings->null_is_inserted_id ? session->frame->recall->last_insert_id : 0;
 }
+/* Its counts become the server's, and begin at zero. */
+void session_hand_in_counts(struct session *session);
 /* Holds the dictionary's newest version instead of the one at hand. */
 void session_renew_schema(struct session *session);
 /* `name`, "name" under ANSI_QUOTES, or bare without sql_quote_show_create. */

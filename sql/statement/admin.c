@@ -57,6 +57,8 @@ enum status flush_run(struct session *session, const struct ast_statement *state
         bool is_uses = slice_equal(flush->what.items[i], SLICE_LITERAL("USER_RESOURCES"));
         status = flush_word(session, flush->what.items[i]);
         if (status == STATUS_OK && is_uses) status = limits_flush(session);
+        if (slice_equal_nocase(flush->what.items[i], SLICE_LITERAL("STATUS")))
+            session_hand_in_counts(session);
     }
     session->server->counters.flushes++;
     return status;

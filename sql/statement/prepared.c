@@ -124,7 +124,7 @@ static enum status prepared_parse(struct session *session, struct prepared_state
 
 static enum status prepared_new(struct session *session, struct slice text,
                                 struct prepared_statement **out) {
-    session->server->tallies[TALLY_stmt_prepare]++;
+    session->counts.tallies[TALLY_stmt_prepare]++;
     struct arena arena;
     struct value limit = settings_global(session->server, VARIABLE_max_prepared_stmt_count);
     if (session->server->prepared_count >= limit.u)
@@ -285,7 +285,7 @@ static struct value text_as_kept(struct session *session, const struct value *va
 void session_execute(struct session *session, struct prepared_statement *prepared,
                      const struct value *values, enum cursor_kind cursor,
                      struct result_sink *sink) {
-    session->server->tallies[TALLY_stmt_execute]++;
+    session->counts.tallies[TALLY_stmt_execute]++;
     statement_begin(session, sink, prepared->text, COMMAND_EXECUTE);
     cursor_close(prepared);
     uint32_t count = prepared->ast->parameter_count;
@@ -303,7 +303,7 @@ void session_execute(struct session *session, struct prepared_statement *prepare
 
 void session_fetch(struct session *session, struct prepared_statement *prepared, uint32_t row_count,
                    struct result_sink *sink) {
-    session->server->tallies[TALLY_stmt_fetch]++;
+    session->counts.tallies[TALLY_stmt_fetch]++;
     statement_begin(session, sink, prepared->text, COMMAND_EXECUTE);
     enum status status = STATUS_OK;
     struct recorder *cursor = &prepared->cursor;
@@ -325,12 +325,12 @@ void session_fetch(struct session *session, struct prepared_statement *prepared,
 }
 
 void session_statement_reset(struct session *session, struct prepared_statement *prepared) {
-    session->server->tallies[TALLY_stmt_reset]++;
+    session->counts.tallies[TALLY_stmt_reset]++;
     cursor_close(prepared);
 }
 
 void session_statement_close(struct session *session, uint32_t statement_id) {
-    session->server->tallies[TALLY_stmt_close]++;
+    session->counts.tallies[TALLY_stmt_close]++;
     struct prepared_statement *prepared = map_remove(&session->prepared->by_id, statement_id);
     if (prepared != NULL) prepared_close(session, prepared);
 }
@@ -388,7 +388,7 @@ static enum status unknown_name(struct session *session, struct slice name, cons
 }
 
 enum status execute_run(struct session *session, const struct ast_statement *statement) {
-    session->server->tallies[TALLY_stmt_execute]++;
+    session->counts.tallies[TALLY_stmt_execute]++;
     const struct ast_prepare *execute = statement->prepare;
     struct arena *arena = session->frame->arena;
     struct prepared_statement *prepared =
@@ -411,7 +411,7 @@ enum status deallocate_run(struct session *session, const struct ast_statement *
     struct prepared_statement *prepared =
         slice_map_remove(&session->prepared->by_name, name_key(session->frame->arena, name));
     if (prepared == NULL) return unknown_name(session, name, "DEALLOCATE PREPARE");
-    session->server->tallies[TALLY_stmt_close]++;
+    session->counts.tallies[TALLY_stmt_close]++;
     prepared_close(session, prepared);
     return STATUS_OK;
 }

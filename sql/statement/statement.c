@@ -225,6 +225,7 @@ void statement_begin(struct session *session, struct result_sink *client, struct
                                     .now_us = fixed_us != 0 ? fixed_us : (int64_t)wall_us};
     own->answer = (struct answer){0};
     session->server->counters.questions++;
+    session->counts.questions++;
     session->schema = schema_hold(session_cluster(session));
     persisted_renew(session->server, session->schema);
     diagnostics_renew(session);
@@ -294,7 +295,7 @@ static uint32_t flags_of(const struct statement_rule *rule, const struct ast_sta
 
 enum status statement_dispatch(struct session *session, const struct ast_statement *statement) {
     const struct statement_rule *rule = &rules[statement->kind];
-    if ((rule->flags & RULE_QUERY) == 0) session->server->tallies[tally_of(statement)]++;
+    if ((rule->flags & RULE_QUERY) == 0) session->counts.tallies[tally_of(statement)]++;
     if (statement->kind == AST_EMPTY) return STATUS_OK;
     enum status expired = statement_check_password(session, statement->kind);
     if (expired != STATUS_OK) return expired;
