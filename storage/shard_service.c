@@ -6,13 +6,13 @@
  * what is in force already is answered OK. SCHEMA_AWAIT changes nothing and keeps nobody out: it
  * asks whether the writers of a table that were there at some moment have left.
  *
- * A new definition waits for the transactions that have written to its table, and keeps new ones out
- * so that its moment comes. These may hold, in another shard, what the others wait for:
+ * A new definition waits for the transactions that have written to its table, and keeps new ones
+ * out so that its moment comes. These may hold, in another shard, what the others wait for:
  *
  *   closed --(CLOSED_US)--> open --(the writers that it waited for have left)--> closed ...
  *
- *   (SHARD-SERVICE-1) However long a transaction stays, others are kept out for CLOSED_US. Only when
- *       that was too short again and again it is doubled, so that the change comes in the end.
+ *   (SHARD-SERVICE-1) However long a transaction stays, others are kept out for CLOSED_US. Only
+ *       when that was too short again and again it is doubled, so that the change comes in the end.
  *
  * Old versions that live snapshots need stay as long as there is memory. When it is short the
  * oldest snapshot ends on this replica: its history begins behind it (V1), what only it needed
