@@ -1,5 +1,5 @@
 /* sim/shop.c: what do clients of a shop do, and is what they are told true? The facts are SHOP-1 to
- * SHOP-8 and TALKER-1.
+ * SHOP-9 and TALKER-1.
  */
 #include "sim/shop.h"
 
@@ -13,6 +13,7 @@
 #define ROWS_TEXT_MAX 256
 #define ROOMS         3
 #define NIGHTS        12
+#define RACKS         4
 
 static struct shop_client *shop_client_of(struct talker *talker) {
     return CONTAINER_OF(talker, struct shop_client, talker);
@@ -300,6 +301,48 @@ static void look_for_orphans(struct shop_client *client) {
                           (long)answer.numbers[0]);
 }
 
+/* ---- boxes (SHOP-9) ---- */
+
+/* Without the key, either makes an orphan; the transaction stays open for a while. */
+static void shelve(struct shop_client *client) {
+    struct random *random = &client->talker.random;
+    struct answer answer = answer_to(&client->talker);
+    int rack = (int)random_below(random, RACKS);
+    bool is_whole = say(&answer, "BEGIN");
+    if (random_chance(random, 0.7))
+        is_whole = is_whole && say(&answer, "INSERT INTO boxes (rack) VALUES (%d)", rack);
+    else
+        is_whole = is_whole && say(&answer, "DELETE FROM racks WHERE id = %d", rack);
+    for (uint64_t i = random_below(random, 30); is_whole && i > 0; i--)
+        is_whole = say(&answer, "SELECT COUNT(*) FROM bank");
+    if (is_whole)
+        (void)say(&answer, "COMMIT");
+    else
+        give_up(&answer);
+}
+
+/* Only who was told that the key is there drops it. */
+static void constrain(struct shop_client *client) {
+    struct history *history = client->talker.options.common.history;
+    struct answer answer = answer_to(&client->talker);
+    (void)say(&answer,
+              "DELETE boxes FROM boxes LEFT JOIN racks ON racks.id = rack WHERE racks.id IS NULL");
+    (void)say(&answer, "INSERT IGNORE INTO racks VALUES (%d)",
+              (int)random_below(&client->talker.random, RACKS));
+    if (!say(&answer,
+             "ALTER TABLE boxes ADD CONSTRAINT on_rack FOREIGN KEY (rack) REFERENCES racks (id)"))
+        return;
+    history->changes++;
+    for (int i = 0; i < 20; i++) {
+        if (!say(&answer, "SELECT COUNT(*) FROM boxes WHERE rack NOT IN (SELECT id FROM racks)"))
+            break;
+        if (answer.numbers[0] != 0)
+            history_violation(history, FOUND_SNAPSHOT, "sql: %ld boxes have no rack",
+                              (long)answer.numbers[0]);
+    }
+    (void)say(&answer, "ALTER TABLE boxes DROP FOREIGN KEY on_rack");
+}
+
 /* ---- stays (SHOP-8) ---- */
 
 static int some_night(struct shop_client *client) {
@@ -396,7 +439,10 @@ static void make_tables(struct shop_client *client) {
         say(&answer, "CREATE TABLE IF NOT EXISTS reviews (id BIGINT AUTO_INCREMENT PRIMARY KEY, "
                      "good BIGINT, FOREIGN KEY (good) REFERENCES goods (id) ON DELETE CASCADE)") &&
         say(&answer, "CREATE TABLE IF NOT EXISTS stays (id BIGINT AUTO_INCREMENT PRIMARY KEY, "
-                     "room INT NOT NULL, night INT NOT NULL, KEY (room, night))");
+                     "room INT NOT NULL, night INT NOT NULL, KEY (room, night))") &&
+        say(&answer, "CREATE TABLE IF NOT EXISTS racks (id INT PRIMARY KEY)") &&
+        say(&answer, "CREATE TABLE IF NOT EXISTS boxes (id BIGINT AUTO_INCREMENT PRIMARY KEY, "
+                     "rack INT, KEY (rack))");
     if (!is_made) return;
     (void)say(&answer, "INSERT INTO bank VALUES %s", rows);
     client->talker.is_at_home = answer.error == 0 || answer.error == ER_DUP_ENTRY;
@@ -468,7 +514,7 @@ static void act_by_chance(struct shop_client *client) {
         delete_code, look_up,    look_up,     look_up,          update_kinds, sum_bank,
         pay,         pay,        insert_one,  delete_code,      insert_one,   compare_indexes,
         review,      review,     review,      look_for_orphans, book,         book,
-        book,        book,       leave,       look_for_doubles,
+        book,        book,       leave,       look_for_doubles, shelve,       constrain,
     };
     bool changes =
         client->talker.options.common.makes_tables && random_chance(&client->talker.random, 0.15);

@@ -5,6 +5,7 @@
  *   bank    a fixed sum of money that transfers move about
  *   reviews each of one of the goods, by a foreign key; they go with it
  *   stays   one guest at most for a room and a night; no unique key says so, clients look first
+ *   boxes   on racks, which come and go; a foreign key says so now and then
  *
  * A code belongs to the client that has drawn it; nobody else inserts, renames or deletes its row,
  * so its owner always knows whether it is there, however many others change its kind and amount.
@@ -17,6 +18,7 @@
  *   (SHOP-6) A column added later has its default in every row.
  *   (SHOP-7) No snapshot has a review of what is not there.
  *   (SHOP-8) No night of a room is booked twice (X12).
+ *   (SHOP-9) Once a foreign key has been added, no box is without its rack.
  */
 #ifndef SIM_SHOP_H
 #define SIM_SHOP_H
