@@ -36,10 +36,13 @@ void arena_open(struct arena *arena, struct chunk_source *source, size_t budget_
     arena_use_no_chunk(arena);
 }
 
-#define SMALL_SHARE 8 /* ARENA-3 */
+/* ARENA-3: what is small, also of a budget that was raised for long values. */
+#define SMALL_SHARE     8
+#define SMALL_BYTES_MAX ((size_t)256 << 20)
 
 static size_t budget_of(const struct arena *arena) {
-    return arena->source->is_short ? arena->budget_bytes / SMALL_SHARE : arena->budget_bytes;
+    if (!arena->source->is_short) return arena->budget_bytes;
+    return MIN(arena->budget_bytes / SMALL_SHARE, SMALL_BYTES_MAX);
 }
 
 static struct arena_chunk *arena_take_chunk(struct arena *arena, size_t size) {

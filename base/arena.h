@@ -21,6 +21,8 @@
 struct chunk_source {
     void *(*take)(struct chunk_source *source, size_t size);
     void (*give)(struct chunk_source *source, void *chunk, size_t size);
+    /* May be NULL. A larger chunk with the same bytes, if they need not be copied; else NULL. */
+    void *(*widen)(struct chunk_source *source, void *chunk, size_t size, size_t new_size);
     bool is_short; /* ARENA-3 */
 };
 

@@ -37,11 +37,15 @@ static size_t large_size(size_t size) {
     return (size + MEMORY_ALIGNMENT_BYTES - 1) & ~(MEMORY_ALIGNMENT_BYTES - 1);
 }
 
-static void *heap_take(struct chunk_source *source, size_t size) {
-    struct heap *heap = CONTAINER_OF(source, struct heap, source);
+static void heap_count_taken(struct heap *heap, size_t size) {
     heap->out_bytes += size;
     heap->peak_bytes = MAX(heap->peak_bytes, heap->out_bytes);
-    source->is_short = heap->out_bytes > heap->short_bytes;
+    heap->source.is_short = heap->out_bytes > heap->short_bytes;
+}
+
+static void *heap_take(struct chunk_source *source, size_t size) {
+    struct heap *heap = CONTAINER_OF(source, struct heap, source);
+    heap_count_taken(heap, size);
     if (size == ARENA_CHUNK_BYTES && heap->free != NULL) {
         void *chunk = heap->free;
         memcpy(&heap->free, chunk, sizeof heap->free);
@@ -79,8 +83,18 @@ static void heap_give(struct chunk_source *source, void *chunk, size_t size) {
     heap->free_count++;
 }
 
+/* The system moves the pages' entries, not their bytes. */
+static void *heap_widen(struct chunk_source *source, void *chunk, size_t size, size_t new_size) {
+    struct heap *heap = CONTAINER_OF(source, struct heap, source);
+    if (!is_large(size)) return NULL;
+    void *wider = mremap(chunk, large_size(size), large_size(new_size), MREMAP_MAYMOVE);
+    if (wider == MAP_FAILED) return NULL;
+    heap_count_taken(heap, new_size - size);
+    return wider;
+}
+
 void heap_open(struct heap *heap) {
-    *heap = (struct heap){.source = {.take = heap_take, .give = heap_give},
+    *heap = (struct heap){.source = {.take = heap_take, .give = heap_give, .widen = heap_widen},
                           .short_bytes = topology_memory_bytes() / 4};
 }
 

@@ -49,11 +49,24 @@ void input_close(struct input *input) {
     input_give_data(input);
 }
 
+/* To copy what has come of a long packet would keep everybody waiting. false: it has to be. */
+static bool input_widen(struct input *input, size_t capacity) {
+    struct chunk_source *source = input->source;
+    if (input->is_held || input->data == NULL || source->widen == NULL) return false;
+    if (input->start > input_size(input)) return false; /* most of it is done with */
+    uint8_t *data = source->widen(source, input->data, input->capacity, input->start + capacity);
+    if (data == NULL) return false;
+    input->data = data;
+    input->capacity = input->start + capacity;
+    return true;
+}
+
 /* A larger buffer with the bytes that were not handed out; the old one is kept if it is
  * held (PACKET-1). */
 static void input_move(struct input *input, size_t needed) {
     size_t live = input_size(input);
     size_t capacity = MAX(INPUT_BYTES_MIN, needed + needed / INPUT_SPARE_SHARE); /* PACKET-3 */
+    if (input_widen(input, capacity)) return;
     uint8_t *data = input->source->take(input->source, capacity);
     if (live > 0) memcpy(data, input->data + input->start, live);
     if (input->is_held && input->kept == NULL && input->data != NULL) {
@@ -72,7 +85,8 @@ uint8_t *input_room(struct input *input, size_t more) {
     if (input->capacity - input->end >= more) return input->data + input->end;
     size_t needed = input_size(input) + more;
     bool is_fixed = input->is_held && input->kept == NULL; /* PACKET-1 */
-    if (!is_fixed && needed <= input->capacity) {
+    bool is_cheap = input_size(input) <= PACKET_PIECE_BYTES_MAX;
+    if (!is_fixed && is_cheap && needed <= input->capacity) {
         memmove(input->data, input->data + input->start, input_size(input));
         input->end = input_size(input);
         input->start = 0;

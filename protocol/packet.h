@@ -56,6 +56,7 @@ struct output {
     size_t packet_at;   /* header of the packet being written, PACKET_NONE between packets */
     size_t null_map_at; /* of the binary row being written */
     size_t column_index;
+    size_t value_at; /* bytes of that column's long value that are written */
 };
 #define PACKET_NONE SIZE_MAX
 

@@ -12,6 +12,7 @@
  *       time must be one.
  *   (REPLY-ROW-2) A row may be longer than memory: a text of 60 MB can stand in it a thousand
  *       times. It leaves in packets of 16 MiB as they are full, the map of NULLs with the first.
+ *       So does a single value that is longer than one.
  */
 #include "protocol/connection.h"
 #include "row/temporal.h"
@@ -289,6 +290,7 @@ static enum status row_cut(struct protocol *protocol, const struct value *values
 
 static uint32_t row_begin(struct output *output, enum row_format format, uint32_t count) {
     if (output->packet_at != PACKET_NONE) return (uint32_t)output->column_index;
+    output->value_at = 0;
     if (format == ROW_BINARY) {
         binary_begin(output, count);
     } else {
@@ -298,16 +300,41 @@ static uint32_t row_begin(struct output *output, enum row_format format, uint32_
     return 0;
 }
 
+static bool is_long(const struct column_type *type, const struct value *value) {
+    return value->size > PACKET_PIECE_BYTES_MAX &&
+           (value->kind == VALUE_STRING || value->kind == VALUE_JSON) &&
+           (column_kind_is_string(type->kind) || type->kind == COLUMN_JSON);
+}
+
+/* The same in both formats: as much as fills the packet. false: there is more. */
+static bool long_value(struct output *output, const struct value *value) {
+    if (output->value_at == 0)
+        output_wrote(output, lenenc_write(output_room(output, LENENC_BYTES_MAX), value->size));
+    size_t used = output->size - output->packet_at - PACKET_HEADER_BYTES;
+    size_t room = used < PACKET_PIECE_BYTES_MAX ? PACKET_PIECE_BYTES_MAX - used : 1;
+    size_t size = MIN(room, value->size - output->value_at);
+    memcpy(output_room(output, size), value->bytes + output->value_at, size);
+    output->size += size;
+    output->value_at += size;
+    if (output->value_at < value->size) return false;
+    output->value_at = 0;
+    output->column_index++;
+    return true;
+}
+
 enum status reply_row(struct protocol *protocol, enum row_format format,
                       const struct column_type *types, const struct value *values, uint32_t count) {
     struct output *output = &protocol->output;
     for (uint32_t i = row_begin(output, format, count); i < count; i++) {
         if (output->size - output->packet_at > PACKET_PIECE_BYTES_MAX + PACKET_HEADER_BYTES)
             return row_cut(protocol, values, i, count);
-        if (format == ROW_TEXT)
+        if (is_long(&types[i], &values[i])) {
+            if (!long_value(output, &values[i])) return row_cut(protocol, values, i, count);
+        } else if (format == ROW_TEXT) {
             text_value(output, &types[i], &values[i]);
-        else
+        } else {
             binary_value(output, &types[i], &values[i]);
+        }
     }
     packet_end(output, &protocol->sequence);
     return STATUS_OK;

@@ -10,6 +10,7 @@ base_tests = [
     'codec/digest',
     'fiber',
     'hash',
+    'lengthy',
     'limits',
     'list',
     'machine',

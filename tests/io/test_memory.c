@@ -32,6 +32,26 @@ Test(memory, a_long_value_has_a_chunk_of_its_own) {
     heap_close(&heap);
 }
 
+Test(memory, a_large_chunk_is_widened_with_its_bytes) {
+    struct heap heap;
+    heap_open(&heap);
+    struct chunk_source *source = &heap.source;
+    size_t size = 5 * MIB;
+    uint8_t *chunk = source->take(source, size);
+    chunk[0] = chunk[size - 1] = 7;
+    uint8_t *wider = source->widen(source, chunk, size, 40 * MIB);
+    cr_assert_eq(wider == NULL, sanitize_address);
+    if (wider != NULL) {
+        cr_assert(wider[0] == 7 && wider[size - 1] == 7);
+        chunk = wider;
+        size = 40 * MIB;
+        chunk[size - 1] = 1;
+    }
+    cr_assert_eq(heap.out_bytes, size);
+    source->give(source, chunk, size);
+    heap_close(&heap);
+}
+
 Test(memory, reserved_memory_is_zero_where_it_is_touched) {
     size_t size = 4 * GIB;
     uint8_t *memory = memory_reserve(size);

@@ -222,3 +222,43 @@ Test(reply_row, a_long_row_leaves_in_parts) {
     expect_in_parts(ROW_TEXT, 2);
     expect_in_parts(ROW_BINARY, 2);
 }
+
+/* | 00 and the map, if binary | size | the long value | FB, if text | 01 'a' | */
+static void expect_long_value(enum row_format format, size_t size) {
+    const struct column_type types[] = {type_of(COLUMN_LONGBLOB), type_of(COLUMN_INT),
+                                        type_of(COLUMN_VARCHAR)};
+    uint8_t *bytes = malloc(size), *row = malloc(size + 16);
+    for (size_t i = 0; i < size; i++) bytes[i] = (uint8_t)(i % 251);
+    const struct value values[] = {value_of_string(slice_of(bytes, size), COLLATION_BINARY),
+                                   value_null(),
+                                   value_of_string(SLICE_LITERAL("a"), COLLATION_DEFAULT)};
+    struct peer *peer = peer_open();
+    peer_login(peer, 0);
+    while (reply_row(peer->protocol, format, types, values, 3) == STATUS_BUSY) {
+        cr_assert_leq(protocol_unsent_size(peer->protocol), PACKET_PIECE_BYTES_MAX + 4);
+        peer_drain(peer);
+    }
+    peer_drain(peer);
+    size_t at = 0, row_size = 0, head = format == ROW_BINARY ? 2 : 0;
+    struct slice piece;
+    do {
+        piece = got_packet(peer, &at);
+        cr_assert_leq(row_size + piece.size, size + 16);
+        if (piece.size > 0) memcpy(row + row_size, piece.data, piece.size);
+        row_size += piece.size;
+    } while (piece.size == PACKET_PIECE_BYTES_MAX);
+    const struct slice behind = slice_of_text(format == ROW_BINARY ? "\001a" : "\373\001a");
+    cr_assert_eq(row_size, head + 9 + size + behind.size);
+    cr_assert(format == ROW_TEXT || row[1] == 8);
+    cr_assert_eq(load_le64(row + head + 1), size);
+    cr_assert_eq(memcmp(row + head + 9, bytes, size), 0);
+    cr_assert_eq(memcmp(row + head + 9 + size, behind.data, behind.size), 0);
+    free(bytes);
+    free(row);
+    peer_close(peer);
+}
+
+Test(reply_row, a_long_value_leaves_a_packet_at_a_time) {
+    expect_long_value(ROW_TEXT, 2 * PACKET_PIECE_BYTES_MAX - 9); /* it ends with a packet */
+    expect_long_value(ROW_BINARY, 2 * PACKET_PIECE_BYTES_MAX + 5);
+}
