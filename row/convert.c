@@ -160,14 +160,16 @@ static enum status text_of(const struct conversion *c, struct slice *out) {
         *out = value_text(c->value, arena_alloc(c->arena, VALUE_TEXT_BYTES_MAX));
         if (c->value->kind != VALUE_BIT) return STATUS_OK;
     }
+    const struct charset_work work = {c->arena, c->options->waiter};
     if (from == CHARSET_BINARY && charset_is_recoded(to)) {
-        enum status status = charset_convert(from, to, *out, c->arena, out);
+        enum status status = charset_convert_passing(from, to, *out, work, out);
         CHECK(status == STATUS_OK);
     } else if (from != to && from != CHARSET_BINARY) {
-        enum status status = charset_convert(from, to, *out, c->arena, out);
+        enum status status = charset_convert_passing(from, to, *out, work, out);
         return status == STATUS_OK ? STATUS_OK : STATUS_INVALID;
     }
-    size_t valid = charset_check(to, *out); /* bytes become text up to the first that cannot */
+    /* bytes become text up to the first that cannot */
+    size_t valid = charset_check_passing(to, *out, work.waiter);
     bool is_text = valid == out->size;
     out->size = valid;
     return is_text ? STATUS_OK : STATUS_INVALID;

@@ -19,6 +19,7 @@
 struct convert_options {
     uint32_t temporal_flags; /* enum temporal_flag */
     int64_t now_epoch_us;    /* for TIME into DATETIME: the statement's time, session zone */
+    struct waiter *waiter;   /* or NULL: others run while a long text is converted */
 };
 
 /* NULL stays NULL (NOT NULL is the caller's). A value into TIMESTAMP must be TIMESTAMP, NULL or a

@@ -16,6 +16,7 @@ row_sources = files(
     'program/program.c',
     'program/run.c',
     'row.c',
+    'stub.c',
     'table.c',
     'table_codec.c',
     'table_constraint.c',

@@ -211,6 +211,10 @@ uint32_t program_param_count(const struct program *program);
 const struct row_layout *program_output_layout(const struct program *program);
 /* The columns that assignments change, ascending; *count_out of them. */
 const uint16_t *program_assigned_columns(const struct program *program, uint32_t *count_out);
+/* May the section look at, give out or set that column's value? To ask whether it is NULL is none
+ * of these. */
+bool program_uses_value(const struct program *program, enum program_section section,
+                        uint32_t column);
 /* For EXPLAIN and traces. Columns are printed as names of `table` (NULL: c0, c1), parameters as
  * their values (NULL: ?). */
 void program_print(const struct program *program, const struct table_definition *table,
@@ -228,6 +232,8 @@ MUST_USE enum status program_start(const struct program *program, const struct v
 /* Temporary values (large decimals, cast strings) go here and may be forgotten between rows: the
  * caller resets it. The run's own arena serves until another is given. */
 void program_set_scratch(struct program_run *run, struct arena *scratch);
+/* On a fiber: others run while long values are copied into rows (base/lengthy.h). */
+void program_set_waiter(struct program_run *run, struct waiter *waiter);
 /* UINT64_MAX without a limit. */
 uint64_t program_limit(const struct program_run *run);
 /* Warnings so far (division by zero, truncated casts) and the first one's status. */

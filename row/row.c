@@ -15,6 +15,7 @@
  */
 #include "row/row.h"
 
+#include "base/lengthy.h"
 #include "row/convert.h"
 #include "row/row_parts.h"
 #include "row/temporal.h"
@@ -24,7 +25,7 @@
 #define PROJECT_STACK_COUNT  64
 #define YEAR_BASE            1900
 
-static_assert(TABLE_COLUMN_COUNT_MAX < ROW_WIDE, "the header's count has 15 bits");
+static_assert(TABLE_COLUMN_COUNT_MAX <= ROW_COUNT_MASK, "the header's count has 13 bits");
 
 /* --- layouts --- */
 
@@ -377,10 +378,10 @@ bool row_stored_bytes(const struct row_layout *layout, struct slice row, uint32_
 /* --- checking foreign bytes --- */
 
 /* Lengths and ends; the parts are good to read afterwards. */
-static bool row_shape_legal(const struct row_layout *layout, struct slice row,
+static bool row_shape_legal(const struct row_layout *layout, struct slice row, uint32_t marks,
                             struct row_parts *parts) {
     if (row.size < ROW_HEADER_BYTES || row.size > ROW_BYTES_MAX) return false;
-    uint32_t header = load_le16(row.data), count = header & (ROW_WIDE - 1);
+    uint32_t header = load_le16(row.data), count = header & ~(ROW_WIDE | marks);
     if (count > layout->column_count || count < layout->stored_count_min) return false;
     const struct row_column *sums = &layout->columns[count];
     size_t end_bytes = header & ROW_WIDE ? 4 : 2;
@@ -413,8 +414,12 @@ static bool row_null_legal(const struct row_column *column, const struct row_par
 }
 
 enum status row_verify(const struct row_layout *layout, struct slice row) {
+    return row_verify_marked(layout, row, 0);
+}
+
+enum status row_verify_marked(const struct row_layout *layout, struct slice row, uint32_t marks) {
     struct row_parts parts;
-    if (!row_shape_legal(layout, row, &parts)) return STATUS_CORRUPT;
+    if (!row_shape_legal(layout, row, marks, &parts)) return STATUS_CORRUPT;
     for (uint32_t i = 0; i < parts.count; i++) {
         const struct row_column *column = &layout->columns[i];
         if (null_bit(column, parts.nulls)) {
@@ -466,12 +471,19 @@ size_t row_size_max(const struct row_layout *layout, const struct value *values)
     return size + end_bytes * layout->variable_count + variable;
 }
 
+static bool is_hole(const struct row_column *column, const struct value *value) {
+    return row_read_is_variable(column->read) && value->kind != VALUE_NULL && value->size > 0 &&
+           value->bytes == NULL;
+}
+
 /* ROW-1: how many columns are stored. */
 static uint32_t stored_count(const struct row_layout *layout, const struct value *values) {
     uint32_t count = layout->column_count;
     while (count > layout->stored_count_min) {
         const struct row_column *column = &layout->columns[count - 1];
-        if (!row_stored_alike(column, &values[count - 1], &column->absent_value)) break;
+        const struct value *value = &values[count - 1];
+        if (is_hole(column, value) || !row_stored_alike(column, value, &column->absent_value))
+            break;
         count--;
     }
     return count;
@@ -485,9 +497,17 @@ static void put_end(uint8_t *ends, uint32_t index, size_t end, uint32_t end_byte
     }
 }
 
-/* The values fit; `count` of them are stored. */
-static struct slice encode_fitting(const struct row_layout *layout, const struct value *values,
-                                   uint32_t count, struct buffer *out) {
+static inline void put_variable(struct waiter *waiter, const struct value *value, uint8_t *at) {
+    if (value->bytes == NULL) return;
+    if (value->size <= LENGTHY_PIECE_BYTES)
+        memcpy(at, value->bytes, value->size);
+    else
+        lengthy_copy(waiter, at, slice_of(value->bytes, value->size));
+}
+
+struct slice row_encode_fitting(const struct row_layout *layout, const struct value *values,
+                                struct waiter *waiter, struct buffer *out) {
+    const uint32_t count = stored_count(layout, values);
     const struct row_column *sums = &layout->columns[count];
     size_t size_max = row_size_max(layout, values);
     buffer_reserve(out, size_max);
@@ -522,7 +542,7 @@ static struct slice encode_fitting(const struct row_layout *layout, const struct
             continue;
         }
         if (!is_null && values[i].size > 0) {
-            memcpy(at, values[i].bytes, values[i].size);
+            put_variable(waiter, &values[i], at);
             at += values[i].size;
         }
         put_end(ends, column->variable_before, (size_t)(at - variable), end_bytes);
@@ -535,6 +555,11 @@ static struct slice encode_fitting(const struct row_layout *layout, const struct
 
 enum status row_encode(const struct row_layout *layout, const struct value *values,
                        struct buffer *out, struct slice *row_out) {
+    return row_encode_passing(layout, values, NULL, out, row_out);
+}
+
+enum status row_encode_passing(const struct row_layout *layout, const struct value *values,
+                               struct waiter *waiter, struct buffer *out, struct slice *row_out) {
     for (uint32_t i = 0; i < layout->column_count; i++) {
         const struct row_column *column = &layout->columns[i];
         bool fits = column->read == READ_NULL ? values[i].kind == VALUE_NULL
@@ -542,7 +567,7 @@ enum status row_encode(const struct row_layout *layout, const struct value *valu
         if (!fits) return STATUS_INVALID;
     }
     if (row_size_max(layout, values) > ROW_BYTES_MAX) return STATUS_TOO_LARGE;
-    *row_out = encode_fitting(layout, values, stored_count(layout, values), out);
+    *row_out = row_encode_fitting(layout, values, waiter, out);
     return STATUS_OK;
 }
 
@@ -597,7 +622,7 @@ void row_project(const struct row_layout *layout, struct slice row, const uint16
         CHECK(columns[i] < layout->column_count);
         values[i] = parts_value(layout, &parts, columns[i], out->arena);
     }
-    encode_fitting(projected, values, stored_count(projected, values), out);
+    row_encode_fitting(projected, values, NULL, out);
 }
 
 void row_print(const struct row_layout *layout, struct slice row, struct buffer *out) {

@@ -20,8 +20,13 @@
 #include "row/table.h"
 
 #define ROW_HEADER_BYTES 2
-/* Larger rows are TOO_LARGE: LONGTEXT streams are storage's, in pieces. */
-#define ROW_BYTES_MAX ((size_t)1 << 30)
+/* In the header of what shards keep of a long row (row/stub.h); row_verify refuses both. */
+#define ROW_STUB 0x4000u
+#define ROW_PART 0x2000u
+/* Larger rows are TOO_LARGE. The longest value has room, and others beside it. */
+#define ROW_BYTES_MAX ((size_t)INT32_MAX)
+
+struct waiter;
 
 struct row_column {
     uint8_t read;  /* enum row_read of row.c: how the stored bytes become a value */
@@ -63,6 +68,10 @@ size_t row_size_max(const struct row_layout *layout, const struct value *values)
  * *row_out. */
 MUST_USE enum status row_encode(const struct row_layout *layout, const struct value *values,
                                 struct buffer *out, struct slice *row_out);
+/* The same on a fiber: others run while long values are copied (base/lengthy.h). */
+MUST_USE enum status row_encode_passing(const struct row_layout *layout, const struct value *values,
+                                        struct waiter *waiter, struct buffer *out,
+                                        struct slice *row_out);
 /* The same columns of `row`, in the layout that row_layout_project made of them; `row` is verified.
  */
 void row_project(const struct row_layout *layout, struct slice row, const uint16_t *columns,

@@ -8,7 +8,8 @@
 
 #include "row/row_private.h"
 
-#define ROW_WIDE 0x8000u
+#define ROW_WIDE       0x8000u
+#define ROW_COUNT_MASK (ROW_PART - 1)
 
 struct row_parts {
     uint32_t count;
@@ -21,7 +22,7 @@ static inline uint32_t null_bytes(uint32_t null_count) { return (null_count + 7)
 static inline struct row_parts row_open(const struct row_layout *layout, const uint8_t *data) {
     struct row_parts parts;
     uint32_t header = load_le16(data);
-    parts.count = header & (ROW_WIDE - 1);
+    parts.count = header & ROW_COUNT_MASK;
     parts.wide = (header & ROW_WIDE) != 0;
     const struct row_column *sums = &layout->columns[parts.count];
     parts.nulls = data + ROW_HEADER_BYTES;

@@ -68,6 +68,14 @@ static inline void put_varint(struct buffer *out, uint64_t number) {
     buffer_append(out, writer_written(&writer));
 }
 
+/* row_encode_passing of values that are known to fit. One that has a size and no bytes leaves a
+ * hole. */
+struct slice row_encode_fitting(const struct row_layout *layout, const struct value *values,
+                                struct waiter *waiter, struct buffer *out);
+/* row_verify of one that may have these marks in its header. */
+MUST_USE enum status row_verify_marked(const struct row_layout *layout, struct slice row,
+                                       uint32_t marks);
+
 /* Sets all but the sums and the absent value. */
 void row_column_of_type(struct row_column *column, const struct column_type *type);
 /* The integer that the column stores for the value, which fits it. */

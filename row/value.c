@@ -10,6 +10,7 @@
 #include <math.h>
 
 #include "base/hash.h"
+#include "base/lengthy.h"
 #include "row/json.h"
 #include "row/temporal.h"
 #include "row/text/collation.h"
@@ -428,12 +429,12 @@ static void encode_u64(struct buffer *out, uint64_t number) {
     buffer_append(out, slice_of(bytes, sizeof(bytes)));
 }
 
-static void encode_bytes(const struct value *value, struct buffer *out) {
+static void encode_bytes(const struct value *value, struct waiter *waiter, struct buffer *out) {
     uint8_t head[6];
     store_le16(head, value->collation);
     store_le32(head + 2, value->size);
     buffer_append(out, slice_of(head, sizeof(head)));
-    buffer_append(out, value_slice(value));
+    lengthy_append(waiter, out, value_slice(value));
 }
 
 static bool kind_has_scale(uint8_t kind) {
@@ -442,6 +443,10 @@ static bool kind_has_scale(uint8_t kind) {
 }
 
 void value_encode(const struct value *value, struct buffer *out) {
+    value_encode_passing(value, NULL, out);
+}
+
+void value_encode_passing(const struct value *value, struct waiter *waiter, struct buffer *out) {
     uint8_t head[2] = {value->kind, kind_has_scale(value->kind) ? value->scale : 0};
     bool is_large = value->kind == VALUE_DECIMAL && value->size != 0;
     if (is_large) {
@@ -451,7 +456,7 @@ void value_encode(const struct value *value, struct buffer *out) {
     buffer_append(out, slice_of(head, sizeof(head)));
     if (value->kind == VALUE_NULL) return;
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
-        encode_bytes(value, out);
+        encode_bytes(value, waiter, out);
     } else if (is_large) {
         for (size_t i = 0; i < DECIMAL_LIMBS; i++) encode_u64(out, value->decimal->limbs[i]);
     } else {

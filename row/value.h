@@ -205,6 +205,9 @@ MUST_USE enum status value_to_decimal(const struct value *value, struct decimal 
 /* kind, then what the kind holds; decoding borrows the bytes of strings from the reader's range and
  * puts large decimals into the arena. A bad encoding fails the reader and gives NULL. */
 void value_encode(const struct value *value, struct buffer *out);
+/* The same on a fiber: others run while a long one is copied (base/lengthy.h). */
+struct waiter;
+void value_encode_passing(const struct value *value, struct waiter *waiter, struct buffer *out);
 struct value value_decode(struct reader *reader, struct arena *arena);
 
 /* The text that a STRING or JSON counts as where a number, date or time is wanted. */

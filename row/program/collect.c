@@ -16,6 +16,7 @@
 #include <math.h>
 
 #include "base/hash.h"
+#include "base/lengthy.h"
 #include "row/program/private.h"
 
 #define SLOT_COUNT_FIRST 64
@@ -80,6 +81,14 @@ static void slots_grow(struct collected *c, struct arena *arena) {
     c->slot_count = count;
 }
 
+static struct value value_keep(const struct program_run *run, const struct value *value) {
+    if (value->kind != VALUE_STRING && value->kind != VALUE_JSON)
+        return value_copy(value, run->arena);
+    struct value copy = *value;
+    copy.bytes = lengthy_keep(run->waiter, run->arena, value_slice(value)).data;
+    return copy;
+}
+
 static struct group *group_new(struct program_run *run, struct slice key, uint64_t hash) {
     struct collected *c = run->collected;
     const struct program *program = run->program;
@@ -89,7 +98,7 @@ static struct group *group_new(struct program_run *run, struct slice key, uint64
     group->key = arena_copy(run->arena, key);
     group->keys = arena_array(run->arena, struct value, program->group_count);
     for (uint32_t i = 0; i < program->group_count; i++) {
-        group->keys[i] = value_copy(&run->output_values[i], run->arena); /* PROGRAM-COLLECT-1 */
+        group->keys[i] = value_keep(run, &run->output_values[i]); /* PROGRAM-COLLECT-1 */
     }
     group->accumulators =
         arena_alloc_zeroed(run->arena, program->aggregate_count * sizeof(struct accumulator));
@@ -109,6 +118,12 @@ static enum status group_find(struct program_run *run, struct group **out) {
     c->scratch_key.size = 0;
     for (uint32_t i = 0; i < program->group_count; i++) {
         const struct column_type *type = program_type(program, program->outputs[i].type);
+        const struct value *value = &run->output_values[i];
+        if (value->kind == VALUE_STRING && value->size > MESSAGE_BYTES_MAX) {
+            /* Its key could be gigabytes. Such a row is collected alone (cluster/overflow.c). */
+            *out = group_new(run, SLICE_EMPTY, 0);
+            return c->group_count == 1 ? STATUS_OK : STATUS_TOO_LARGE;
+        }
         enum status status = key_append_value(type, &run->output_values[i], 0, &c->scratch_key);
         if (status != STATUS_OK) return status;
     }
@@ -131,10 +146,10 @@ static enum status group_find(struct program_run *run, struct group **out) {
 
 /* PROGRAM-COLLECT-2 */
 static void accumulator_keep(struct accumulator *a, const struct value *value,
-                             struct arena *arena) {
+                             const struct program_run *run) {
     bool has_bytes = value->kind == VALUE_STRING || value->kind == VALUE_JSON;
     if (!has_bytes || a->value.kind != value->kind || value->size > a->capacity) {
-        a->value = value_copy(value, arena);
+        a->value = value_keep(run, value);
         a->capacity = has_bytes ? value->size : 0;
         return;
     }
@@ -213,7 +228,7 @@ static enum status accumulate(struct program_run *run, const struct program_aggr
             bool better = item->function == AGGREGATE_MIN ? order < 0 : order > 0;
             if (!better) return STATUS_OK;
         }
-        accumulator_keep(a, &fitting, run->arena);
+        accumulator_keep(a, &fitting, run);
         return STATUS_OK;
     }
     case AGGREGATE_FIRST:
@@ -221,7 +236,7 @@ static enum status accumulate(struct program_run *run, const struct program_aggr
             struct value fitting;
             enum status status = program_value_as(run, type, value, &fitting);
             if (status == STATUS_UNSUPPORTED) return status;
-            accumulator_keep(a, &fitting, run->arena);
+            accumulator_keep(a, &fitting, run);
         }
         return STATUS_OK;
     case AGGREGATE_BIT_AND:
@@ -351,15 +366,15 @@ static struct slice kept_key(const struct kept_row *row) {
 }
 
 static void kept_fill(struct kept_row *kept, struct slice key, struct slice row,
-                      struct arena *arena) {
+                      const struct program_run *run) {
     size_t size = key.size + row.size;
     CHECK(size <= UINT32_MAX);
     if (size > kept->capacity) { /* PROGRAM-COLLECT-2 */
         kept->capacity = (uint32_t)size;
-        kept->data = arena_alloc(arena, size);
+        kept->data = arena_alloc(run->arena, size);
     }
     if (key.size > 0) memcpy(kept->data, key.data, key.size);
-    memcpy(kept->data + key.size, row.data, row.size);
+    lengthy_copy(run->waiter, kept->data + key.size, row);
     kept->key_size = (uint32_t)key.size;
     kept->row_size = (uint32_t)row.size;
 }
@@ -401,13 +416,13 @@ static void keep_row(struct program_run *run, struct slice row, uint64_t limit) 
     if (c->row_count < limit) {
         if (c->row_count == c->row_capacity) rows_grow(c, run->arena);
         struct kept_row *kept = arena_new(run->arena, struct kept_row);
-        kept_fill(kept, key, row, run->arena);
+        kept_fill(kept, key, row, run);
         c->rows[c->row_count++] = kept;
         return;
     }
     if (!c->is_heap) heap_make(c);
     if (slice_compare(key, kept_key(c->rows[0])) >= 0) return;
-    kept_fill(c->rows[0], key, row, run->arena);
+    kept_fill(c->rows[0], key, row, run);
     heap_sink(c->rows, c->row_count, 0);
 }
 
@@ -473,7 +488,8 @@ static enum status keep_group(struct program_run *run, struct group *group, uint
     }
     struct slice row;
     run->collected->scratch_row.size = 0;
-    enum status status = row_encode(program->output, values, &run->collected->scratch_row, &row);
+    enum status status = row_encode_passing(program->output, values, run->waiter,
+                                            &run->collected->scratch_row, &row);
     if (status == STATUS_OK) keep_row(run, row, limit);
     return status;
 }

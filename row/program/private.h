@@ -65,6 +65,7 @@ struct program_run {
     const struct program *program;
     const struct value *params;
     struct arena *arena, *scratch;
+    struct waiter *waiter; /* or NULL */
     struct convert_options options;
     struct value *registers;
     struct value *row_values;    /* SECTION_ASSIGN works on these instead of the row; else NULL */

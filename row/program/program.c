@@ -302,3 +302,31 @@ const uint16_t *program_assigned_columns(const struct program *program, uint32_t
     *count_out = program->assigned_count;
     return program->assigned;
 }
+
+/* Fields that are no operands may look like one: then the answer errs on the safe side. */
+static bool code_uses_value(const struct program_code *code, uint32_t column) {
+    const program_operand operand = operand_column(column);
+    bool asks_null = code->op == PROGRAM_IS_NULL || code->op == PROGRAM_IS_NOT_NULL ||
+                     code->op == PROGRAM_JUMP_IF_NULL || code->op == PROGRAM_JUMP_IF_NOT_NULL;
+    if (code->op == PROGRAM_STORE && code->d == column) return true;
+    return !asks_null && (code->a == operand || code->b == operand || code->d == operand);
+}
+
+static bool lists_use_value(const struct program *program, program_operand operand) {
+    for (uint32_t i = 0; i < MAX(program->output_count, program->group_count); i++)
+        if (program->outputs[i].operand == operand) return true;
+    for (uint32_t i = 0; i < program->aggregate_count; i++) {
+        const struct program_aggregate *aggregate = &program->aggregates[i];
+        if (aggregate->operand == operand && aggregate->function != AGGREGATE_COUNT) return true;
+    }
+    return program->output == program->input;
+}
+
+bool program_uses_value(const struct program *program, enum program_section section,
+                        uint32_t column) {
+    const struct program_section_range range = program->sections[section];
+    for (uint32_t i = range.start; i < range.end; i++)
+        if (code_uses_value(&program->code[i], column)) return true;
+    if (section == SECTION_FILTER) return program->filter == operand_column(column);
+    return section == SECTION_OUTPUT && lists_use_value(program, operand_column(column));
+}

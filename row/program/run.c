@@ -7,6 +7,7 @@
  * Truth in registers is INT 1, INT 0 or NULL. A warning is counted and remembered (the first one's
  * status); in a strict assignment it ends the row.
  */
+#include "base/wait.h"
 #include "row/program/private.h"
 #include "row/sieve.h"
 #include "row/temporal.h"
@@ -130,12 +131,22 @@ static enum status in_list(struct program_run *run, const struct program_code *c
     return STATUS_OK;
 }
 
-static struct value like(const struct program_code *code, const struct value *a,
-                         const struct value *b) {
+static bool like_passing(const struct program_run *run, const struct program_code *code,
+                         struct slice text, struct slice pattern) {
+    struct like_search *search =
+        collation_like_open(known_collation(code), text, pattern, code->d, run->scratch);
+    bool matches;
+    while (collation_like_step(search, &matches) == STATUS_BUSY) waiter_pass(run->waiter);
+    return matches;
+}
+
+static struct value like(const struct program_run *run, const struct program_code *code,
+                         const struct value *a, const struct value *b) {
     uint8_t a_memory[VALUE_TEXT_BYTES_MAX], b_memory[VALUE_TEXT_BYTES_MAX];
     if (a->kind == VALUE_NULL || b->kind == VALUE_NULL) return value_null();
-    return truth(collation_like(known_collation(code), value_text(a, a_memory),
-                                value_text(b, b_memory), code->d));
+    const struct slice text = value_text(a, a_memory), pattern = value_text(b, b_memory);
+    if (run->waiter != NULL) return truth(like_passing(run, code, text, pattern));
+    return truth(collation_like(known_collation(code), text, pattern, code->d));
 }
 
 /* Errors pass; warnings are counted, or are errors in a strict assignment. */
@@ -285,7 +296,7 @@ static enum status operate(struct program_run *run, const struct program_code *c
                       value_arithmetic((enum arithmetic_op)code->aux, a, b, run->scratch, dst));
     case PROGRAM_LIKE:
         b = program_operand_value(run, code->b, &b_place);
-        *dst = like(code, a, b);
+        *dst = like(run, code, a, b);
         return STATUS_OK;
     case PROGRAM_IN: return in_list(run, code, a, dst);
     case PROGRAM_IN_SIEVE:
@@ -395,6 +406,7 @@ enum status program_start(const struct program *program, const struct value *par
 }
 
 void program_set_scratch(struct program_run *run, struct arena *scratch) { run->scratch = scratch; }
+void program_set_waiter(struct program_run *run, struct waiter *waiter) { run->waiter = waiter; }
 uint64_t program_limit(const struct program_run *run) { return run->limit; }
 uint32_t program_warnings(const struct program_run *run, enum status *first_out) {
     *first_out = run->warning_first;
@@ -434,13 +446,13 @@ enum status program_output(struct program_run *run, struct slice row, struct buf
     CHECK(!program_has_groups(program));
     if (program->output == program->input) {
         buffer_append(out, row);
-    } else if (program->plain_columns != NULL) {
+    } else if (program->plain_columns != NULL && run->waiter == NULL) {
         row_project(program->input, row, program->plain_columns, program->output, out);
     } else {
         enum status status = program_run_section(run, SECTION_OUTPUT, row);
         if (status == STATUS_OK) status = output_values(run);
         if (status != STATUS_OK) return status;
-        return row_encode(program->output, run->output_values, out, row_out);
+        return row_encode_passing(program->output, run->output_values, run->waiter, out, row_out);
     }
     *row_out = slice_of(out->data + start, out->size - start);
     return STATUS_OK;

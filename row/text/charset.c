@@ -10,6 +10,8 @@
  */
 #include <unicode/uchar.h>
 
+#include "base/lengthy.h"
+#include "base/wait.h"
 #include "row/text/charset_codes.h"
 #include "row/text/collation_private.h"
 
@@ -325,6 +327,82 @@ enum status charset_convert(uint8_t from, uint8_t to, struct slice text, struct 
         at += size;
     }
     *out = buffer_slice(&buffer);
+    return status;
+}
+
+/* --- long texts --- */
+
+struct slice charset_piece(uint8_t charset, struct slice text, size_t at, size_t size) {
+    size_t end = MIN(at + size, text.size);
+    bool is_cut = end < text.size && (charset_is_utf8(charset) || charset_is_recoded(charset));
+    for (int i = 1; is_cut && i < 4 && (text.data[end] & 0xc0) == 0x80; i++) end--;
+    return slice_part(text, at, end - at);
+}
+
+size_t charset_check_passing(uint8_t charset, struct slice text, struct waiter *waiter) {
+    for (size_t at = 0;; waiter_pass(waiter)) {
+        const struct slice piece = charset_piece(charset, text, at, LENGTHY_PIECE_BYTES);
+        size_t valid = charset_check(charset, piece);
+        at += valid;
+        if (valid < piece.size || at == text.size) return at;
+    }
+}
+
+/* Where characters begin in such bytes is known only from their first one on. */
+static struct slice read_passing(uint8_t charset, struct slice bytes, struct charset_work work) {
+    struct buffer text = buffer_of(work.arena);
+    buffer_reserve(&text, bytes.size);
+    for (size_t at = 0; at < bytes.size; waiter_pass(work.waiter))
+        charset_read(charset, bytes, &at, &text);
+    return buffer_slice(&text);
+}
+
+/* What is made of it is in `room`, which serves all pieces. */
+static enum status piece_convert(uint8_t from, uint8_t to, struct slice *piece_io,
+                                 struct buffer *room) {
+    struct arena scratch;
+    struct slice converted;
+    arena_open(&scratch, room->arena->source, 0);
+    enum status status = charset_convert(from, to, *piece_io, &scratch, &converted);
+    if (converted.data != piece_io->data) {
+        room->size = 0;
+        buffer_append(room, converted);
+        *piece_io = buffer_slice(room);
+    }
+    arena_close(&scratch);
+    return status;
+}
+
+/* `made` stays empty as long as the pieces are the same bytes in both. */
+static void piece_keep(struct slice before, struct slice piece, struct slice converted,
+                       struct buffer *made, struct waiter *waiter) {
+    if (made->size == 0 && converted.data == piece.data && converted.size == piece.size) return;
+    if (made->size == 0) lengthy_append(waiter, made, before);
+    lengthy_append(waiter, made, converted);
+}
+
+enum status charset_convert_passing(uint8_t from, uint8_t to, struct slice text,
+                                    struct charset_work work, struct slice *out) {
+    if (text.size <= READ_BYTES) return charset_convert(from, to, text, work.arena, out);
+    if (from == CHARSET_BINARY && charset_is_recoded(to)) {
+        *out = read_passing(to, text, work);
+        return STATUS_OK;
+    }
+    struct buffer made = buffer_of(work.arena), converted = made;
+    enum status status = STATUS_OK;
+    for (size_t at = 0; at < text.size; waiter_pass(work.waiter)) {
+        uint8_t read_as = from == CHARSET_BINARY ? to : from;
+        struct slice piece = charset_piece(read_as, text, at, READ_BYTES), one = piece;
+        enum status met = piece_convert(from, to, &one, &converted);
+        if (met == STATUS_INVALID || status == STATUS_OK) status = met;
+        if (made.size + one.size > UINT32_MAX) { /* no value holds that */
+            *out = SLICE_EMPTY;
+            return STATUS_TOO_LARGE;
+        }
+        piece_keep(slice_part(text, 0, at), piece, one, &made, work.waiter);
+        at += piece.size;
+    }
+    *out = made.size == 0 ? text : buffer_slice(&made);
     return status;
 }
 

@@ -242,6 +242,17 @@ size_t charset_check(uint8_t charset, struct slice text);
  * ill-formed bytes; those of CHARSET_BINARY stay, for charset_check to find. */
 MUST_USE enum status charset_convert(uint8_t from, uint8_t to, struct slice text,
                                      struct arena *arena, struct slice *out);
+/* Both on a fiber, a piece at a time: others run in between (base/lengthy.h). */
+struct waiter;
+struct charset_work {
+    struct arena *arena;
+    struct waiter *waiter; /* or NULL */
+};
+size_t charset_check_passing(uint8_t charset, struct slice text, struct waiter *waiter);
+MUST_USE enum status charset_convert_passing(uint8_t from, uint8_t to, struct slice text,
+                                             struct charset_work work, struct slice *out);
+/* The piece of a text that begins at `at`: `size` bytes, less what would cut a character. */
+struct slice charset_piece(uint8_t charset, struct slice text, size_t at, size_t size);
 /* From CHARSET_BINARY into one that is recoded, in steps: appends the text of some 256 KiB from *at
  * on, and *at moves behind them. */
 void charset_read(uint8_t charset, struct slice bytes, size_t *at, struct buffer *out);

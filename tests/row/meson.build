@@ -11,6 +11,7 @@ row_tests = [
     'number_text',
     'partition',
     'program',
+    'stub',
     'table',
     'row',
     'text/search',

@@ -123,3 +123,31 @@ Test(charset, a_text_fits_by_its_own_bytes) {
     cr_assert_eq(charset_fitting(CHARSET_UTF16, text, 8), 7);
     cr_assert_eq(charset_fitting(CHARSET_UTF8MB4, text, 6), 3);
 }
+
+static void expect_same_in_pieces(uint8_t from, uint8_t to, struct slice text,
+                                  struct arena *arena) {
+    struct slice whole, pieced;
+    enum status status = charset_convert(from, to, text, arena, &whole);
+    const struct charset_work work = {arena, NULL};
+    cr_assert_eq(charset_convert_passing(from, to, text, work, &pieced), status);
+    cr_assert(slice_equal(whole, pieced), "%u to %u", from, to);
+    cr_assert_eq(whole.data == text.data, pieced.data == text.data);
+    cr_assert_eq(charset_check_passing(from, text, NULL), charset_check(from, text));
+}
+
+Test(charset, a_long_text_is_converted_in_pieces_as_in_one) {
+    const uint8_t sets[] = {CHARSET_BINARY, CHARSET_LATIN1, CHARSET_UTF8MB3, CHARSET_UTF8MB4};
+    struct chunks chunks = chunks_open();
+    struct arena arena;
+    arena_open(&arena, &chunks.source, 0);
+    struct buffer text = buffer_of(&arena);
+    while (text.size < 600000) buffer_append(&text, SLICE_LITERAL("plain"));
+    for (int round = 0; round < 3; round++) {
+        for (size_t from = 0; from < ARRAY_COUNT(sets); from++)
+            for (size_t to = 0; to < ARRAY_COUNT(sets); to++)
+                expect_same_in_pieces(sets[from], sets[to], buffer_slice(&text), &arena);
+        while (text.size < 1100000) buffer_append(&text, SLICE_LITERAL("\u00e4\u20ac\U0001f600.!"));
+        if (round == 1) buffer_append(&text, SLICE_LITERAL("\xff."));
+    }
+    arena_close(&arena);
+}
