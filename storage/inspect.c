@@ -8,6 +8,7 @@
 #include "storage/inspect.h"
 
 #include "base/hash.h"
+#include "row/stub.h"
 #include "storage/replica/backup.h"
 #include "storage/rows/fragment_private.h"
 #include "storage/store_private.h"
@@ -49,6 +50,36 @@ bool inspect_row_next(const struct fragment *fragment, struct slice after,
     }
     CHECK(row_out->version_count > 0);
     return true;
+}
+
+/* The bytes of its newest committed version; empty: there is none, or a deletion. */
+static struct slice committed_bytes(const struct fragment *fragment, uint32_t row) {
+    const struct memory *memory = fragment_memory(fragment);
+    uint32_t at = row == MEMORY_NONE ? MEMORY_NONE : row_at(memory, row)->newest;
+    while (at != MEMORY_NONE && version_is_pending(version_at(memory, at)))
+        at = version_older(version_at(memory, at));
+    return at == MEMORY_NONE ? SLICE_EMPTY : version_row(version_at(memory, at));
+}
+
+static void count_parts(const struct fragment *fragment, struct arena *scratch,
+                        struct inspect_shard *counts) {
+    struct ordered_cursor cursor;
+    struct buffer key = buffer_of(scratch);
+    bool more = ordered_seek_first(&fragment->indexes[0].tree, &cursor);
+    for (; more; more = ordered_next(&cursor)) {
+        const struct slice bytes = committed_bytes(fragment, ordered_row(&cursor));
+        counts->part_count += row_is_part(bytes);
+        if (!row_is_stub(bytes)) continue;
+        const struct stub stub = stub_open(bytes);
+        const struct row_anchor *anchor = row_at(fragment_memory(fragment), ordered_row(&cursor));
+        for (struct stub_part part = {0}; stub_next_part(&stub, &part); key.size = 0) {
+            stub_part_key(&stub, row_key(anchor), &part, &key);
+            const struct slice name = buffer_slice(&key);
+            uint32_t row = fragment_row_find(fragment, name, hash_bytes(name));
+            counts->named_part_count++;
+            counts->found_part_count += stub_has_part(&stub, name, committed_bytes(fragment, row));
+        }
+    }
 }
 
 uint64_t inspect_fragment_digest(const struct fragment *fragment) {
@@ -150,7 +181,7 @@ static void verify_row(struct verify *verify, uint32_t row) {
     for (uint32_t at = anchor->newest; at != MEMORY_NONE;) {
         const struct version *version = version_at(memory, at);
         if (newer != NULL) verify_neighbours(newer, version);
-        verify_entries(verify, row, version);
+        if (!anchor_is_part(anchor)) verify_entries(verify, row, version);
         if (row_has_inline(anchor, row, at))
             inline_used = true;
         else
@@ -315,6 +346,7 @@ bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *s
         const struct fragment *fragment = fragment_at(fragments, fragments->places[i].slot);
         if (schema_find(&shard->schema, fragment->table_id) == NULL) continue; /* it is awake now */
         inspect_fragment_verify(fragment, scratch);
+        count_parts(fragment, scratch, shard_out);
     }
     shard_out->digest = shard_digest(&shard->schema);
     return true;

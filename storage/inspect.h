@@ -55,6 +55,9 @@ struct inspect_shard {
     uint32_t schema_work_count; /* dropped tables that are not freed yet, backfills under way */
     uint64_t transaction_count, lock_count;
     uint64_t garbage_bytes;
+    /* Of long values, as committed last: that are there, that stubs name, and that are both. Equal
+     * unless a transaction is being applied (PARTICIPANT-PARTS-1). */
+    uint64_t part_count, named_part_count, found_part_count;
     /* of a primary: bit n % 64 for each other node n whose confirm it waits for (R1) */
     uint64_t required;
     uint32_t listed_count;    /* in sync, by the configuration that it knows */

@@ -103,6 +103,8 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
     bool has_peers = shard->configured.replica_count > 1 || shard->replication->peer_count > 0;
     log_tail_trim(&log->tail, MIN(log->applied, log->kept), /* REPLICA-GAP-1 */
                   has_peers ? tail_bytes(shard) : 0);
+    if (bytes > 0 && !list_is_empty(&shard->participants->log_room))
+        store_want_turn_end(shard->store); /* PARTICIPANT-COMMIT-5 */
     if (log->applied == until || shard->store->stop_reason != NULL) return true;
     store_want_turn_end(shard->store);
     return false;

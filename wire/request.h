@@ -50,6 +50,9 @@ enum read_flags {
     READ_KEYS_ONLY = 2,        /* no rows wanted beyond their count: existence checks */
     READ_ONE_OF_EACH = 4,      /* of each position one row is enough: others may be left out */
     READ_RELEASE_FILTERED = 8, /* READ COMMITTED: locks of rows that the filter drops go at once */
+    /* Of a plain READ alone: the point is the key of a part (row/stub.h) whose stub was read, with
+     * the transaction's own writes below statement_number. */
+    READ_PART = 16,
     READ_WITH_KEYS = 32, /* each row is preceded by its key in the index: u16 size, key bytes */
     /* REPEATABLE READ and above: what locking scans pass is closed to new entries (X12) */
     READ_LOCK_RANGES = 64,
@@ -71,9 +74,12 @@ enum read_flags {
     F(u32, table_id)                                                                               \
     F(u16, index_id)                                                                               \
     F(u8, lock_mode)                                                                               \
-    F(u8, wait_policy) F(u32, lock_wait_ms) F(u8, flags) F(u8, position_kind) F(u32, row_limit)    \
-        F(u32, byte_limit) F(bytes, program) F(bytes, parameters) F(bytes, positions)              \
-            F(bytes, resume)
+    F(u8, wait_policy)                                                                             \
+    F(u32, lock_wait_ms)                                                                           \
+    F(u8, flags)                                                                                   \
+    F(u8, position_kind)                                                                           \
+    F(u32, row_limit)                                                                              \
+    F(u32, byte_limit) F(bytes, program) F(bytes, parameters) F(bytes, positions) F(bytes, resume)
 
 enum rows_more {
     ROWS_MORE_NONE = 0,
@@ -82,9 +88,12 @@ enum rows_more {
 };
 
 /* ROWS: primary -> SQL daemon, the answer to READ. more (enum rows_more): ask again with resume.
- * error_detail: what the status is about (column ordinal for OUT_OF_RANGE, ...). */
+ * error_detail: what the status is about (column ordinal for OUT_OF_RANGE, ...). has_stubs: among
+ * the rows are stubs (row/stub.h) as they are stored; the program is the asker's to run on them. */
 #define ROWS_FIELDS(F)                                                                             \
-    F(u8, status) F(u32, error_detail) F(u8, more) F(u32, row_count) F(bytes, rows) F(bytes, resume)
+    F(u8, status)                                                                                  \
+    F(u32, error_detail)                                                                           \
+    F(u8, more) F(u8, has_stubs) F(u32, row_count) F(bytes, rows) F(bytes, resume)
 
 enum write_kind {
     WRITE_INSERT = 1, /* DUPLICATE when the key exists */
@@ -100,7 +109,8 @@ enum commit_mode {
 };
 
 /* WRITE: SQL daemon -> primary. Takes X locks, applies ops in order, all or none of this request.
- */
+ * A row may be a stub (row/stub.h); its parts are inserted by later requests. Those of a stub that
+ * is replaced or deleted go with it. */
 #define WRITE_FIELDS(F)                                                                            \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
@@ -113,7 +123,7 @@ enum commit_mode {
 /* CHANGE: SQL daemon -> primary. UPDATE or DELETE by program: locks the rows of the positions X,
  * keeps those that pass the filter, applies the assignments or deletes. Assignments never touch the
  * primary key, the partition key or a column of a unique index (the SQL daemon reads and writes
- * those instead). */
+ * those instead). UNSUPPORTED: the program needs a value that a stub has cut. */
 /* In CHANGE.flags, beside read_flags. */
 enum change_flags {
     CHANGE_LENIENT =
@@ -130,8 +140,11 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
     F(u16, index_id)                                                                               \
     F(u8, change_kind)                                                                             \
     F(u8, wait_policy)                                                                             \
-    F(u32, lock_wait_ms) F(u8, flags) F(u8, commit_mode) F(u8, position_kind) F(u32, row_limit)    \
-        F(bytes, program) F(bytes, parameters) F(bytes, positions) F(bytes, resume)
+    F(u32, lock_wait_ms)                                                                           \
+    F(u8, flags)                                                                                   \
+    F(u8, commit_mode)                                                                             \
+    F(u8, position_kind)                                                                           \
+    F(u32, row_limit) F(bytes, program) F(bytes, parameters) F(bytes, positions) F(bytes, resume)
 
 /* WRITTEN: the answer to WRITE and CHANGE. On a refusal nothing of the request stays. error_detail:
  * ordinal of the op (WRITE) or of the assigned column (CHANGE). timestamp: of the commit, with

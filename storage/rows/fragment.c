@@ -12,6 +12,7 @@
  * is changed, in this order: row, version, garbage entry, index entries, writer's note; a refusal
  * gives it back in reverse.
  */
+#include "row/stub.h"
 #include "storage/rows/fragment_private.h"
 
 /* ---- the fragments of a shard ---- */
@@ -352,6 +353,7 @@ struct write_parts {
 static bool write_key_is_right(const struct fragment *fragment,
                                const struct fragment_write *write) {
     if (write->kind == WRITE_DELETE || fragment->index_count == 1) return true;
+    if (row_is_part(write->row)) return true;
     struct buffer *key = &fragment->owner->key;
     key->size = 0;
     key_of_row(fragment->schema->primary, write->row, key);
@@ -371,7 +373,10 @@ static enum status write_check(const struct fragment *fragment, const struct fra
         parts->older = row_at(memory, parts->row)->newest;
         const struct version *newest = version_at(memory, parts->older);
         exists = !version_is_deletion(newest);
+        if (exists && write->replaced_out != NULL) *write->replaced_out = version_row(newest);
         if (version_is_pending(newest)) {
+            bool is_part = anchor_is_part(row_at(memory, parts->row)); /* its stub has the lock */
+            if (is_part && version_writer(newest) != write->writer) return STATUS_INVALID;
             CHECK(version_writer(newest) == write->writer); /* it holds the X lock */
             CHECK(version_statement(newest) <= write->statement);
             parts->replaces = version_statement(newest) == write->statement;

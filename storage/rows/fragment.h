@@ -150,6 +150,8 @@ struct fragment_write {
     uint32_t writer;       /* ACTIVE; holds the X lock of the key */
     uint32_t statement;    /* never below an earlier one of this writer that was not undone */
     enum memory_need need; /* a DELETE's is SHRINK at least */
+    /* Or NULL: gets the row that was there, if any; a long one holds for the step. */
+    struct slice *replaced_out;
 };
 /* Puts a pending version on the row. DUPLICATE, NOT_FOUND: as the kind says, by the newest version,
  * own ones included. INVALID: the row is another key's. FULL, TOO_LARGE. After a refusal nothing
@@ -231,6 +233,7 @@ struct fragment_scan {
     enum scan_direction direction;
     enum scan_want want;
     uint32_t range_flags; /* enum range_flags; byte order of whole entry keys */
+    bool has_parts;       /* of long values, among the rows: for a copy of all there is */
     struct slice lower, upper;
     struct version_view view;
     struct slice resume;                /* entry key behind which to go on; empty: from the begin */

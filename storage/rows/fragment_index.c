@@ -171,7 +171,7 @@ enum status fragment_index_link(struct fragment *fragment, uint32_t row, uint32_
                                 uint32_t older, enum memory_need need) {
     struct memory *memory = fragment_memory(fragment);
     struct version *version = version_at(memory, version_handle);
-    if (version_is_deletion(version)) return STATUS_OK;
+    if (version_is_deletion(version) || anchor_is_part(row_at(memory, row))) return STATUS_OK;
     const struct version *below = older == MEMORY_NONE ? NULL : version_at(memory, older);
     const struct inverted_row own = {row, version, below};
     uint64_t added[(TABLE_INDEX_COUNT_MAX + 63) / 64] = {0};
@@ -224,6 +224,7 @@ void fragment_index_unlink(struct fragment *fragment, uint32_t row, uint32_t new
     /* FRAGMENT-INDEX-1 */
     if (newer != NULL && !same_below) version_clear_flag(newer, VERSION_SAME_KEYS);
     if (same_above || same_below || version_is_deletion(version)) return;
+    if (anchor_is_part(row_at(memory, row))) return;
     const struct inverted_row own = {row, version, NULL};
     for (uint32_t i = 1; i < fragment->index_count; i++) {
         if (index_is_inverted(fragment, i)) {
@@ -241,7 +242,8 @@ void fragment_index_forget(struct fragment *fragment, uint32_t row, uint32_t ver
     const struct version *version = version_at(fragment_memory(fragment), version_handle);
     const struct inverted_row own = {row, version, NULL};
     struct slice key;
-    if (version_is_deletion(version)) return;
+    if (version_is_deletion(version) || anchor_is_part(row_at(fragment_memory(fragment), row)))
+        return;
     for (uint32_t i = 1; i < fragment->index_count; i++) {
         if (index_is_inverted(fragment, i)) {
             inverted_remove(fragment, i, &own, INVERTED_SOME);
@@ -263,6 +265,7 @@ static enum status backfill_row(struct fragment *fragment, uint32_t index, uint3
     const struct memory *memory = fragment_memory(fragment);
     uint32_t at = row_at(memory, row)->newest;
     CHECK(at != MEMORY_NONE);
+    if (anchor_is_part(row_at(memory, row))) return STATUS_OK;
     while (at != MEMORY_NONE) {
         struct version *version = version_at(memory, at);
         const struct inverted_row own = {row, version, NULL};

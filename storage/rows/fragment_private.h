@@ -15,7 +15,8 @@ enum { GARBAGE_PARKED_MAX = 64 };
 /* ---- the place of a version inside its row's cell ---- */
 
 enum {
-    ROW_INLINE_UNITS_MASK = 0x1fff, /* of row_anchor.inline_units */
+    ROW_INLINE_UNITS_MASK = 0x0fff, /* of row_anchor.inline_units */
+    ROW_IS_PART = 0x1000,           /* of a long value: FRAGMENT-ROW-2 */
     ROW_INLINE_USED = 0x2000,       /* a version is there */
     ROW_QUEUED = 0x4000,            /* the row has an entry in the garbage queue */
     ROW_PARKED = 0x8000,            /* the row has an entry that waits for a snapshot to end */
@@ -37,6 +38,9 @@ static inline bool row_has_inline(const struct row_anchor *anchor, uint32_t row,
 static inline size_t row_cell_bytes(const struct row_anchor *anchor) {
     return (size_t)row_anchor_units(anchor->key_size) * MEMORY_UNIT_BYTES +
            row_inline_bytes(anchor);
+}
+static inline bool anchor_is_part(const struct row_anchor *anchor) {
+    return (anchor->inline_units & ROW_IS_PART) != 0;
 }
 static inline void row_set_flag(struct row_anchor *anchor, uint32_t flag) {
     anchor->inline_units = (uint16_t)(anchor->inline_units | flag);

@@ -8,11 +8,14 @@
  *
  *   (FRAGMENT-ROW-1) A row is in the hash index and in the primary ordered index exactly as long as
  *       it exists.
+ *   (FRAGMENT-ROW-2) A part of a long value (row/stub.h) has versions as a row has. But it is in no
+ *       other index, is not counted, and only who copies the fragment meets it in a scan.
  *   - A row without versions exists only inside one call.
  *   - What goes away is retired, not given: slices of it hold until the end of the step. The room
  *     inside a cell may be used again at once.
  */
 #include "base/hash.h"
+#include "row/stub.h"
 #include "storage/rows/fragment_private.h"
 
 #define HASH_PAGES_FIRST 3 /* for its root, a directory and a segment */
@@ -133,7 +136,7 @@ void row_remove(struct fragment *fragment, uint32_t row) {
 int32_t row_live(const struct fragment *fragment, uint32_t row) {
     const struct row_anchor *anchor = row_at(fragment_memory(fragment), row);
     CHECK(anchor->key_size <= KEY_ENCODED_BYTES_MAX);
-    if (anchor->newest == MEMORY_NONE) return 0;
+    if (anchor->newest == MEMORY_NONE || anchor_is_part(anchor)) return 0;
     return version_is_deletion(version_at(fragment_memory(fragment), anchor->newest)) ? 0 : 1;
 }
 
@@ -161,6 +164,7 @@ enum status version_make(struct fragment *fragment, uint32_t row, const struct v
         version_set_flag(version, VERSION_DELETION);
         return STATUS_OK;
     }
+    if (row_is_part(make->bytes)) row_set_flag(anchor, ROW_IS_PART);
     version->size = (uint32_t)size;
     if (size > 0) memcpy(version->bytes, make->bytes.data, size);
     return STATUS_OK;

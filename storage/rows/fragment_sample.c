@@ -68,6 +68,7 @@ void fragment_sample_rows(const struct fragment *fragment, uint32_t shard, struc
                                &cursor))
             return;
         const struct row_anchor *row = row_at(owner->memory, ordered_row(&cursor));
+        if (anchor_is_part(row)) continue;
         if (version_find(&owner->writers, row->newest, &view, &read) != VERSION_VISIBLE) continue;
         const struct slice bytes = version_row(read.version);
         if (out->size - from + sizeof size + bytes.size > SAMPLE_ROWS_BYTES) continue;

@@ -53,12 +53,19 @@ uint32_t shard_log_term(const struct shard *shard, uint64_t position) {
     return 0;
 }
 
+/* Of a turn. The shards of a store share redo's buffer: one with a long backlog would fill it
+ * whenever it is emptied, and those behind it would wait until all of that is written. */
+#define FEED_BYTES_MAX (REDO_BUFFER_BYTES / 8)
+
 void shard_log_feed(struct shard *shard) {
     struct shard_log *log = &shard->log;
     CHECK(log->fed <= log->appended);
-    while (log->fed < log->appended && redo_has_room(shard->store->redo)) {
-        enum status status =
-            redo_append(shard->store->redo, log_tail_record(&log->tail, log->fed + 1));
+    size_t bytes = 0;
+    while (log->fed < log->appended && bytes < FEED_BYTES_MAX &&
+           redo_has_room(shard->store->redo)) {
+        const struct slice record = log_tail_record(&log->tail, log->fed + 1);
+        enum status status = redo_append(shard->store->redo, record);
+        bytes += record.size;
         CHECK(status == STATUS_OK); /* there was room, and the size was checked when it was built */
         log->fed++;
         store_want_turn_end(shard->store);

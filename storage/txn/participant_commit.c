@@ -17,6 +17,8 @@
  *       then on the writer is PREPARED to readers (T6).
  *   (PARTICIPANT-COMMIT-4) A prepare says what it holds: its writes, each lock on a row that it did
  *       not write, and its ranges. So a new primary has all that the old one had (X6).
+ *   (PARTICIPANT-COMMIT-5) Parts do not run far ahead of what is confirmed: a backup that is slower
+ *       than this disk would have a gigabyte waiting in the tail and on its link, before others'.
  */
 #include "base/hash.h"
 #include "storage/rows/range_lock.h"
@@ -27,6 +29,7 @@
 #include "storage/txn/run.h"
 
 #define LOCKS_LOOKED_MAX (16 * STEP_ROWS_MAX) /* a turn */
+#define AHEAD_BYTES_MAX  (16 * MIB)           /* of the tail, whose older half is there anyway */
 
 /* ---- the record ---- */
 
@@ -139,8 +142,8 @@ static void txn_append_part(struct shard *shard, struct transaction *txn, struct
                             struct effects *out) {
     part.first_position = txn->chain_first;
     struct record record = {.kind = RECORD_PART, .part = part};
-    uint64_t position = replica_append(shard, &record, out);
-    if (txn->chain_first == 0) txn->chain_first = position;
+    txn->position = replica_append(shard, &record, out);
+    if (txn->chain_first == 0) txn->chain_first = txn->position;
 }
 
 void txn_void_chain(struct shard *shard, struct transaction *txn, struct effects *out) {
@@ -200,10 +203,16 @@ static void txn_wait_for_room(struct shard *shard, struct transaction *txn) {
     list_push_last(&shard->participants->log_room, &txn->work_link);
 }
 
+/* PARTICIPANT-COMMIT-5. Its own last part counts, so others' records never starve it. */
+static bool txn_is_ahead(const struct shard *shard, const struct transaction *txn) {
+    return txn->chain_first != 0 && txn->position > shard->log.confirmed &&
+           shard->log.tail.bytes > AHEAD_BYTES_MAX;
+}
+
 /* The floor is there: timestamp and record. */
 static void txn_log(struct shard *shard, struct transaction *txn, struct effects *out) {
     CHECK(txn->slot != WRITER_NONE && txn->suspended == NULL);
-    if (shard->log.fed < shard->log.appended) {
+    if (shard->log.fed < shard->log.appended || txn_is_ahead(shard, txn)) {
         txn_wait_for_room(shard, txn);
         return;
     }

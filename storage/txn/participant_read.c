@@ -10,19 +10,22 @@
  *   (PARTICIPANT-READ-5) Groups and first rows are collected up to a number of bytes, then given as
  *       they are, with `more`: whoever asks merges the parts of one shard as he merges those of
  *       several.
+ *   (PARTICIPANT-READ-6) A stub whose cut values are wanted is given as it is stored, and its parts
+ *       to further requests. So it is no answer to a newest read, which has no second step.
  */
+#include "row/stub.h"
 #include "storage/txn/branch.h"
+#include "storage/txn/participant_parts.h"
 #include "storage/txn/participant_scan.h"
 #include "wire/pack.h"
 
 #define COLLECTED_BYTES_MAX ((size_t)2 * MIB)
 
 struct read_answer {
-    const struct program *program;
     struct buffer rows;
     uint32_t row_count, byte_limit;
     size_t arena_bytes_max; /* PARTICIPANT-READ-5: the arena holds what is collected */
-    bool is_collected, is_keys_only, is_with_keys;
+    bool is_collected, is_keys_only, is_with_keys, has_stubs;
 };
 
 static void read_refuse(struct run *run, enum status status, uint32_t detail) {
@@ -55,11 +58,13 @@ static enum status read_view_plain(struct run *run, struct version_view *view_ou
         struct writer_id id = {read->incarnation, read->txn_number};
         const struct transaction *txn = participant_find(shard, id);
         uint32_t held = txn == NULL ? 0 : txn->request_count;
-        if (held != read->request_number) return txn == NULL ? STATUS_ABORTED : STATUS_WRONG_ORDER;
+        bool is_part = (read->flags & READ_PART) != 0; /* others of its scan may still wait */
+        bool is_in_order = held == read->request_number || (is_part && txn != NULL);
+        if (!is_in_order) return txn == NULL ? STATUS_ABORTED : STATUS_WRONG_ORDER;
         if (txn != NULL) {
             if (txn->machine.state != TXN_ACTIVE) return STATUS_WRONG_ORDER;
             view_out->writer = txn->slot;
-            if (read->position_kind == POSITION_RANGES)
+            if (read->position_kind == POSITION_RANGES || is_part)
                 view_out->statement_below = txn_statement_first(txn, read->statement_number);
         }
     }
@@ -126,11 +131,33 @@ static enum status read_put(struct position_scan *scan, struct slice key, struct
     return status;
 }
 
+static bool read_needs_parts(const struct position_scan *scan, struct slice stub) {
+    const struct read_answer *answer = scan->context;
+    if (scan->program == NULL) return !answer->is_keys_only;
+    return stub_misleads(stub, scan->program, SECTION_FILTER) ||
+           (!answer->is_keys_only && stub_misleads(stub, scan->program, SECTION_OUTPUT));
+}
+
+/* PARTICIPANT-READ-6 */
+static enum scan_stop read_put_stub(struct position_scan *scan, struct slice key,
+                                    struct slice stub) {
+    const struct read *read = &scan->run->message->read;
+    struct read_answer *answer = scan->context;
+    if (read->lock_mode == LOCK_NONE && read->snapshot == 0) return SCAN_STOP_FULL;
+    size_t opened = pack_row_open(&answer->rows, answer->is_collected ? 0 : scan->position);
+    if (answer->is_with_keys) read_put_key(scan, key, stub, &answer->rows);
+    buffer_append(&answer->rows, stub);
+    pack_row_close(&answer->rows, opened);
+    answer->row_count++;
+    answer->has_stubs = true;
+    return SCAN_STOP_NONE;
+}
+
 /* The next row would make the answer too long. */
 static bool read_is_full(const struct position_scan *scan, size_t row_size) {
     const struct read_answer *answer = scan->context;
     if (answer->is_collected)
-        return scan->accepted > 0 &&
+        return (scan->accepted > 0 || answer->has_stubs) &&
                scan->run->out->arena->used_bytes + row_size > answer->arena_bytes_max;
     return answer->byte_limit != 0 && answer->row_count > 0 &&
            answer->rows.size + row_size > answer->byte_limit;
@@ -139,6 +166,7 @@ static bool read_is_full(const struct position_scan *scan, size_t row_size) {
 static enum scan_stop read_accept(struct position_scan *scan, struct slice key, struct slice row) {
     struct read_answer *answer = scan->context;
     if (read_is_full(scan, row.size)) return SCAN_STOP_FULL;
+    if (row_is_stub(row) && read_needs_parts(scan, row)) return read_put_stub(scan, key, row);
     enum status status =
         answer->is_collected ? program_collect(scan->program_run, row) : read_put(scan, key, row);
     if (status == STATUS_OK) return SCAN_STOP_NONE;
@@ -182,6 +210,7 @@ static void read_give(struct run *run, struct position_scan *scan, struct read_a
         answer.header.shown = MAX(read->snapshot, run->message->header.shown); /* T4 */
     answer.rows = (struct rows){.status = STATUS_OK,
                                 .more = (uint8_t)more,
+                                .has_stubs = rows->has_stubs,
                                 .row_count = rows->row_count,
                                 .rows = buffer_slice(&rows->rows)};
     if (more != ROWS_MORE_NONE) answer.rows.resume = position_scan_resume(scan);
@@ -251,11 +280,11 @@ struct run_end participant_read(struct run *run) {
     if (status == STATUS_OK)
         status = table_index_ordinal(scan.table, run->message->header.schema_version,
                                      read->index_id, &scan.ordinal);
-    if (status == STATUS_OK)
-        status = position_scan_program(&scan, read->program, read->parameters, &rows.program);
+    if (status == STATUS_OK) status = position_scan_program(&scan, read->program, read->parameters);
     if (status == STATUS_OK) status = position_scan_open(&scan, read->resume);
     if (status != STATUS_OK) return read_failed(run, status, 0);
-    rows.is_collected = rows.program != NULL && program_is_collected(rows.program);
+    if (read->flags & READ_PART) parts_view(scan.table, read->positions, &scan.view);
+    rows.is_collected = scan.program != NULL && program_is_collected(scan.program);
     if (rows.is_collected) scan.row_limit = 0; /* a limit of groups is the program's own */
     return read_stopped(run, &scan, &rows, position_scan_run(&scan));
 }

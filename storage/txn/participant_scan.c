@@ -12,24 +12,26 @@
  */
 #include "storage/txn/participant_scan.h"
 
+#include "row/stub.h"
+
 #define SCAN_BATCH_ROWS 64
 #define POINTS_AHEAD    16
 
 enum status position_scan_program(struct position_scan *scan, struct slice program_bytes,
-                                  struct slice parameters, const struct program **program_out) {
+                                  struct slice parameters) {
     CHECK(scan->table != NULL && scan->program_run == NULL);
     struct run *run = scan->run;
     enum status status =
-        table_program_open(&run->shard->schema, scan->table, program_bytes, program_out);
-    if (status != STATUS_OK || *program_out == NULL) return status;
-    uint32_t count = program_param_count(*program_out), read_count = 0;
+        table_program_open(&run->shard->schema, scan->table, program_bytes, &scan->program);
+    if (status != STATUS_OK || scan->program == NULL) return status;
+    uint32_t count = program_param_count(scan->program), read_count = 0;
     struct value *values = arena_array(run->out->arena, struct value, count + 1);
     struct reader reader = reader_of(parameters);
     while (read_count < count && reader_left(&reader) > 0 && !reader.failed)
         values[read_count++] = value_decode(&reader, run->out->arena);
     if (reader.failed) return STATUS_CORRUPT;
-    scan->has_filter = program_has_filter(*program_out);
-    return program_start(*program_out, values, read_count, run->out->arena, &scan->program_run);
+    scan->has_filter = program_has_filter(scan->program);
+    return program_start(scan->program, values, read_count, run->out->arena, &scan->program_run);
 }
 
 /* The point or range number `position` is behind the reader afterwards. */
@@ -95,12 +97,19 @@ static bool scan_is_spent(struct position_scan *scan) {
     return scan->has_progress;
 }
 
-/* A row that is visible, and locked if it has to be. */
+/* The filter reads a value of which only the beginning is here. */
+static inline bool scan_cannot_judge(const struct position_scan *scan, struct slice row) {
+    return row_is_stub(row) && stub_misleads(row, scan->program, SECTION_FILTER);
+}
+
+/* A row that is visible, and locked if it has to be. One that is passed on without a judgement
+ * counts for no limit. */
 static inline enum scan_stop scan_judge(struct position_scan *scan, struct slice key,
                                         struct slice row, bool *kept_out) {
     CHECK(key.size > 0);
     *kept_out = true;
     if (scan->has_filter) {
+        if (scan_cannot_judge(scan, row)) return scan->accept(scan, key, row);
         enum status status = program_accepts(scan->program_run, row, kept_out);
         if (status != STATUS_OK) return scan_fail(scan, status);
         if (!*kept_out) return SCAN_STOP_NONE;
@@ -147,8 +156,9 @@ static bool scan_passes_held(struct position_scan *scan, const struct fragment_k
     case VERSION_ABSENT: return true;
     case VERSION_VISIBLE: break;
     }
-    return program_accepts(scan->program_run, version_row(read.version), &accepts) == STATUS_OK &&
-           !accepts;
+    const struct slice row = version_row(read.version);
+    if (row_is_part(row) || scan_cannot_judge(scan, row)) return false;
+    return program_accepts(scan->program_run, row, &accepts) == STATUS_OK && !accepts;
 }
 
 static enum scan_stop scan_lock_key(struct position_scan *scan, const struct lock_name *name,
@@ -200,6 +210,7 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
     case VERSION_MUST_WAIT: return scan_wait_outcome(scan, read.writer);
     case VERSION_ABSENT: break;
     case VERSION_VISIBLE:
+        if (row_is_part(version_row(read.version))) break;
         if (entry.size > 0 &&
             !fragment_entry_matches(scan->table->fragment, scan->ordinal, version_row(read.version),
                                     entry, scan->run->out->arena))
@@ -227,9 +238,11 @@ static enum scan_stop scan_point(struct position_scan *scan, struct slice key_by
     switch (fragment_read(scan->table->fragment, &key, &scan->view, &read)) {
     case VERSION_MUST_WAIT: return scan_wait_outcome(scan, read.writer);
     case VERSION_ABSENT: return SCAN_STOP_NONE;
-    case VERSION_VISIBLE: return scan_judge(scan, key.bytes, version_row(read.version), &kept);
+    case VERSION_VISIBLE: break;
     }
-    UNREACHABLE();
+    const struct slice row = version_row(read.version);
+    if (scan->program != NULL && row_is_part(row)) return scan_fail(scan, STATUS_INVALID);
+    return scan_judge(scan, key.bytes, row, &kept);
 }
 
 /* Many points are twice as many cache misses, of the hash index and of rows: those of the next

@@ -32,10 +32,12 @@ struct position_scan {
     uint32_t row_limit; /* accepted rows; 0: none */
     struct version_view view;
     struct slice positions;
-    struct program_run *program_run; /* NULL: no program */
+    const struct program *program; /* NULL: none */
+    struct program_run *program_run;
     bool has_filter;
 
-    /* the work on an accepted row: READ gives, CHANGE writes; may stop */
+    /* the work on an accepted row: READ gives, CHANGE writes; may stop. A stub that the filter
+     * cannot judge comes, too. */
     enum scan_stop (*accept)(struct position_scan *scan, struct slice key, struct slice row);
     void *context;
 
@@ -60,8 +62,7 @@ struct position_scan {
 
 /* Opens program and parameters: OK, CORRUPT, INVALID. */
 MUST_USE enum status position_scan_program(struct position_scan *scan, struct slice program,
-                                           struct slice parameters,
-                                           const struct program **program_out);
+                                           struct slice parameters);
 /* Begins at `resume` (PARTICIPANT-SCAN-1): CORRUPT when it is none. */
 MUST_USE enum status position_scan_open(struct position_scan *scan, struct slice resume);
 /* Runs until it stops. */

@@ -15,9 +15,13 @@
  *   (PARTICIPANT-WRITE-3) Both passes of a WRITE meet a cache miss or two at every op of a large
  *       table; fetching ahead lets them overlap.
  *   (PARTICIPANT-WRITE-4) A row that no record of the log can hold is refused with its statement:
- *       at COMMIT it would take the transaction along.
+ *       at COMMIT it would take the transaction along. SQL daemons send such rows as stubs.
+ *   (PARTICIPANT-WRITE-5) A CHANGE works on a stub as long as it has nothing to do with the values
+ *       that are cut. Else it is refused, and the SQL daemon reads and writes the rows.
  */
+#include "row/stub.h"
 #include "storage/rows/range_lock.h"
+#include "storage/txn/participant_parts.h"
 #include "storage/txn/participant_scan.h"
 
 #define OPS_AHEAD 16
@@ -123,7 +127,8 @@ static const struct op_ahead *op_walk_next(struct op_walk *walk) {
     return next;
 }
 
-/* Whether the row may come to where ranges are locked (X12). Damaged ones are refused later. */
+/* Whether the row may come to where ranges are locked (X12). Damaged ones are refused later, and
+ * parts are in no range. */
 static enum lock_outcome op_pass_ranges(struct run *run, struct table *table,
                                         const struct op_ahead *next) {
     const struct write *write = &run->message->write;
@@ -132,7 +137,7 @@ static enum lock_outcome op_pass_ranges(struct run *run, struct table *table,
                                   .row = next->op.row,
                                   .wait_policy = write->wait_policy,
                                   .wait_ms = write->lock_wait_ms};
-    if (row_verify(table->layout->row, next->op.row) != STATUS_OK) return LOCK_GRANTED;
+    if (stub_verify(table->layout->row, next->op.row) != STATUS_OK) return LOCK_GRANTED;
     if (next->op.kind == WRITE_UPDATE) {
         struct version_view view = version_view_newest();
         struct version_read read;
@@ -181,20 +186,32 @@ static bool write_lock_ops(struct run *run, struct table *table, enum status *st
 }
 
 /* PARTICIPANT-WRITE-4 */
-static enum status write_row(struct run *run, struct table *table,
-                             const struct fragment_write *write) {
-    struct record_op op = {.key = write->key.bytes, .row = write->row};
+static enum status write_row(struct run *run, struct table *table, struct fragment_write write) {
+    struct slice replaced = SLICE_EMPTY;
+    struct record_op op = {.key = write.key.bytes, .row = write.row};
     if (record_op_size(&op) > txn_op_bytes_max(run->shard)) return STATUS_TOO_LARGE;
-    return fragment_write(table->fragment, write);
+    write.replaced_out = &replaced;
+    enum status status = fragment_write(table->fragment, &write);
+    bool was_stub = replaced.size > STUB_KEPT_BYTES && row_is_stub(replaced);
+    return status == STATUS_OK && was_stub ? parts_follow(run, table, &write, replaced) : status;
+}
+
+/* PARTICIPANT-WRITE-2 */
+static enum status op_verify(const struct run *run, const struct table *table,
+                             const struct pack_op *op) {
+    if (op->key.size == 0) return STATUS_INVALID;
+    if (op->key.size > KEY_ENCODED_BYTES_MAX)
+        return row_is_part(op->row) ? STATUS_TOO_LARGE : STATUS_INVALID;
+    if (op->kind == WRITE_DELETE) return STATUS_OK;
+    if (row_is_part(op->row)) return parts_admit(run, table, op);
+    return stub_verify(table->layout->row, op->row);
 }
 
 static enum status write_op(struct run *run, struct table *table, const struct op_ahead *next) {
     CHECK(run->txn->machine.state == TXN_ACTIVE);
     const struct pack_op *op = &next->op;
-    if (op->key.size == 0 || op->key.size > KEY_ENCODED_BYTES_MAX) return STATUS_INVALID;
-    if (op->kind != WRITE_DELETE &&
-        row_verify(table->layout->row, op->row) != STATUS_OK) /* PARTICIPANT-WRITE-2 */
-        return STATUS_CORRUPT;
+    enum status status = op_verify(run, table, op);
+    if (status != STATUS_OK) return status;
     struct fragment_write write = {
         .key = next->key,
         .kind = op->kind,
@@ -202,7 +219,7 @@ static enum status write_op(struct run *run, struct table *table, const struct o
         .writer = run->txn->slot,
         .statement = write_version_number(run->txn, run->message->write.request_number),
     };
-    return write_row(run, table, &write);
+    return write_row(run, table, write);
 }
 
 static enum status write_apply_ops(struct run *run, struct table *table, uint32_t *at_out) {
@@ -296,10 +313,23 @@ static enum scan_stop change_assign(struct position_scan *scan, struct slice row
     if (scan->status != STATUS_OK) return SCAN_STOP_FAILED;
     if (!result.changed) return SCAN_STOP_NONE;
     write->row = result.row;
+    if (row_is_stub(row)) stub_follow(row, &work->row, &write->row);
     bool skip;
     enum scan_stop stop = change_pass_ranges(scan, write, row, &skip);
     if (skip) write->row = SLICE_EMPTY;
     return stop;
+}
+
+/* PARTICIPANT-WRITE-5. Its parts may be as many as a step has rows. */
+static enum scan_stop change_meet_stub(struct position_scan *scan, struct slice stub) {
+    const struct program *program = scan->program;
+    if (program != NULL && (stub_misleads(stub, program, SECTION_FILTER) ||
+                            stub_misleads(stub, program, SECTION_ASSIGN))) {
+        scan->status = STATUS_UNSUPPORTED;
+        return SCAN_STOP_FAILED;
+    }
+    bool is_spent = scan->run->shard->participants->work_left == 0 && scan->has_progress;
+    return is_spent ? SCAN_STOP_FULL : SCAN_STOP_NONE;
 }
 
 static enum scan_stop change_accept(struct position_scan *scan, struct slice key,
@@ -313,13 +343,13 @@ static enum scan_stop change_accept(struct position_scan *scan, struct slice key
         .writer = scan->run->txn->slot,
         .statement = write_version_number(scan->run->txn, change->request_number),
     };
-    if (write.kind == WRITE_UPDATE) {
-        enum scan_stop stop = change_assign(scan, row, &write);
-        if (stop != SCAN_STOP_NONE) return stop;
-    }
+    enum scan_stop stop = row_is_stub(row) ? change_meet_stub(scan, row) : SCAN_STOP_NONE;
+    if (stop == SCAN_STOP_NONE && write.kind == WRITE_UPDATE)
+        stop = change_assign(scan, row, &write);
+    if (stop != SCAN_STOP_NONE) return stop;
     work->matched++;
     if (write.kind == WRITE_UPDATE && write.row.size == 0) return SCAN_STOP_NONE;
-    scan->status = write_row(scan->run, scan->table, &write);
+    scan->status = write_row(scan->run, scan->table, write);
     if (scan->status != STATUS_OK) return SCAN_STOP_FAILED;
     work->changed++;
     return SCAN_STOP_NONE;
@@ -360,15 +390,14 @@ static struct run_end change_stopped(struct run *run, struct position_scan *scan
 static enum status change_open(struct run *run, struct position_scan *scan) {
     CHECK(run->txn != NULL);
     const struct change *change = &run->message->change;
-    const struct program *program = NULL;
     enum status status = write_use_table(run, change->table_id, &scan->table);
     if (status != STATUS_OK) return status;
     status = table_index_ordinal(scan->table, run->message->header.schema_version, change->index_id,
                                  &scan->ordinal);
     if (status != STATUS_OK) return status;
-    status = position_scan_program(scan, change->program, change->parameters, &program);
+    status = position_scan_program(scan, change->program, change->parameters);
     if (status != STATUS_OK) return status;
-    bool assigns = program != NULL && program_has_assignments(program);
+    bool assigns = scan->program != NULL && program_has_assignments(scan->program);
     if (change->change_kind == CHANGE_UPDATE && !assigns) return STATUS_INVALID;
     if (change->change_kind > CHANGE_DELETE || change->change_kind == 0) return STATUS_INVALID;
     return position_scan_open(scan, change->resume);

@@ -1,0 +1,68 @@
+/* participant_parts.c: how do the parts of long values (row/stub.h) stay with their row?
+ *
+ * They lie in the row's fragment, and the log, replicas and versions take them for rows. So all
+ * that happens to a table, or to a transaction, happens to them. What is left is here.
+ *
+ *   (PARTICIPANT-PARTS-1) A part comes only to a stub that its writer has just written, and goes in
+ *       the step in which that is replaced or deleted, whoever does it and however little he has
+ *       looked at the row. None is ever without its stub.
+ *   (PARTICIPANT-PARTS-2) The stub's lock is the parts', too.
+ *   (PARTICIPANT-PARTS-3) Parts are read as their stub was. A stub that the reader has written may
+ *       name parts that are younger than his snapshot: he has changed other columns of a newer row.
+ */
+#include "storage/txn/participant_parts.h"
+
+#include "row/stub.h"
+
+static_assert(STUB_ROW_BYTES_MAX + KEY_ENCODED_BYTES_MAX + 8 * KIB <= RECORD_BYTES_MAX,
+              "a row that stays whole fits into a record");
+
+/* Empty unless the view has a stub of its own writer there. */
+static struct slice own_stub(const struct table *table, struct slice part_key,
+                             const struct version_view *view) {
+    const struct fragment_key key = fragment_key_of(stub_row_key(part_key));
+    struct version_read read;
+    if (key.bytes.size == 0 || key.bytes.size > KEY_ENCODED_BYTES_MAX) return SLICE_EMPTY;
+    if (fragment_read(table->fragment, &key, view, &read) != VERSION_VISIBLE) return SLICE_EMPTY;
+    bool is_own = version_is_pending(read.version) && version_writer(read.version) == view->writer;
+    const struct slice row = version_row(read.version);
+    return is_own && row_is_stub(row) ? row : SLICE_EMPTY;
+}
+
+enum status parts_admit(const struct run *run, const struct table *table,
+                        const struct pack_op *op) {
+    struct version_view view = version_view_newest();
+    view.writer = run->txn->slot;
+    const struct slice bytes = own_stub(table, op->key, &view);
+    if (op->kind != WRITE_INSERT || bytes.size == 0) return STATUS_INVALID;
+    const struct stub stub = stub_open(bytes);
+    return stub_has_part(&stub, op->key, op->row) ? STATUS_OK : STATUS_INVALID;
+}
+
+enum status parts_follow(struct run *run, struct table *table, const struct fragment_write *write,
+                         struct slice replaced) {
+    const struct stub stub = stub_open(replaced);
+    if (row_is_stub(write->row) && stub_open(write->row).tag == stub.tag) return STATUS_OK;
+    uint32_t *left = &run->shard->participants->work_left;
+    struct buffer key = buffer_of(run->out->arena);
+    struct stub_part part = {0};
+    while (stub_next_part(&stub, &part)) {
+        key.size = 0;
+        stub_part_key(&stub, write->key.bytes, &part, &key);
+        const struct fragment_write gone = {.key = fragment_key_of(buffer_slice(&key)),
+                                            .kind = WRITE_DELETE,
+                                            .writer = write->writer,
+                                            .statement = write->statement};
+        enum status status = fragment_write(table->fragment, &gone);
+        if (status != STATUS_OK && status != STATUS_NOT_FOUND) return status;
+        *left -= MIN(*left, 1u);
+    }
+    return STATUS_OK;
+}
+
+void parts_view(const struct table *table, struct slice points, struct version_view *view_io) {
+    struct reader reader = reader_of(points);
+    struct slice key;
+    if (unpack_point(&reader, &key) && own_stub(table, key, view_io).size > 0)
+        view_io->snapshot = SNAPSHOT_NEWEST;
+}
