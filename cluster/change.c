@@ -238,6 +238,7 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     *result_out = (struct change_result){0};
     if (txn->life != TXN_LIFE_OPEN) return STATUS_ABORTED;
     if (table_is_local(spec->table)) return STATUS_UNSUPPORTED; /* nothing is saved by it */
+    if (spec->parameters.size > txn->cluster->options.row_bytes_max) return STATUS_UNSUPPORTED;
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     enum status status = txn_check_writable(spec->table);
     if (status == STATUS_OK) status = change_check(spec, arena);

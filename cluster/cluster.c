@@ -11,6 +11,7 @@
  *       change.
  */
 #include "cluster/cluster_private.h"
+#include "row/stub.h"
 
 #include <inttypes.h>
 
@@ -32,6 +33,8 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     cluster->options.node_name = arena_copy(&arena, options->node_name);
     cluster->options.node_address = arena_copy(&arena, options->node_address);
     cluster->options.node_host = arena_copy(&arena, options->node_host);
+    if (options->row_bytes_max == 0) cluster->options.row_bytes_max = STUB_ROW_BYTES_MAX;
+    if (options->part_bytes == 0) cluster->options.part_bytes = STUB_PART_BYTES;
     cluster->cluster_arena = arena;
     cluster->out = out;
     cluster->now_us = now_us;

@@ -34,6 +34,8 @@ struct cluster_options {
     uint64_t registration_nonce;
     struct chunk_source *source;
     uint64_t seed;
+    /* For tests: longer rows become stubs, with parts so long. 0: as row/stub.h has it. */
+    uint32_t row_bytes_max, part_bytes;
 };
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,
                              struct effects *out);
@@ -332,6 +334,7 @@ struct scan_spec {
     /* Ranges leave out what the statement has written, so that a scan never meets its own changes;
      * with this, only what it writes from now on. */
     uint8_t sees_statement;
+    uint8_t takes_stubs; /* without a program: keys are all that is wanted of rows (row/stub.h) */
 };
 
 struct scan_row {
@@ -349,7 +352,8 @@ struct scan;
  * results per shard: merge them. */
 MUST_USE enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct arena *arena,
                                struct scan **scan_out);
-/* OK with at least one row, END, or an error. Rows are valid until the next call on this scan. */
+/* OK with at least one row, END, or an error. Rows are valid until the next call on this scan.
+ * FULL: the budget of the scan's arena has no room for a long one. */
 MUST_USE enum status scan_next(struct scan *scan, struct scan_batch *batch_out);
 void scan_close(struct scan *scan);
 
@@ -398,8 +402,8 @@ struct change_spec {
 struct change_result {
     uint64_t matched, changed;
 };
-/* UPDATE or DELETE where the rows are. UNSUPPORTED when the table has unique indexes that the
- * change concerns: read and txn_write instead. */
+/* UPDATE or DELETE where the rows are. UNSUPPORTED when the change concerns unique indexes, or
+ * values that are too long for a message: read and txn_write instead. */
 MUST_USE enum status txn_change(struct txn *txn, const struct change_spec *spec,
                                 struct arena *arena, struct change_result *result_out);
 

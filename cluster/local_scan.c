@@ -17,32 +17,14 @@ struct local_scan {
     bool has_range, is_over;
     uint32_t position; /* its number */
     struct buffer passed;
-    const struct program *program; /* NULL: whole rows */
-    struct value *values;          /* its parameters */
-    uint32_t value_count;
 };
-
-static enum status open_program(struct scan *scan, struct local_scan *local) {
-    const struct scan_spec *spec = &scan->spec;
-    struct program *program;
-    if (spec->program.size == 0) return STATUS_OK;
-    enum status status = program_open(spec->program, spec->table->layout, scan->arena, &program);
-    if (status != STATUS_OK) return status;
-    uint32_t count = program_param_count(program);
-    struct reader reader = reader_of(spec->parameters);
-    local->program = program;
-    local->values = arena_array(scan->arena, struct value, count + 1);
-    while (local->value_count < count && reader_left(&reader) > 0 && !reader.failed)
-        local->values[local->value_count++] = value_decode(&reader, scan->arena);
-    return reader.failed ? STATUS_CORRUPT : STATUS_OK;
-}
 
 enum status local_scan_open(struct scan *scan) {
     struct local_scan *local = arena_new(scan->arena, struct local_scan);
     local->positions = reader_of(scan->spec.positions);
     local->passed = buffer_of(scan->arena);
     scan->local = local;
-    return open_program(scan, local);
+    return scan_program_open(scan);
 }
 
 /* ---- entries ---- */
@@ -180,14 +162,15 @@ static enum status stretch_collected(struct stretch *stretch) {
 static enum status stretch_open(struct stretch *stretch, struct scan *scan) {
     struct local_scan *local = scan->local;
     const struct scan_spec *spec = &scan->spec;
+    const struct scan_program *home = &scan->home;
     *stretch = (struct stretch){.scan = scan, .local = local, .count_max = STRETCH_ROWS_MAX};
     arena_reset(&scan->scan_arena);
-    if (local->program != NULL) {
-        enum status status = program_start(local->program, local->values, local->value_count,
+    if (home->program != NULL) {
+        enum status status = program_start(home->program, home->values, home->value_count,
                                            &scan->scan_arena, &stretch->run);
         if (status != STATUS_OK) return status;
-        stretch->has_filter = program_has_filter(local->program);
-        stretch->is_collected = program_is_collected(local->program);
+        stretch->has_filter = program_has_filter(home->program);
+        stretch->is_collected = program_is_collected(home->program);
     }
     if (spec->row_limit != 0 && !stretch->is_collected)
         stretch->count_max = MIN(stretch->count_max, spec->row_limit - scan->rows_given);
@@ -214,10 +197,11 @@ static enum status stretch_run(struct stretch *stretch) {
 enum status local_scan_next(struct scan *scan, struct scan_batch *batch_out) {
     struct local_scan *local = scan->local;
     const struct scan_spec *spec = &scan->spec;
+    const struct program *program = scan->home.program;
     while (!local->is_over) {
         struct stretch stretch;
         bool is_limited = spec->row_limit != 0 && scan->rows_given >= spec->row_limit;
-        if (is_limited && (local->program == NULL || !program_is_collected(local->program))) break;
+        if (is_limited && (program == NULL || !program_is_collected(program))) break;
         enum status status = stretch_open(&stretch, scan);
         if (status == STATUS_OK) status = stretch_run(&stretch);
         if (status != STATUS_OK) {

@@ -16,6 +16,7 @@ cluster_sources = files(
     'local_scan.c',
     'mark.c',
     'named_lock.c',
+    'overflow.c',
     'positions.c',
     'refusal.c',
     'route.c',

@@ -25,12 +25,15 @@
  *       are asked at a time.
  *   (SCAN-9) A backup may be asked where the transaction has nothing in the shard (T11), for any
  *       request of a part. Only its rows count: whatever else it says, the primary is asked.
+ *   (SCAN-10) Rows of an answer that has stubs are given one at a time, each finished in its turn
+ *       (overflow.c): it may be as long as memory allows, or be dropped by the filter.
  */
 #include "cluster/scan.h"
 
 #include "cluster/absent.h"
 #include "cluster/cluster_private.h"
 #include "cluster/local.h"
+#include "cluster/overflow.h"
 #include "cluster/refusal.h"
 
 #define ANSWER_BYTES_MAX 65536
@@ -40,10 +43,31 @@
 
 static struct scan *scan_take(struct cluster *cluster) {
     struct list_link *link = list_pop_first(&cluster->free_scans);
-    if (link != NULL) return CONTAINER_OF(link, struct scan, link);
-    struct scan *scan = arena_new(&cluster->cluster_arena, struct scan);
-    arena_open(&scan->scan_arena, cluster->options.source, 0);
+    struct scan *scan;
+    if (link != NULL) {
+        scan = CONTAINER_OF(link, struct scan, link);
+    } else {
+        scan = arena_new(&cluster->cluster_arena, struct scan);
+        arena_open(&scan->scan_arena, cluster->options.source, 0);
+        arena_open(&scan->row_arena, cluster->options.source, 0);
+    }
+    scan->home.program = NULL;
     return scan;
+}
+
+enum status scan_program_open(struct scan *scan) {
+    const struct scan_spec *spec = &scan->spec;
+    struct scan_program *home = &scan->home;
+    struct program *program;
+    if (spec->program.size == 0 || home->program != NULL) return STATUS_OK;
+    enum status status = program_open(spec->program, spec->table->layout, scan->arena, &program);
+    if (status != STATUS_OK) return status;
+    uint32_t count = program_param_count(program);
+    struct reader reader = reader_of(spec->parameters);
+    *home = (struct scan_program){program, arena_array(scan->arena, struct value, count + 1), 0};
+    while (home->value_count < count && reader_left(&reader) > 0 && !reader.failed)
+        home->values[home->value_count++] = value_decode(&reader, scan->arena);
+    return reader.failed ? STATUS_CORRUPT : STATUS_OK;
 }
 
 static struct scan_part *part_take(struct scan *scan, const struct scan_split *split) {
@@ -82,6 +106,7 @@ void scans_close(struct cluster *cluster) {
         struct scan *scan = CONTAINER_OF(link, struct scan, link);
         for (uint32_t i = 0; i < scan->part_count; i++) arena_close(&scan->parts[i]->part_arena);
         arena_close(&scan->scan_arena);
+        arena_close(&scan->row_arena);
     }
 }
 
@@ -132,12 +157,16 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->flags =
         (uint8_t)(spec->flags | part->replica_flag | (part->has_keys ? READ_WITH_KEYS : 0));
     read->position_kind = (uint8_t)spec->position_kind;
-    read->row_limit = spec->row_limit == 0 ? 0 : spec->row_limit - scan->rows_given;
     read->byte_limit = ANSWER_BYTES_MAX;
-    read->program = arena_copy(arena, spec->program);
-    read->parameters = arena_copy(arena, spec->parameters);
     read->positions = arena_copy(arena, part->positions);
     read->resume = arena_copy(arena, part->resume);
+    if (scan->keeps_program) {
+        read->flags &= (uint8_t) ~(READ_KEYS_ONLY | READ_ONE_OF_EACH);
+        return;
+    }
+    read->row_limit = spec->row_limit == 0 ? 0 : spec->row_limit - scan->rows_given;
+    read->program = arena_copy(arena, spec->program);
+    read->parameters = arena_copy(arena, spec->parameters);
 }
 
 static void part_forget_ask(struct scan_part *part) {
@@ -172,6 +201,8 @@ static enum status part_ask(struct scan_part *part) {
     }
     struct message *message = part_address(part, entry);
     part->has_keys = scan->merge == MERGE_BY_KEY || scan->merge == MERGE_UNDECIDED;
+    bool is_ranged = scan->spec.position_kind == POSITION_RANGES;
+    part->statement_below = is_ranged ? scan->statement : txn_coming_batch(txn);
     part_fill_read(part, entry, message);
     txn->read_count++;
     arena_reset(&part->part_arena);
@@ -290,6 +321,7 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
     scan->part_count = split_count;
     scan->rows_given = 0;
     scan->statement = spec->sees_statement ? txn_next_batch(txn) : txn->statement_first;
+    scan->keeps_program = spec->parameters.size > cluster->options.row_bytes_max;
     scan->failed = STATUS_OK;
     scan->rows = NULL;
     scan->heap = NULL;
@@ -322,6 +354,7 @@ void scan_close(struct scan *scan) {
         list_push_first(&cluster->free_parts, &part->link);
     }
     arena_reset(&scan->scan_arena);
+    if (scan->row_arena.used_bytes > 0) arena_close(&scan->row_arena);
     list_remove(&scan->link);
     list_push_first(&cluster->free_scans, &scan->link);
 }
@@ -385,6 +418,7 @@ static enum status part_absorb(struct scan_part *part) {
     part->row_count = rows->row_count;
     scan->txn->read_bytes += rows->rows.size;
     part->has_more = rows->more != ROWS_MORE_NONE;
+    part->is_unfinished = rows->has_stubs || scan->keeps_program;
     part->resume = rows->resume;
     part->has_head = false;
     part->state = PART_FULL;
@@ -419,13 +453,16 @@ static bool part_next_row(struct scan_part *part, struct scan_row *row_out) {
     return true;
 }
 
-/* Everything that one part has. */
+/* Everything that one part has, or (SCAN-10). */
 static uint32_t scan_give_part(struct scan *scan, struct scan_part *part) {
-    uint32_t count_max = part->row_count;
+    uint32_t count_max = part->is_unfinished ? 1 : part->row_count;
     scan_make_room(scan, count_max);
     uint32_t count = 0;
     while (count < count_max && part_next_row(part, &scan->rows[count])) count++;
-    part_drained(part);
+    if (part->is_unfinished && count > 0)
+        scan->unfinished = part;
+    else
+        part_drained(part);
     return count;
 }
 
@@ -492,8 +529,13 @@ static uint32_t scan_give_merged(struct scan *scan) {
     if (!merge_begin(scan)) return 0;
     while (scan->heap_count > 0 && count < count_max) {
         struct scan_part *first = scan->parts[scan->heap[0]];
+        if (first->is_unfinished && count > 0) break; /* SCAN-10 */
         scan->rows[count++] = first->head;
         first->has_head = false;
+        if (first->is_unfinished) {
+            scan->unfinished = first;
+            break;
+        }
         if (!part_load_head(first)) {
             if (first->state == PART_IDLE) break;
             scan->heap[0] = scan->heap[--scan->heap_count];
@@ -554,6 +596,21 @@ static uint32_t scan_give(struct scan *scan) {
     return 0;
 }
 
+/* END: there is no row after all. */
+static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_out) {
+    const struct scan_spec *spec = &scan->spec;
+    scan->unfinished = NULL;
+    uint32_t count = scan_give(scan);
+    if (scan->unfinished != NULL) {
+        enum status status = overflow_finish(scan->unfinished, &scan->rows[0]);
+        if (status != STATUS_OK) return status == STATUS_END ? status : scan_fail(scan, status);
+    }
+    if (spec->row_limit != 0) count = MIN(count, spec->row_limit - scan->rows_given);
+    scan->rows_given += count;
+    *batch_out = (struct scan_batch){scan->rows, count};
+    return count > 0 ? STATUS_OK : STATUS_END;
+}
+
 static enum status scan_await(struct scan *scan) {
     if (waiter_wait(scan->txn->waiter, WAIT_CLUSTER) == WAIT_WOKEN) return STATUS_OK;
     for (uint32_t i = 0; i < scan->part_count; i++) part_forget_ask(scan->parts[i]);
@@ -582,11 +639,8 @@ enum status scan_next(struct scan *scan, struct scan_batch *batch_out) {
             continue;
         }
         if (is_ready) {
-            uint32_t count = scan_give(scan);
-            if (spec->row_limit != 0) count = MIN(count, spec->row_limit - scan->rows_given);
-            scan->rows_given += count;
-            *batch_out = (struct scan_batch){scan->rows, count};
-            if (count > 0) return STATUS_OK;
+            status = scan_give_batch(scan, batch_out);
+            if (status != STATUS_END) return status;
             continue;
         }
         if (!scan_has_sent(scan)) continue; /* something is to be asked again */

@@ -21,6 +21,7 @@ struct scan_part {
     uint16_t partition; /* place from 1; 0: the table has none */
     bool has_more;
     bool has_keys;        /* its rows bring them */
+    bool is_unfinished;   /* some of its rows are as they are stored (SCAN-10) */
     uint8_t replica_flag; /* of its last request: READ_AT_BACKUP or 0 */
     struct slice positions;
     uint32_t position_count;
@@ -28,6 +29,7 @@ struct scan_part {
     struct slice resume;      /* in part_arena */
     struct reader rows;       /* FULL: those not taken yet */
     uint32_t row_count;
+    uint32_t statement_below; /* own writes that its last request saw */
     bool has_head;
     struct scan_row head; /* ordered scans: the next row */
     struct slice row_key; /* of the row that was read last, with has_keys */
@@ -49,6 +51,13 @@ enum scan_absence {
     ABSENCE_OF_RANGE, /* it must not: SCAN-7 */
 };
 
+/* The spec's program, where it is run by this daemon. */
+struct scan_program {
+    const struct program *program; /* NULL: there is none, or it is not opened yet */
+    struct value *values;          /* its parameters */
+    uint32_t value_count;
+};
+
 struct scan {
     struct list_link link;    /* in cluster->free_scans */
     struct local_scan *local; /* of a table that its session has for itself; else NULL */
@@ -68,8 +77,15 @@ struct scan {
     uint32_t row_capacity;
     uint32_t *heap; /* merging: places of parts that have a head, the next row's on top */
     uint32_t heap_count;
-    struct arena scan_arena; /* keeps a chunk over its lives */
+    struct scan_program home;
+    bool keeps_program;           /* shards do not get it (OVERFLOW-3) */
+    struct scan_part *unfinished; /* whose row the batch is, if it may need finishing; or NULL */
+    struct arena scan_arena;      /* keeps a chunk over its lives */
+    struct arena row_arena;       /* of the row that was finished last */
 };
+
+/* Into scan->home, once; in the statement's arena. */
+MUST_USE enum status scan_program_open(struct scan *scan);
 
 /* An index as requests name it; 0: the primary key. */
 static inline uint16_t scan_index_id(const struct table *table, uint32_t index) {

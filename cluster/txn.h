@@ -103,6 +103,10 @@ MUST_USE static inline enum status txn_check_writable(const struct table *table)
 }
 /* The internal number of the statement's next write batch (TXN-3). */
 uint32_t txn_next_batch(struct txn *txn);
+/* What it writes from now on has this number, or a higher one. */
+static inline uint32_t txn_coming_batch(const struct txn *txn) {
+    return txn->has_batch ? txn->statement + 1 : txn->statement_first;
+}
 /* Undoes the batch that has this statement number, without waiting. */
 void txn_undo_from(struct txn *txn, uint32_t statement);
 void txn_set_error(struct txn *txn, const struct txn_error *error);

@@ -16,6 +16,8 @@
  *       and a delete, so that it succeeds either way (V3).
  *   (WRITE-5) An update that brings a row into another partition deletes it in the one and inserts
  *       it in the other, with its entries.
+ *   (WRITE-6) A row that is too long for a record goes as a stub. When all groups are accepted, its
+ *       parts follow under the batch's number, one under way at a time (NOTES: Long values).
  */
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
@@ -23,10 +25,12 @@
 #include "cluster/refusal.h"
 #include "cluster/txn.h"
 #include "row/key_list.h"
+#include "row/stub.h"
 #include "row/text/collation.h"
 
 #define GROUP_BYTES_MAX MIB
 #define GROUP_OPS_MAX   1000
+#define OP_HEAD_BYTES   16 /* its kind and two sizes */
 
 struct write_origin {
     uint32_t write, index;
@@ -52,6 +56,15 @@ struct write_group {
     enum status status;
 };
 
+/* WRITE-6 */
+struct long_row {
+    const struct write_target *target;
+    uint16_t shard;
+    uint32_t write;
+    struct slice key, row;
+    struct stub stub;
+};
+
 struct write_batch {
     struct txn *txn;
     const struct write_spec *spec;
@@ -62,10 +75,13 @@ struct write_batch {
     const struct write_targets *at;    /* those of the row at hand */
     struct write_group **groups;
     uint32_t group_count, group_capacity;
+    struct long_row *long_rows;
+    uint32_t long_count, long_capacity;
     uint32_t write_at;
     size_t group_bytes; /* about what a group of the table's own ops will hold */
     uint32_t statement; /* WRITE-1 */
     bool is_commit;     /* WRITE-3 */
+    bool is_too_large;  /* even a stub is: lists of keys are not cut */
 };
 
 /* ---- building ---- */
@@ -91,16 +107,41 @@ struct batch_op {
     struct slice key, row, partition;
 };
 
+static void group_put(struct write_group *group, const struct pack_op *op, uint32_t write) {
+    const struct write_origin origin = {write, group->target->index};
+    pack_op(&group->ops, op);
+    buffer_append(&group->origins, slice_of(&origin, sizeof origin));
+    group->op_count++;
+}
+
+/* What the group's shard gets of a long row. Lives of a daemon may share a seed, but no nonce. */
+static struct slice batch_add_long(struct write_batch *batch, const struct write_group *group,
+                                   const struct batch_op *op) {
+    struct cluster *cluster = batch->txn->cluster;
+    const struct table *table = batch->spec->table;
+    const struct stub_recipe recipe = {table->definition, table->layout,
+                                       random_u64(&cluster->random) ^ cluster->nonce,
+                                       cluster->options.part_bytes};
+    const struct slice stub = stub_of_row(&recipe, op->row, batch->arena);
+    batch->is_too_large |= stub.size > STUB_ROW_BYTES_MAX;
+    if (batch->is_too_large) return SLICE_EMPTY;
+    if (!row_is_stub(stub)) return stub;
+    batch->long_rows = array_grow(batch->arena, batch->long_rows, batch->long_count,
+                                  &batch->long_capacity, sizeof *batch->long_rows);
+    batch->long_rows[batch->long_count++] = (struct long_row){
+        group->target, group->shard, batch->write_at, op->key, op->row, stub_open(stub)};
+    return stub;
+}
+
 static void batch_add(struct write_batch *batch, uint32_t index, const struct batch_op *op) {
     uint32_t place = route_place(batch->map, op->partition);
     struct write_group **open = &batch->at->open[index * batch->map->shard_count + place];
     if (*open == NULL || (*open)->op_count == GROUP_OPS_MAX || (*open)->ops.size > GROUP_BYTES_MAX)
         *open = group_add(batch, &batch->at->targets[index], batch->map->shards[place]);
     struct pack_op packed = {op->kind, op->key, op->kind == WRITE_DELETE ? SLICE_EMPTY : op->row};
-    pack_op(&(*open)->ops, &packed);
-    struct write_origin origin = {batch->write_at, index};
-    buffer_append(&(*open)->origins, slice_of(&origin, sizeof origin));
-    (*open)->op_count++;
+    if (index == 0 && packed.row.size > batch->txn->cluster->options.row_bytes_max)
+        packed.row = batch_add_long(batch, *open, op);
+    group_put(*open, &packed, batch->write_at);
 }
 
 static struct slice key_bytes(const struct key_layout *layout, struct slice row,
@@ -129,7 +170,7 @@ static bool hidden_op(const struct write_batch *batch, uint32_t index, struct sl
     const struct hidden_table *hidden = &batch->entry->hidden[index];
     if (key_row_has_null(table->index_keys[index], row)) return false;
     struct buffer entry = buffer_of(batch->arena);
-    row_project(table->layout, row, hidden->base_columns, hidden->layout, &entry);
+    stub_project(table->layout, row, hidden->base_columns, hidden->layout, &entry);
     op_out->row = buffer_slice(&entry);
     op_out->key = key_bytes(hidden->key, op_out->row, batch->arena);
     op_out->partition = op_out->key; /* the whole key */
@@ -291,7 +332,7 @@ static enum status batch_build(struct write_batch *batch) {
     batch->map = route_map_of(&batch->txn->cluster->route, table);
     batch->partitions = arena_array(batch->arena, struct write_targets *, partition_count);
     memset(batch->partitions, 0, partition_count * sizeof(struct write_targets *));
-    batch->group_count = batch->group_capacity = 0;
+    batch->group_count = batch->group_capacity = batch->long_count = 0;
     const struct row_write *first = &batch->spec->writes[0];
     size_t op_bytes =
         2 * MAX(first->row.size, first->old_row.size); /* the key is part of the row */
@@ -302,7 +343,7 @@ static enum status batch_build(struct write_batch *batch) {
     batch->write_at = 0;
     for (; batch->write_at < batch->spec->count && status == STATUS_OK; batch->write_at++)
         status = batch_place_row(batch, &batch->spec->writes[batch->write_at]);
-    return status;
+    return status == STATUS_OK && batch->is_too_large ? STATUS_TOO_LARGE : status;
 }
 
 /* ---- sending ---- */
@@ -410,18 +451,54 @@ static enum status batch_resolve(struct write_batch *batch, const struct write_g
     return STATUS_END;
 }
 
+/* ---- parts (WRITE-6) ---- */
+
+/* A batch of one group, in the place of those before. */
+static enum status part_send(struct write_batch *batch, const struct long_row *row,
+                             const struct stub_part *part) {
+    struct buffer key = buffer_of(batch->arena), bytes = key;
+    stub_part_key(&row->stub, row->key, part, &key);
+    stub_part_encode(stub_part_place(batch->spec->table->layout, row->row, part), &bytes);
+    const struct pack_op op = {WRITE_INSERT, buffer_slice(&key), buffer_slice(&bytes)};
+    batch->group_count = 0;
+    batch->group_bytes = key.size + bytes.size + OP_HEAD_BYTES;
+    group_put(group_add(batch, row->target, row->shard), &op, row->write);
+    enum status status = batch_send(batch);
+    return status == STATUS_OK ? batch_await(batch) : status;
+}
+
+/* Until one is refused: then that is the batch's only group. */
+static enum status batch_send_parts(struct write_batch *batch) {
+    for (uint32_t i = 0; i < batch->long_count; i++) {
+        struct stub_part part = {0};
+        while (stub_next_part(&batch->long_rows[i].stub, &part)) {
+            const struct arena_mark mark = arena_mark(batch->arena);
+            enum status status = part_send(batch, &batch->long_rows[i], &part);
+            if (status != STATUS_OK || batch_refused(batch) != NULL) return status;
+            batch->group_count = 0;
+            arena_release(batch->arena, &mark);
+        }
+    }
+    return STATUS_OK;
+}
+
+/* ---- the whole ---- */
+
 /* One try. END: to be repeated. */
 static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     struct txn *txn = batch->txn;
     enum status status = batch_build(batch);
     if (status != STATUS_OK) return status;
     batch->is_commit = batch->spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
-                       batch->group_count == 1 && txn->shard_count == 0;
+                       batch->group_count == 1 && batch->long_count == 0 && txn->shard_count == 0;
     status = batch_send(batch);
     if (status == STATUS_OK) status = batch_await(batch);
+    if (status == STATUS_OK && batch->long_count > 0 && batch_refused(batch) == NULL)
+        status = batch_send_parts(batch);
     if (status != STATUS_OK) {
         bool is_killed_commit = status == STATUS_CANCELLED && batch->is_commit;
         batch_forget(batch);
+        if (batch->long_count > 0) txn_undo_from(txn, batch->statement); /* no stub lacks parts */
         struct change_result rows;
         if (is_killed_commit) return txn_cancel_autocommit(txn, batch->groups[0]->shard, &rows);
         return status;

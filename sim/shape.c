@@ -39,6 +39,11 @@ static void widen(struct random *random, struct town_options *town) {
     town->crowd_rows = doubled(random, 16, 9);
     if (random_chance(random, 0.5)) town->faults.sync_ns_a_byte = doubled(random, 50, 4);
     town->only_writes = random_chance(random, 0.2);
+    struct random aside = *random;
+    if (!random_chance(&aside, 0.4)) return;
+    town->value_bytes_max = 64u << 10; /* a sixth of the parcels become stubs */
+    town->row_bytes_max = 14u << 10;
+    town->value_part_bytes = doubled(&aside, 1000, 4);
 }
 
 struct town_options shape_of(struct random *random, enum world world) {

@@ -197,7 +197,9 @@ static void *front_open(void *context, struct chunk_source *source, uint64_t now
                                       .node_host = slice_of_text(node->host),
                                       .registration_nonce = seed,
                                       .source = source,
-                                      .seed = seed};
+                                      .seed = seed,
+                                      .row_bytes_max = node->town->options.row_bytes_max,
+                                      .part_bytes = node->town->options.value_part_bytes};
     front->cluster = cluster_open(&options, now_us, out);
     wait_queue_open(&front->queue);
     front->client_count = node->town->options.client_count;
@@ -479,6 +481,13 @@ static void check_replica(struct town *town, const struct inspect_shard *replica
         history_violation(&town->history, FOUND_REST,
                           "shard %u has %u dropped tables or backfills left", replica->shard,
                           replica->schema_work_count);
+    }
+    uint64_t found = replica->found_part_count;
+    if (replica->part_count != found || replica->named_part_count != found) {
+        history_violation(&town->history, FOUND_REST,
+                          "shard %u has %lu parts of long values, stubs name %lu and find %lu",
+                          replica->shard, (unsigned long)replica->part_count,
+                          (unsigned long)replica->named_part_count, (unsigned long)found);
     }
     if (seen->shard == 0) *seen = *replica;
     if (seen->applied == replica->applied && seen->digest != replica->digest) {

@@ -36,7 +36,8 @@ struct town_options {
     uint32_t log_segment_bytes, table_count, tail_bytes, part_bytes;
     uint64_t checkpoint_log_bytes, log_held_bytes, log_gap_bytes;
     uint32_t pace_look_us;
-    uint32_t first_rows; /* of struct workload_options */
+    uint32_t first_rows;                      /* of struct workload_options */
+    uint32_t row_bytes_max, value_part_bytes; /* of struct cluster_options */
     /* Of struct depot_options. */
     uint32_t value_bytes_max, crowd_rows;
     bool only_writes;

@@ -11,6 +11,7 @@
  */
 #include "cluster/cluster_private.h"
 #include "cluster/txn.h"
+#include "row/stub.h"
 
 #define FILL_ROWS 200
 
@@ -50,8 +51,8 @@ static void backfill_close(struct backfill *backfill) {
 static void backfill_add(struct backfill *backfill, struct slice row) {
     struct buffer entry = buffer_of(backfill->batch_arena), key = buffer_of(backfill->batch_arena);
     if (key_row_has_null(backfill->table->index_keys[backfill->index], row)) return;
-    row_project(backfill->table->layout, row, backfill->hidden->base_columns,
-                backfill->hidden->layout, &entry);
+    stub_project(backfill->table->layout, row, backfill->hidden->base_columns,
+                 backfill->hidden->layout, &entry);
     key_of_row(backfill->hidden->key, buffer_slice(&entry), &key);
     backfill->writes[backfill->count] =
         (struct row_write){.kind = ROW_INSERT, .row = buffer_slice(&entry)};
@@ -73,7 +74,8 @@ static enum status backfill_read(struct backfill *backfill, struct txn *txn,
                              .position_count = 1,
                              .lock_mode = LOCK_SHARED,
                              .order = SCAN_INDEX_ORDER,
-                             .row_limit = FILL_ROWS};
+                             .row_limit = FILL_ROWS,
+                             .takes_stubs = 1};
     struct scan *scan;
     struct scan_batch batch;
     uint32_t seen = 0;

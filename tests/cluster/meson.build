@@ -8,6 +8,7 @@ cluster_tests = [
     'exchange',
     'fellow',
     'local',
+    'overflow',
     'refusal',
     'restart',
     'schema',

@@ -145,7 +145,9 @@ static void node_open(struct realm *realm, struct realm_node *node) {
                                   .node_address = slice_of_text(name),
                                   .registration_nonce = ++realm->nonce,
                                   .source = &node->chunks.source,
-                                  .seed = realm->nonce};
+                                  .seed = realm->nonce,
+                                  .row_bytes_max = realm->options.row_bytes_max,
+                                  .part_bytes = realm->options.part_bytes};
     switch (node->kind) {
     case REALM_META:
         node->controller = controller_open(&meta, realm->now_us, &node->effects);

@@ -64,6 +64,7 @@ struct realm_fiber {
 struct realm_options {
     uint32_t storage_nodes, replicas, shards_per_node, sql_nodes;
     enum durability durability;
+    uint32_t row_bytes_max, part_bytes; /* of struct cluster_options */
 };
 
 struct realm {

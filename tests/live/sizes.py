@@ -35,6 +35,7 @@ def keys_that_no_row_has(c):
         answers(c, f"SELECT id FROM texts WHERE {condition} FOR UPDATE", "")
         answers(c, f"DELETE FROM texts WHERE {condition}", "")
     answers(c, "SELECT COUNT(*) FROM texts WHERE b < REPEAT('z', 7000)", "2")
+    answers(c, "SELECT COUNT(*) FROM texts WHERE id = REPEAT('1', 35000000)", "0")  # its key is longer than a message
 
 
 def large_rows(c):
