@@ -208,6 +208,7 @@ static void sqld_open_front(struct sqld *sqld, const int fds[2]) {
         {"event_scheduler", event_scheduler_states[sqld->event_scheduler]},
     };
     sqld->front = front_open(&(struct front_options){
+        .memory_bytes = sqld->daemon.heap.short_bytes,
         .loop = sqld->daemon.loop,
         .driver = sqld->daemon.driver,
         .driven = driven,

@@ -30,6 +30,7 @@ struct sql_server_options {
     struct slice version_comment;
     uint64_t seed;
     uint64_t statement_bytes_max; /* memory budget of one statement; 0: default */
+    uint64_t memory_bytes;        /* of all statements: no budget is raised beyond it; 0: any */
     /* Variables that server/ knows: port, socket, datadir, hostname, ssl, ... as name and text
      * pairs. */
     const struct slice *variable_names, *variable_values;

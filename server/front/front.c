@@ -256,6 +256,7 @@ static struct sql_server *front_open_server(struct front *front) {
         .node = options->node,
         .version_comment = SLICE_LITERAL("Tessera"),
         .seed = entropy_u64(),
+        .memory_bytes = options->memory_bytes,
         .variable_names = names,
         .variable_values = values,
         .variable_count = options->variable_count,

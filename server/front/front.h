@@ -21,6 +21,7 @@ struct front_options {
     struct driven *driven; /* the cluster handle's place */
     struct cluster *cluster;
     struct chunk_source *source;
+    uint64_t memory_bytes; /* beyond which the source is short; 0: unknown */
     uint16_t node;
     const char *certificate_directory;      /* exists */
     const char *data_directory;             /* for temporary files; NULL: there are none */

@@ -83,13 +83,20 @@ static struct column_type type_of_number(const struct value *value) {
     return type;
 }
 
+/* It is a LONGTEXT, however many characters it has; and no plan that has it as a literal is kept
+ * beyond its text, since the dictionary cannot hold that. */
+static bool is_long(const struct value *value) {
+    return value->kind == VALUE_STRING && value->size > MESSAGE_BYTES_MAX;
+}
+
 static struct column_type type_of_literal(const struct value *value) {
     switch (value->kind) {
     case VALUE_NULL:
         return (struct column_type){.kind = COLUMN_NULL, .collation = COLLATION_BINARY};
     case VALUE_STRING: {
         uint8_t charset = collation_charset(value->collation)->id;
-        return coerce_text_type(charset_length(charset, value_slice(value)), value->collation);
+        size_t length = is_long(value) ? value->size : charset_length(charset, value_slice(value));
+        return coerce_text_type(length, value->collation);
     }
     case VALUE_BIT:
         return (struct column_type){
@@ -109,12 +116,12 @@ static struct column_type type_of_literal(const struct value *value) {
 
 /* Of any value of that kind. */
 static struct column_type type_of_parameter(const struct value *value) {
-    struct column_type type = type_of_literal(value);
-    switch (value->kind) {
-    case VALUE_STRING: {
+    if (value->kind == VALUE_STRING) {
         uint32_t bytes_per_char = collation_charset(value->collation)->bytes_per_char_max;
         return coerce_text_type(VARCHAR_LENGTH_MAX / bytes_per_char, value->collation);
     }
+    struct column_type type = type_of_literal(value);
+    switch (value->kind) {
     case VALUE_INT:
     case VALUE_UINT: type.length = 0; return type;
     case VALUE_DECIMAL: return column_type_decimal(DECIMAL_PRECISION_MAX, DECIMAL_SCALE_MAX);
@@ -137,7 +144,9 @@ static void set_literal(struct expr *expr) {
 
 static struct expr *constant_of(struct binder *binder, const struct value *value) {
     struct column_type type = type_of_literal(value);
-    struct expr *expr = expr_constant(binder->arena, *value, &type);
+    struct expr *expr =
+        expr_constant(binder->arena, is_long(value) ? value_of_int(0) : *value, &type);
+    if (is_long(value)) expr->value = *value; /* borrowed */
     set_literal(expr);
     return expr;
 }
@@ -273,7 +282,7 @@ static enum status introduced_value(struct binder *binder, const struct ast_expr
     } else {
         text = bytes;
     }
-    size_t valid = charset_check(charset->id, text);
+    size_t valid = charset_check_passing(charset->id, text, binder->input->waiter);
     *out = value_of_string(text, collation);
     if (valid == text.size) return STATUS_OK;
     return diagnostics_error(

@@ -11,6 +11,7 @@
  * to each other.
  */
 #include "base/grow.h"
+#include "base/lengthy.h"
 #include "row/text/collation.h"
 #include "sql/dml/copy.h"
 #include "sql/dml/reference.h"
@@ -31,6 +32,18 @@ void dml_batch_add(struct dml_batch *batch, const struct row_write *write) {
                                &batch->capacity, sizeof *batch->writes);
     batch->writes[batch->count++] = *write;
     batch->bytes += write->row.size + write->old_row.size;
+}
+
+bool dml_row_is_long(size_t size) { return size >= 2 * BATCH_BYTES_MAX; /* if it is an estimate */ }
+
+enum status dml_encode(struct execution *execution, const struct row_layout *layout,
+                       const struct value *values, struct arena *arena, struct slice *row_out) {
+    struct buffer bytes = buffer_of(arena);
+    size_t size = row_size_max(layout, values);
+    if (size > ROW_BYTES_MAX) return STATUS_TOO_LARGE;
+    if (dml_row_is_long(size) && !arena_has_room(arena, size)) return STATUS_FULL;
+    buffer_reserve(&bytes, size);
+    return row_encode_passing(layout, values, execution->context->waiter, &bytes, row_out);
 }
 
 /* Each word or element of a row is an entry of its own, and a shard takes a batch in one step. */
@@ -58,7 +71,7 @@ enum status dml_batch_put_off(struct dml_batch *batch) {
                                      value_of_string(write->old_row, COLLATION_BINARY)};
         const struct arena_mark mark = arena_mark(batch->arena);
         status = spill_add(execution, batch->later,
-                           row_pack(batch->arena, rows, ARRAY_COUNT(rows), write->kind));
+                           row_pack(execution, batch->arena, rows, ARRAY_COUNT(rows), write->kind));
         arena_release(batch->arena, &mark);
         if (status == STATUS_OK) status = exec_pause(execution);
     }
@@ -72,10 +85,11 @@ static enum status resume_one(struct dml_batch *batch) {
     struct packed_row *row;
     enum status status = spill_read(batch->execution, &batch->reader, &row);
     if (status != STATUS_OK) return status;
-    const struct row_write write = {.kind = (enum row_write_kind)row->tag,
-                                    .row = arena_copy(batch->arena, value_slice(&row->values[0])),
-                                    .old_row =
-                                        arena_copy(batch->arena, value_slice(&row->values[1]))};
+    struct waiter *waiter = batch->execution->context->waiter;
+    const struct row_write write = {
+        .kind = (enum row_write_kind)row->tag,
+        .row = lengthy_keep(waiter, batch->arena, value_slice(&row->values[0])),
+        .old_row = lengthy_keep(waiter, batch->arena, value_slice(&row->values[1]))};
     dml_batch_add(batch, &write);
     return exec_pause(batch->execution);
 }

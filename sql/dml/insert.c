@@ -283,14 +283,22 @@ static enum status check_row(struct insertion *insertion, const struct value *co
     return dml_check_row(insertion->execution, &insertion->plan->checks, insertion->values);
 }
 
+/* A long row goes with the execution: a statement may be tried again. */
+static struct arena *row_arena(const struct insertion *insertion) {
+    struct execution *execution = insertion->execution;
+    if (insertion->batch.arena != execution->arena) return insertion->batch.arena;
+    bool is_long = dml_row_is_long(row_size_max(insertion->table->layout, insertion->values));
+    return is_long ? exec_arena_open(execution) : execution->arena;
+}
+
 static enum status encode(struct insertion *insertion, struct slice *row_out) {
     const struct table *table = insertion->table;
-    struct buffer bytes = buffer_of(insertion->batch.arena);
     enum status status = STATUS_OK;
     if (insertion->plan->generated.count > 0)
         status = dml_arrays_complete(table, insertion->values, insertion->execution->eval->arena);
-    buffer_reserve(&bytes, row_size_max(table->layout, insertion->values));
-    if (status == STATUS_OK) status = row_encode(table->layout, insertion->values, &bytes, row_out);
+    if (status == STATUS_OK)
+        status = dml_encode(insertion->execution, table->layout, insertion->values,
+                            row_arena(insertion), row_out);
     return status == STATUS_OK ? STATUS_OK : exec_refused(insertion->execution, status);
 }
 

@@ -20,6 +20,7 @@
  *       keys of a join's only target fill the memory, rows with other keys wait in files, too
  *       (exec/partition.c).
  */
+#include "base/lengthy.h"
 #include "row/convert.h"
 #include "row/text/collation.h"
 #include "sql/dml/reference.h"
@@ -105,9 +106,7 @@ static enum status encode(struct execution *execution, struct dml_update *update
     if (update->generated->all_count > 0)
         generated = dml_arrays_complete(table, update->values, execution->eval->arena);
     if (generated != STATUS_OK) return exec_refused(execution, generated);
-    struct buffer bytes = buffer_of(update->arena);
-    buffer_reserve(&bytes, row_size_max(layout, update->values));
-    enum status status = row_encode(layout, update->values, &bytes, &update->row);
+    enum status status = dml_encode(execution, layout, update->values, update->arena, &update->row);
     return status == STATUS_OK ? STATUS_OK : exec_refused(execution, status);
 }
 
@@ -152,7 +151,8 @@ enum status dml_update_row(struct execution *execution, struct dml_update *updat
     enum status status = fire_before(execution, update);
     if (status == STATUS_OK) status = encode(execution, update);
     if (status != STATUS_OK) return status;
-    update->is_changed = !slice_equal(update->row, update->old_row); /* DML-MODIFY-4 */
+    update->is_changed = /* DML-MODIFY-4 */
+        !lengthy_equal(execution->context->waiter, update->row, update->old_row);
     if (!update->is_changed) return STATUS_OK;
     if (touch_times(execution, update)) status = encode(execution, update);
     if (status == STATUS_OK) status = dml_check_view(execution, &update->view, update->values);
@@ -230,6 +230,16 @@ static enum status update_target(struct modification *modification, uint32_t tar
     return update.is_changed ? STATUS_OK : STATUS_END;
 }
 
+/* A long row that is written before the source goes on needs no copy. */
+static struct slice keep_old_row(const struct modification *modification, struct dml_batch *batch,
+                                 struct slice row) {
+    if (dml_row_is_long(row.size)) {
+        if (modification->keeping == KEEP_BATCH) return row;
+        batch->execution->since_pause += EXEC_PAUSE_ROWS; /* for the budget */
+    }
+    return lengthy_keep(batch->execution->context->waiter, batch->arena, row);
+}
+
 /* `met` is NULL with one table. */
 static enum status write_target(struct modification *modification, uint32_t target,
                                 struct slice old_row, struct met_row *met) {
@@ -256,7 +266,7 @@ static enum status write_target(struct modification *modification, uint32_t targ
         earlier->row = write.row;
         return STATUS_OK;
     }
-    write.old_row = arena_copy(batch->arena, old_row);
+    write.old_row = keep_old_row(modification, batch, old_row);
     dml_batch_add(batch, &write);
     if (met != NULL) met->place = batch->count;
     return STATUS_OK;
@@ -600,7 +610,10 @@ enum status dml_modify(struct execution *execution, struct exec_result *result) 
     if (safe != STATUS_OK) return safe;
     if (execution->context->plan->modify->bound->is_ignore) execution->eval->mode |= EVAL_IGNORE;
     enum status status = modify_pushed(&modification);
-    if (status == STATUS_UNSUPPORTED) status = modify_rows(&modification);
+    if (status == STATUS_UNSUPPORTED) {
+        exec_forget(execution); /* long parameters */
+        status = modify_rows(&modification);
+    }
     if (status == STATUS_OK) modification_result(&modification, result);
     return status;
 }

@@ -50,6 +50,13 @@ struct dml_view {
 MUST_USE enum status dml_check_view(struct execution *execution, const struct dml_view *view,
                                     const struct value *values);
 
+/* The row's bytes, in `arena`; others run while long values are copied. FULL: it has no room. */
+MUST_USE enum status dml_encode(struct execution *execution, const struct row_layout *layout,
+                                const struct value *values, struct arena *arena,
+                                struct slice *row_out);
+/* A row of so many bytes fills a batch, which is written before the next row is looked at. */
+bool dml_row_is_long(size_t size);
+
 /* UPDATE of one row whose old columns are in the slots (dml/modify.c). */
 struct dml_update {
     const struct bound_table *table;

@@ -24,6 +24,7 @@
 #include <stdlib.h>
 
 #include "base/grow.h"
+#include "base/lengthy.h"
 #include "row/text/collation.h"
 #include "sql/common/reference.h"
 #include "sql/dml/copy.h"
@@ -431,10 +432,8 @@ static enum status child_update(struct dml_relations *relations, const struct re
                                        relation->parent_columns[i], arena);
     enum status status = dml_arrays_complete(relation->child, values, arena);
     if (status != STATUS_OK) return status;
-    struct buffer bytes = buffer_of(arena);
-    buffer_reserve(&bytes, row_size_max(layout, values));
     write->kind = ROW_UPDATE;
-    return row_encode(layout, values, &bytes, &write->row);
+    return dml_encode(relations->execution, layout, values, arena, &write->row);
 }
 
 /* The child's row as the action leaves it, into the batch of its table. */
@@ -443,7 +442,9 @@ static enum status child_add(struct dml_relations *relations, uint32_t place,
     const struct relation *relation = &relations->children[place];
     struct dml_batch *batch = child_batch(relations, place);
     uint8_t action = action_of(relations, relation, parent->kind);
-    struct row_write write = {.kind = ROW_DELETE, .old_row = arena_copy(batch->arena, row)};
+    struct waiter *waiter = relations->execution->context->waiter;
+    struct row_write write = {.kind = ROW_DELETE,
+                              .old_row = lengthy_keep(waiter, batch->arena, row)};
     enum status status = STATUS_OK;
     if (action == REFERENCE_SET_NULL)
         status = child_update(relations, relation, NULL, batch->arena, &write);

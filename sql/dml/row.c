@@ -243,10 +243,17 @@ static bool needs_json_cast(const struct execution *execution,
     return execution->context == NULL || execution->context->copy == NULL;
 }
 
+/* To learn that it fits as it is takes a walk through it, which value_convert makes in pieces. */
+static bool is_long_foreign_text(const struct value *given, const struct column_type *type) {
+    return given->kind == VALUE_STRING && dml_row_is_long(given->size) &&
+           column_kind_is_text(type->kind) &&
+           collation_charset(given->collation)->id != collation_charset(type->collation)->id;
+}
+
 enum status dml_convert(struct execution *execution, const struct column_definition *column,
                         enum dml_null on_null, const struct value *given, struct value *out) {
     if (value_is_null(given)) return convert_null(execution, column, on_null, out);
-    if (value_fits(given, &column->type)) {
+    if (!is_long_foreign_text(given, &column->type) && value_fits(given, &column->type)) {
         *out = *given;
         if (out->kind == VALUE_STRING) out->collation = column->type.collation; /* for CHECK, NEW */
         return STATUS_OK;
@@ -260,7 +267,8 @@ enum status dml_convert(struct execution *execution, const struct column_definit
     if (is_moment) given = &moment;
     struct convert_options options = {
         .temporal_flags = execution->eval->temporal_flags,
-        .now_epoch_us = time_zone_from_utc(execution->eval->zone, execution->eval->now_epoch_us)};
+        .now_epoch_us = time_zone_from_utc(execution->eval->zone, execution->eval->now_epoch_us),
+        .waiter = execution->eval->waiter};
     enum status status =
         column->type.kind == COLUMN_TIMESTAMP
             ? convert_timestamp(execution, column, &options, given, out)

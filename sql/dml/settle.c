@@ -14,6 +14,7 @@
  *       taken, as a column's largest is in the end, that is error 1062.
  *   (DML-SETTLE-5) Each duplicate has temporaries of its own: small rows may meet large ones.
  */
+#include "base/lengthy.h"
 #include "row/text/collation.h"
 #include "sql/dml/insert.h"
 
@@ -46,7 +47,9 @@ static enum status read_old_row(struct insertion *insertion, struct slice row, u
     if (status != STATUS_OK) return exec_refused(execution, status);
     struct scan_batch batch;
     status = scan_next(scan, &batch);
-    if (status == STATUS_OK) *old_out = arena_copy(execution->eval->arena, batch.rows[0].bytes);
+    if (status == STATUS_OK)
+        *old_out =
+            lengthy_keep(execution->context->waiter, execution->eval->arena, batch.rows[0].bytes);
     scan_close(scan);
     if (status == STATUS_END) return STATUS_NOT_FOUND;
     return status == STATUS_OK ? STATUS_OK : exec_refused(execution, status);
@@ -60,7 +63,8 @@ static enum status replace_old(struct insertion *insertion, const struct row_wri
     enum status status = read_old_row(insertion, write->row, index, &old_row);
     if (status == STATUS_NOT_FOUND) return STATUS_OK;
     if (status != STATUS_OK) return status;
-    if (slice_equal(old_row, write->row)) return STATUS_END;
+    if (lengthy_equal(insertion->execution->context->waiter, old_row, write->row))
+        return STATUS_END;
     struct row_write gone = {.kind = ROW_DELETE, .old_row = old_row};
     status = dml_fire_write(insertion->execution, insertion->table, AST_BEFORE, &gone);
     if (status == STATUS_OK) status = dml_write_one(&insertion->batch, &gone);

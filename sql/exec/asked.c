@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "base/grow.h"
+#include "base/lengthy.h"
 
 #define RADIX_SORTED_MIN 64
 #define ASKING_BYTES_MAX (16u << 20) /* of outer rows that wait for their answers */
@@ -21,6 +22,7 @@
 
 void asking_open(struct asking *asking, struct execution *execution, const struct plan_node *node) {
     *asking = (struct asking){.arena = exec_arena_open(execution),
+                              .waiter = execution->context->waiter,
                               .size = node->is_hasty ? ASKING_FIRST : ASKING_MAX};
     slot_image_open(&asking->left, execution->arena, node->input);
 }
@@ -159,8 +161,8 @@ enum status asked_find(struct asked *asked, const struct asking *asking,
 
 /* ---- what was found ---- */
 
-static enum status take_rows(struct scan *scan, struct arena *arena, size_t bytes_max,
-                             struct scan_batch *taken_out) {
+static enum status take_rows(struct waiter *waiter, struct scan *scan, struct arena *arena,
+                             size_t bytes_max, struct scan_batch *taken_out) {
     struct scan_row *rows = NULL;
     uint32_t count = 0, capacity = 0;
     size_t bytes = 0;
@@ -171,8 +173,8 @@ static enum status take_rows(struct scan *scan, struct arena *arena, size_t byte
         if (status != STATUS_OK) break;
         for (uint32_t i = 0; i < batch.count; i++) {
             rows = array_grow(arena, rows, count, &capacity, sizeof *rows);
-            rows[count++] =
-                (struct scan_row){batch.rows[i].ordinal, arena_copy(arena, batch.rows[i].bytes)};
+            rows[count++] = (struct scan_row){batch.rows[i].ordinal,
+                                              lengthy_keep(waiter, arena, batch.rows[i].bytes)};
             bytes += batch.rows[i].bytes.size + sizeof *rows;
         }
     }
@@ -197,7 +199,8 @@ enum status answered_take(struct answered *answered, const struct asked *asked,
                           const struct asking *asking, struct scan *scan) {
     struct arena *arena = asking->arena;
     *answered = (struct answered){0};
-    enum status status = take_rows(scan, arena, asking->found_bytes_max, &answered->taken);
+    enum status status =
+        take_rows(asking->waiter, scan, arena, asking->found_bytes_max, &answered->taken);
     answered->is_whole = status == STATUS_END;
     if (status != STATUS_END) return status;
     uint32_t ordinal_count = asked->positions.count, outer_count = (uint32_t)asking->rows.count;

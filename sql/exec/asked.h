@@ -16,6 +16,7 @@
 
 struct asking {
     struct arena *arena; /* of the batch, and of whatever is found for it */
+    struct waiter *waiter;
     struct row_store rows;
     struct slot_image left; /* ASKED-1 */
     uint32_t size;          /* of the next batch */

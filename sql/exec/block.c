@@ -66,7 +66,7 @@ enum status block_join_keep(struct block_join *join, struct execution *execution
         join->values[i] = execution->slots[inner->slots[i]];
     }
     const struct packed_row *row =
-        row_pack(execution->eval->arena, join->values, inner->slot_count, 0);
+        row_pack(execution, execution->eval->arena, join->values, inner->slot_count, 0);
     return spill_add(execution, join->spill, row);
 }
 

@@ -68,7 +68,7 @@ static enum status row_to_file(struct derived_stage *self, struct execution *exe
         if (execution->context->counts != NULL) execution->context->counts->tables_on_disk++;
     }
     const struct packed_row *row =
-        row_pack(execution->eval->arena, self->items, self->rows.slot_count, 0);
+        row_pack(execution, execution->eval->arena, self->items, self->rows.slot_count, 0);
     return spill_add(execution, self->spill, row);
 }
 

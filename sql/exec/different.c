@@ -72,7 +72,7 @@ enum status different_add(struct different *different, struct execution *executi
     uint64_t hash = value_table_hash(&different->seen[aggregate], values + AT_GROUP);
     return partitions_add(
         &different->parts, execution,
-        row_pack(execution->eval->arena, values, AT_ARGS + bound->arg_count, hash));
+        row_pack(execution, execution->eval->arena, values, AT_ARGS + bound->arg_count, hash));
 }
 
 static enum status row_count(struct different *different, struct execution *execution,

@@ -31,8 +31,8 @@ static enum status row_take(struct distinct_stage *self, struct execution *execu
 
 static enum status row_put_off(struct distinct_stage *self, struct execution *execution,
                                uint64_t hash) {
-    const struct packed_row *row =
-        row_pack(execution->eval->arena, self->items, self->stage.node->project.count, hash);
+    const struct packed_row *row = row_pack(execution, execution->eval->arena, self->items,
+                                            self->stage.node->project.count, hash);
     return partitions_add(&self->parts, execution, row);
 }
 

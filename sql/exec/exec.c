@@ -72,14 +72,18 @@ static void stages_close(struct execution *execution) {
 
 /* ---- help for operators ---- */
 
-enum status exec_refused(struct execution *execution, enum status status) {
-    return diagnostics_status(execution->eval->diagnostics, status);
-}
-
 static bool is_over_budget(const struct execution *execution);
 
 static enum status tell_budget(struct execution *execution) {
     return diagnostics_over_budget(execution->eval->diagnostics);
+}
+
+/* A scan says FULL of a row that is too long for the budget. */
+enum status exec_refused(struct execution *execution, enum status status) {
+    bool is_budget =
+        status == STATUS_FULL && execution->context != NULL && is_over_budget(execution);
+    if (is_budget) return tell_budget(execution);
+    return diagnostics_status(execution->eval->diagnostics, status);
 }
 
 enum status exec_pause_slow(struct execution *execution) {

@@ -86,9 +86,10 @@ struct stage *exec_set_open(struct execution *execution, const struct plan_node 
 struct stage *exec_window_open(struct execution *execution, const struct plan_node *node);
 
 /* After every row of work: yields, looks at the budget and at KILL now and then (SQL-EXEC-2). */
+#define EXEC_PAUSE_ROWS 64
 MUST_USE enum status exec_pause_slow(struct execution *execution);
 MUST_USE static inline enum status exec_pause(struct execution *execution) {
-    if (++execution->since_pause < 64) return STATUS_OK;
+    if (++execution->since_pause < EXEC_PAUSE_ROWS) return STATUS_OK;
     return exec_pause_slow(execution);
 }
 /* A status from cluster/ into the diagnostics; returns it. */
@@ -110,7 +111,7 @@ MUST_USE enum status exec_join_passes(struct execution *execution, const struct 
 MUST_USE enum status exec_count(struct execution *execution, const struct expr *expr,
                                 uint64_t absent, uint64_t *count_out);
 
-/* The values of a program's parameters, encoded. */
+/* The values of a pushed change's parameters, encoded. UNSUPPORTED: no message holds them. */
 MUST_USE enum status exec_parameters(struct execution *execution, struct expr **exprs,
                                      uint32_t count, struct slice *out);
 /* What one run of a plan's scan has of its own. */

@@ -51,8 +51,8 @@ enum status partitions_add_slots(struct partitions *parts, struct execution *exe
     const struct arena_mark mark = arena_mark(arena);
     struct value *values = arena_array(arena, struct value, node->slot_count);
     for (uint32_t i = 0; i < node->slot_count; i++) values[i] = execution->slots[node->slots[i]];
-    enum status status =
-        partitions_add(parts, execution, row_pack(arena, values, node->slot_count, hash));
+    enum status status = partitions_add(parts, execution,
+                                        row_pack(execution, arena, values, node->slot_count, hash));
     arena_release(arena, &mark);
     return status;
 }

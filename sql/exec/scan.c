@@ -8,6 +8,7 @@
  */
 #include "sql/exec/execution.h"
 
+#include "row/stub.h"
 #include "row/text/collation.h"
 
 struct scan_stage {
@@ -19,14 +20,18 @@ struct scan_stage {
     bool is_open, is_done;
 };
 
-/* The program's parameters, one after the other. */
+/* The program's parameters, one after the other. UNSUPPORTED: they are above `bytes_max`. */
 static enum status parameters_append(struct execution *execution, struct expr **exprs,
-                                     uint32_t count, struct buffer *encoded) {
+                                     uint32_t count, size_t bytes_max, struct buffer *encoded) {
     for (uint32_t i = 0; i < count; i++) {
         struct value value;
         enum status status = expr_eval(exprs[i], execution->eval, &value);
         if (status != STATUS_OK) return status;
-        value_encode(&value, encoded);
+        size_t size = value.kind == VALUE_STRING || value.kind == VALUE_JSON ? value.size : 0;
+        if (encoded->size + size > bytes_max) return STATUS_UNSUPPORTED;
+        if (size > MIB && !arena_has_room(encoded->arena, encoded->size + size))
+            return exec_refused(execution, STATUS_FULL);
+        value_encode_passing(&value, execution->context->waiter, encoded);
     }
     return STATUS_OK;
 }
@@ -34,7 +39,7 @@ static enum status parameters_append(struct execution *execution, struct expr **
 enum status exec_parameters(struct execution *execution, struct expr **exprs, uint32_t count,
                             struct slice *out) {
     struct buffer encoded = buffer_of(execution->arena);
-    enum status status = parameters_append(execution, exprs, count, &encoded);
+    enum status status = parameters_append(execution, exprs, count, STUB_ROW_BYTES_MAX, &encoded);
     *out = buffer_slice(&encoded);
     return status;
 }
@@ -96,8 +101,8 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
     if (plan->is_whole_statement && execution->context->statement_extent) {
         spec.extent = SCAN_WHOLE_STATEMENT;
     }
-    enum status status =
-        parameters_append(execution, plan->parameters, plan->parameter_count, &parameters);
+    enum status status = parameters_append(execution, plan->parameters, plan->parameter_count,
+                                           SIZE_MAX, &parameters);
     if (status == STATUS_OK)
         status =
             exec_partitions(execution, plan->bound, plan->partitions, run->arena, &spec.partitions);

@@ -74,8 +74,9 @@ static enum status count_row(struct set_stage *self, struct execution *execution
     if (row == ROW_NONE && self->rows.count > 0 &&
         !partitions_has_room(&self->parts, execution, self->rows.arena)) { /* EXEC-SET-1 */
         self->items[count] = value_of_uint(arm);
-        return partitions_add(&self->parts, execution,
-                              row_pack(execution->eval->arena, self->items, count + 1, hash));
+        return partitions_add(
+            &self->parts, execution,
+            row_pack(execution, execution->eval->arena, self->items, count + 1, hash));
     }
     if (row == ROW_NONE) row = value_table_add(&self->rows, hash, self->items, count);
     counts_of(self, row)->in_arm++;

@@ -283,7 +283,8 @@ static enum status heap_step(struct sorter *sorter) {
     if (!may_repeat) return heap_advance(sorter);
     if (sorter->given_arena == NULL) sorter->given_arena = exec_arena_open(sorter->execution);
     arena_reset(sorter->given_arena);
-    const struct packed_row *given = row_pack_copy(sorter->given_arena, sorter->heap[0]->head);
+    const struct packed_row *given =
+        row_pack_copy(sorter->execution, sorter->given_arena, sorter->heap[0]->head);
     enum status status;
     do {
         status = heap_advance(sorter);
@@ -344,7 +345,7 @@ static void forget_worse(struct sorter *sorter) {
     qsort_r(sorter->rows, sorter->count, sizeof *sorter->rows, places_compare, sorter);
     sorter->count = MIN(sorter->count, sorter->spec.keep);
     for (uint64_t i = 0; i < sorter->count; i++) {
-        sorter->rows[i].row = row_pack_copy(sorter->other, sorter->rows[i].row);
+        sorter->rows[i].row = row_pack_copy(sorter->execution, sorter->other, sorter->rows[i].row);
     }
     arena_reset(sorter->arena);
     struct arena *emptied = sorter->arena;
@@ -427,8 +428,21 @@ static enum status rows_settle(struct sorter *sorter) {
     return STATUS_OK;
 }
 
+#define KEY_TEXT_BYTES_MAX (64 * MIB) /* its sort key may be many times as long */
+
+static bool keys_are_too_long(const struct sorter *sorter, const struct value *values) {
+    for (uint32_t i = 0; i < sorter->spec.key_count; i++) {
+        bool is_text =
+            values[i].kind == VALUE_STRING && sorter->spec.keys[i].collation != COLLATION_BINARY;
+        if (is_text && values[i].size > KEY_TEXT_BYTES_MAX) return true;
+    }
+    return false;
+}
+
 enum status sorter_add(struct sorter *sorter, const struct value *values) {
     CHECK(!sorter->is_finished);
+    if (keys_are_too_long(sorter, values))
+        return diagnostics_error(sorter->execution->eval->diagnostics, ER_OUT_OF_SORTMEMORY);
     uint64_t tag = sorter->added++, hash = 0;
     keys_forget(sorter); /* of a row that was not taken */
     keys_prepare(sorter, values);
@@ -440,7 +454,8 @@ enum status sorter_add(struct sorter *sorter, const struct value *values) {
     }
     if (sorter->count == sorter->capacity) rows_grow(sorter);
     uint64_t prefix = prefix_make(sorter);
-    struct packed_row *row = row_pack(sorter->arena, sorter->values, sorter->spec.value_count, tag);
+    struct packed_row *row =
+        row_pack(sorter->execution, sorter->arena, sorter->values, sorter->spec.value_count, tag);
     sorter->rows[sorter->count++] = (struct sorter_row){prefix, row};
     keys_forget(sorter);
     if (is_first_only) value_table_add_placed(&sorter->seen, hash, row->values);

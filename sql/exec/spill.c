@@ -14,6 +14,8 @@
  */
 #include "sql/exec/spill.h"
 
+#include "base/lengthy.h"
+
 #include "sql/common/spill.h"
 
 #define BLOCK_BYTES ((size_t)64 * 1024)
@@ -21,6 +23,9 @@
 static_assert(BLOCK_BYTES <= SPILL_PIECE_BYTES_MAX, "a block is one call");
 
 /* ---- packed rows ---- */
+
+#define SIZE_MASK  ((UINT64_C(1) << 40) - 1) /* of struct packed_row */
+#define COUNT_MASK ((1u << 24) - 1)
 
 static size_t round_up(size_t size) { return (size + 15) & ~(size_t)15; }
 
@@ -45,20 +50,22 @@ static size_t packed_size(const struct value *values, uint32_t count) {
     return size;
 }
 
-static void tail_write(const struct value *value, uint8_t *tail) {
+static void tail_write(struct waiter *waiter, const struct value *value, uint8_t *tail) {
     bool is_decimal = value->kind == VALUE_DECIMAL;
     const void *from = is_decimal ? (const void *)value->decimal : value->bytes;
     size_t size = is_decimal ? sizeof(struct decimal) : value->size, room = round_up(size);
-    if (size > 0) memcpy(tail, from, size);
+    lengthy_copy(waiter, tail, slice_of(from, size));
     memset(tail + size, 0, room - size);
 }
 
-struct packed_row *row_pack(struct arena *arena, const struct value *values, uint32_t count,
-                            uint64_t tag) {
+struct packed_row *row_pack(struct execution *execution, struct arena *arena,
+                            const struct value *values, uint32_t count, uint64_t tag) {
     size_t size = packed_size(values, count);
-    CHECK(size <= UINT32_MAX); /* all of it lies in the statement's memory already */
+    CHECK(size <= SIZE_MASK &&
+          count <= COUNT_MASK); /* all of it lies in the statement's memory already */
     struct packed_row *row = arena_alloc(arena, size);
-    *row = (struct packed_row){.size = (uint32_t)size, .value_count = count, .tag = tag};
+    *row = (struct packed_row){
+        .size = size & SIZE_MASK, .value_count = count & COUNT_MASK, .tag = tag};
     uint8_t *tail = (uint8_t *)(row->values + count);
     for (uint32_t i = 0; i < count; i++) {
         row->values[i] = values[i];
@@ -66,7 +73,7 @@ struct packed_row *row_pack(struct arena *arena, const struct value *values, uin
         uint32_t twin = value_twin(values, i);
         row->values[i].bytes = twin < i ? row->values[twin].bytes : tail;
         if (twin < i) continue;
-        tail_write(&values[i], tail);
+        tail_write(execution->context->waiter, &values[i], tail);
         tail += tail_size(&values[i]);
     }
     return row;
@@ -85,9 +92,10 @@ static void row_mend(struct packed_row *row) {
     }
 }
 
-struct packed_row *row_pack_copy(struct arena *arena, const struct packed_row *row) {
+struct packed_row *row_pack_copy(struct execution *execution, struct arena *arena,
+                                 const struct packed_row *row) {
     struct packed_row *copy = arena_alloc(arena, row->size);
-    memcpy(copy, row, row->size);
+    lengthy_copy(execution->context->waiter, (uint8_t *)copy, slice_of(row, row->size));
     row_mend(copy);
     return copy;
 }

@@ -15,16 +15,18 @@
 /* Header, values, then the bytes of strings and large decimals in the order of the values, each
  * from a multiple of 16. */
 struct packed_row {
-    uint32_t size; /* of all; a multiple of 16 */
-    uint32_t value_count;
+    uint64_t size : 40; /* of all; a multiple of 16 */
+    uint64_t value_count : 24;
     uint64_t tag; /* the owner's: input number, hash */
     struct value values[];
 };
 static_assert(sizeof(struct packed_row) == 16, "values are aligned in blocks of rows");
 
-struct packed_row *row_pack(struct arena *arena, const struct value *values, uint32_t count,
-                            uint64_t tag);
-struct packed_row *row_pack_copy(struct arena *arena, const struct packed_row *row);
+/* Others run while long values are copied. */
+struct packed_row *row_pack(struct execution *execution, struct arena *arena,
+                            const struct value *values, uint32_t count, uint64_t tag);
+struct packed_row *row_pack_copy(struct execution *execution, struct arena *arena,
+                                 const struct packed_row *row);
 
 /* ---- files ---- */
 

@@ -126,7 +126,7 @@ static struct packed_row *row_keep(struct window_rows *rows, struct execution *e
                                    uint64_t peers) {
     if (rows->kept == rows->capacity) items_grow(rows, execution);
     struct packed_row *row =
-        row_pack(rows->arena, rows->values, rows->input_node->slot_count, peers);
+        row_pack(execution, rows->arena, rows->values, rows->input_node->slot_count, peers);
     rows->items[rows->kept++] = row;
     return row;
 }
@@ -147,7 +147,7 @@ static enum status row_to_file(struct window_rows *rows, struct execution *execu
     }
     struct arena *arena = rows->last_arenas[rows->count % 2]; /* not that of the last row */
     arena_reset(arena);
-    rows->last = row_pack(arena, rows->values, rows->input_node->slot_count, peers);
+    rows->last = row_pack(execution, arena, rows->values, rows->input_node->slot_count, peers);
     return spill_add(execution, rows->spill, rows->last);
 }
 
@@ -189,7 +189,7 @@ static enum status input_read(struct window_rows *rows, struct execution *execut
     } else {
         arena_reset(rows->pending_arena);
         rows->pending =
-            row_pack(rows->pending_arena, rows->values, rows->input_node->slot_count, 0);
+            row_pack(execution, rows->pending_arena, rows->values, rows->input_node->slot_count, 0);
         rows->is_whole = true;
     }
     exec_forget(execution);
@@ -242,7 +242,7 @@ enum status window_rows_settle(struct window_rows *rows, struct execution *execu
         bool keeps_last = gone < rows->kept;
         if (!keeps_last) gone = rows->kept - 1; /* what comes is compared with the last one */
         for (uint64_t i = gone; i < rows->kept; i++) {
-            rows->items[i - gone] = row_pack_copy(rows->other, rows->items[i]);
+            rows->items[i - gone] = row_pack_copy(execution, rows->other, rows->items[i]);
             if (status == STATUS_OK) status = exec_pause(execution);
         }
         rows->first += gone;

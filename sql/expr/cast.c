@@ -119,34 +119,15 @@ static bool fits_packet(const struct expr *expr, struct eval_context *context) {
     return false;
 }
 
-/* The bytes as text of a set that has its own, a piece at a time. */
-static struct slice text_of_bytes(struct eval_context *context, uint8_t to, struct slice bytes) {
-    struct buffer text = buffer_of(context->arena);
-    buffer_reserve(&text, bytes.size);
-    for (size_t at = 0; at < bytes.size;) {
-        if (at > 0) expr_give_way(context);
-        charset_read(to, bytes, &at, &text);
-    }
-    return buffer_slice(&text);
-}
-
-/* From one set into another, a piece at a time. TRUNCATED: some characters became '?'. */
+/* From one set into another, a piece at a time. TOO_LARGE; TRUNCATED: some became '?'. */
 static struct slice converted(struct eval_context *context, uint8_t from, uint8_t to,
                               struct slice text, enum status *status_out) {
     *status_out = STATUS_OK;
     if (from == to || (to == CHARSET_BINARY && !charset_is_recoded(from))) return text;
-    if (from == CHARSET_BINARY && charset_is_recoded(to)) return text_of_bytes(context, to, text);
-    struct buffer whole = buffer_of(context->arena);
-    struct slice piece, made = text;
-    size_t at = 0;
-    while ((piece = function_piece(context, from, text, &at)).size > 0) {
-        enum status status = charset_convert(from, to, piece, context->arena, &made);
-        CHECK(status == STATUS_OK || status == STATUS_TRUNCATED || status == STATUS_INVALID);
-        if (status == STATUS_TRUNCATED) *status_out = status;
-        if (piece.size == text.size) return made;
-        buffer_append(&whole, made);
-    }
-    return text.size == 0 ? text : buffer_slice(&whole);
+    const struct charset_work work = {context->arena, context->waiter};
+    enum status status = charset_convert_passing(from, to, text, work, &text);
+    if (status != STATUS_INVALID) *status_out = status;
+    return text;
 }
 
 static enum status tell_lacking(const struct expr *expr, struct eval_context *context) {
@@ -168,8 +149,10 @@ static enum status cast_to_text(const struct expr *expr, struct eval_context *co
     struct slice given = text_of(expr, context, value);
     struct slice text =
         is_checked && !is_recoded ? given : converted(context, from, to->id, given, &status);
+    if (status == STATUS_TOO_LARGE)
+        return diagnostics_error(context->diagnostics, ER_TOO_LONG_STRING);
     if (status != STATUS_OK && is_beside) return tell_lacking(expr, context);
-    size_t valid = is_checked ? charset_check(to->id, text) : text.size;
+    size_t valid = is_checked ? charset_check_passing(to->id, text, context->waiter) : text.size;
     if (valid < text.size && is_beside && !is_recoded)
         return diagnostics_error(
             context->diagnostics, ER_CANNOT_CONVERT_STRING,

@@ -69,14 +69,9 @@ bool function_fits_packet(const struct expr *expr, struct eval_context *context,
 
 struct slice function_piece(struct eval_context *context, uint8_t charset, struct slice text,
                             size_t *at) {
-    size_t end = MIN(*at + PIECE_BYTES, text.size);
     if (*at > 0 && *at < text.size) expr_give_way(context);
-    bool is_utf8 =
-        charset == CHARSET_UTF8MB3 || charset == CHARSET_UTF8MB4 || charset_is_recoded(charset);
-    bool is_cut = end < text.size && is_utf8;
-    for (int i = 1; is_cut && i < 4 && (text.data[end] & 0xc0) == 0x80; i++) end--;
-    struct slice piece = slice_part(text, *at, end - *at);
-    *at = end;
+    struct slice piece = charset_piece(charset, text, *at, PIECE_BYTES);
+    *at += piece.size;
     return piece;
 }
 

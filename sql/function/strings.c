@@ -4,6 +4,7 @@
  * arg into it, so that the code below cuts and joins bytes. A result that is a part of an arg
  * borrows it.
  */
+#include "base/lengthy.h"
 #include "sql/function/private.h"
 
 /* ---- types ---- */
@@ -155,27 +156,11 @@ static enum status resolve_export_set(struct function_call *call) {
 
 #define FILLED_A_TURN (2 * MIB) /* bytes of a long text that are made in one go */
 
-/* As buffer_reserve; what is there moves a piece at a time. */
-static void make_room(struct eval_context *context, struct buffer *text, size_t more) {
-    bool is_short = text->size < FILLED_A_TURN || more <= text->capacity - text->size;
-    if (is_short) {
-        buffer_reserve(text, more);
-        return;
-    }
-    struct buffer moved = buffer_of(context->arena);
-    buffer_reserve(&moved, MAX(text->size + more, 2 * text->capacity));
-    for (size_t at = 0; at < text->size; at += FILLED_A_TURN) {
-        buffer_append(&moved, slice_part(buffer_slice(text), at, FILLED_A_TURN));
-        expr_give_way(context);
-    }
-    *text = moved;
-}
-
 /* Appends the arg; the text gets too large: false. Others run at each FILLED_A_TURN of it. */
 static bool append_fits(const struct expr *expr, struct eval_context *context, struct buffer *text,
                         struct slice part) {
     if (!function_fits_packet(expr, context, (uint64_t)text->size + part.size)) return false;
-    make_room(context, text, part.size);
+    lengthy_reserve(context->waiter, text, part.size);
     for (;;) {
         size_t room = FILLED_A_TURN - text->size % FILLED_A_TURN;
         buffer_append(text, slice_part(part, 0, room));

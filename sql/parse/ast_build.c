@@ -139,20 +139,20 @@ struct ast_names *build_names(struct parser *p, struct ast_names *list,
 struct slice build_identifier(struct parser *p, const struct token *token) {
     if (token->flags & TOKEN_FLAG_CALL)
         build_syntax_error(p, token); /* CREATE TABLE count(a INT) */
-    return token_text(p->arena, token, p->lexer.mode);
+    return token_text(p->arena, token, &p->lexer);
 }
 
 struct slice build_string(struct parser *p, const struct token *token) {
-    return token_text(p->arena, token, p->lexer.mode);
+    return token_text(p->arena, token, &p->lexer);
 }
 
 struct slice build_at_name(struct parser *p, const struct token *token) {
-    return token_text(p->arena, token, p->lexer.mode);
+    return token_text(p->arena, token, &p->lexer);
 }
 
 uint64_t build_number(struct parser *p, const struct token *token) {
     if (token->kind == TOKEN_INTEGER_NUMBER) return token_integer(token);
-    struct slice bytes = token_bytes(p->arena, token);
+    struct slice bytes = token_bytes(p->arena, token, &p->lexer);
     uint64_t value = 0;
     for (size_t i = 0; i < bytes.size; i++) value = value << 8 | bytes.data[i];
     return value;

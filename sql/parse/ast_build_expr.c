@@ -341,7 +341,9 @@ struct ast_expr *build_literal(struct parser *p, const struct token *token) {
     switch (token->kind) {
     case TOKEN_INTEGER_NUMBER: expr->literal.integer = token_integer(token); break;
     case TOKEN_HEX_STRING:
-    case TOKEN_BIT_STRING: expr->literal.text = token_bytes(p->arena, token); return expr;
+    case TOKEN_BIT_STRING:
+        expr->literal.text = token_bytes(p->arena, token, &p->lexer);
+        return expr;
     case TOKEN_TEXT_STRING:
     case TOKEN_NATIONAL_STRING: expr->literal.text = build_string(p, token); return expr;
     default: break;
@@ -358,7 +360,7 @@ struct ast_expr *build_literal_word(struct parser *p, int kind, const struct tok
 }
 
 struct ast_expr *build_word_literal(struct parser *p, const struct token *token) {
-    return string_literal(p, token->data, token_text(p->arena, token, p->lexer.mode));
+    return string_literal(p, token->data, token_text(p->arena, token, &p->lexer));
 }
 
 struct ast_expr *build_introduced(struct parser *p, const struct token *charset,
@@ -383,7 +385,7 @@ struct ast_expr *build_call(struct parser *p, const struct token *schema, const 
                             const struct ast_exprs *args) {
     struct ast_expr *expr = build_list_node(p, AST_EXPR_CALL, schema == NULL ? name : schema, args);
     if (schema != NULL) expr->call.schema = build_identifier(p, schema);
-    expr->call.name = token_text(p->arena, name, p->lexer.mode);
+    expr->call.name = token_text(p->arena, name, &p->lexer);
     if (schema == NULL && (name->flags & TOKEN_FLAG_FUNCTION_NAME)) {
         build_error(
             p, 1630,

@@ -13,6 +13,9 @@
  *   (LEXER-5) Strings that only space separates are one token; token_text joins them.
  */
 #include "sql/parse/lexer.h"
+
+#include "base/lengthy.h"
+#include "base/wait.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/keyword.h"
 #include "sql/parse/parse.h"
@@ -151,11 +154,23 @@ static bool skip_blank(struct lexer *lexer) {
 
 /* ---- Quoted things ---- */
 
+/* Of a walk through a literal that has come so far: where it lets others run next. */
+static const uint8_t *turn_end(const uint8_t *at, const uint8_t *end) {
+    return at + MIN((size_t)(end - at), LENGTHY_PIECE_BYTES);
+}
+
+static inline void give_way(const struct lexer *lexer, const uint8_t *at, const uint8_t *end,
+                            const uint8_t **turn_io) {
+    if (at < *turn_io || at >= end) return;
+    waiter_pass(lexer->waiter);
+    *turn_io = turn_end(at, end);
+}
+
 /* Towards the next quote or backslash, eight bytes at a time (Mycroft's test for a zero byte). */
-static void skip_plain(struct lexer *lexer, uint8_t quote) {
+static void skip_plain(struct lexer *lexer, uint8_t quote, const uint8_t *end) {
     const uint64_t ones = UINT64_C(0x0101010101010101);
     const uint8_t *at = lexer->at;
-    for (; lexer->end - at >= 8; at += 8) {
+    for (; end - at >= 8; at += 8) {
         uint64_t quotes = load_le64(at) ^ ones * quote, slashes = load_le64(at) ^ ones * '\\';
         uint64_t found = (((quotes - ones) & ~quotes) | ((slashes - ones) & ~slashes)) & ones << 7;
         if (found == 0) continue;
@@ -168,7 +183,9 @@ static void skip_plain(struct lexer *lexer, uint8_t quote) {
 /* From the opening quote to behind the closing one. Adds to *flags; false when there is no end. */
 static bool scan_quoted(struct lexer *lexer, int with_backslash, uint8_t *flags) {
     uint8_t quote = *lexer->at++;
-    for (skip_plain(lexer, quote); lexer->at < lexer->end; skip_plain(lexer, quote)) {
+    const uint8_t *turn = turn_end(lexer->at, lexer->end);
+    for (skip_plain(lexer, quote, turn); lexer->at < lexer->end; skip_plain(lexer, quote, turn)) {
+        give_way(lexer, lexer->at, lexer->end, &turn);
         uint8_t byte = *lexer->at++;
         if (byte == quote) {
             if (peek(lexer, 0) != quote || lexer->at == lexer->end) return true;
@@ -227,9 +244,10 @@ static struct token scan_quoted_name(struct lexer *lexer) {
 static struct token scan_quoted_digits(struct lexer *lexer, int kind) {
     const uint8_t *from = lexer->at;
     lexer->at += 2;
+    const uint8_t *turn = turn_end(lexer->at, lexer->end);
     while (kind == TOKEN_HEX_STRING ? is_class(peek(lexer, 0), CLASS_HEX)
                                     : peek(lexer, 0) == '0' || peek(lexer, 0) == '1') {
-        lexer->at++;
+        give_way(lexer, ++lexer->at, lexer->end, &turn);
     }
     size_t digits = (size_t)(lexer->at - from) - 2;
     if (peek(lexer, 0) != '\'' || (kind == TOKEN_HEX_STRING && digits % 2 != 0)) {
@@ -338,6 +356,7 @@ static size_t prefixed_number_size(const struct lexer *lexer) {
     size_t size = 2;
     for (uint8_t byte = peek(lexer, size); is_class(byte, CLASS_NAME); byte = peek(lexer, ++size)) {
         if (is_hex ? !is_class(byte, CLASS_HEX) : byte != '0' && byte != '1') return 0;
+        if (size % LENGTHY_PIECE_BYTES == 0) waiter_pass(lexer->waiter);
     }
     return size > 2 ? size : 0;
 }
@@ -530,12 +549,13 @@ static uint8_t escaped_byte(uint8_t letter) {
 
 /* One quoted part, from its opening quote; appends its value and returns what is behind its closing
  * quote. */
-static const uint8_t *unescape(const uint8_t *at, int with_backslash, uint8_t **out) {
+static const uint8_t *unescape(const struct lexer *lexer, const uint8_t *at, const uint8_t *end,
+                               int with_backslash, uint8_t **out) {
     uint8_t quote = *at++, *to = *out;
-    for (;;) {
+    for (const uint8_t *turn = turn_end(at, end);; give_way(lexer, at, end, &turn)) {
         uint8_t byte = *at++;
         if (byte == quote) {
-            if (*at != quote) break;
+            if (at == end || *at != quote) break;
             at++;
         } else if (byte == '\\' && with_backslash) {
             if (*at == '%' || *at == '_') *to++ = '\\';
@@ -547,7 +567,7 @@ static const uint8_t *unescape(const uint8_t *at, int with_backslash, uint8_t **
     return at;
 }
 
-struct slice token_text(struct arena *arena, const struct token *token, uint32_t mode) {
+struct slice token_text(struct arena *arena, const struct token *token, const struct lexer *lexer) {
     const uint8_t *at = token->data, *end = token->data + token->size;
     if (token->kind == TOKEN_AT_NAME || token->kind == TOKEN_NATIONAL_STRING) at++;
     bool is_quoted = token->kind == TOKEN_TEXT_STRING || token->kind == TOKEN_NATIONAL_STRING ||
@@ -555,15 +575,11 @@ struct slice token_text(struct arena *arena, const struct token *token, uint32_t
     if (!is_quoted) return slice_of(at, (size_t)(end - at));
     if ((token->flags & TOKEN_FLAG_ESCAPED) == 0) return slice_of(at + 1, (size_t)(end - at) - 2);
     bool is_name = token->kind == TOKEN_IDENT || *at == '`';
-    bool with_backslash = !is_name && (mode & PARSE_NO_BACKSLASH_ESCAPES) == 0;
-    /* The text may end at the last quote: unescape looks one byte further, so it works on a
-     * copy. */
-    const uint8_t *copy = (const uint8_t *)arena_text(arena, slice_of(at, (size_t)(end - at)));
-    const uint8_t *copy_end = copy + (end - at);
+    bool with_backslash = !is_name && has_backslash(lexer);
     uint8_t *out = arena_alloc(arena, (size_t)(end - at)), *to = out;
-    while (copy < copy_end) {
-        copy = unescape(copy, with_backslash, &to);
-        while (copy < copy_end && is_class(*copy, CLASS_SPACE)) copy++;
+    while (at < end) {
+        at = unescape(lexer, at, end, with_backslash, &to);
+        while (at < end && is_class(*at, CLASS_SPACE)) at++;
     }
     return slice_of(out, (size_t)(to - out));
 }
@@ -572,15 +588,18 @@ static uint8_t hex_value(uint8_t digit) {
     return (uint8_t)(digit <= '9' ? digit - '0' : (digit | 0x20) - 'a' + 10);
 }
 
-struct slice token_bytes(struct arena *arena, const struct token *token) {
+struct slice token_bytes(struct arena *arena, const struct token *token,
+                         const struct lexer *lexer) {
     size_t bits_each = token->kind == TOKEN_HEX_STRING ? 4 : 1;
     size_t count = token->size - 2; /* "0x.." or "x'..'" */
     if (token->data[1] == '\'') count--;
     const uint8_t *digits = token->data + 2;
     size_t size = (count * bits_each + 7) / 8;
-    uint8_t *bytes = arena_alloc_zeroed(arena, size);
+    uint8_t *bytes = arena_alloc(arena, size);
     for (size_t i = 0; i < count; i++) {
         size_t bit = (count - 1 - i) * bits_each; /* from the right */
+        if (i == 0 || bit % 8 + bits_each == 8) bytes[size - 1 - bit / 8] = 0;
+        if ((i + 1) % LENGTHY_PIECE_BYTES == 0) waiter_pass(lexer->waiter);
         bytes[size - 1 - bit / 8] |= (uint8_t)(hex_value(digits[i]) << bit % 8);
     }
     return slice_of(bytes, size);

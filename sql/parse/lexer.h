@@ -26,6 +26,7 @@ static_assert(sizeof(struct token) == 16, "the parser's stack is made of these")
 
 struct lexer {
     const uint8_t *at, *end;
+    struct waiter *waiter;            /* or NULL: others run while a long literal is read */
     uint32_t mode;                    /* of enum parse_mode */
     uint16_t previous;                /* kind of the token before, 0 at the start */
     bool in_executable;               /* inside of an executable comment */
@@ -41,9 +42,9 @@ struct token lexer_next(struct lexer *lexer);
 
 /* The value of an IDENT, TEXT_STRING, NATIONAL_STRING or AT_NAME token: borrowed from the text
  * where it can be. */
-struct slice token_text(struct arena *arena, const struct token *token, uint32_t mode);
+struct slice token_text(struct arena *arena, const struct token *token, const struct lexer *lexer);
 /* The bytes of a HEX_STRING or BIT_STRING. */
-struct slice token_bytes(struct arena *arena, const struct token *token);
+struct slice token_bytes(struct arena *arena, const struct token *token, const struct lexer *lexer);
 /* The value of an INTEGER_NUMBER. */
 uint64_t token_integer(const struct token *token);
 

@@ -100,12 +100,13 @@ bool parse_normalise(struct slice text, uint32_t mode, struct normalised *out) {
 
 struct slice literal_bytes(struct arena *arena, const struct literal *literal, uint32_t mode) {
     struct token token = {.data = literal->text.data, .size = (uint32_t)literal->text.size};
+    const struct lexer lexer = {.mode = mode};
     if (literal->is_escaped) token.flags = TOKEN_FLAG_ESCAPED;
     switch ((enum ast_literal_kind)literal->kind) {
     case AST_LITERAL_STRING: token.kind = TOKEN_TEXT_STRING; break;
     case AST_LITERAL_NATIONAL: token.kind = TOKEN_NATIONAL_STRING; break;
-    case AST_LITERAL_HEX: token.kind = TOKEN_HEX_STRING; return token_bytes(arena, &token);
-    case AST_LITERAL_BIT: token.kind = TOKEN_BIT_STRING; return token_bytes(arena, &token);
+    case AST_LITERAL_HEX: token.kind = TOKEN_HEX_STRING; return token_bytes(arena, &token, &lexer);
+    case AST_LITERAL_BIT: token.kind = TOKEN_BIT_STRING; return token_bytes(arena, &token, &lexer);
     case AST_LITERAL_INTEGER:
     case AST_LITERAL_DECIMAL:
     case AST_LITERAL_FLOAT: return literal->text;
@@ -116,5 +117,5 @@ struct slice literal_bytes(struct arena *arena, const struct literal *literal, u
     case AST_LITERAL_TIME:
     case AST_LITERAL_TIMESTAMP: UNREACHABLE(); /* never lifted */
     }
-    return token_text(arena, &token, mode);
+    return token_text(arena, &token, &lexer);
 }

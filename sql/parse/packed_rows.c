@@ -89,11 +89,13 @@ static bool take_literal(struct arena *arena, struct lexer *lexer, struct ast_pa
     case TOKEN_FLOAT_NUMBER: return take_number(&token, AST_LITERAL_FLOAT, out);
     case TOKEN_MINUS: digits = lexer_next(lexer); return take_negative(&token, &digits, out);
     case TOKEN_TEXT_STRING:
-        return take_text(token_text(arena, &token, lexer->mode), AST_LITERAL_STRING, out);
+        return take_text(token_text(arena, &token, lexer), AST_LITERAL_STRING, out);
     case TOKEN_NATIONAL_STRING:
-        return take_text(token_text(arena, &token, lexer->mode), AST_LITERAL_NATIONAL, out);
-    case TOKEN_HEX_STRING: return take_text(token_bytes(arena, &token), AST_LITERAL_HEX, out);
-    case TOKEN_BIT_STRING: return take_text(token_bytes(arena, &token), AST_LITERAL_BIT, out);
+        return take_text(token_text(arena, &token, lexer), AST_LITERAL_NATIONAL, out);
+    case TOKEN_HEX_STRING:
+        return take_text(token_bytes(arena, &token, lexer), AST_LITERAL_HEX, out);
+    case TOKEN_BIT_STRING:
+        return take_text(token_bytes(arena, &token, lexer), AST_LITERAL_BIT, out);
     case TOKEN_NULL: return take_text(SLICE_EMPTY, AST_LITERAL_NULL, out);
     case TOKEN_TRUE: return take_text(SLICE_EMPTY, AST_LITERAL_TRUE, out);
     case TOKEN_FALSE: return take_text(SLICE_EMPTY, AST_LITERAL_FALSE, out);

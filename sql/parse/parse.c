@@ -253,6 +253,7 @@ static void parser_open(struct parser *p, struct arena *arena, const struct pars
     p->text = input->text;
     p->offset = input->offset;
     p->lexer = lexer_of(input->text, input->offset, input->mode);
+    p->lexer.waiter = input->waiter;
     p->lift = lift_begin();
     p->ordinal = p->ordinal_ahead = AST_NOT_LIFTED;
     p->end = p->lexer.at;

@@ -39,8 +39,10 @@ static struct slice text_for_client(const struct session *session, uint8_t from,
     struct slice out;
     uint8_t to = results_charset(session);
     if (is_same(from, to)) return text;
-    enum status status = charset_convert(from, to, text, arena, &out);
-    if (charset_is_recoded(to)) status = charset_convert(to, CHARSET_BINARY, out, arena, &out);
+    const struct charset_work work = {arena, session->waiter};
+    enum status status = charset_convert_passing(from, to, text, work, &out);
+    if (charset_is_recoded(to))
+        status = charset_convert_passing(to, CHARSET_BINARY, out, work, &out);
     (void)status; /* '?' is what the client gets to see */
     return out;
 }
@@ -134,7 +136,12 @@ static enum status sink_row(struct result_sink *sink, const struct value *values
     if (!self->converts) return self->client->row(self->client, values, count);
     if (self->row_arena.used_bytes > 0) arena_reset(&self->row_arena);
     struct value *row = arena_array(&self->row_arena, struct value, count);
-    for (uint32_t i = 0; i < count; i++) row[i] = converted(self, &values[i], i);
+    for (uint32_t i = 0; i < count; i++) {
+        row[i] = converted(self, &values[i], i);
+        bool is_text = values[i].kind == VALUE_STRING || values[i].kind == VALUE_JSON;
+        if (is_text && values[i].size > 0 && row[i].size == 0) /* 4 GiB of utf32 */
+            return diagnostics_error(self->session->frame->diagnostics, ER_TOO_LONG_STRING);
+    }
     return self->client->row(self->client, row, count);
 }
 

@@ -27,6 +27,19 @@ struct frame *frame_push(struct session *session) {
     return frame;
 }
 
+/* The usual budget is made for the usual max_allowed_packet. A value that is longer may be there
+ * several times: as it was, as it is read, computed, converted, and in its new row. */
+#define USUAL_PACKET_BYTES (64 * MIB)
+#define LONG_VALUE_COPIES  6
+
+uint64_t frame_budget_bytes(const struct session *session) {
+    const struct sql_server *server = session->server;
+    uint64_t longer =
+        MAX(session->settings->packet_bytes_max, USUAL_PACKET_BYTES) - USUAL_PACKET_BYTES;
+    uint64_t wanted = server->statement_bytes_max + LONG_VALUE_COPIES * longer;
+    return MAX(MIN(wanted, server->memory_bytes), server->statement_bytes_max);
+}
+
 struct arena *frame_add_arena(struct session *session) {
     struct frame_arena *added = session->free_arenas;
     CHECK(session->frame != &session->lowest);
@@ -34,7 +47,7 @@ struct arena *frame_add_arena(struct session *session) {
         session->free_arenas = added->next;
     else
         added = arena_new(&session->arena, struct frame_arena);
-    arena_open(&added->arena, session->server->source, session->server->statement_bytes_max);
+    arena_open(&added->arena, session->server->source, frame_budget_bytes(session));
     added->next = session->frame->arenas;
     session->frame->arenas = added;
     return &added->arena;

@@ -90,6 +90,8 @@ struct frame {
 /* A statement inside the one that runs now. */
 struct frame *frame_push(struct session *session);
 void frame_pop(struct session *session);
+/* What a statement of the session may take: more where max_allowed_packet is raised. */
+uint64_t frame_budget_bytes(const struct session *session);
 /* Memory that goes with the frame. */
 struct arena *frame_add_arena(struct session *session);
 /* Gives the frame's statement memory of its own, for work that comes in parts. */

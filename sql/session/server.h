@@ -51,7 +51,7 @@ struct sql_server {
     struct random random;
     struct list sessions; /* in the order of their opening */
     struct map sessions_by_id;
-    uint64_t statement_bytes_max;
+    uint64_t statement_bytes_max, memory_bytes;
     struct work_counts handed_in; /* by sessions that have ended, or begun to count anew */
     uint32_t prepared_count;
 

@@ -141,15 +141,15 @@ void session_reset(struct session *session) {
 struct slice statement_in_utf8(struct session *session, struct slice text) {
     uint8_t charset = session->settings->client_charset;
     struct slice converted;
-    struct arena *arena = session->frame->arena;
+    const struct charset_work work = {session->frame->arena, session->waiter};
     if (charset_is_part_of_utf8mb4(charset)) return text;
     uint8_t connection = collation_charset(session->settings->connection_collation)->id;
     if (charset_is_recoded(charset)) {
-        enum status status = charset_convert(CHARSET_BINARY, charset, text, arena, &text);
+        enum status status = charset_convert_passing(CHARSET_BINARY, charset, text, work, &text);
         CHECK(status == STATUS_OK);
         if (charset == connection) return text; /* its literals are what they were */
     }
-    enum status status = charset_convert(charset, CHARSET_UTF8MB4, text, arena, &converted);
+    enum status status = charset_convert_passing(charset, CHARSET_UTF8MB4, text, work, &converted);
     (void)status; /* '?' for bytes that are none */
     return converted;
 }

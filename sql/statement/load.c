@@ -400,7 +400,7 @@ enum status load_run(struct session *session, const struct ast_statement *statem
                      has_no_escape ? SLICE_EMPTY : SLICE_LITERAL("\\"));
     load.reader.charset = load.charset;
     load.reader.waiter = session->waiter;
-    arena_open(&load.row_arena, session->server->source, session->server->statement_bytes_max);
+    arena_open(&load.row_arena, session->server->source, frame_budget_bytes(session));
     status = run(&load);
     arena_close(&load.row_arena);
     load_reader_close(&load.reader);

@@ -215,8 +215,9 @@ static const struct value *values_of(struct session *session,
         uint16_t collation = session->settings->connection_collation;
         struct slice text = value_slice(value);
         if (is_converted(from, collation_charset(collation)->id)) {
+            const struct charset_work work = {arena, session->waiter};
             enum status status =
-                charset_convert(from, collation_charset(collation)->id, text, arena, &text);
+                charset_convert_passing(from, collation_charset(collation)->id, text, work, &text);
             (void)status; /* '?' for what it does not have */
         }
         *value = value_of_string(text, collation);

@@ -49,6 +49,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     server->source = options->source;
     server->statement_bytes_max =
         options->statement_bytes_max != 0 ? options->statement_bytes_max : STATEMENT_BYTES_DEFAULT;
+    server->memory_bytes = options->memory_bytes != 0 ? options->memory_bytes : UINT64_MAX;
     random_open(&server->random, options->seed);
     list_open(&server->sessions);
     map_open(&server->sessions_by_id, options->source);

@@ -224,6 +224,7 @@ void statement_begin(struct session *session, struct result_sink *client, struct
                                     .since_wall_us = wall_us,
                                     .now_us = fixed_us != 0 ? fixed_us : (int64_t)wall_us};
     own->answer = (struct answer){0};
+    own->arena.budget_bytes = frame_budget_bytes(session);
     session->server->counters.questions++;
     session->counts.questions++;
     session->schema = schema_hold(session_cluster(session));

@@ -23,7 +23,7 @@ static void expect_value(const char *text, uint32_t mode, const char *expected) 
     arena_open(&arena, &chunks.source, 0);
     struct lexer lexer = lexer_of(slice_of_text(text), 0, mode);
     struct token token = lexer_next(&lexer);
-    struct slice value = token_text(&arena, &token, mode);
+    struct slice value = token_text(&arena, &token, &lexer);
     cr_expect(slice_equal(value, slice_of_text(expected)), "%s gives %.*s", text, (int)value.size,
               (const char *)value.data);
     arena_close(&arena);
@@ -133,7 +133,8 @@ Test(lexer, hex_and_bit_strings_are_filled_from_the_right) {
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
         struct lexer lexer = lexer_of(slice_of_text(cases[i].text), 0, 0);
         struct token token = lexer_next(&lexer);
-        cr_expect(slice_equal(token_bytes(&arena, &token), slice_of(cases[i].bytes, sizes[i])));
+        cr_expect(
+            slice_equal(token_bytes(&arena, &token, &lexer), slice_of(cases[i].bytes, sizes[i])));
     }
     arena_close(&arena);
 }
