@@ -43,7 +43,8 @@ static void widen(struct random *random, struct town_options *town) {
     if (!random_chance(&aside, 0.4)) return;
     town->value_bytes_max = 64u << 10; /* a sixth of the parcels become stubs */
     town->row_bytes_max = 14u << 10;
-    town->value_part_bytes = doubled(&aside, 1000, 4);
+    /* Each part is a round trip, and clients fill the memory in seconds, however large it is. */
+    town->value_part_bytes = MAX(doubled(&aside, 1000, 4), (uint32_t)(town->memory_bytes / 500));
 }
 
 struct town_options shape_of(struct random *random, enum world world) {
