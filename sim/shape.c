@@ -44,7 +44,8 @@ static void widen(struct random *random, struct town_options *town) {
     town->value_bytes_max = 64u << 10; /* a sixth of the parcels become stubs */
     town->row_bytes_max = 14u << 10;
     /* Each part is a round trip, and clients fill the memory in seconds, however large it is. */
-    town->value_part_bytes = MAX(doubled(&aside, 1000, 4), (uint32_t)(town->memory_bytes / 500));
+    uint32_t drawn_bytes = doubled(&aside, 1000, 4);
+    town->value_part_bytes = MAX(drawn_bytes, (uint32_t)(town->memory_bytes / 500));
 }
 
 struct town_options shape_of(struct random *random, enum world world) {
