@@ -9,8 +9,9 @@
     rules    the same queries with rules of the planner switched off (nets/rules.py)
     large    queries over thousands of rows, without each rule that made their plan (nets/large.py)
 
-A difference is made as small as it can be, and printed. What is random comes from the seed and the number of the round: --net NAME
---case N runs one again. Those that nets/differ.known describes are passed over, and must still be there. The last line is "N passed,
+Every third round has so little memory that rows go to files. A difference is made as small as it can be, and printed. What is random
+comes from the seed and the number of the round: --net NAME --case N runs one again.
+Those that nets/differ.known describes are passed over, and must still be there. The last line is "N passed,
 N failed"."""
 import argparse
 import os
@@ -26,7 +27,7 @@ from arrays import Arrays  # noqa: E402
 from indexes import Difference, Indexes  # noqa: E402
 from known import KnownAnswers  # noqa: E402
 from large import Large  # noqa: E402
-from live import Cluster  # noqa: E402
+from live import Cluster, tmp_table_size  # noqa: E402
 from rules import Rules  # noqa: E402
 from windows import Windows  # noqa: E402
 
@@ -76,10 +77,11 @@ def net(make, options, cluster, known, seconds):
     cursor = Client(cluster, *each.settings)
     while time.monotonic() < until and found < SHOWN_MAX:
         try:
+            cursor.execute(tmp_table_size(number))
             each.case(cursor, number)
         except Difference as difference:
             found += 1
-            print(f"\n--seed {options.seed} --net {each.name} --case {number}\n{difference}", flush=True)
+            print(f"\n--seed {options.seed} --net {each.name} --case {number}\n  {tmp_table_size(number)}\n{difference}", flush=True)
             print(f"  gives {difference.got}\n  not   {difference.expected}", flush=True)
         if options.case is not None:
             break

@@ -150,6 +150,11 @@ def node_program(name, *arguments):
     return output_of(["node", os.path.join(PROGRAMS, name), *arguments])
 
 
+def tmp_table_size(number):
+    """The statement that gives every third case of a net so little memory that whatever keeps rows writes files."""
+    return f"SET tmp_table_size = {1024 if number % 3 == 2 else 'DEFAULT'}"
+
+
 def wait_until(condition, seconds=30):
     end = time.monotonic() + seconds
     while time.monotonic() < end:

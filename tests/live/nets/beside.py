@@ -9,6 +9,7 @@ import time
 import pymysql
 
 from lab import Fault
+from live import tmp_table_size
 from watched import GONE
 
 ROWS = 600
@@ -43,6 +44,7 @@ KILLED = (
     ("FLUSH TABLES", ""),
     ("SELECT * FROM t WHERE a > 5 FOR UPDATE", ""),
     ("SELECT t.b, u.b FROM t JOIN u ON u.a = t.a ORDER BY t.b", ""),
+    ("SELECT b, COUNT(DISTINCT a) FROM t GROUP BY b UNION SELECT b, ROW_NUMBER() OVER (ORDER BY b) FROM u", ""),
     ("INSERT INTO t SELECT id + 100000, a, b FROM u", "DELETE FROM t WHERE id > 100000"),
     ("INSERT INTO t SELECT id, a, b FROM u ON DUPLICATE KEY UPDATE a = t.a + 0, b = 'x'", ""),
     ("REPLACE INTO u SELECT * FROM t", ""),
@@ -116,6 +118,7 @@ class Kills:
 
     def case(self, lab, number):
         (statement, undo), part = self.order[number % len(self.order)]
+        ask(self.victim, tmp_table_size(number))
         if statement not in self.seconds:
             start = time.monotonic()
             ask(self.victim, statement)
@@ -285,6 +288,8 @@ class Beside:
         until = time.monotonic() + ROUND_SECONDS
         connections = [lab.watched.connect(database="f", read_timeout=HELD_SECONDS * 2) for _ in range(WORKERS + 1)]
         killer = lab.watched.connect(database="f")
+        for connection in connections:
+            ask(connection, tmp_table_size(number))
         odd = []
         threads = [
             threading.Thread(

@@ -1,11 +1,14 @@
 """Queries over tables that are large enough for the planner's rules that small ones never meet: unions of ranges, sieves of joins,
-semi- and anti-joins, pushed aggregates. Each is asked again without each rule that fired. Rounds of differ.py."""
+semi- and anti-joins, pushed aggregates. Each is asked again without each rule that fired, and with all rows in
+memory. Rounds of differ.py."""
 import random
 
 from indexes import Difference, ask
+from live import tmp_table_size
 from rules import DEFAULT, rules_of
 
-QUERIES = 40  # of a round
+QUERIES = 46  # of a round
+IN_MEMORY = "SET tmp_table_size = DEFAULT"
 ROWS = 20000
 MUST_FIRE = {"index_merge", "join_sieves", "firstmatch", "aggregate_pushdown", "first_rows_pushdown"}
 MANY = f"WITH RECURSIVE n AS (SELECT 1 AS i UNION ALL SELECT i + 1 FROM n WHERE i < {ROWS})"
@@ -35,6 +38,11 @@ SELECT a, COUNT(*), MIN(s), SUM(c) FROM big WHERE b < {n} GROUP BY a ORDER BY a
 SELECT COUNT(*), MIN(c), MAX(s) FROM big WHERE {or} OR id < {n}
 SELECT c, id FROM big WHERE {x} ORDER BY c DESC, id LIMIT 7
 SELECT COUNT(*), SUM(id) FROM few WHERE c > (SELECT AVG(c) FROM big WHERE big.a = few.a)
+SELECT COUNT(DISTINCT c), SUM(DISTINCT b), COUNT(DISTINCT s, a % 3) FROM big WHERE {x}
+SELECT COUNT(*), SUM(c) FROM (SELECT c FROM big WHERE {x} EXCEPT ALL SELECT c FROM few UNION SELECT a FROM few WHERE c < {m}) u
+SELECT SUM(id * r) FROM (SELECT id, RANK() OVER (PARTITION BY a % 5 ORDER BY c) AS r FROM big WHERE {x}) w WHERE r > {n}
+SELECT COUNT(*), SUM(x.id) FROM big x JOIN (SELECT c, MAX(id) AS id FROM big GROUP BY c) y USING (c) WHERE x.id < y.id - {m}
+UPDATE big SET id = id + 100000, a = a + 1 WHERE {x} AND id < {m}
 UPDATE big SET c = c + 1 WHERE {or}
 UPDATE big SET s = 'x' WHERE {x} AND id < {m}
 UPDATE big JOIN few ON few.c = big.c SET big.s = 'y' WHERE few.a < {n}
@@ -88,13 +96,13 @@ class Large:
         chance, met = random.Random(f"{self.seed} large {number}"), set()
         for at in range(QUERIES):
             statement = self.statement(chance, QUERIES_OF[at % len(QUERIES_OF)])
-            got = self.answer(cursor, statement, DEFAULT)
+            got = self.answer(cursor, statement, [*DEFAULT, tmp_table_size(number)])
             if isinstance(got, int):
                 raise Difference([*SCHEMA, statement], f"error {got}", "rows")
             rules = self.fired(cursor, statement)
             met.update(name for _, name in rules)
             self.asked += 1
-            for off in [[f"SET {switch} = '{name}=off'"] for switch, name in rules]:
+            for off in [*([f"SET {switch} = '{name}=off'"] for switch, name in rules), [IN_MEMORY]]:
                 expected = self.answer(cursor, statement, DEFAULT + off)
                 if got != expected and not self.known.covers([statement]):
                     raise Difference([*SCHEMA, statement, f"the same after {off[0]}"], str(got)[:500], str(expected)[:500])

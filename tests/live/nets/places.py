@@ -6,6 +6,7 @@ import random
 import re
 
 from lab import Fault, Step
+from live import tmp_table_size
 
 SCHEMA = """
 CREATE DATABASE f
@@ -389,7 +390,8 @@ class Places:
         inside = CHANGES.match(first) is not None
         for way in ("execute", "binary") if values else ("text", "execute", "binary")[: 2 + (number % 4 == 0)]:
             steps = [Step(way, first, values), *then]
-            yield [Step("text", "BEGIN"), *steps, Step("text", "ROLLBACK")] if inside else steps
+            steps = [Step("text", "BEGIN"), *steps, Step("text", "ROLLBACK")] if inside else steps
+            yield [Step("text", tmp_table_size(number)), *steps]
 
     def begin(self, lab):
         """The schema is all that it needs."""
@@ -401,7 +403,7 @@ class Places:
     @staticmethod
     def check(ways, answers):
         """A prepared statement says what the same text says."""
-        first = 1 if ways[0][0].text == "BEGIN" else 0
+        first = 2 if ways[0][1].text == "BEGIN" else 1
         text, execute = answers[:2]
         is_volatile = VOLATILE.search(" ".join(step.text for step in ways[0]))
         if ways[0][first].values or is_volatile or 1295 in execute or text == execute:
