@@ -24,9 +24,9 @@ bool constraints_step(struct table_definition *next, const struct table_definiti
                       const struct table_definition *target, struct arena *arena) {
     bool is_unused = table_has_constraint(target, CONSTRAINT_UNUSED);
     bool is_trusted = !is_unused && !table_has_constraint(target, CONSTRAINT_UNPROVEN);
-    if (!job_has_indexes(next, target)) {
+    if (!alter_has_indexes(next, target)) {
         if (!is_unused) *next = table_without_coming(next, arena); /* CONSTRAINT-1 */
-    } else if (is_trusted || (table_has_coming(now) && job_has_indexes(now, target))) {
+    } else if (is_trusted || (table_has_coming(now) && alter_has_indexes(now, target))) {
         *next = table_with_coming(next, arena);
     }
     return table_has_coming(now) != table_has_coming(next);

@@ -183,7 +183,7 @@ MUST_USE enum status ddl_decide(struct decision *decision, const struct message 
 void dictionary_push(struct controller *controller, const struct decision *decision);
 void dictionary_push_whole(struct controller *controller, uint16_t node);
 
-/* ---- one schema change (job.c) ---- */
+/* ---- one schema change (job_begin.c, job.c) ---- */
 
 /* CREATE, ALTER, TRUNCATE TABLE: checked, and its first step put into the decision. */
 MUST_USE enum status job_begin(struct decision *decision, const struct message *request);
@@ -220,6 +220,23 @@ uint64_t job_late_at(const struct changes *changes);
 /* The requester lives. */
 bool job_is_wanted(const struct controller *controller, const struct job *job);
 
+/* ---- the definitions between the one of `now` and an ALTER's target (alter.c) ---- */
+
+/* Rows stay as they are. UNSUPPORTED: they would not read the same under the target. */
+MUST_USE enum status alter_check(const struct table_definition *now,
+                                 const struct table_definition *target);
+/* The definition after the next step, in the arena; false: `now` is there. */
+bool alter_next(const struct table_definition *now, const struct table_definition *target,
+                struct arena *arena, struct table_definition *next_out);
+bool alter_is_done(const struct table_definition *now, const struct table_definition *target);
+/* Does `now` have all indexes of the target in public? */
+bool alter_has_indexes(const struct table_definition *now, const struct table_definition *target);
+/* Has it one of that kind that is written to, and still to be filled? */
+bool alter_has_unfilled(const struct table_definition *now, const struct table_definition *target,
+                        enum index_kind kind);
+/* Not the primary key; NULL: it has none with that id. */
+const struct index_definition *alter_index(const struct table_definition *definition, uint32_t id);
+
 /* ---- constraints that an ALTER adds to rows that are there (constraint.c) ---- */
 
 /* `next` has the target's constraints and the indexes of the step behind `now`: the constraints get
@@ -233,8 +250,6 @@ bool constraints_step_alone(const struct table_definition *before,
  * job's run is used for it. */
 bool constraints_await(struct controller *controller, const struct table_definition *current,
                        struct arena *arena);
-/* Does `now` have all indexes of the target in public? (job.c) */
-bool job_has_indexes(const struct table_definition *now, const struct table_definition *target);
 
 /* ---- the tables that shards have of a definition (stored.c) ---- */
 

@@ -7,12 +7,7 @@
  *
  *   CREATE, TRUNCATE   one step: the table is made in the shards, then it is public; one with
  *          foreign keys is frozen until nobody uses the version before (JOB-3)
- *   ALTER              as many as its indexes need:
- *          new ordered index    write-only ---(shards fill it)--------------------> public
- *          new unique index     delete-only -> write-only -(shards, requester)----> public
- *          index that goes      write-only -> (unique: delete-only) -> gone
- *          columns and options  with the first step
- *          new constraints      with the indexes, and behind them: constraint.c
+ *   ALTER              as many as its indexes and constraints need: alter.c
  *   REBUILD            rebuild.c: rows are copied into a new table
  *
  *   - The job is in the store before its first SCHEMA is sent, and at its next step before that
@@ -102,244 +97,6 @@ uint32_t job_map_of(const struct table_definition *definition) {
     return is_system ? MAP_SYSTEM : MAP_DEFAULT;
 }
 
-/* ---- steps of an ALTER ---- */
-
-static const struct index_definition *index_by_id(const struct table_definition *definition,
-                                                  uint32_t id) {
-    for (uint32_t i = 1; i < definition->index_count; i++)
-        if (definition->indexes[i].id == id) return &definition->indexes[i];
-    return NULL;
-}
-
-bool job_has_indexes(const struct table_definition *now, const struct table_definition *target) {
-    for (uint32_t i = 1; i < target->index_count; i++) {
-        const struct index_definition *index = index_by_id(now, target->indexes[i].id);
-        if (index == NULL || index->state != INDEX_PUBLIC) return false;
-    }
-    return true;
-}
-
-/* An index of the target, given what it is now (NULL: not there). */
-static uint8_t state_towards(const struct index_definition *wanted,
-                             const struct index_definition *now) {
-    bool is_unique = wanted->kind == INDEX_UNIQUE;
-    if (now == NULL) return is_unique ? INDEX_DELETE_ONLY : INDEX_WRITE_ONLY;
-    return now->state == INDEX_DELETE_ONLY ? INDEX_WRITE_ONLY : INDEX_PUBLIC;
-}
-
-/* An index that goes; false: it is gone with this step. */
-static bool state_away(const struct index_definition *now, uint8_t *state_out) {
-    if (now->state == INDEX_DELETE_ONLY) return false;
-    if (now->state != INDEX_PUBLIC && now->kind != INDEX_UNIQUE) return false;
-    *state_out = now->state == INDEX_PUBLIC ? INDEX_WRITE_ONLY : INDEX_DELETE_ONLY;
-    return true;
-}
-
-/* The definition after the next step from `now` to `target`; false: `now` is there. Columns and
- * options are the target's; index entries are the target's with their states of the moment, then
- * those that go. */
-static bool alter_next(const struct table_definition *now, const struct table_definition *target,
-                       struct arena *arena, struct table_definition *next_out) {
-    uint32_t count_max = (uint32_t)now->index_count + target->index_count;
-    struct index_definition *indexes = arena_array(arena, struct index_definition, count_max);
-    uint32_t count = 0;
-    bool is_changed = false;
-    indexes[count++] = target->indexes[0];
-    for (uint32_t i = 1; i < target->index_count; i++) {
-        const struct index_definition *before = index_by_id(now, target->indexes[i].id);
-        indexes[count] = target->indexes[i];
-        indexes[count].state = state_towards(&target->indexes[i], before);
-        is_changed |= before == NULL || before->state != indexes[count].state;
-        count++;
-    }
-    for (uint32_t i = 1; i < now->index_count; i++) {
-        if (index_by_id(target, now->indexes[i].id) != NULL) continue;
-        uint8_t state;
-        is_changed = true;
-        if (!state_away(&now->indexes[i], &state)) continue;
-        indexes[count] = now->indexes[i];
-        indexes[count++].state = state;
-    }
-    *next_out = *target;
-    next_out->indexes = indexes;
-    next_out->index_count = (uint16_t)count;
-    stored_follow(next_out, target, now, arena);
-    return constraints_step(next_out, now, target, arena) || is_changed;
-}
-
-static bool definition_is_target(const struct table_definition *definition,
-                                 const struct table_definition *target) {
-    if (definition->index_count != target->index_count || table_has_coming(definition))
-        return false;
-    for (uint32_t i = 1; i < definition->index_count; i++)
-        if (definition->indexes[i].state != INDEX_PUBLIC) return false;
-    return true;
-}
-
-static bool has_new_index(const struct table_definition *current,
-                          const struct table_definition *target, enum index_kind kind) {
-    for (uint32_t i = 1; i < current->index_count; i++) {
-        const struct index_definition *index = &current->indexes[i];
-        bool is_coming = index_by_id(target, index->id) != NULL;
-        if (is_coming && index->kind == kind && index->state == INDEX_WRITE_ONLY) return true;
-    }
-    return false;
-}
-
-/* ---- beginning ---- */
-
-/* Ids of a definition that came from outside (JOB-2). */
-void job_number(struct decision *decision, struct table_definition *definition,
-                const struct table_definition *before, uint32_t *next_index_id) {
-    struct index_definition *indexes =
-        arena_array(decision->arena, struct index_definition, definition->index_count);
-    memcpy(indexes, definition->indexes, definition->index_count * sizeof *indexes);
-    indexes[0].id = 0;
-    indexes[0].state = INDEX_PUBLIC;
-    for (uint32_t i = 1; i < definition->index_count; i++) {
-        if (indexes[i].id == 0) indexes[i].id = (*next_index_id)++;
-        indexes[i].state = INDEX_PUBLIC;
-        if (indexes[i].kind == INDEX_UNIQUE && indexes[i].hidden_table_id == 0)
-            indexes[i].hidden_table_id = decision_next_table_id(decision);
-    }
-    definition->indexes = indexes;
-    stored_number(decision, definition, before);
-}
-
-struct job job_open(const struct message *request) {
-    return (struct job){.kind = request->ddl.ddl_kind,
-                        .phase = JOB_SHARDS,
-                        .nonce = request->ddl.nonce,
-                        .node = request->header.from_node,
-                        .incarnation = request->header.from_incarnation};
-}
-
-void job_put(struct decision *decision, struct job *job, struct table_definition *definition) {
-    definition->schema_version = job->version;
-    job->current = job_definition_bytes(definition, decision->arena);
-    decision_put_job(decision, job_encode(job, decision->arena));
-}
-
-static enum status create_begin(struct decision *decision, const struct message *request) {
-    const struct ddl *ddl = &request->ddl;
-    const struct meta_dictionary *dictionary = &decision->state->dictionary;
-    struct table_definition *definition;
-    if (slice_map_find(&dictionary->databases, ddl->database) == NULL) return STATUS_NOT_FOUND;
-    if (dictionary_table(dictionary, ddl->database, ddl->name) != NULL) return STATUS_DUPLICATE;
-    if (table_decode(ddl->definition, decision->arena, &definition) != STATUS_OK)
-        return STATUS_INVALID;
-    if (!slice_equal(definition->name, ddl->name) ||
-        !slice_equal(definition->database, ddl->database))
-        return STATUS_INVALID;
-    stored_forget(definition, decision->arena);
-    struct job job = job_open(request);
-    job.version = decision_next_version(decision);
-    job.table_id = decision_next_table_id(decision);
-    job.next_index_id = 1;
-    definition->id = job.table_id;
-    job_number(decision, definition, NULL, &job.next_index_id);
-    job_put(decision, &job, definition);
-    return STATUS_OK;
-}
-
-static enum status truncate_begin(struct decision *decision, const struct message *request) {
-    const struct ddl *ddl = &request->ddl;
-    const struct meta_table *table =
-        dictionary_table(&decision->state->dictionary, ddl->database, ddl->name);
-    if (table == NULL) return STATUS_NOT_FOUND;
-    struct table_definition *definition = job_definition(table->definition_bytes, decision->arena);
-    stored_forget(definition, decision->arena);
-    struct job job = job_open(request);
-    job.version = decision_next_version(decision);
-    job.table_id = decision_next_table_id(decision);
-    job.old_table_id = table->id;
-    job.next_index_id = 1;
-    definition->id = job.table_id;
-    job_number(decision, definition, NULL, &job.next_index_id);
-    job_put(decision, &job, definition);
-    return STATUS_OK;
-}
-
-/* ENUM and SET: rows hold places, so the old members must be the first of the new ones. */
-static bool members_are_kept(const struct column_type *from, const struct column_type *to) {
-    if (from->member_count > to->member_count) return false;
-    for (uint32_t i = 0; i < from->member_count; i++) {
-        if (!slice_equal(from->members[i], to->members[i])) return false;
-    }
-    return true;
-}
-
-static bool type_is_kept(const struct column_type *from, const struct column_type *to) {
-    return from->kind == to->kind && from->flags == to->flags && from->precision == to->precision &&
-           from->scale == to->scale && from->collation == to->collation &&
-           from->length <= to->length && members_are_kept(from, to);
-}
-
-static bool fixed_width_is_kept(const struct column_type *from, const struct column_type *to) {
-    if (from->kind == COLUMN_BINARY || from->kind == COLUMN_BIT) return from->length == to->length;
-    if (from->kind == COLUMN_ENUM) return (from->member_count < 256) == (to->member_count < 256);
-    if (from->kind == COLUMN_SET) return (from->member_count + 7) / 8 == (to->member_count + 7) / 8;
-    return true;
-}
-
-/* Rows stay as they are: what they hold must read the same under the new definition. */
-static enum status alter_check(const struct table_definition *now,
-                               const struct table_definition *target) {
-    if (target->column_count < now->column_count) return STATUS_UNSUPPORTED;
-    if (target->column_count > now->column_count && table_row_id_column(now) >= 0)
-        return STATUS_UNSUPPORTED; /* the hidden column is the last */
-    for (uint32_t i = 0; i < now->column_count; i++) {
-        const struct column_type *from = &now->columns[i].type, *to = &target->columns[i].type;
-        if (!type_is_kept(from, to) || !fixed_width_is_kept(from, to)) return STATUS_UNSUPPORTED;
-    }
-    const struct index_definition *from = &now->indexes[0], *to = &target->indexes[0];
-    if (from->part_count != to->part_count ||
-        now->partition_part_count != target->partition_part_count)
-        return STATUS_UNSUPPORTED;
-    return memcmp(from->parts, to->parts, from->part_count * sizeof *from->parts) == 0
-               ? STATUS_OK
-               : STATUS_UNSUPPORTED;
-}
-
-static enum status alter_begin(struct decision *decision, const struct message *request) {
-    const struct ddl *ddl = &request->ddl;
-    const struct meta_table *table =
-        dictionary_table(&decision->state->dictionary, ddl->database, ddl->name);
-    struct table_definition *target, next;
-    if (table == NULL) return STATUS_NOT_FOUND;
-    const struct table_definition *now = meta_table_definition(table, decision->arena);
-    if (ddl->based_on != 0 && table->version > ddl->based_on) return STATUS_OLD_SCHEMA;
-    if (table_decode(ddl->definition, decision->arena, &target) != STATUS_OK) return STATUS_INVALID;
-    target->id = table->id;
-    target->database = now->database;
-    target->name = now->name;
-    target->born_version = now->born_version;
-    target->options = now->options;
-    enum status status = alter_check(now, target);
-    if (status == STATUS_OK && !stored_may_change(now, target)) status = STATUS_UNSUPPORTED;
-    if (status != STATUS_OK) return status;
-    struct job job = job_open(request);
-    job.table_id = table->id;
-    job.next_index_id = job.first_index_id = table->next_index_id;
-    job.version = decision_next_version(decision);
-    job_number(decision, target, now, &job.next_index_id);
-    target->schema_version = job.version;
-    job.target = job_definition_bytes(target, decision->arena);
-    (void)alter_next(now, target, decision->arena, &next);
-    job_put(decision, &job, &next);
-    return STATUS_OK;
-}
-
-enum status job_begin(struct decision *decision, const struct message *request) {
-    switch (request->ddl.ddl_kind) {
-    case DDL_CREATE_TABLE: return create_begin(decision, request);
-    case DDL_TRUNCATE_TABLE: return truncate_begin(decision, request);
-    case DDL_ALTER_TABLE: return alter_begin(decision, request);
-    case DDL_REBUILD_TABLE: return rebuild_begin(decision, request);
-    }
-    UNREACHABLE();
-}
-
 /* ---- what is sent to the shards ---- */
 
 static void job_begin_shards(struct controller *controller) {
@@ -377,7 +134,7 @@ static void job_begin_backfill(struct controller *controller) {
     run_begin(controller, &changes->job_run, job_map_of(definition));
     for (uint32_t i = 1; i < definition->index_count; i++) {
         const struct index_definition *index = &definition->indexes[i];
-        if (index->state != INDEX_WRITE_ONLY || index_by_id(target, index->id) == NULL) continue;
+        if (index->state != INDEX_WRITE_ONLY || alter_index(target, index->id) == NULL) continue;
         struct stored_table stored = {0};
         while (table_next_stored(definition, &stored)) {
             struct schema_item item = {.change = SCHEMA_BACKFILL,
@@ -465,7 +222,7 @@ static void job_publish(struct controller *controller, struct decision *decision
         stored_drop(decision, then, current);
         references_rename(decision, then, current);
     }
-    if (definition_is_target(current, target)) {
+    if (alter_is_done(current, target)) {
         job_finish(decision, &job);
         return;
     }
@@ -516,7 +273,7 @@ static void job_drop_coming(struct decision *decision, struct job *job,
     uint16_t count = 0;
     uint32_t gone_id = table_has_coming(target) ? job->first_index_id : UINT32_MAX;
     for (uint32_t i = 0; i < target->index_count; i++) {
-        const struct index_definition *index = index_by_id(now, target->indexes[i].id);
+        const struct index_definition *index = alter_index(now, target->indexes[i].id);
         if (i == 0 || (index != NULL && index->state == INDEX_PUBLIC && index->id < gone_id))
             kept[count++] = target->indexes[i];
     }
@@ -583,7 +340,7 @@ static void job_go_back(struct controller *controller, struct decision *decision
 /* Whether indexes or constraints that are to be public are not yet. */
 static bool job_is_coming(const struct table_definition *now,
                           const struct table_definition *target) {
-    return !job_has_indexes(now, target) || table_has_coming(now);
+    return !alter_has_indexes(now, target) || table_has_coming(now);
 }
 
 /* While statements still use the version before: the way back begins behind them. When only what
@@ -672,8 +429,8 @@ static bool job_decide_drained(struct controller *controller, struct decision *d
     struct table_definition *target = job_definition(changes->job.target, decision->arena);
     if (table_has_constraint(current, CONSTRAINT_UNPROVEN))
         return job_decide_proof(controller, decision);
-    bool has_unique = has_new_index(current, target, INDEX_UNIQUE);
-    bool has_ordered = has_new_index(current, target, INDEX_ORDERED);
+    bool has_unique = alter_has_unfilled(current, target, INDEX_UNIQUE);
+    bool has_ordered = alter_has_unfilled(current, target, INDEX_ORDERED);
     bool is_given_up = changes->given_up != STATUS_OK && changes->job.status == STATUS_OK;
     if (is_given_up && job_is_coming(current, target)) {
         job_give_up(controller, decision, changes->given_up);
@@ -725,7 +482,7 @@ static void job_ask_fill(struct controller *controller) {
     struct table_definition *target = job_definition(changes->job.target, &changes->job_arena);
     bool is_copy = changes->job.kind == DDL_REBUILD_TABLE;
     bool is_proof = table_has_constraint(current, CONSTRAINT_UNPROVEN);
-    if (!is_copy && !is_proof && !has_new_index(current, target, INDEX_UNIQUE)) return;
+    if (!is_copy && !is_proof && !alter_has_unfilled(current, target, INDEX_UNIQUE)) return;
     struct ddl_done ask = {STATUS_BUSY, changes->job.nonce, changes->job.version,
                            changes->job.table_id};
     dictionary_answer(controller, &changes->job_request, &ask);

@@ -1,4 +1,5 @@
 meta_sources = files(
+    'alter.c',
     'constraint.c',
     'controller.c',
     'ddl.c',
@@ -7,6 +8,7 @@ meta_sources = files(
     'dictionary_push.c',
     'exchange.c',
     'job.c',
+    'job_begin.c',
     'membership.c',
     'news.c',
     'placement.c',

@@ -1,0 +1,115 @@
+/* job_begin.c: is a request to create, empty or alter a table in order, and what is the first step
+ * of its job (job.c)?
+ */
+#include "meta/controller_private.h"
+
+/* Ids of a definition that came from outside (JOB-2). */
+void job_number(struct decision *decision, struct table_definition *definition,
+                const struct table_definition *before, uint32_t *next_index_id) {
+    struct index_definition *indexes =
+        arena_array(decision->arena, struct index_definition, definition->index_count);
+    memcpy(indexes, definition->indexes, definition->index_count * sizeof *indexes);
+    indexes[0].id = 0;
+    indexes[0].state = INDEX_PUBLIC;
+    for (uint32_t i = 1; i < definition->index_count; i++) {
+        if (indexes[i].id == 0) indexes[i].id = (*next_index_id)++;
+        indexes[i].state = INDEX_PUBLIC;
+        if (indexes[i].kind == INDEX_UNIQUE && indexes[i].hidden_table_id == 0)
+            indexes[i].hidden_table_id = decision_next_table_id(decision);
+    }
+    definition->indexes = indexes;
+    stored_number(decision, definition, before);
+}
+
+struct job job_open(const struct message *request) {
+    return (struct job){.kind = request->ddl.ddl_kind,
+                        .phase = JOB_SHARDS,
+                        .nonce = request->ddl.nonce,
+                        .node = request->header.from_node,
+                        .incarnation = request->header.from_incarnation};
+}
+
+void job_put(struct decision *decision, struct job *job, struct table_definition *definition) {
+    definition->schema_version = job->version;
+    job->current = job_definition_bytes(definition, decision->arena);
+    decision_put_job(decision, job_encode(job, decision->arena));
+}
+
+static enum status create_begin(struct decision *decision, const struct message *request) {
+    const struct ddl *ddl = &request->ddl;
+    const struct meta_dictionary *dictionary = &decision->state->dictionary;
+    struct table_definition *definition;
+    if (slice_map_find(&dictionary->databases, ddl->database) == NULL) return STATUS_NOT_FOUND;
+    if (dictionary_table(dictionary, ddl->database, ddl->name) != NULL) return STATUS_DUPLICATE;
+    if (table_decode(ddl->definition, decision->arena, &definition) != STATUS_OK)
+        return STATUS_INVALID;
+    if (!slice_equal(definition->name, ddl->name) ||
+        !slice_equal(definition->database, ddl->database))
+        return STATUS_INVALID;
+    stored_forget(definition, decision->arena);
+    struct job job = job_open(request);
+    job.version = decision_next_version(decision);
+    job.table_id = decision_next_table_id(decision);
+    job.next_index_id = 1;
+    definition->id = job.table_id;
+    job_number(decision, definition, NULL, &job.next_index_id);
+    job_put(decision, &job, definition);
+    return STATUS_OK;
+}
+
+static enum status truncate_begin(struct decision *decision, const struct message *request) {
+    const struct ddl *ddl = &request->ddl;
+    const struct meta_table *table =
+        dictionary_table(&decision->state->dictionary, ddl->database, ddl->name);
+    if (table == NULL) return STATUS_NOT_FOUND;
+    struct table_definition *definition = job_definition(table->definition_bytes, decision->arena);
+    stored_forget(definition, decision->arena);
+    struct job job = job_open(request);
+    job.version = decision_next_version(decision);
+    job.table_id = decision_next_table_id(decision);
+    job.old_table_id = table->id;
+    job.next_index_id = 1;
+    definition->id = job.table_id;
+    job_number(decision, definition, NULL, &job.next_index_id);
+    job_put(decision, &job, definition);
+    return STATUS_OK;
+}
+
+static enum status alter_begin(struct decision *decision, const struct message *request) {
+    const struct ddl *ddl = &request->ddl;
+    const struct meta_table *table =
+        dictionary_table(&decision->state->dictionary, ddl->database, ddl->name);
+    struct table_definition *target, next;
+    if (table == NULL) return STATUS_NOT_FOUND;
+    const struct table_definition *now = meta_table_definition(table, decision->arena);
+    if (ddl->based_on != 0 && table->version > ddl->based_on) return STATUS_OLD_SCHEMA;
+    if (table_decode(ddl->definition, decision->arena, &target) != STATUS_OK) return STATUS_INVALID;
+    target->id = table->id;
+    target->database = now->database;
+    target->name = now->name;
+    target->born_version = now->born_version;
+    target->options = now->options;
+    enum status status = alter_check(now, target);
+    if (status == STATUS_OK && !stored_may_change(now, target)) status = STATUS_UNSUPPORTED;
+    if (status != STATUS_OK) return status;
+    struct job job = job_open(request);
+    job.table_id = table->id;
+    job.next_index_id = job.first_index_id = table->next_index_id;
+    job.version = decision_next_version(decision);
+    job_number(decision, target, now, &job.next_index_id);
+    target->schema_version = job.version;
+    job.target = job_definition_bytes(target, decision->arena);
+    (void)alter_next(now, target, decision->arena, &next);
+    job_put(decision, &job, &next);
+    return STATUS_OK;
+}
+
+enum status job_begin(struct decision *decision, const struct message *request) {
+    switch (request->ddl.ddl_kind) {
+    case DDL_CREATE_TABLE: return create_begin(decision, request);
+    case DDL_TRUNCATE_TABLE: return truncate_begin(decision, request);
+    case DDL_ALTER_TABLE: return alter_begin(decision, request);
+    case DDL_REBUILD_TABLE: return rebuild_begin(decision, request);
+    }
+    UNREACHABLE();
+}
