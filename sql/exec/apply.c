@@ -232,11 +232,14 @@ enum status exec_apply(struct execution *execution, const struct plan_node *node
     return status == STATUS_OK ? apply_all(apply, execution) : status;
 }
 
-enum status exec_join_passes(struct execution *execution, const struct plan_join *join,
+enum status exec_join_passes(struct execution *execution, const struct plan_node *node,
                              bool *passes_out) {
+    const struct plan_join *join = node->join;
     enum status status = join->apply == NULL ? STATUS_OK : exec_apply(execution, join->apply);
     if (status != STATUS_OK) return status;
-    return exec_conditions(execution, join->conditions, join->condition_count, passes_out);
+    uint32_t known = node->kind == PLAN_HASH ? join->hashed_count : 0;
+    return exec_conditions(execution, join->conditions + known, join->condition_count - known,
+                           passes_out);
 }
 
 static void apply_rewind(struct stage *stage, struct execution *execution) {

@@ -165,7 +165,7 @@ static enum status match_next(struct block_join *join, struct execution *executi
         if (*has_matched(join, outer) && exec_join_asks(plan)) continue;
         outer_load(join, execution, outer);
         bool passes;
-        enum status status = exec_join_passes(execution, plan, &passes);
+        enum status status = exec_join_passes(execution, join->node, &passes);
         if (status == STATUS_OK && !passes) status = exec_pause(execution);
         if (status != STATUS_OK) return status;
         if (!passes) continue;

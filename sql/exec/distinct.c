@@ -2,37 +2,51 @@
  *
  * Rows are passed on as they come. When those that were seen fill the memory, others go to files,
  * and what of them is new is told when the input is at its end (exec/partition.c).
+ *
+ *   row:  | its number in the input | items | hidden items, which only order |
+ *
+ *   (EXEC-DISTINCT-1) Files are by hash. Where ORDER BY counts on the order of the input, their new
+ *       rows are sorted by their numbers; all that were passed on came before them (PARTITION-3).
  */
-#include "sql/exec/spill.h"
+#include "sql/exec/sorter.h"
 
 struct distinct_stage {
     struct stage stage;
     struct arena *arena; /* of what was seen */
     struct value_table seen;
     struct partitions parts;
-    struct value *items; /* of the row at hand */
+    struct sorter *sorter; /* EXEC-DISTINCT-1; NULL: there was no need yet */
+    struct value *row;     /* at hand */
+    uint32_t slot_count;   /* a row's values behind its number */
     uint16_t *collations;
+    uint64_t taken_count;
+    bool is_sorted; /* what is left comes from the sorter */
 };
+
+static void row_to_slots(const struct distinct_stage *self, struct execution *execution,
+                         const struct value *row) {
+    const struct bound_item *items = self->stage.node->project.items;
+    for (uint32_t i = 0; i < self->slot_count; i++) execution->slots[items[i].slot] = row[1 + i];
+}
 
 /* The next row of the input, or of the file that is read. */
 static enum status row_take(struct distinct_stage *self, struct execution *execution) {
-    const struct plan_node *node = self->stage.node;
-    bool is_input = self->parts.reading == NULL;
-    struct packed_row *row = NULL;
-    enum status status = is_input ? stage_step(self->stage.input, execution)
-                                  : partitions_read(&self->parts, execution, &row);
-    for (uint32_t i = 0; status == STATUS_OK && i < node->project.count; i++) {
-        struct value *slot = &execution->slots[node->project.items[i].slot];
-        if (!is_input) *slot = row->values[i];
-        self->items[i] = *slot;
-    }
-    return status;
+    struct packed_row *packed = NULL;
+    enum status status = self->parts.reading == NULL
+                             ? stage_step(self->stage.input, execution)
+                             : partitions_read(&self->parts, execution, &packed);
+    if (status != STATUS_OK) return status;
+    if (packed != NULL) row_to_slots(self, execution, packed->values);
+    self->row[0] = packed != NULL ? packed->values[0] : value_of_uint(self->taken_count++);
+    for (uint32_t i = 0; i < self->slot_count; i++)
+        self->row[1 + i] = execution->slots[self->stage.node->project.items[i].slot];
+    return STATUS_OK;
 }
 
 static enum status row_put_off(struct distinct_stage *self, struct execution *execution,
                                uint64_t hash) {
-    const struct packed_row *row = row_pack(execution, execution->eval->arena, self->items,
-                                            self->stage.node->project.count, hash);
+    const struct packed_row *row =
+        row_pack(execution, execution->eval->arena, self->row, 1 + self->slot_count, hash);
     return partitions_add(&self->parts, execution, row);
 }
 
@@ -46,8 +60,8 @@ static void forget_seen(struct distinct_stage *self) {
                      0);
 }
 
-static enum status distinct_next(struct stage *stage, struct execution *execution) {
-    struct distinct_stage *self = (struct distinct_stage *)stage;
+static enum status next_new(struct distinct_stage *self, struct execution *execution) {
+    const struct value *items = &self->row[1];
     for (;;) {
         enum status status = row_take(self, execution);
         if (status == STATUS_END) {
@@ -57,10 +71,10 @@ static enum status distinct_next(struct stage *stage, struct execution *executio
             continue;
         }
         if (status != STATUS_OK) return status;
-        uint64_t hash = value_table_hash(&self->seen, self->items);
-        if (value_table_find(&self->seen, hash, self->items) == ROW_NONE) {
+        uint64_t hash = value_table_hash(&self->seen, items);
+        if (value_table_find(&self->seen, hash, items) == ROW_NONE) {
             if (has_room(self, execution)) {
-                value_table_add(&self->seen, hash, self->items, stage->node->project.count);
+                value_table_add(&self->seen, hash, items, self->seen.key_count);
                 return STATUS_OK;
             }
             status = row_put_off(self, execution, hash);
@@ -71,25 +85,57 @@ static enum status distinct_next(struct stage *stage, struct execution *executio
     }
 }
 
+/* EXEC-DISTINCT-1: the row at hand, and all new ones behind it. */
+static enum status sort_rest(struct distinct_stage *self, struct execution *execution) {
+    static const struct sort_key by_number = {0};
+    const struct sorter_spec spec = {&by_number, 1, 1 + self->slot_count, UINT64_MAX, SORTER_ALL};
+    if (self->sorter == NULL) self->sorter = sorter_open(execution, &spec);
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK) {
+        status = sorter_add(self->sorter, self->row);
+        exec_forget(execution);
+        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = next_new(self, execution);
+    }
+    self->is_sorted = true;
+    return status == STATUS_END ? sorter_finish(self->sorter) : status;
+}
+
+static enum status distinct_next(struct stage *stage, struct execution *execution) {
+    struct distinct_stage *self = (struct distinct_stage *)stage;
+    enum status status = STATUS_OK;
+    if (!self->is_sorted) {
+        status = next_new(self, execution);
+        bool is_out_of_order = self->parts.reading != NULL && stage->node->project.keeps_order;
+        if (status != STATUS_OK || !is_out_of_order) return status;
+        status = sort_rest(self, execution);
+    }
+    const struct value *row;
+    if (status == STATUS_OK) status = sorter_next(self->sorter, &row);
+    if (status == STATUS_OK) row_to_slots(self, execution, row);
+    return status;
+}
+
 static void distinct_rewind(struct stage *stage, struct execution *execution) {
     struct distinct_stage *self = (struct distinct_stage *)stage;
     forget_seen(self);
     partitions_reset(&self->parts, execution);
+    if (self->sorter != NULL) sorter_reset(self->sorter, UINT64_MAX);
+    self->is_sorted = false;
     stage->input->rewind(stage->input, execution);
 }
 
 struct stage *exec_distinct_open(struct execution *execution, const struct plan_node *node) {
     struct distinct_stage *self = arena_new(execution->arena, struct distinct_stage);
-    uint32_t count = node->project.count;
     self->stage.next = distinct_next;
     self->stage.rewind = distinct_rewind;
     self->stage.node = node;
     self->arena = exec_arena_open(execution);
-    self->items = arena_array(execution->arena, struct value, count + 1);
-    self->collations = arena_array(execution->arena, uint16_t, count + 1);
-    for (uint32_t i = 0; i < count; i++) {
+    self->slot_count = node->project.count + node->project.hidden_count;
+    self->row = arena_array(execution->arena, struct value, 1 + self->slot_count);
+    self->collations = arena_array(execution->arena, uint16_t, node->project.count + 1);
+    for (uint32_t i = 0; i < node->project.count; i++)
         self->collations[i] = node->project.items[i].type.collation;
-    }
     forget_seen(self);
     return &self->stage;
 }

@@ -37,11 +37,10 @@ static enum status inner_step(struct each_stage *self, struct execution *executi
 
 /* The inner side's next row that the conditions take. */
 static enum status next_match(struct each_stage *self, struct execution *execution) {
-    const struct plan_join *join = self->stage.node->join;
     enum status status;
     while ((status = inner_step(self, execution)) == STATUS_OK) {
         bool passes;
-        status = exec_join_passes(execution, join, &passes);
+        status = exec_join_passes(execution, self->stage.node, &passes);
         if (status != STATUS_OK) return status;
         if (passes) {
             self->has_matched = true;

@@ -104,8 +104,8 @@ MUST_USE enum status exec_conditions(struct execution *execution, struct expr **
                                      uint32_t count, bool *passes_out);
 /* The subqueries of an APPLY without input, for the row that is in the slots. */
 MUST_USE enum status exec_apply(struct execution *execution, const struct plan_node *node);
-/* Do the pair's rows, which are in the slots, match? */
-MUST_USE enum status exec_join_passes(struct execution *execution, const struct plan_join *join,
+/* Do the pair's rows, which are in the slots, match? HASH: their keys are equal. */
+MUST_USE enum status exec_join_passes(struct execution *execution, const struct plan_node *node,
                                       bool *passes_out);
 /* A LIMIT or OFFSET: a non-negative integer; NULL expr gives `absent`. */
 MUST_USE enum status exec_count(struct execution *execution, const struct expr *expr,

@@ -160,7 +160,7 @@ static enum status next_match(struct kept_join_stage *self, struct execution *ex
         inner_load(self, execution, self->match);
         advance(self);
         bool passes;
-        enum status status = exec_join_passes(execution, join, &passes);
+        enum status status = exec_join_passes(execution, self->stage.node, &passes);
         if (status == STATUS_OK && !passes) status = exec_pause(execution);
         if (status != STATUS_OK) return status;
         if (!passes) continue;

@@ -181,7 +181,7 @@ static enum status next_pair(struct lookup_stage *self, struct execution *execut
             if (self->has_matched[outer] && exec_join_asks(join)) continue;
             row_store_load(&self->batch.asking.rows, outer, execution->slots);
             bool passes;
-            enum status status = exec_join_passes(execution, join, &passes);
+            enum status status = exec_join_passes(execution, self->stage.node, &passes);
             if (status != STATUS_OK) return status;
             if (!passes) continue;
             self->has_matched[outer] = true;
@@ -215,7 +215,7 @@ static enum status try_pair(struct lookup_stage *self, struct execution *executi
     exec_load_row(execution, plan, inner);
     enum status status = exec_conditions(execution, plan->filter, plan->filter_count, passes_out);
     if (status != STATUS_OK || !*passes_out) return status;
-    return exec_join_passes(execution, self->stage.node->join, passes_out);
+    return exec_join_passes(execution, self->stage.node, passes_out);
 }
 
 /* The next row of the outer one at hand. END: it has no more. */

@@ -32,16 +32,17 @@ uint64_t value_table_hash(const struct value_table *table, const struct value *k
     return hash;
 }
 
+static bool keys_are_equal(const struct value *a, const struct value *b, uint16_t collation) {
+    return value_orders_by_int(a, b) ? a->i == b->i : value_compare_total(a, b, collation) == 0;
+}
+
 static uint32_t chain_find(const struct value_table *table, uint32_t row, uint32_t hash,
                            const struct value *keys) {
     for (; row != ROW_NONE; row = table->older[row]) {
         uint32_t i = 0;
         if (table->hashes[row] != hash) continue;
         const struct value *own = table->rows[row];
-        while (i < table->key_count &&
-               value_compare_total(&own[i], &keys[i], table->collations[i]) == 0) {
-            i++;
-        }
+        while (i < table->key_count && keys_are_equal(&own[i], &keys[i], table->collations[i])) i++;
         if (i == table->key_count) break;
     }
     return row;

@@ -266,7 +266,7 @@ static enum status join_lookup(struct planner *planner, struct bound_table *tabl
     return STATUS_OK;
 }
 
-/* Takes from the join's conditions the pairs `outer expression = inner expression`. */
+/* Finds among the join's conditions the pairs `outer expression = inner expression`. */
 static void join_keys(struct planner *planner, struct plan_join *join, const uint64_t *outer,
                       const uint64_t *inner) {
     join->outer_keys = arena_array(planner->arena, struct expr *, join->condition_count + 1);
@@ -283,14 +283,14 @@ static void join_keys(struct planner *planner, struct plan_join *join, const uin
         bool is_turned =
             slots_contain(planner, outer, right) && slots_contain(planner, inner, left);
         if (!is_straight && !is_turned) continue;
+        if (join->key_count == i) join->hashed_count++;
         join->key_collations[join->key_count] = condition->collation;
         join->outer_keys[join->key_count] = condition->args[is_straight ? 0 : 1];
         join->inner_keys[join->key_count++] = condition->args[is_straight ? 1 : 0];
     }
 }
 
-/* HASH or LOOP over an inner side that is planned on its own. All conditions stay: a hash match is
- * tried again, which decides about collations and kinds. */
+/* HASH or LOOP over an inner side that is planned on its own. */
 static struct plan_node *join_kept(struct planner *planner, struct plan_node *outer,
                                    struct plan_node *inner, struct plan_join *join) {
     struct plan_node *node = node_new(planner, PLAN_LOOP, outer);

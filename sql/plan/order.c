@@ -210,6 +210,7 @@ struct plan_node *plan_order_and_limit(struct planner *planner, struct plan_node
                  !plan_windows_order(root, query, select);
     if (query->limit != NULL && !sorts) push_limit(root, query, select);
     if (sorts) root = sort_make(planner, root, query, select);
+    if (root->kind == PLAN_DISTINCT && query->order_count > 0) root->project.keeps_order = 1;
     keep_usual_order(root);
     if (query->limit == NULL && query->offset == NULL && !counts_all) return root;
     struct plan_node *limit = node_new(planner, PLAN_LIMIT, root);

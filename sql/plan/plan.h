@@ -124,6 +124,7 @@ struct plan_join {
     uint32_t *sieve_slots; /* HASH: by key, where its sieve is left; UINT32_MAX: none. NULL: none */
     struct expr **conditions; /* the rest of ON, over both sides */
     uint32_t condition_count;
+    uint32_t hashed_count;   /* HASH: so many of the first of those are its pairs of keys */
     uint32_t decided_count;  /* LOOKUP: of those, what is true of all rows that the keys find */
     struct plan_node *apply; /* subqueries that the conditions read, run for each pair; or NULL */
 };
@@ -199,6 +200,8 @@ struct plan_node {
         struct {
             const struct bound_item *items;
             uint32_t count;
+            uint32_t hidden_count; /* DISTINCT: items behind those, of the first of equal rows */
+            uint8_t keeps_order;   /* DISTINCT: ORDER BY counts on that of its input */
         } project;
         struct {
             const struct bound_order *order;

@@ -232,11 +232,8 @@ class Writer:
         places = list(range(1, items + 1))
         self.chance.shuffle(places)
         order = ", ".join(f"{place}{self.chance.choice(('', ' DESC'))}" for place in places)
-        return Node(
-            "part",
-            f"ORDER BY {order} {{0}}",
-            self.part(f"LIMIT {self.chance.randrange(1, 12)}{self.chance.choice(('', ' OFFSET 2'))}", chance=0.5),
-        )
+        limit = self.part(f"LIMIT {self.chance.randrange(1, 12)}{self.chance.choice(('', ' OFFSET 2'))}", chance=0.5)
+        return Node("part", f"ORDER BY {order} {limit.text()}")  # a LIMIT alone would be no smaller case, but another
 
     def change(self):
         """An UPDATE or DELETE of one table."""
