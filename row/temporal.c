@@ -267,6 +267,21 @@ enum status temporal_from_number(int64_t number, uint32_t flags, int64_t *packed
     return STATUS_OK;
 }
 
+int64_t temporal_below_digits(int64_t digits) {
+    struct date_time t = {.microsecond = US_PER_SECOND - 1};
+    uint32_t *const fields[] = {&t.year, &t.month, &t.day, &t.hour, &t.minute, &t.second};
+    static const uint32_t most[] = {9999, 12, 31, 23, 59, 59};
+    int64_t rest = MAX(digits, 0), unit = INT64_C(10000000000);
+    bool is_over = false;
+    for (uint32_t i = 0; i < ARRAY_COUNT(fields); i++, rest %= unit, unit /= 100) {
+        bool is_day = fields[i] == &t.day && t.month != 0;
+        uint32_t last = is_day ? temporal_days_in_month(t.year, t.month) : most[i];
+        is_over |= rest / unit > last;
+        *fields[i] = is_over ? last : (uint32_t)(rest / unit);
+    }
+    return temporal_pack(&t);
+}
+
 enum status temporal_time_from_number(int64_t number, int64_t *us_out) {
     uint64_t n = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
     if (n > 8385959) {
@@ -296,7 +311,7 @@ enum status temporal_year_of(int64_t number, enum year_source source, uint64_t *
         return STATUS_OK;
     }
     if (number > 0 && number < 100) number = full_year(number);
-    if (number < 1901 || number > 2155) return STATUS_OUT_OF_RANGE;
+    if (number < YEAR_MIN || number > YEAR_MAX) return STATUS_OUT_OF_RANGE;
     *out = (uint64_t)number;
     return STATUS_OK;
 }

@@ -75,7 +75,11 @@ MUST_USE enum status temporal_parse_time(struct slice text, uint8_t fsp, uint32_
                                          int64_t *us_out);
 /* 20240131235959, 240131, 101112 (times): what MySQL makes of integers. */
 MUST_USE enum status temporal_from_number(int64_t number, uint32_t flags, int64_t *packed_out);
+/* For YYYYMMDDhhmmss that are no date-time: a packed one with a fraction, which is above all whose
+ * digits are less, and below the others. */
+int64_t temporal_below_digits(int64_t digits);
 MUST_USE enum status temporal_time_from_number(int64_t number, int64_t *us_out);
+enum { YEAR_MIN = 1901, YEAR_MAX = 2155 }; /* of a YEAR that is not 0 */
 /* 'YY', 'YYYY', numbers 1 to 99: 0 or 1901 to 2155, else OUT_OF_RANGE and 0. `is_text` makes 0 to
  * mean 2000 ('0' and '00'). */
 enum year_source { YEAR_OF_NUMBER, YEAR_OF_TEXT };

@@ -497,7 +497,7 @@ static bool decoded_legal(const struct value *value) {
     case VALUE_TIMESTAMP: /* a column is compared with any date, not only those that it holds */
         return value->i >= -ANY_DATE_US_MAX && value->i <= ANY_DATE_US_MAX &&
                value->scale <= FSP_MAX;
-    case VALUE_YEAR: return value->u == 0 || (value->u >= 1901 && value->u <= 2155);
+    case VALUE_YEAR: return value->u == 0 || (value->u >= YEAR_MIN && value->u <= YEAR_MAX);
     case VALUE_DECIMAL:
         return value->i > -INLINE_DECIMAL_LIMIT && value->i < INLINE_DECIMAL_LIMIT &&
                value->scale <= DECIMAL_SCALE_MAX;

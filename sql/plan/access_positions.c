@@ -16,6 +16,8 @@
 #include "sql/plan/access.h"
 
 #define POINTS_A_TURN 4096
+/* Whatever sql_mode says: rows may hold any date, and the last second has none to round to. */
+#define BOUND_TEMPORAL_FLAGS (TEMPORAL_ALLOW_INVALID | TEMPORAL_TRUNCATE_FRACTION)
 
 struct maker {
     const struct access_path *path; /* or the arm at hand */
@@ -64,6 +66,18 @@ static struct bound bound_of_timestamp(int64_t asked_us, uint8_t scale) {
                           .moved = (us > asked_us) - (us < asked_us)};
 }
 
+/* The same of a YEAR and a BIT, which would store 24 as 2024, and -1 as the largest of all. */
+static struct value near_number(const struct value *asked, const struct column_type *type) {
+    struct value near = column_type_zero(type);
+    enum status status = value_to_uint(asked, &near.u);
+    (void)status; /* clamped */
+    if (type->kind == COLUMN_BIT)
+        near.u = MIN(near.u, UINT64_MAX >> (64 - type->length));
+    else
+        near.u = near.u < YEAR_MIN ? 0 : MIN(near.u, (uint64_t)YEAR_MAX);
+    return near;
+}
+
 /* ACCESS-POSITIONS-2 */
 static enum status bound_eval(struct maker *maker, const struct expr *expr, uint32_t part,
                               struct bound *out) {
@@ -73,7 +87,7 @@ static enum status bound_eval(struct maker *maker, const struct expr *expr, uint
     *out = (struct bound){.is_null = value_is_null(&asked)};
     if (out->is_null) return STATUS_OK;
     const struct column_type *type = &part_column(maker, part)->type;
-    struct convert_options options = {.temporal_flags = maker->context->temporal_flags,
+    struct convert_options options = {.temporal_flags = BOUND_TEMPORAL_FLAGS,
                                       .now_epoch_us = maker->context->now_epoch_us};
     if (value_fits(&asked, type)) {
         out->value = asked;
@@ -87,8 +101,10 @@ static enum status bound_eval(struct maker *maker, const struct expr *expr, uint
     if (column_kind_is_string(type->kind))
         wide.length = UINT32_MAX; /* never cut: it equals nothing */
     if (type->kind == COLUMN_BINARY) wide.kind = COLUMN_VARBINARY; /* nor padded to that */
-    status = value_convert(&asked, column_kind_is_string(type->kind) ? &wide : type, &options,
-                           maker->arena, &out->value);
+    if (type->kind == COLUMN_YEAR || type->kind == COLUMN_BIT)
+        out->value = near_number(&asked, type);
+    else
+        status = value_convert(&asked, &wide, &options, maker->arena, &out->value);
     if (status == STATUS_INVALID) out->is_null = true;
     if (!out->is_null && value_compare(&out->value, &asked, &out->moved) != STATUS_OK)
         out->moved = 0;

@@ -57,7 +57,7 @@ class World:
 
     def rank(self, field):
         """Of each id: how many rows are smaller; -1 of NULL."""
-        number = "+ 0" if field.type.startswith("ENUM") else ""
+        number = "+ 0" if field.type.startswith(("ENUM", "SET")) else ""
         self.cursor.execute(
             f"SELECT x.id, IF(x.{field.name} IS NULL, -1, (SELECT COUNT(*) FROM p y WHERE y.{field.name} {number} < "
             f"x.{field.name} {number})) FROM p x"
