@@ -7,8 +7,8 @@
  * Actions on keys, conditions and options are here; those on columns in alter_column.c, on
  * partitions in partition_alter.c. Where rows can stay as they are they do; all else is ALTER by
  * copy (See NOTES). Meta has the last word on whether rows can stay: UNSUPPORTED.
- *   (ALTER-1) Actions are taken in MySQL's order, not in the text's: constraints, columns and keys
- *       that go, columns, the rest, keys.
+ *   (ALTER-1) Actions are taken in MySQL's order, not in the text's: constraints and keys that go,
+ *       columns that go, columns, the rest, keys.
  *   (ALTER-2) A new unique key may fail on the rows. Alone it is made online; with other changes,
  *       which would stay, all is one copy. A key that failed online is tried by copy, which meets
  *       the row and can tell its value. A new CHECK or FOREIGN KEY is online, too, when only
@@ -415,10 +415,10 @@ static uint32_t pass_of(const struct ast_alter *action) {
     switch ((int)action->kind) {
     case AST_ALTER_DROP_FOREIGN:
     case AST_ALTER_DROP_CHECK:
-    case AST_ALTER_DROP_CONSTRAINT: return 0;
-    case AST_ALTER_DROP_COLUMN:
+    case AST_ALTER_DROP_CONSTRAINT:
     case AST_ALTER_DROP_KEY:
-    case AST_ALTER_DROP_PRIMARY:
+    case AST_ALTER_DROP_PRIMARY: return 0;
+    case AST_ALTER_DROP_COLUMN:
     case AST_ALTER_RENAME_KEY: return 1;
     case AST_ALTER_ADD_COLUMN:
     case AST_ALTER_MODIFY_COLUMN:

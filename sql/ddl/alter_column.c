@@ -7,6 +7,7 @@
  */
 #include "row/convert.h"
 #include "row/temporal.h"
+#include "row/text/collation.h"
 #include "sql/common/sql_mode.h"
 #include "sql/ddl/ddl.h"
 
@@ -206,6 +207,14 @@ static enum status show_column(struct ddl_alter *alter, const struct ast_alter *
     return STATUS_OK;
 }
 
+/* A TEXT that is converted holds as many characters as before. */
+static void text_keep_room(struct column_type *type, uint16_t collation) {
+    uint64_t chars =
+        column_type_bytes_max(type) / collation_charset(type->collation)->bytes_per_char_max;
+    uint64_t bytes = chars * collation_charset(collation)->bytes_per_char_max;
+    while (type->kind != COLUMN_LONGTEXT && column_type_bytes_max(type) < bytes) type->kind++;
+}
+
 static enum status convert_charset(struct ddl_alter *alter, const struct ast_alter *action) {
     struct ast_option options[2] = {{.kind = AST_OPTION_CHARSET, .value = action->charset},
                                     {.kind = AST_OPTION_COLLATE, .value = action->collation}};
@@ -219,6 +228,8 @@ static enum status convert_charset(struct ddl_alter *alter, const struct ast_alt
                        type->kind == COLUMN_SET;
         if (!is_text || type->collation == COLLATION_BINARY) continue;
         alter->needs_copy |= type->collation != collation && ddl_full_text_has(&alter->table, i);
+        if (column_kind_is_blob(type->kind))
+            text_keep_room(&alter->table.columns[i].type, collation);
         alter->table.columns[i].type.collation = collation;
     }
     alter->table.definition.collation = collation;
