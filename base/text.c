@@ -7,7 +7,8 @@
  * rounded digits would read back as well; we print one digit more there.)
  *
  *      digits d1 d2 .. dn, exponent e:   value = d1.d2..dn * 10^e
- *      (TEXT-1) plain form: -15 <= e <= 14, else d1[.d2..dn]e[-]E without zeros in front of E
+ *      (TEXT-1) plain form: -15 <= e <= 14, or a larger e with digits behind the point; else
+ *          d1[.d2..dn]e[-]E without zeros in front of E
  */
 #include "base/text.h"
 
@@ -125,7 +126,8 @@ static size_t put_digits(char *out, const struct decimal_digits *digits, double 
     if (signbit(signed_value)) writer_u8(&writer, '-');
     /* TEXT-1 */
     bool is_plain =
-        digits->exponent >= PLAIN_EXPONENT_MIN && digits->exponent <= PLAIN_EXPONENT_MAX;
+        digits->exponent >= PLAIN_EXPONENT_MIN &&
+        (digits->exponent <= PLAIN_EXPONENT_MAX || digits->count > digits->exponent + 1);
     if (is_plain)
         put_plain(&writer, digits);
     else

@@ -9,6 +9,7 @@
 #include <float.h>
 #include <math.h>
 
+#include "base/text.h"
 #include "row/json.h"
 #include "row/temporal.h"
 #include "row/text/collation.h"
@@ -295,7 +296,11 @@ static enum status to_set(const struct conversion *c, struct value *out) {
         struct slice text;
         status = text_of(c, &text);
         enum status members = set_of_text(c->type, text, &bits);
-        if (status == STATUS_OK) status = members;
+        uint64_t number; /* '3' is the first two members, unless it is one */
+        if (bits == 0 && text_parse_u64(text, &number) == STATUS_OK && (number & ~known) == 0)
+            bits = number;
+        else if (status == STATUS_OK)
+            status = members;
     }
     *out = (struct value){.kind = VALUE_SET, .u = bits};
     return status;
@@ -501,6 +506,14 @@ enum status value_convert(const struct value *value, const struct column_type *t
     }
 }
 
+bool column_takes_names(const struct column_type *to, const struct column_type *from) {
+    if (from->member_count == 0 || column_kind_is_numeric(to->kind)) return false;
+    if (from->kind != to->kind || from->member_count != to->member_count) return true;
+    for (uint32_t i = 0; i < from->member_count && from->members != to->members; i++)
+        if (!slice_equal(from->members[i], to->members[i])) return true;
+    return false;
+}
+
 /* --- is it one already? --- */
 
 static bool integer_fits(const struct value *value, const struct column_type *type) {
@@ -595,7 +608,7 @@ bool value_fits(const struct value *value, const struct column_type *type) {
         return value->i >= 0 && value->i <= TIMESTAMP_US_MAX &&
                temporal_round_time(value->i % US_PER_SECOND, type->scale,
                                    TEMPORAL_TRUNCATE_FRACTION) == value->i % US_PER_SECOND;
-    case COLUMN_YEAR: return value->u == 0 || (value->u >= 1901 && value->u <= 2155);
+    case COLUMN_YEAR: return value->u == 0 || (value->u >= YEAR_MIN && value->u <= YEAR_MAX);
     case COLUMN_BIT: return value->u <= UINT64_MAX >> (64 - type->length);
     case COLUMN_ENUM: return value->u <= type->member_count;
     case COLUMN_SET: return value->u <= UINT64_MAX >> (64 - type->member_count);

@@ -28,6 +28,16 @@ struct convert_options {
 MUST_USE enum status value_convert(const struct value *value, const struct column_type *type,
                                    const struct convert_options *options, struct arena *arena,
                                    struct value *out);
+/* Does a column of type `to` take the names of an ENUM or SET of type `from` (value_named), which
+ * value_convert cannot know? Numbers take the place, and so does a column with the same members. */
+bool column_takes_names(const struct column_type *to, const struct column_type *from);
+/* What to convert for a column of type `to`, of a value of type `from`. */
+static inline struct value value_for_column(const struct value *value,
+                                            const struct column_type *from,
+                                            const struct column_type *to, struct arena *arena) {
+    return from->member_count > 0 && column_takes_names(to, from) ? value_named(value, from, arena)
+                                                                  : *value;
+}
 /* Is the value already one that the column gives back, so that it may be stored unconverted? Rows
  * and keys CHECK nothing: row_encode asks this and answers INVALID. */
 bool value_fits(const struct value *value, const struct column_type *type);

@@ -167,6 +167,10 @@ struct slice value_text(const struct value *value, uint8_t *memory);
 /* With the column's type: names of ENUM and SET members (SET may need the arena), ZEROFILL. */
 struct slice value_text_typed(const struct value *value, const struct column_type *type,
                               struct arena *arena);
+/* For who does not know its type: an ENUM or a SET as the string of its members; others as they
+ * are. */
+struct value value_named(const struct value *value, const struct column_type *type,
+                         struct arena *arena);
 /* For traces and EXPLAIN: quoted strings, NULL. */
 void value_print(const struct value *value, struct buffer *out);
 

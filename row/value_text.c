@@ -86,6 +86,12 @@ struct slice value_text_typed(const struct value *value, const struct column_typ
     return fill ? zero_filled(text, column_type_display_length(type, 1), arena) : text;
 }
 
+struct value value_named(const struct value *value, const struct column_type *type,
+                         struct arena *arena) {
+    if (value->kind != VALUE_ENUM && value->kind != VALUE_SET) return *value;
+    return value_of_string(value_text_typed(value, type, arena), type->collation);
+}
+
 void value_print(const struct value *value, struct buffer *out) {
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
     struct slice text = value_text(value, memory);

@@ -73,6 +73,7 @@ enum bound_table_kind {
     BOUND_VIEW
 };
 struct merged_view;
+struct scope;
 
 struct bound_cte {
     struct slice name;
@@ -80,6 +81,7 @@ struct bound_cte {
     uint8_t is_recursive;
     uint8_t is_open; /* while it is bound */
     uint32_t reference_count;
+    const struct scope *around; /* while the statement is bound: the block that its WITH is in */
     const struct slice *column_names;
 };
 

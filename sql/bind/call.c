@@ -101,6 +101,16 @@ static enum status bind_concat_order(struct binder *binder, const struct ast_cal
     return STATUS_OK;
 }
 
+/* MySQL finds the different values by sorting them, and people count on that. */
+static void concat_distinct_order(struct binder *binder, struct bound_aggregate *aggregate) {
+    bool is_concat = aggregate->function->kind == AGGREGATE_KIND_GROUP_CONCAT;
+    if (!is_concat || !aggregate->is_distinct || aggregate->order_count > 0) return;
+    aggregate->order_count = aggregate->arg_count;
+    aggregate->order = arena_array(binder->arena, struct bound_order, aggregate->arg_count);
+    for (uint32_t i = 0; i < aggregate->arg_count; i++)
+        aggregate->order[i].expr = aggregate->args[i];
+}
+
 /* What GROUP_CONCAT sorts, or compares for DISTINCT, has its BIT columns as numbers, also in the
  * text. */
 static void concat_bits(struct binder *binder, struct bound_aggregate *aggregate) {
@@ -121,6 +131,7 @@ static enum status bind_aggregate_args(struct binder *binder, const struct ast_e
     binder->scope->aggregate_depth++;
     enum status status = bind_exprs(binder, ast->args, aggregate->arg_count, aggregate->args);
     if (status == STATUS_OK) status = bind_concat_order(binder, ast->call.details, aggregate);
+    if (status == STATUS_OK) concat_distinct_order(binder, aggregate);
     if (status == STATUS_OK) concat_bits(binder, aggregate);
     binder->scope->aggregate_depth--;
     return status;

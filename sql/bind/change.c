@@ -375,6 +375,14 @@ static enum status check_named(struct binder *binder, const struct ast_insert *a
                              bind_text(binder, named->schema), bind_text(binder, named->name));
 }
 
+/* VALUES ((SELECT MAX(a) FROM t x)) may read its table, as in MySQL: it runs before all rows. */
+static bool reads_under_alias(const struct bound_insert *insert) {
+    bool is_plain = insert->on_duplicate_count == 0 && insert->named == insert->table;
+    const struct bound_table *reader =
+        bind_find_reader(insert->table, insert->subqueries, insert->subquery_count);
+    return is_plain && reader != NULL && reader->kind == BOUND_BASE && !reader->has_own_name;
+}
+
 static enum status bind_insert_parts(struct binder *binder, const struct ast_insert *ast,
                                      struct bound_insert *insert) {
     struct scope *scope = binder->scope;
@@ -393,6 +401,7 @@ static enum status bind_insert_parts(struct binder *binder, const struct ast_ins
         status = bind_view_check(binder, insert->named, &insert->view_check, &insert->subqueries,
                                  &insert->subquery_count);
     if (status != STATUS_OK) return status;
+    if (reads_under_alias(insert)) return STATUS_OK;
     return bind_check_target(binder, insert->named, insert->table, insert->subqueries,
                              insert->subquery_count);
 }

@@ -10,7 +10,10 @@
  *   (BIND-GROUP-2) WHERE or an inner join's ON says that it equals a dependent column, or something
  *       that the block does not read;
  *   (BIND-GROUP-3) all columns of a primary or a NOT NULL unique key of its table depend on the
- *       keys.
+ *       keys;
+ *   (BIND-GROUP-4) it is a column of a view, a derived table or a CTE, and inside of that the same
+ *       rules lead to it from the table's dependent columns, or to all keys of its GROUP BY.
+ * MySQL 8.4's manual: Detection of Functional Dependence.
  */
 #include "sql/bind/private.h"
 #include "sql/expr/aggregate.h"
@@ -40,7 +43,13 @@ struct bound_aggregate *bind_add_aggregate(struct binder *binder, struct scope *
 
 /* ---- dependent columns ---- */
 
+#define LOOKS_INSIDE_MAX 256 /* BIND-GROUP-4, for one block: CTEs that double have no end */
+
 struct dependence {
+    struct arena *arena;
+    uint32_t words;       /* of `slots` */
+    uint32_t *looks_left; /* of all that belong together */
+    uint8_t is_inside;    /* of a table: slots are its groups', aggregates' and windows' */
     const struct bound_select *select;
     uint64_t *slots;  /* bits: known to depend on the keys */
     uint64_t *tables; /* bits by place in select->tables: all columns do */
@@ -71,6 +80,8 @@ static bool depends(const struct dependence *dependence, const struct expr *expr
         return place < 0 || has_bit(dependence->tables, (uint32_t)place) ||
                has_bit(dependence->slots, expr->slot);
     }
+    if (expr->kind == EXPR_SLOT && dependence->is_inside)
+        return has_bit(dependence->slots, expr->slot);
     bool is_opaque = (expr->flags & (EXPR_NOT_DETERMINISTIC | EXPR_HAS_SUBQUERY)) != 0;
     for (uint32_t i = 0; i < expr->arg_count && !is_opaque; i++) {
         is_opaque = !depends(dependence, expr->args[i]);
@@ -136,23 +147,94 @@ static void apply_keys(struct dependence *dependence) {
     }
 }
 
+/* Nothing is known yet. */
+static struct dependence dependence_of(const struct dependence *like,
+                                       const struct bound_select *select) {
+    struct dependence dependence = *like;
+    dependence.select = select;
+    dependence.slots = arena_array(like->arena, uint64_t, like->words);
+    dependence.tables = arena_array(like->arena, uint64_t, select->table_count / 64 + 1);
+    return dependence;
+}
+
+static bool is_one_group(const struct dependence *dependence) {
+    const struct bound_select *select = dependence->select;
+    for (uint32_t i = 0; i < select->group_count; i++) {
+        if (!has_bit(dependence->slots, select->group_slots[i]) &&
+            !depends(dependence, select->group[i]))
+            return false;
+    }
+    return select->is_grouped;
+}
+
+static void dependence_grow(struct dependence *dependence);
+
+/* BIND-GROUP-4. A row that an outer join adds has NULL for a constant, too. */
+static void apply_block(struct dependence *outer, const struct bound_table *table,
+                        const struct bound_select *select) {
+    struct dependence inside = dependence_of(outer, select);
+    bool has_known = false;
+    inside.is_inside = 1;
+    for (uint32_t i = 0; i < table->column_count; i++) {
+        const struct expr *item = select->items[i].expr;
+        if (table->columns[i] == NULL || !has_bit(outer->slots, table->columns[i]->slot)) continue;
+        has_known = true;
+        if (item->kind == EXPR_COLUMN || item->kind == EXPR_SLOT)
+            set_bit(&inside, inside.slots, item->slot);
+    }
+    if (table->is_nullable && !has_known) return;
+    dependence_grow(&inside);
+    bool is_one_row = is_one_group(&inside);
+    for (uint32_t i = 0; i < table->column_count; i++) {
+        if (table->columns[i] != NULL && (is_one_row || depends(&inside, select->items[i].expr)))
+            set_bit(outer, outer->slots, table->columns[i]->slot);
+    }
+}
+
+/* Of a lateral one nothing: the tables beside it would count as constants. */
+static void apply_blocks(struct dependence *dependence) {
+    for (uint32_t i = 0; i<dependence->select->table_count && * dependence->looks_left> 0; i++) {
+        const struct bound_table *table = dependence->select->tables[i];
+        const struct bound_query *query =
+            table->kind == BOUND_CTE ? table->cte->query : table->query;
+        if (query == NULL || query->arm_count != 1 || table->is_lateral) continue;
+        const struct bound_select *select = query->arms[0].select;
+        if (select == NULL || select->has_rollup) continue;
+        --*dependence->looks_left;
+        apply_block(dependence, table, select);
+    }
+}
+
+static void dependence_grow(struct dependence *dependence) {
+    const struct bound_select *select = dependence->select;
+    do {
+        dependence->has_grown = false;
+        apply_equalities(dependence, select->where, select->where_count, NULL);
+        apply_joins(dependence, select->from);
+        apply_keys(dependence);
+        if (!dependence->has_grown) apply_blocks(dependence);
+    } while (dependence->has_grown);
+}
+
 static bool is_dependent(struct binder *binder, const struct bound_select *select,
                          const struct expr *column) {
-    uint32_t words = binder->statement->slot_count / 64 + 1;
-    struct dependence dependence = {.select = select, .has_grown = true};
-    dependence.slots = arena_array(binder->arena, uint64_t, words);
-    dependence.tables = arena_array(binder->arena, uint64_t, select->table_count / 64 + 1);
-    for (uint32_t i = 0; i < select->group_count; i++) { /* BIND-GROUP-1 */
-        const struct expr *key = select->group[i];
-        if (key->kind == EXPR_COLUMN) set_bit(&dependence, dependence.slots, key->slot);
+    struct dependence *dependence = binder->scope->dependence;
+    if (dependence == NULL || dependence->select != select ||
+        column->slot / 64 >= dependence->words) {
+        uint32_t looks_left = LOOKS_INSIDE_MAX;
+        const struct dependence like = {.arena = binder->arena,
+                                        .words = binder->statement->slot_count / 64 + 1,
+                                        .looks_left = &looks_left};
+        dependence = binder->scope->dependence = arena_new(binder->arena, struct dependence);
+        *dependence = dependence_of(&like, select);
+        for (uint32_t i = 0; i < select->group_count; i++) { /* BIND-GROUP-1 */
+            const struct expr *key = select->group[i];
+            if (key->kind == EXPR_COLUMN) set_bit(dependence, dependence->slots, key->slot);
+        }
+        dependence_grow(dependence);
+        dependence->looks_left = NULL;
     }
-    while (dependence.has_grown) {
-        dependence.has_grown = false;
-        apply_equalities(&dependence, select->where, select->where_count, NULL);
-        apply_joins(&dependence, select->from);
-        apply_keys(&dependence);
-    }
-    return depends(&dependence, column);
+    return depends(dependence, column);
 }
 
 /* ---- lifting ---- */
@@ -305,7 +387,8 @@ static enum status lift_grouping(const struct lift_context *context, struct expr
     args[0]->type = column_type_bigint(0);
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         uint32_t key = 0;
-        while (key < select->group_count && !expr_equal(select->group[key], expr->args[i])) key++;
+        while (key < select->group_count && !expr_is_alike(select->group[key], expr->args[i]))
+            key++;
         if (key == select->group_count)
             return diagnostics_error(binder->diagnostics, ER_FIELD_IN_GROUPING_NOT_GROUP_BY, i);
         args[i + 1] = bind_constant_int(binder, key);
@@ -323,7 +406,8 @@ static enum status lift(const struct lift_context *context, struct expr **expr_i
     struct expr *expr = *expr_in_out;
     const struct bound_select *select = context->select;
     for (uint32_t i = 0; i < select->group_count; i++) {
-        bool is_key = select->group[i]->kind != EXPR_COLUMN && expr_equal(select->group[i], expr);
+        bool is_key =
+            select->group[i]->kind != EXPR_COLUMN && expr_is_alike(select->group[i], expr);
         if (!is_key) continue;
         *expr_in_out = bind_key_slot(context->binder, select, i);
         return STATUS_OK;

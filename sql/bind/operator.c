@@ -391,7 +391,7 @@ static enum arithmetic_op arithmetic_of(const struct binder *binder, enum ast_ex
 static struct expr *operand_of(struct binder *binder, struct expr *arg) {
     if (!coerce_is_text(arg)) return arg;
     struct column_type number = coerce_number_type(arg);
-    return coerce_cast_telling(binder->arena, arg, &number, 0);
+    return coerce_cast_telling(binder->arena, arg, &number);
 }
 
 /* As long as the longest operand; of a shift and of ~ as the first. */
@@ -418,6 +418,7 @@ struct expr *bind_arithmetic_of(struct binder *binder, enum arithmetic_op op, st
     bool has_more = op == ARITHMETIC_DIV;
     uint32_t places = has_more ? bind_quotient_places(binder) : 0;
     for (uint32_t i = 0; i < count; i++) {
+        if (!is_bit_op(op)) expr->args[i] = coerce_member_number(binder->arena, expr->args[i]);
         expr->args[i] = expr_all_places(binder->arena, operand_of(binder, expr->args[i]));
         has_more |= expr->args[i]->places == PLACES_ALL;
         struct column_type type = coerce_number_type(expr->args[i]);
@@ -465,7 +466,8 @@ static enum status bind_negate(struct binder *binder, const struct ast_expr *ast
         return STATUS_OK;
     }
     expr->args[0] = expr_all_places(binder->arena, operand_of(binder, expr->args[0]));
-    if (!is_bits) expr->args[0] = negatable(binder, expr->args[0]);
+    if (!is_bits)
+        expr->args[0] = negatable(binder, coerce_member_number(binder->arena, expr->args[0]));
     expr->type = is_bits ? column_type_bigint(COLUMN_UNSIGNED) : coerce_number_type(expr->args[0]);
     if (is_real(&expr->type)) expr->type = column_type_real(expr->type.scale);
     if (!is_bits) expr->type.flags &= (uint8_t)~COLUMN_UNSIGNED;

@@ -59,9 +59,10 @@ struct scope {
     uint8_t is_grouping_known;             /* the block's items are bound: names may mean them */
     const struct ast_windows *window_asts; /* WINDOW w AS (..), and the same bound: */
     struct bound_window **named_windows;
-    const char *window_name;     /* whose specification is being bound; or NULL */
-    uint32_t window_depth;       /* inside the args of a window function */
-    struct bound_insert *insert; /* VALUES(c), row alias */
+    struct dependence *dependence; /* on its group keys, once it was asked for (bind/group.c) */
+    const char *window_name;       /* whose specification is being bound; or NULL */
+    uint32_t window_depth;         /* inside the args of a window function */
+    struct bound_insert *insert;   /* VALUES(c), row alias */
     const struct ast_insert *insert_ast;
     struct bound_table *hidden_target; /* INSERT's table: its columns mean the new row's */
     enum scope_views views; /* of a statement that changes rows, or of a view in one: merged */
@@ -300,6 +301,9 @@ MUST_USE enum status bind_json_table(struct binder *binder, const struct ast_tab
 /* ---- bind/query.c, bind/select.c, bind/group.c, bind/subquery.c ---- */
 
 /* Where a query stands. */
+/* A query reads of the blocks around it what an arm in parentheses does. */
+void bind_inherit_outer(struct binder *binder, struct bound_query *query,
+                        const struct bound_query *arm);
 struct query_context {
     struct bound_subquery *owner; /* whose query it is, or NULL */
     struct scope *outer;          /* whose names it sees, or NULL */

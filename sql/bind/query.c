@@ -38,6 +38,7 @@ enum status bind_with(struct binder *binder, const struct ast_with *with, struct
         }
         cte->name = bind_copy(binder, with->items[i].name);
         cte->is_open = 1;
+        cte->around = binder->scope;
         scope->ctes[i] = cte;
         if (with->is_recursive) scope->count = i + 1; /* it may read itself */
         enum status status = bind_cte(binder, &with->items[i], outer, cte);
@@ -121,10 +122,7 @@ static enum status bind_arm(struct binder *binder, const struct arms *arms,
         status = bind_arm_select(binder, arms, select_of_table(binder, body->table), arm);
         break;
     case AST_BODY_VALUES: status = bind_rows(binder, body->rows, arms, arm, &width); break;
-    case AST_BODY_QUERY:
-        status = bind_query(binder, body->query, &inner, &arm->query);
-        if (status == STATUS_OK && arm->query->is_correlated) arms->query->is_correlated = 1;
-        break;
+    case AST_BODY_QUERY: status = bind_query(binder, body->query, &inner, &arm->query); break;
     case AST_BODY_SET: {
         struct ast_query *query = arena_new(binder->arena, struct ast_query);
         query->body = (struct ast_body *)body;
@@ -133,6 +131,7 @@ static enum status bind_arm(struct binder *binder, const struct arms *arms,
     }
     }
     if (status != STATUS_OK) return status;
+    if (arm->query != NULL) bind_inherit_outer(binder, arms->query, arm->query);
     uint32_t columns = arm_columns(arm, width);
     if (arms->query->column_count == 0) arms->query->column_count = columns;
     if (columns == arms->query->column_count) return STATUS_OK;

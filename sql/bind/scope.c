@@ -153,6 +153,13 @@ void bind_note_outer(struct binder *binder, const struct scope *found, uint32_t 
     }
 }
 
+void bind_inherit_outer(struct binder *binder, struct bound_query *query,
+                        const struct bound_query *arm) {
+    query->is_correlated |= arm->is_correlated;
+    for (uint32_t i = 0; i < arm->outer_slot_count; i++)
+        list_slot(binder, &query->outer_slots, &query->outer_slot_count, arm->outer_slots[i]);
+}
+
 /* Of a view's column, all that it is made of. */
 static void note_read(struct binder *binder, const struct scope *found, const struct expr *expr) {
     bool has_slot = expr->kind == EXPR_COLUMN || expr->kind == EXPR_SLOT;

@@ -420,11 +420,13 @@ static int32_t moment_of_item(struct binder *binder, struct bound_select *select
     return add_hidden_item(binder, select, moment);
 }
 
-/* Item numbers for the order; -1: a constant, which orders nothing. */
+/* Item numbers for the order; -1: it orders nothing. That is a constant; and in a query of one
+ * group whatever need not be computed for something else's sake. */
 static enum status bind_order_items(struct binder *binder, const struct ast_orders *ast,
                                     struct bound_select *select, int32_t *items) {
     binder->scope->clause = CLAUSE_ORDER;
     binder->scope->allows_aggregates = 1;
+    bool is_one_group = select->group_count == 0 && select->aggregate_count > 0;
     for (uint32_t i = 0; i < ast->count; i++) {
         const struct ast_expr *by = ast->items[i].expr;
         enum status status = order_item(binder, by, select, &items[i]);
@@ -434,7 +436,8 @@ static enum status bind_order_items(struct binder *binder, const struct ast_orde
         status = bind_expr(binder, by, &expr);
         if (status == STATUS_OK) status = bind_scalar(binder, expr);
         if (status != STATUS_OK) return status;
-        if (expr->kind == EXPR_CONSTANT) continue;
+        bool is_computed = (expr->flags & EXPR_HAS_SUBQUERY) != 0 || select->window_call_count > 0;
+        if (expr->kind == EXPR_CONSTANT || (is_one_group && !is_computed)) continue;
         bool is_plain =
             !select->is_distinct && select->group_count == 0 && select->aggregate_count == 0;
         if (is_plain) expr = bind_indexed(binder, expr);

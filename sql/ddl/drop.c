@@ -9,6 +9,7 @@
 #include "sql/catalog/routine.h"
 #include "sql/common/reference.h"
 #include "sql/ddl/ddl.h"
+#include "sql/query/query.h"
 
 #define ATTEMPTS_MAX 100
 
@@ -79,7 +80,11 @@ enum status ddl_drop_table_run(struct session *session, const struct ast_stateme
         const struct ast_name *name = &drop->names.items[i];
         enum status status = catalog_database(session, name->schema, &database);
         if (status != STATUS_OK) return status;
-        if (temporary_find(session, database, name->object) != NULL) continue;
+        const struct table *own = temporary_find(session, database, name->object);
+        if (own != NULL && query_is_at(session, own))
+            return diagnostics_error(session->frame->diagnostics, ER_CANT_REOPEN_TABLE,
+                                     arena_text(session->frame->arena, name->object));
+        if (own != NULL) continue;
         if (!drop->is_temporary) status = ddl_name(session, name, PRIVILEGE(DROP), &database);
         if (status != STATUS_OK) return status;
         if (drop->is_temporary || schema_table(session->schema, database, name->object) == NULL)

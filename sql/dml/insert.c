@@ -250,6 +250,16 @@ static enum status fill_given(struct insertion *insertion, uint32_t place,
     return status;
 }
 
+/* The same of what an expression of that type gave. */
+static enum status fill_typed(struct insertion *insertion, uint32_t place,
+                              const struct value *value, const struct column_type *type) {
+    const struct column_definition *column =
+        &insertion->table->definition->columns[insertion->plan->columns[place]];
+    const struct value given =
+        value_for_column(value, type, &column->type, insertion->execution->eval->arena);
+    return fill_given(insertion, place, &given);
+}
+
 static enum status fire(struct insertion *insertion, enum ast_trigger_time time) {
     const struct trigger_row row = {.table = insertion->table,
                                     .time = time,
@@ -469,7 +479,7 @@ static enum status insert_listed_row(struct insertion *insertion, struct expr **
         } else {
             struct value given;
             status = expr_eval(row[i], execution->eval, &given);
-            if (status == STATUS_OK) status = fill_given(insertion, i, &given);
+            if (status == STATUS_OK) status = fill_typed(insertion, i, &given, &row[i]->type);
         }
         if (status != STATUS_OK) return status;
     }
@@ -538,31 +548,14 @@ static enum status insert_listed(struct insertion *insertion) {
     return STATUS_OK;
 }
 
-/* ENUM and SET are numbers in the slots; a column that is not the same one takes their text. */
-static struct value selected_value(struct insertion *insertion, const struct bound_item *item,
-                                   const struct column_type *to) {
-    const struct value *given = &insertion->execution->slots[item->slot];
-    const struct column_type *from = &item->type;
-    bool is_member = from->kind == COLUMN_ENUM || from->kind == COLUMN_SET;
-    if (!is_member || value_is_null(given) || column_kind_is_numeric(to->kind)) return *given;
-    bool is_same = from->kind == to->kind && from->member_count == to->member_count;
-    for (uint32_t i = 0; is_same && i < from->member_count; i++)
-        is_same = slice_equal(from->members[i], to->members[i]);
-    if (is_same) return *given;
-    struct slice text = value_text_typed(given, from, insertion->execution->eval->arena);
-    return value_of_string(text, from->collation);
-}
-
 static enum status insert_selected_row(struct insertion *insertion,
                                        const struct plan_query *query) {
     struct execution *execution = insertion->execution;
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     diagnostics->row_number = diagnostics->row_base + (uint32_t)insertion->row_at + 1;
     for (uint32_t i = 0; i < insertion->plan->column_count; i++) {
-        const struct column_definition *column =
-            &insertion->table->definition->columns[insertion->plan->columns[i]];
-        struct value given = selected_value(insertion, &query->items[i], &column->type);
-        enum status status = fill_given(insertion, i, &given);
+        const struct bound_item *item = &query->items[i];
+        enum status status = fill_typed(insertion, i, &execution->slots[item->slot], &item->type);
         if (status != STATUS_OK) return status;
     }
     return finish_row(insertion);

@@ -64,10 +64,8 @@ static enum status assign(struct execution *execution, struct dml_update *update
     if (assignment->value->kind == EXPR_DEFAULT) {
         status = dml_default(execution, column, NULL, own);
     } else {
-        struct value value;
-        status = expr_eval(assignment->value, execution->eval, &value);
         enum dml_null on_null = dml_has_triggers(execution) ? DML_NULL_LATER : update->on_null;
-        if (status == STATUS_OK) status = dml_convert(execution, column, on_null, &value, own);
+        status = dml_compute(execution, column, on_null, assignment->value, own);
     }
     /* Later assignments see this one, as in MySQL. */
     const struct bound_column *bound = assignment->column < update->table->column_count

@@ -25,6 +25,10 @@ enum dml_null dml_null_of(const struct execution *execution, uint64_t row_count)
 MUST_USE enum status dml_convert(struct execution *execution,
                                  const struct column_definition *column, enum dml_null on_null,
                                  const struct value *given, struct value *out);
+/* The same of what the expression gives. */
+MUST_USE enum status dml_compute(struct execution *execution,
+                                 const struct column_definition *column, enum dml_null on_null,
+                                 const struct expr *expr, struct value *out);
 /* DEFAULT of a column that got no value. `expression`: its bound default expression or NULL. */
 MUST_USE enum status dml_default(struct execution *execution,
                                  const struct column_definition *column,

@@ -285,6 +285,15 @@ enum status dml_convert(struct execution *execution, const struct column_definit
     return STATUS_OK;
 }
 
+enum status dml_compute(struct execution *execution, const struct column_definition *column,
+                        enum dml_null on_null, const struct expr *expr, struct value *out) {
+    struct value value;
+    enum status status = expr_eval(expr, execution->eval, &value);
+    if (status != STATUS_OK) return status;
+    value = value_for_column(&value, &expr->type, &column->type, execution->eval->arena);
+    return dml_convert(execution, column, on_null, &value, out);
+}
+
 enum status dml_assign(struct eval_context *eval, const struct column_definition *variable,
                        const struct value *given, struct value *out) {
     struct execution execution = {.eval = eval, .arena = eval->arena};
@@ -336,10 +345,7 @@ enum status dml_default(struct execution *execution, const struct column_definit
     case DEFAULT_EXPRESSION: break;
     }
     CHECK(expression != NULL);
-    struct value value;
-    enum status status = expr_eval(expression, execution->eval, &value);
-    if (status != STATUS_OK) return status;
-    return dml_convert(execution, column, DML_NULL_ERROR, &value, out);
+    return dml_compute(execution, column, DML_NULL_ERROR, expression, out);
 }
 
 /* ---- generated columns ---- */
@@ -357,11 +363,8 @@ enum status dml_generate(struct execution *execution, const struct table_definit
     if (is_read) memcpy(row, values, visible_count * sizeof *row);
     for (uint32_t i = 0; i < count; i++) {
         uint32_t column = columns[i].column;
-        struct value value;
-        enum status status = expr_eval(columns[i].value, execution->eval, &value);
-        if (status == STATUS_OK)
-            status = dml_convert(execution, &definition->columns[column], on_null, &value,
-                                 &values[column]);
+        enum status status = dml_compute(execution, &definition->columns[column], on_null,
+                                         columns[i].value, &values[column]);
         if (status != STATUS_OK) return status;
         if (is_read && column < visible_count) row[column] = values[column];
     }

@@ -7,15 +7,20 @@
  *   mode       rubbish behind a number or date    no number at all       no date or time at all
  *   QUIET      the part that stands                0                      NULL
  *   WARNING    the same, warning 1292              0, warning 1292        NULL, warning 1292
- *   COMPARED   error 1525                          -                      error 1525
+ *   COMPARED   as WARNING                          -                      CAST-2, warning 1292
+ *   CHECKED    as WARNING                          -                      error 1525
  *   EXPLICIT   as WARNING                          as WARNING             as WARNING
  *
+ *   An empty text is 0 to arithmetic and comparisons, without a word.
  *   Where tables are written in strict mode these warnings are errors. Whoever computes a value
  *   goes on all the same: nothing is written once the diagnostics have an error (exec_refuses).
  *
  *   (CAST-1) CAST(.. AS UNSIGNED) of a negative integer is its complement, as in C; CAST(.. AS
  *       SIGNED) the other way round. A text gives the digits that it begins with: '1.9' and '1e3'
  *       are 1, rubbish behind.
+ *   (CAST-2) Beside a date, a text that is none is the zero date. A number that is none is compared
+ *       with the date's digits: it becomes the last moment whose digits are less, so that the other
+ *       side stays what an index has.
  *   - A comparison takes any date that a column may hold, zero parts included, whatever sql_mode
  *     says.
  */
@@ -247,7 +252,7 @@ static const char *type_word(const struct expr *expr) {
 static enum status tell_no_date(const struct expr *expr, struct eval_context *context,
                                 struct slice text) {
     const char *shown = expr_text_shown(context->arena, text);
-    if (mode_of(expr) == CAST_COMPARED) {
+    if (mode_of(expr) == CAST_CHECKED) {
         const char *word = expr->ordinal == COLUMN_DATE ? "DATE" : "DATETIME";
         return diagnostics_error(context->diagnostics, ER_WRONG_VALUE, word, shown);
     }
@@ -260,6 +265,25 @@ static enum status tell_no_date(const struct expr *expr, struct eval_context *co
     return STATUS_OK;
 }
 
+/* CAST-2 */
+static struct value place_among_dates(const struct expr *expr, const struct value *value) {
+    int64_t digits = 0, packed = 0;
+    if (expr->type.kind == COLUMN_TIME) return value_of_temporal(VALUE_TIME, 0, FSP_MAX);
+    if (value_is_number(value)) {
+        enum status status = value_to_int(value, &digits);
+        (void)status; /* clamped */
+        bool is_day = expr->ordinal == COLUMN_DATE && digits > 0 && digits < INT64_MAX / 1000000;
+        packed = temporal_below_digits(is_day ? digits * 1000000 : digits);
+    }
+    return value_of_temporal(VALUE_DATETIME, packed, FSP_MAX);
+}
+
+/* Beside a date, NOW() - 3600 is a number like any other. */
+static bool is_computed_number(const struct expr *expr, const struct value *value) {
+    bool is_written = expr->args[0]->kind == EXPR_CONSTANT || expr->args[0]->kind == EXPR_PARAMETER;
+    return mode_of(expr) == CAST_COMPARED && value_is_number(value) && !is_written;
+}
+
 static enum status tell_converted(const struct expr *expr, struct eval_context *context,
                                   const struct value *value, enum status status,
                                   struct value *out) {
@@ -267,11 +291,14 @@ static enum status tell_converted(const struct expr *expr, struct eval_context *
     if (status == STATUS_OK) return STATUS_OK;
     bool is_lost = is_temporal && (status == STATUS_INVALID || (status == STATUS_OUT_OF_RANGE &&
                                                                 expr->type.kind != COLUMN_TIME));
-    if (is_lost || mode_of(expr) == CAST_COMPARED) {
-        *out = value_null();
+    if (is_lost) {
+        *out = mode_of(expr) == CAST_COMPARED ? place_among_dates(expr, value) : value_null();
+        if (is_computed_number(expr, value)) return STATUS_OK;
         return tell_no_date(expr, context, text_of(expr, context, value));
     }
-    if (mode_of(expr) == CAST_QUIET) return STATUS_OK;
+    bool is_empty = value->kind == VALUE_STRING && value->size == 0;
+    if (mode_of(expr) == CAST_QUIET || (is_empty && mode_of(expr) == CAST_WARNING))
+        return STATUS_OK;
     if (status == STATUS_OUT_OF_RANGE && !is_temporal) {
         diagnostics_warn(context->diagnostics, CONDITION_WARNING, ER_WARN_DATA_OUT_OF_RANGE, "CAST",
                          1L);

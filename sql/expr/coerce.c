@@ -70,21 +70,25 @@ static struct expr *choice_of_numbers(struct arena *arena, struct expr *arg,
     for (uint32_t i = 0; i < arg->arg_count; i++) {
         struct expr *value = arg->args[i];
         if (is_value_of(arg, i) && is_member_text(value)) value = value->args[0];
-        choice->args[i] = is_value_of(arg, i) ? coerce_cast_telling(arena, value, type, 0) : value;
+        choice->args[i] = is_value_of(arg, i) ? coerce_cast_telling(arena, value, type) : value;
     }
     return choice;
 }
 
 struct expr *coerce_cast_telling(struct arena *arena, struct expr *arg,
-                                 const struct column_type *type, uint32_t kind_beside) {
+                                 const struct column_type *type) {
     arg = choice_of_numbers(arena, arg, type);
     if (needs_no_cast(arg, type)) return arg;
-    struct expr *cast = cast_of(arena, arg, type, kind_beside != 0 ? CAST_COMPARED : CAST_WARNING);
-    cast->ordinal = kind_beside;
+    struct expr *cast = cast_of(arena, arg, type, CAST_WARNING);
     bool may_tell = coerce_is_text(arg) || column_kind_is_temporal(type->kind);
     if (may_tell) cast->flags |= EXPR_WARNS;
     if (column_kind_is_temporal(type->kind)) cast->flags |= EXPR_NULLABLE;
     return expr_fold(arena, cast);
+}
+
+struct expr *coerce_member_number(struct arena *arena, struct expr *arg) {
+    const struct column_type real = column_type_double();
+    return arg->type.member_count > 0 ? coerce_cast(arena, arg, &real) : arg;
 }
 
 struct expr *coerce_text(struct arena *arena, struct expr *arg, uint16_t collation) {
@@ -130,9 +134,9 @@ uint32_t coerce_text_length(const struct expr *arg) {
     const struct column_type *type = &arg->type;
     bool is_counted = type->kind >= COLUMN_CHAR && type->kind <= COLUMN_VARBINARY;
     if (is_counted) return type->length;
-    if (column_kind_is_blob(type->kind)) {
-        uint32_t bytes = column_type_bytes_max(type);
-        return bytes / collation_charset(type->collation)->bytes_per_char_max;
+    if (column_kind_is_blob(type->kind)) { /* a character may be a byte */
+        uint32_t most = UINT32_MAX / collation_charset(type->collation)->bytes_per_char_max;
+        return MIN(column_type_bytes_max(type), most);
     }
     switch (type->kind) {
     case COLUMN_NULL: return 0;
@@ -250,15 +254,20 @@ static void all_to_numbers(struct function_call *call, struct expr **args, uint3
         struct column_type type = coerce_number_type(args[i]);
         bool is_text = is_exact && family == FAMILY_TEXT && type.kind == COLUMN_DOUBLE;
         if (is_text) type = column_type_decimal(DECIMAL_PRECISION_MAX, DECIMAL_SCALE_MAX);
-        args[i] = coerce_cast_telling(call->arena, args[i], &type, 0);
+        args[i] = coerce_cast_telling(call->arena, args[i], &type);
     }
+}
+
+/* They refuse what is no date; IN a list, BETWEEN and their kin take the zero date for it. */
+static bool is_operator(const struct expr *expr) {
+    return expr->kind == EXPR_COMPARE || (expr->kind == EXPR_IN && expr->arg_count == 2);
 }
 
 static void all_to_temporal(struct function_call *call, struct expr **args, uint32_t count,
                             uint8_t kind) {
     struct column_type type = {.kind = kind, .scale = FSP_MAX, .collation = COLLATION_BINARY};
-    bool is_checked =
-        others_are_constant(args, count, kind == COLUMN_TIME ? FAMILY_TIME : FAMILY_DATE);
+    bool is_checked = is_operator(call->expr) && kind != COLUMN_TIME &&
+                      others_are_constant(args, count, FAMILY_DATE);
     uint32_t kind_beside = COLUMN_DATE;
     for (uint32_t i = 0; i < count; i++) {
         if (args[i]->type.kind == COLUMN_DATETIME || args[i]->type.kind == COLUMN_TIMESTAMP) {
@@ -269,8 +278,11 @@ static void all_to_temporal(struct function_call *call, struct expr **args, uint
         enum family family = family_of(args[i]);
         bool is_it = family == (kind == COLUMN_TIME ? FAMILY_TIME : FAMILY_DATE);
         if (is_it || family == FAMILY_NULL) continue;
-        bool is_text = family == FAMILY_TEXT && is_checked && kind != COLUMN_TIME;
-        args[i] = coerce_cast_telling(call->arena, args[i], &type, is_text ? kind_beside : 0);
+        enum cast_mode mode = family == FAMILY_TEXT && is_checked ? CAST_CHECKED : CAST_COMPARED;
+        struct expr *cast = cast_of(call->arena, args[i], &type, mode);
+        cast->ordinal = kind_beside;
+        cast->flags |= EXPR_WARNS | EXPR_NULLABLE;
+        args[i] = expr_fold(call->arena, cast);
     }
 }
 
@@ -307,11 +319,7 @@ static enum status all_to_texts(struct function_call *call, uint32_t from, uint3
     return coerce_texts_to_compare(call, from, count);
 }
 
-/* Only operators compare JSON; IN a list, BETWEEN, GREATEST and their kin take its text. */
-static bool compares_json(const struct expr *expr) {
-    return expr->kind == EXPR_COMPARE || (expr->kind == EXPR_IN && expr->arg_count == 2);
-}
-
+/* Only operators and IN compare JSON; BETWEEN, GREATEST and their kin take its text. */
 static void json_to_texts(struct function_call *call, struct expr **args, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) {
         if (args[i]->type.kind != COLUMN_JSON) continue;
@@ -384,7 +392,7 @@ static struct expr *year_or_number(struct arena *arena, struct expr *constant) {
     either->type = coerce_number_type(constant);
     either->coercibility = COERCE_NUMERIC;
     either->args[0] = coerce_cast(arena, stored, &either->type);
-    either->args[1] = coerce_cast_telling(arena, constant, &either->type, 0);
+    either->args[1] = coerce_cast_telling(arena, constant, &either->type);
     expr_inherit(either);
     return expr_fold(arena, either);
 }
@@ -409,7 +417,7 @@ enum status coerce_comparison(struct function_call *call, uint32_t from, uint32_
         return diagnostics_error(call->diagnostics, ER_OPERAND_COLUMNS, 1);
     }
     bool has_json = (set & FAMILY_BIT(FAMILY_JSON)) != 0;
-    if (has_json && compares_json(call->expr)) {
+    if (has_json && (is_operator(call->expr) || call->expr->kind == EXPR_IN)) {
         all_to_json(call, args, count);
         return STATUS_OK;
     }
@@ -444,6 +452,12 @@ struct type_mix {
     uint32_t count; /* that are not NULL */
 };
 
+/* As MySQL has it: IFNULL(f, 0) is a FLOAT, and a literal is a BIGINT. */
+static bool fits_float(const struct column_type *type) {
+    return type->kind == COLUMN_FLOAT || type->kind == COLUMN_YEAR ||
+           (column_kind_is_integer(type->kind) && type->kind != COLUMN_INT);
+}
+
 /* The kind of two: numbers widen, like temporal kinds stay or become DATETIME, else text. */
 static uint8_t kind_of_two(const struct column_type *a, const struct column_type *b) {
     if (a->kind == b->kind && a->kind != COLUMN_ENUM && a->kind != COLUMN_SET) return a->kind;
@@ -453,7 +467,7 @@ static uint8_t kind_of_two(const struct column_type *a, const struct column_type
     if (a_number && b_number) {
         bool is_real = a->kind == COLUMN_DOUBLE || b->kind == COLUMN_DOUBLE ||
                        a->kind == COLUMN_FLOAT || b->kind == COLUMN_FLOAT;
-        if (is_real) return COLUMN_DOUBLE;
+        if (is_real) return fits_float(a) && fits_float(b) ? COLUMN_FLOAT : COLUMN_DOUBLE;
         if (a->kind == COLUMN_DECIMAL || b->kind == COLUMN_DECIMAL) return COLUMN_DECIMAL;
         if (!column_kind_is_integer(a->kind) || !column_kind_is_integer(b->kind)) {
             return COLUMN_BIGINT;
@@ -461,7 +475,7 @@ static uint8_t kind_of_two(const struct column_type *a, const struct column_type
         return MAX(a->kind, b->kind);
     }
     bool both_temporal = column_kind_is_temporal(a->kind) && column_kind_is_temporal(b->kind);
-    if (both_temporal) return COLUMN_DATETIME;
+    if (both_temporal && !a_number && !b_number) return COLUMN_DATETIME;
     return COLUMN_VARCHAR;
 }
 

@@ -19,10 +19,11 @@
 /* `arg` as `type`: quietly, without cutting texts; `arg` itself when its values are of that kind
  * already. */
 struct expr *coerce_cast(struct arena *arena, struct expr *arg, const struct column_type *type);
-/* The same, telling of rubbish (CAST_WARNING); as an error where it is a constant beside a column
- * of that kind, which is 0 otherwise (CAST_COMPARED). */
+/* The same, telling of rubbish (CAST_WARNING). */
 struct expr *coerce_cast_telling(struct arena *arena, struct expr *arg,
-                                 const struct column_type *type, uint32_t kind_beside);
+                                 const struct column_type *type);
+/* An ENUM or a SET as arithmetic takes it: its number, a DOUBLE. Others as they are. */
+struct expr *coerce_member_number(struct arena *arena, struct expr *arg);
 /* `arg` as text of the collation's character set, in that collation. */
 struct expr *coerce_text(struct arena *arena, struct expr *arg, uint16_t collation);
 /* The same for a text of another character set beside the others of an operation: a character that

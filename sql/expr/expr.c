@@ -126,6 +126,18 @@ void expr_slots(const struct expr *expr, uint64_t *set) {
     for (uint32_t i = 0; i < expr->arg_count; i++) expr_slots(expr->args[i], set);
 }
 
+/* One that is assigned has an arg. */
+static bool has_variable(const struct expr *expr, uint32_t arg_count_min) {
+    if ((expr->flags & EXPR_NOT_DETERMINISTIC) == 0) return false;
+    bool has = expr->kind == EXPR_VARIABLE && expr->arg_count >= arg_count_min;
+    for (uint32_t i = 0; i < expr->arg_count && !has; i++)
+        has = has_variable(expr->args[i], arg_count_min);
+    return has;
+}
+
+bool expr_has_variable(const struct expr *expr) { return has_variable(expr, 0); }
+bool expr_assigns_variable(const struct expr *expr) { return has_variable(expr, 1); }
+
 static bool leaf_equal(const struct expr *a, const struct expr *b) {
     switch ((enum expr_kind)a->kind) {
     case EXPR_CONSTANT:
@@ -145,16 +157,20 @@ static bool leaf_equal(const struct expr *a, const struct expr *b) {
     }
 }
 
-bool expr_equal(const struct expr *a, const struct expr *b) {
+bool expr_is_alike(const struct expr *a, const struct expr *b) {
     if (a->kind != b->kind || a->arg_count != b->arg_count || a->operation != b->operation)
         return false;
     if (a->type.kind != b->type.kind || a->collation != b->collation) return false;
     if (((a->flags ^ b->flags) & EXPR_IS_NEGATED) != 0) return false;
-    if (((a->flags | b->flags) & EXPR_NOT_DETERMINISTIC) != 0 || !leaf_equal(a, b)) return false;
+    if (!leaf_equal(a, b)) return false;
     for (uint32_t i = 0; i < a->arg_count; i++) {
-        if (!expr_equal(a->args[i], b->args[i])) return false;
+        if (!expr_is_alike(a->args[i], b->args[i])) return false;
     }
     return true;
+}
+
+bool expr_equal(const struct expr *a, const struct expr *b) {
+    return ((a->flags | b->flags) & EXPR_NOT_DETERMINISTIC) == 0 && expr_is_alike(a, b);
 }
 
 static void list_append(struct arena *arena, struct expr ***list, uint32_t *count,

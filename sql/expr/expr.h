@@ -82,12 +82,13 @@ enum expr_places {
 enum cast_mode {
     CAST_QUIET,    /* put in by the binder: never cut, never told */
     CAST_WARNING,  /* put in by the binder: rubbish is warning 1292, no date is NULL */
-    CAST_COMPARED, /* a constant beside a date: rubbish is error 1525 */
+    CAST_COMPARED, /* beside a date or time: what is none gets a place among them (CAST-2) */
+    CAST_CHECKED,  /* a constant text beside a date: what is none is error 1525 */
     CAST_EXPLICIT, /* CAST and CONVERT: cut to length, with warnings */
     CAST_BESIDE,   /* a text beside others of another character set: what that lacks is 1267 */
 };
 /* `ordinal` of an EXPLICIT cast to text: characters (BINARY: bytes) that it is cut to. Of a
- * COMPARED one: the kind of column that the constant stands beside. */
+ * COMPARED or CHECKED one: the kind of date that it stands beside. */
 #define CAST_NO_LENGTH UINT32_MAX
 
 /* MySQL's coercibility: the smaller one's collation wins. */
@@ -171,6 +172,7 @@ struct waiting_call {
 struct routine_call {
     struct slice name;
     const struct value *args;
+    struct expr *const *exprs; /* that gave them */
     uint32_t arg_count;
     struct arena *arena; /* of the result */
 };
@@ -228,6 +230,14 @@ MUST_USE static inline enum status expr_eval(const struct expr *expr, struct eva
                                              struct value *out) {
     return expr->eval(expr, context, out);
 }
+/* For who wants a text: an ENUM or a SET gives its names. */
+MUST_USE static inline enum status
+expr_eval_named(const struct expr *expr, struct eval_context *context, struct value *out) {
+    enum status status = expr_eval(expr, context, out);
+    if (status == STATUS_OK && expr->type.member_count > 0)
+        *out = value_named(out, &expr->type, context->arena);
+    return status;
+}
 /* In the middle of long work: lets others run. Fails when the statement was killed. */
 MUST_USE enum status expr_pause(struct eval_context *context);
 /* The same where nobody can stop: who was killed is told at the next pause. */
@@ -244,7 +254,12 @@ void expr_cut_places(struct expr *expr);
 struct expr *expr_all_places(struct arena *arena, struct expr *expr);
 /* Slots that the expression reads, as bits in `set` (slot_count bits). */
 void expr_slots(const struct expr *expr, uint64_t *set);
-/* Same shape, same leaves: GROUP BY matching, common subexpressions. */
+/* Is there a user variable in it, read or assigned? One that is assigned? */
+bool expr_has_variable(const struct expr *expr);
+bool expr_assigns_variable(const struct expr *expr);
+/* Same shape, same leaves: what GROUP BY names. */
+bool expr_is_alike(const struct expr *a, const struct expr *b);
+/* And they have the same value: common subexpressions. */
 bool expr_equal(const struct expr *a, const struct expr *b);
 /* Splits ANDs: appends the conjuncts. */
 void expr_conjuncts(struct expr *expr, struct arena *arena, struct expr ***list, uint32_t *count);

@@ -35,7 +35,7 @@ enum status function_read(const struct expr *expr, struct eval_context *context,
 enum status function_read_text(const struct expr *arg, struct eval_context *context,
                                struct slice *out, bool *is_null_out) {
     struct value value;
-    enum status status = expr_eval(arg, context, &value);
+    enum status status = expr_eval_named(arg, context, &value);
     if (status != STATUS_OK) return status;
     *is_null_out = value_is_null(&value);
     *out = SLICE_EMPTY;

@@ -13,6 +13,7 @@ static enum status resolve_count(struct function_call *call) { return function_r
 
 static enum status resolve_sum(struct function_call *call) {
     struct expr *expr = call->expr;
+    expr->args[0] = coerce_member_number(call->arena, expr->args[0]);
     struct column_type type = coerce_number_type(expr->args[0]);
     expr->coercibility = COERCE_NUMERIC;
     if (type.kind == COLUMN_DOUBLE || type.kind == COLUMN_FLOAT) {

@@ -170,7 +170,7 @@ bool function_format_moment(const struct expr *expr, struct eval_context *contex
 }
 
 /* The pattern comes into the connection's character set, in which the result is. */
-static enum status resolve_format(struct function_call *call) {
+enum status function_resolve_format(struct function_call *call) {
     struct expr **args = call->expr->args;
     if (coerce_is_bytes(args[1])) args[1] = coerce_text(call->arena, args[1], COLLATION_BINARY);
     args[1] = coerce_text(call->arena, args[1], call->connection_collation);
@@ -572,9 +572,9 @@ static enum status eval_get_format(const struct expr *expr, struct eval_context 
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
 
 static const struct function functions[] = {
-    {"DATE_FORMAT", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_format, eval_date_format, 0},
+    {"DATE_FORMAT", FUNCTION_SCALAR, 2, 2, NULLABLE, function_resolve_format, eval_date_format, 0},
     {"GET_FORMAT", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_get_format, eval_get_format, 0},
     {"STR_TO_DATE", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_str_to_date, eval_str_to_date, 0},
-    {"TIME_FORMAT", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_format, eval_time_format, 0},
+    {"TIME_FORMAT", FUNCTION_SCALAR, 2, 2, NULLABLE, function_resolve_format, eval_time_format, 0},
 };
 const struct function_list function_formats = {functions, ARRAY_COUNT(functions)};

@@ -19,7 +19,7 @@ static enum status eval_valid(const struct expr *expr, struct eval_context *cont
                               struct value *out) {
     struct value value;
     *out = value_null();
-    enum status status = expr_eval(expr->args[0], context, &value);
+    enum status status = expr_eval_named(expr->args[0], context, &value);
     if (status != STATUS_OK || value_is_null(&value)) return status;
     bool is_valid = value.kind == VALUE_JSON;
     if (value.kind == VALUE_STRING && value.collation != COLLATION_BINARY) {

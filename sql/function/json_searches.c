@@ -184,7 +184,7 @@ static enum status read_pattern(const struct expr *expr, struct eval_context *co
     struct value value;
     enum status status = json_read_choice(expr, context, &search->wants_one, is_null_out);
     if (status != STATUS_OK || *is_null_out) return status;
-    status = expr_eval(expr->args[2], context, &value);
+    status = expr_eval_named(expr->args[2], context, &value);
     *is_null_out = status == STATUS_OK && value_is_null(&value);
     if (status != STATUS_OK || *is_null_out) return status;
     status = json_key_of(context, &value, &search->pattern);

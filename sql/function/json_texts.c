@@ -18,7 +18,7 @@ static enum status eval_quote(const struct expr *expr, struct eval_context *cont
     struct slice text;
     struct json json = {.kind = JSON_STRING};
     *out = value_null();
-    enum status status = expr_eval(expr->args[0], context, &value);
+    enum status status = expr_eval_named(expr->args[0], context, &value);
     if (status != STATUS_OK || value_is_null(&value)) return status;
     if (value.kind != VALUE_STRING)
         return diagnostics_error(context->diagnostics, ER_INCORRECT_TYPE, "1", "json_quote");
@@ -40,7 +40,7 @@ static enum status eval_unquote(const struct expr *expr, struct eval_context *co
     struct value value;
     struct slice text = SLICE_EMPTY;
     *out = value_null();
-    enum status status = expr_eval(expr->args[0], context, &value);
+    enum status status = expr_eval_named(expr->args[0], context, &value);
     if (status != STATUS_OK || value_is_null(&value)) return status;
     bool has_letters = value.kind == VALUE_STRING;
     status =

@@ -11,7 +11,7 @@
 static enum status read_document(const struct expr *expr, struct eval_context *context,
                                  struct json *document, bool *is_answered_out, struct value *out) {
     struct value value;
-    enum status status = expr_eval(expr->args[0], context, &value);
+    enum status status = expr_eval_named(expr->args[0], context, &value);
     *is_answered_out = true;
     *out = value_null();
     if (status != STATUS_OK || value_is_null(&value)) return status;

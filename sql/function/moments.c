@@ -136,19 +136,22 @@ static enum status moment_of(struct eval_context *context, const struct value *v
     }
 }
 
+bool function_moment_of(struct eval_context *context, const struct value *value,
+                        enum function_date_need need, struct function_moment *out) {
+    bool is_value = value->kind >= VALUE_DATE && value->kind <= VALUE_TIMESTAMP;
+    enum status status = moment_of(context, value, need, out);
+    bool is_refused = status != STATUS_OK || (need == DATE_WHOLE && !is_whole(out->packed));
+    if (is_refused && !is_value) tell_no_date(context, value); /* FUNCTION-MOMENTS-2 */
+    return !is_refused;
+}
+
 enum status function_read_moment(const struct expr *arg, struct eval_context *context,
                                  enum function_date_need need, struct function_moment *out,
                                  bool *is_null_out) {
     struct value value;
-    enum status status = expr_eval(arg, context, &value);
+    enum status status = expr_eval_named(arg, context, &value);
     if (status != STATUS_OK) return status;
-    *is_null_out = value_is_null(&value);
-    if (*is_null_out) return STATUS_OK;
-    bool is_value = value.kind >= VALUE_DATE && value.kind <= VALUE_TIMESTAMP;
-    status = moment_of(context, &value, need, out);
-    bool is_refused = status != STATUS_OK || (need == DATE_WHOLE && !is_whole(out->packed));
-    if (is_refused && !is_value) tell_no_date(context, &value); /* FUNCTION-MOMENTS-2 */
-    *is_null_out = is_refused;
+    *is_null_out = value_is_null(&value) || !function_moment_of(context, &value, need, out);
     return STATUS_OK;
 }
 
@@ -198,7 +201,7 @@ static void settle_time(struct eval_context *context, const struct value *value,
 enum status function_read_time(const struct expr *arg, struct eval_context *context,
                                int64_t *us_out, bool *is_null_out) {
     struct value value;
-    enum status status = expr_eval(arg, context, &value);
+    enum status status = expr_eval_named(arg, context, &value);
     if (status != STATUS_OK) return status;
     *is_null_out = value_is_null(&value);
     if (!*is_null_out) settle_time(context, &value, time_of(context, &value, us_out), is_null_out);

@@ -30,6 +30,11 @@ struct function_moment {
     bool has_time;  /* a time was given */
     bool is_time;   /* and no date */
 };
+/* A value that is not NULL as a date-time. False, and warning 1292: it is none. */
+bool function_moment_of(struct eval_context *context, const struct value *value,
+                        enum function_date_need need, struct function_moment *out);
+/* Of DATE_FORMAT and its kin: args[1] is a pattern, the result a text. */
+MUST_USE enum status function_resolve_format(struct function_call *call);
 /* One arg as a date-time; a TIME is one of today. What is none is NULL and warning 1292. */
 MUST_USE enum status function_read_moment(const struct expr *arg, struct eval_context *context,
                                           enum function_date_need need, struct function_moment *out,

@@ -14,14 +14,8 @@
 /* ---- from and to seconds ---- */
 
 static enum status resolve_from_unix(struct function_call *call) {
-    struct expr **args = call->expr->args;
-    if (call->expr->arg_count == 1) {
-        function_type_temporal(call, COLUMN_DATETIME, function_fsp_of(args[0]));
-        return STATUS_OK;
-    }
-    args[1] = coerce_text(call->arena, args[1], call->connection_collation);
-    function_type_ascii(call,
-                        MIN((uint64_t)coerce_text_length(args[1]) * 11, (uint64_t)UINT32_MAX / 4));
+    if (call->expr->arg_count == 2) return function_resolve_format(call);
+    function_type_temporal(call, COLUMN_DATETIME, function_fsp_of(call->expr->args[0]));
     return STATUS_OK;
 }
 
@@ -82,11 +76,10 @@ static struct value seconds_of(const struct expr *expr, struct eval_context *con
     return value_of_decimal(&decimal, context->arena);
 }
 
-/* 0 outside of the range. */
+/* 0 outside of the range, and of what is no date. */
 static enum status eval_unix(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
     struct function_moment moment;
-    bool is_null;
     if (expr->arg_count == 0) {
         *out = value_of_int(context->now_epoch_us / US_PER_SECOND);
         return STATUS_OK;
@@ -97,9 +90,9 @@ static enum status eval_unix(const struct expr *expr, struct eval_context *conte
         *out = seconds_of(expr, context, context->slots[arg->slot].i);
         return STATUS_OK;
     }
-    *out = value_null();
-    enum status status = function_read_moment(arg, context, DATE_AS_IT_IS, &moment, &is_null);
-    if (status != STATUS_OK || is_null) return status;
+    enum status status = expr_eval(arg, context, out);
+    if (status != STATUS_OK || value_is_null(out)) return status;
+    if (!function_moment_of(context, out, DATE_AS_IT_IS, &moment)) moment.packed = 0;
     struct date_time t = temporal_unpack(moment.packed);
     int64_t us = 0;
     if (t.month != 0 && t.day != 0) {

@@ -200,10 +200,19 @@ struct ast_select_items *build_select_items(struct parser *p, struct ast_select_
     return list;
 }
 
+/* GROUP BY ROLLUP (a, b): to the grammar that is a call, since the word is not reserved. */
+static bool is_rollup(const struct ast_expr *expr) {
+    return expr->kind == AST_EXPR_CALL && expr->arg_count > 0 && expr->call.schema.size == 0 &&
+           slice_equal_nocase(expr->call.name, SLICE_LITERAL("ROLLUP"));
+}
+
 struct group_clause *build_group(struct parser *p, const struct ast_exprs *exprs) {
     struct group_clause *group = build_new(p, struct group_clause);
     struct ast_orders *by = NULL;
-    for (uint32_t i = 0; i < exprs->count; i++) by = build_orders(p, by, exprs->items[i], 0);
+    group->has_rollup = exprs->count == 1 && is_rollup(exprs->items[0]);
+    struct ast_expr *const *keys = group->has_rollup ? exprs->items[0]->args : exprs->items;
+    uint32_t count = group->has_rollup ? exprs->items[0]->arg_count : exprs->count;
+    for (uint32_t i = 0; i < count; i++) by = build_orders(p, by, keys[i], 0);
     group->by = *by;
     return group;
 }

@@ -7,6 +7,8 @@
  */
 #include "sql/plan/private.h"
 
+#define CORRELATED_PLANS_MAX 1024 /* of CTEs in a statement: each reference to one has its own */
+
 static bool query_names(const struct bound_query *query, const struct bound_cte *cte);
 
 static bool select_names(const struct bound_select *select, const struct bound_cte *cte) {
@@ -141,6 +143,9 @@ enum status plan_derived(struct planner *planner, struct bound_table *table,
         return STATUS_OK;
     }
     const struct bound_query *query = is_cte ? table->cte->query : table->query;
+    if (is_cte && query->is_correlated && ++planner->correlated_count > CORRELATED_PLANS_MAX)
+        return diagnostics_unsupported(planner->input->diagnostics,
+                                       "so many references to correlated common table expressions");
     column_collations(planner, query, node);
     node->is_correlated = query->is_correlated;
     enum status status = plan_kept_rows(planner, conditions, known, node);

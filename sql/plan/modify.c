@@ -75,9 +75,11 @@ static bool change_is_simple(const struct bound_modify *bound) {
     return true;
 }
 
-/* A shard would make a document of a number or a date, which is error 3140 (dml/row.c). */
+/* A shard would make a document of a number or a date, which is error 3140 (dml/row.c); and
+ * it has no names for members. */
 static bool is_storable(const struct column_definition *column, const struct expr *value) {
     uint8_t kind = value->type.kind;
+    if (column_takes_names(&column->type, &value->type)) return false;
     return column->type.kind != COLUMN_JSON || kind == COLUMN_JSON || kind == COLUMN_NULL ||
            column_kind_is_string(kind);
 }

@@ -2,6 +2,7 @@
  *
  *   ORDER BY    an index that has the order, rows that window functions have sorted, or SORT
  *   LIMIT       LIMIT above all; the scan or the sort below reads or keeps no more, where it may
+ *   @n := ..    behind the sort and the limit, so that it numbers the rows that are given
  *   DISTINCT    by the sort, when it tells the same rows apart
  *
  * Without ORDER BY rows come as the keys are, while that costs nothing.
@@ -171,7 +172,6 @@ static struct plan_node *sort_make(struct planner *planner, struct plan_node *ro
     sort->sort.order = query->order;
     sort->sort.order_count = query->order_count;
     sort->sort.is_distinct = is_distinct;
-    if (planner->modify == NULL) sort_keep_items(planner, sort, query);
     if (counts_all) return sort;
     sort->sort.limit = query->limit;
     sort->sort.offset = query->offset;
@@ -202,14 +202,68 @@ static void keep_usual_order(struct plan_node *root) {
         node->scan->order = SCAN_USUAL_ORDER;
 }
 
-struct plan_node *plan_order_and_limit(struct planner *planner, struct plan_node *root,
-                                       const struct bound_query *query,
-                                       const struct bound_select *select) {
+/* ---- items that assign variables ---- */
+
+static bool is_ordered_by(const struct bound_query *query, const struct bound_item *item) {
+    for (uint32_t i = 0; i < query->order_count; i++)
+        if (query->order[i].expr->slot == item->slot) return true;
+    return false;
+}
+
+/* MySQL computes the items of a plain block when it sends a row. Not where the order needs one with
+ * a variable: they are all about each other. */
+static bool assigns_late(const struct plan_node *root, const struct bound_query *query,
+                         const struct bound_select *select) {
+    bool is_plain = select != NULL && !select->is_grouped && select->window_call_count == 0;
+    if (!is_plain || root->kind != PLAN_PROJECT || query->order_count == 0) return false;
+    bool assigns = false;
+    for (uint32_t i = 0; i < root->project.count; i++) {
+        const struct bound_item *item = &root->project.items[i];
+        if (expr_has_variable(item->expr) && is_ordered_by(query, item)) return false;
+        assigns |= expr_assigns_variable(item->expr);
+    }
+    return assigns;
+}
+
+/* The PROJECT keeps what is ordered by. Returns one of the other items, without an input. */
+static struct plan_node *items_split(struct planner *planner, struct plan_node *project,
+                                     const struct bound_query *query) {
+    struct plan_node *late = node_new(planner, PLAN_PROJECT, project);
+    struct bound_item *first =
+        arena_array(planner->arena, struct bound_item, project->project.count);
+    struct bound_item *rest =
+        arena_array(planner->arena, struct bound_item, project->project.count);
+    uint64_t *slots = node_slots(planner, project->input);
+    uint32_t first_count = 0;
+    for (uint32_t i = 0; i < project->project.count; i++) {
+        const struct bound_item *item = &project->project.items[i];
+        if (is_ordered_by(query, item)) {
+            first[first_count++] = *item;
+            slots_set(slots, item->slot);
+        } else {
+            rest[late->project.count++] = *item;
+        }
+    }
+    node_set_slots(planner, project, slots);
+    project->project.items = first;
+    project->project.count = first_count;
+    late->project.items = rest;
+    return late;
+}
+
+/* ---- all together ---- */
+
+/* `late`: the PROJECT that will stand above, or NULL. */
+static struct plan_node *order_and_limit(struct planner *planner, struct plan_node *root,
+                                         const struct bound_query *query,
+                                         const struct bound_select *select,
+                                         const struct plan_node *late) {
     bool counts_all = counts_found_rows(query, select);
     bool sorts = query->order_count > 0 && !order_by_index(planner, root, query, select) &&
                  !plan_windows_order(root, query, select);
     if (query->limit != NULL && !sorts) push_limit(root, query, select);
     if (sorts) root = sort_make(planner, root, query, select);
+    if (sorts && planner->modify == NULL && late == NULL) sort_keep_items(planner, root, query);
     if (root->kind == PLAN_DISTINCT && query->order_count > 0) root->project.keeps_order = 1;
     keep_usual_order(root);
     if (query->limit == NULL && query->offset == NULL && !counts_all) return root;
@@ -219,4 +273,14 @@ struct plan_node *plan_order_and_limit(struct planner *planner, struct plan_node
     limit->limit.counts_all = counts_all;
     if (!counts_all) plan_mark_hasty(limit);
     return limit;
+}
+
+struct plan_node *plan_order_and_limit(struct planner *planner, struct plan_node *root,
+                                       const struct bound_query *query,
+                                       const struct bound_select *select) {
+    if (!assigns_late(root, query, select))
+        return order_and_limit(planner, root, query, select, NULL);
+    struct plan_node *late = items_split(planner, root, query);
+    late->input = order_and_limit(planner, root, query, select, late);
+    return late;
 }

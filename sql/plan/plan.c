@@ -454,6 +454,8 @@ static enum status plan_set(struct planner *planner, const struct bound_query *q
 
 enum status plan_query_make(struct planner *planner, const struct bound_query *query,
                             const uint64_t *outer_slots, struct plan_query **out) {
+    enum status status = plan_pause(planner);
+    if (status != STATUS_OK) return status;
     if (++planner->depth > PLAN_DEPTH_MAX) {
         return diagnostics_unsupported(planner->input->diagnostics, "queries nested this deep");
     }
@@ -465,7 +467,6 @@ enum status plan_query_make(struct planner *planner, const struct bound_query *q
     plan_first_rows_begin(planner, query);
     const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     struct plan_query *plan;
-    enum status status;
     /* (SELECT ..) ORDER BY ..: the query in parentheses is a set of one arm, with items of its
      * own */
     if (query->arm_count == 1 && query->arms[0].query == NULL) {

@@ -25,6 +25,7 @@ struct planner {
     uint32_t depth;
     struct cte_open *ctes;       /* recursive ones whose step is being planned */
     struct cte_planned *planned; /* the newest first */
+    uint32_t correlated_count;   /* references to correlated CTEs that were planned */
     /* UPDATE, DELETE: target tables' rows are kept whole, that of table n in slot row_slots + n;
      * UINT32_MAX otherwise. */
     uint32_t row_slots;

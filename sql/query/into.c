@@ -36,21 +36,13 @@ static void into_columns(struct result_sink *sink, const struct result_column *c
     into->columns = columns;
 }
 
-/* What only the column's type can print is its text. */
-static struct value into_value(struct into *into, const struct value *value, uint32_t column) {
-    bool is_named = value->kind == VALUE_ENUM || value->kind == VALUE_SET;
-    if (!is_named) return *value;
-    const struct column_type *type = &into->columns[column].type;
-    struct slice text = value_text_typed(value, type, into->session->frame->arena);
-    return value_of_string(text, type->collation);
-}
-
 static enum status into_row(struct result_sink *sink, const struct value *values, uint32_t count) {
     struct into *into = into_of(sink);
     if (into->row_count++ > 0)
         return diagnostics_error(into->session->frame->diagnostics, ER_TOO_MANY_ROWS);
     for (uint32_t i = 0; i < count; i++) {
-        struct value value = into_value(into, &values[i], i);
+        struct value value =
+            value_named(&values[i], &into->columns[i].type, into->session->frame->arena);
         struct slice name = into->targets->variables.items[i]->variable.name;
         enum status status = user_variable_set(into->session, name, &value);
         if (status != STATUS_OK) return status;

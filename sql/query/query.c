@@ -260,6 +260,15 @@ static enum status check_free(struct session *session, const struct bound_statem
     return STATUS_OK;
 }
 
+bool query_is_at(const struct session *session, const struct table *temporary) {
+    for (const struct frame *frame = session->frame; frame != NULL; frame = frame->below) {
+        const struct bound_statement *bound = frame->entry != NULL ? frame->entry->bound : NULL;
+        for (uint32_t i = 0; bound != NULL && i < bound->temporary_count; i++)
+            if (bound->temporaries[i] == temporary) return true;
+    }
+    return false;
+}
+
 /* Whatever needs the statement to run again is for the outermost one. */
 static enum status query_inside(struct session *session, const struct query *query) {
     struct attempt attempt = {.session = session, .query = query};

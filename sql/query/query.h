@@ -42,6 +42,8 @@ MUST_USE enum status query_describe(struct session *session, const struct query 
 /* What it would touch, in the statement's arena; the privileges are checked. */
 MUST_USE enum status query_accesses(struct session *session, const struct query *query,
                                     const struct bound_access **out, uint32_t *count_out);
+/* Does a statement that runs now, around a function or a trigger, use that temporary table? */
+bool query_is_at(const struct session *session, const struct table *temporary);
 /* A statement of the server's own, its rows into the recorder; the client's hears of nothing but
  * errors. */
 MUST_USE enum status query_record(struct session *session, struct slice text,

@@ -107,7 +107,9 @@ static enum status eval_query(struct session *session, const struct ast_expr *as
         query_run_tree(session, ast_make_query(arena, ast_make_select(arena, &list, NULL, NULL)));
     frame_pop(session);
     if (status != STATUS_OK) return status;
-    *value_out = recorder.row_count == 1 ? recorder.rows[0][0] : value_null();
+    *value_out = value_null();
+    if (recorder.row_count == 1)
+        *value_out = value_named(&recorder.rows[0][0], &recorder.columns[0].type, arena);
     return STATUS_OK;
 }
 

@@ -125,8 +125,7 @@ static enum status check_inner(struct session *session, const struct ast_routine
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < ast->steps.count && status == STATUS_OK; i++) {
         const struct ast_statement *statement = ast->steps.items[i].fragment.statement;
-        if (statement != NULL)
-            status = session->server->routine_host->refuse(session, statement->kind);
+        if (statement != NULL) status = session->server->routine_host->refuse(session, statement);
     }
     return status;
 }

@@ -36,8 +36,12 @@ static enum status take(struct session *session, struct slice key, struct compil
 
 static enum status run_body(struct routine_run *run, const struct routine_call *call) {
     enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < call->arg_count && status == STATUS_OK; i++)
-        status = routine_assign(run, i, &call->args[i]);
+    for (uint32_t i = 0; i < call->arg_count && status == STATUS_OK; i++) {
+        const struct column_type *from = &call->exprs[i]->type,
+                                 *to = &run->routine->variables[i].type;
+        const struct value arg = value_for_column(&call->args[i], from, to, call->arena);
+        status = routine_assign(run, i, &arg);
+    }
     if (status == STATUS_OK) status = routine_steps(run);
     if (status != STATUS_OK || run->is_returned) return status;
     return diagnostics_error(&run->diagnostics, ER_SP_NORETURNEND,

@@ -16,7 +16,7 @@ struct routine_host {
     bool (*begin)(struct session *session, const struct ast_statement *statement);
     statement_handler *run;
     /* 1336 and 1422 for what functions and triggers may not hold. */
-    enum status (*refuse)(struct session *session, enum ast_kind kind);
+    enum status (*refuse)(struct session *session, const struct ast_statement *statement);
 };
 
 struct routine_cache *routine_cache_open(struct arena *arena, struct chunk_source *source,

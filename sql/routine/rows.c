@@ -15,10 +15,7 @@ enum status routine_assign_target(struct routine_run *run, const struct ast_targ
 /* What only its column's type can print is its text. */
 static struct value plain(const struct recorder *recorder, uint32_t column,
                           const struct value *value, struct arena *arena) {
-    const struct column_type *type = &recorder->columns[column].type;
-    bool is_named = value->kind == VALUE_ENUM || value->kind == VALUE_SET;
-    if (!is_named) return *value;
-    return value_of_string(value_text_typed(value, type, arena), type->collation);
+    return value_named(value, &recorder->columns[column].type, arena);
 }
 
 static enum status assign_row(struct routine_run *run, const struct recorder *recorder,

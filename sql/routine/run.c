@@ -27,10 +27,7 @@ enum status routine_convert(struct session *session, const struct column_definit
     query_context(session, session->frame->arena, &context);
     enum status status = dml_assign(&context, column, value, out);
     if (status != STATUS_OK) return status;
-    bool is_named = out->kind == VALUE_ENUM || out->kind == VALUE_SET;
-    if (is_named)
-        *out = value_of_string(value_text_typed(out, &column->type, session->frame->arena),
-                               column->type.collation);
+    *out = value_named(out, &column->type, session->frame->arena);
     return STATUS_OK;
 }
 

@@ -20,13 +20,9 @@ struct firing {
 /* What a statement sees of a stored value. */
 static struct value shown_value(const struct firing *firing, const struct value *value,
                                 const struct column_type *type) {
-    bool is_named = value->kind == VALUE_ENUM || value->kind == VALUE_SET;
-    if (is_named)
-        return value_of_string(value_text_typed(value, type, firing->session->frame->arena),
-                               type->collation);
     if (value->kind == VALUE_TIMESTAMP)
         return timezone_to_local(firing->session->settings->zone, value);
-    return *value;
+    return value_named(value, type, firing->session->frame->arena);
 }
 
 static const struct value *stored_value(const struct firing *firing, const struct routine_run *run,

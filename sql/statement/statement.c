@@ -267,11 +267,18 @@ void statement_end(struct session *session) {
 
 /* ---- one statement ---- */
 
+/* STATEMENT-3 */
+static uint32_t flags_of(const struct statement_rule *rule, const struct ast_statement *statement) {
+    bool is_own = (statement->kind == AST_CREATE_TABLE && statement->create_table->is_temporary) ||
+                  (statement->kind == AST_DROP_TABLE && statement->drop->is_temporary);
+    return is_own ? rule->flags & ~(uint32_t)RULE_COMMITS : rule->flags;
+}
+
 /* What a function or a trigger may not do, for it is part of a statement. */
-static enum status refuse_inner(struct session *session, enum ast_kind kind) {
+static enum status refuse_inner(struct session *session, const struct ast_statement *statement) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
-    bool commits = (rules[kind].flags & RULE_COMMITS) != 0;
-    switch ((int)kind) {
+    bool commits = (flags_of(&rules[statement->kind], statement) & RULE_COMMITS) != 0;
+    switch ((int)statement->kind) {
     case AST_PREPARE:
     case AST_EXECUTE:
     case AST_DEALLOCATE:
@@ -287,13 +294,6 @@ static enum status refuse_inner(struct session *session, enum ast_kind kind) {
     return commits ? diagnostics_error(diagnostics, ER_COMMIT_NOT_ALLOWED_IN_SF_OR_TRG) : STATUS_OK;
 }
 
-/* STATEMENT-3 */
-static uint32_t flags_of(const struct statement_rule *rule, const struct ast_statement *statement) {
-    bool is_own = (statement->kind == AST_CREATE_TABLE && statement->create_table->is_temporary) ||
-                  (statement->kind == AST_DROP_TABLE && statement->drop->is_temporary);
-    return is_own ? rule->flags & ~(uint32_t)RULE_COMMITS : rule->flags;
-}
-
 enum status statement_dispatch(struct session *session, const struct ast_statement *statement) {
     const struct statement_rule *rule = &rules[statement->kind];
     if ((rule->flags & RULE_QUERY) == 0) session->counts.tallies[tally_of(statement)]++;
@@ -301,7 +301,7 @@ enum status statement_dispatch(struct session *session, const struct ast_stateme
     enum status expired = statement_check_password(session, statement->kind);
     if (expired != STATUS_OK) return expired;
     if (routine_is_inner(session)) {
-        enum status status = refuse_inner(session, statement->kind);
+        enum status status = refuse_inner(session, statement);
         if (status != STATUS_OK) return status;
     }
     if ((rule->flags & RULE_CHANGES) != 0 && transaction_reads_only(session))

@@ -85,6 +85,8 @@ static struct slice opaque_text(const struct expr *arg, struct eval_context *con
 enum status json_part_of(const struct expr *expr, struct eval_context *context, uint32_t arg,
                          const struct value *value, struct json *out) {
     if (value->kind == VALUE_JSON) return json_document_of(expr, context, arg, value, out);
+    const struct value named = value_named(value, &expr->args[arg]->type, context->arena);
+    value = &named;
     if (is_opaque(value)) {
         *out = (struct json){.kind = JSON_STRING,
                              .text = opaque_text(expr->args[arg], context, value)};
@@ -107,7 +109,7 @@ enum status json_part_of(const struct expr *expr, struct eval_context *context, 
 enum status json_read_document(const struct expr *expr, struct eval_context *context, uint32_t arg,
                                struct json *out, bool *is_null_out) {
     struct value value;
-    enum status status = expr_eval(expr->args[arg], context, &value);
+    enum status status = expr_eval_named(expr->args[arg], context, &value);
     if (status != STATUS_OK) return status;
     *is_null_out = value_is_null(&value);
     return *is_null_out ? STATUS_OK : json_document_of(expr, context, arg, &value, out);

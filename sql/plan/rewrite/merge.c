@@ -80,6 +80,8 @@ static const struct bound_select *plain_block(struct planner *planner,
     bool is_plain = !select->is_grouped && !select->is_distinct && select->having_count == 0 &&
                     select->window_count == 0 && select->row_subquery_count == 0 &&
                     select->group_subquery_count == 0;
+    for (uint32_t i = 0; i < select->item_count && is_plain; i++)
+        is_plain = !expr_assigns_variable(select->items[i].expr); /* though nobody reads it */
     return is_plain ? select : NULL;
 }
 

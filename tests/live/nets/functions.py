@@ -358,6 +358,13 @@ GROWN = (
         + "".join(f", c{i + 1} AS (SELECT a.x FROM c{i} a JOIN c{i} b)" for i in range(n))
         + f" SELECT COUNT(*) FROM c{n}",
     ),
+    (
+        "correlated CTEs that double",
+        30,
+        lambda n: "SELECT (WITH c0 AS (SELECT t.a AS x)"
+        + "".join(f", c{i + 1} AS (SELECT a.x FROM c{i} a JOIN c{i} b)" for i in range(n))
+        + f" SELECT COUNT(*) FROM c{n}) FROM t",
+    ),
     ("CTEs", 2000, lambda n: f"WITH {joined('c# AS (SELECT # AS x)')(n)} SELECT * FROM c0"),
     ("joins", 80, lambda n: f"SELECT COUNT(*) FROM {joined('t AS t#')(n)} WHERE t0.id = 1"),
     (

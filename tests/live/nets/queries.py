@@ -17,6 +17,11 @@ KEYS = {
     "key2": ", KEY (a, c), KEY (c DESC)",
     "key3": ", UNIQUE KEY (r, id), KEY (b)",
 }
+INSIDE = (
+    "(WITH {own} AS (SELECT {{0}} AS v FROM {{1}} {{2}}) SELECT {name}(v) FROM {own})",
+    "(WITH {own} AS (SELECT DISTINCT {{0}} AS v FROM {{1}} {{2}}) SELECT {name}(p.v) FROM {own} p JOIN {own} q ON p.v <= q.v)",
+    "(SELECT {name}(v) FROM (SELECT {{0}} AS v FROM {{1}} {{2}} UNION SELECT NULL) AS {own})",
+)
 
 
 class Writer:
@@ -81,9 +86,12 @@ class Writer:
         """One row whatever the tables hold: an aggregate."""
         source, inner = self.source(scope, depth)
         name = self.chance.choice(("MIN", "MAX") if kind == "text" else ("MIN", "MAX", "SUM", "COUNT"))
+        shape = "(SELECT {name}({{0}}) FROM {{1}} {{2}})"
+        if self.chance.random() < 0.2:  # what reads the outer row stands further inside
+            shape = self.chance.choice(INSIDE)
         return Node(
             kind,
-            f"(SELECT {name}({{0}}) FROM {{1}} {{2}})",
+            shape.format(name=name, own=self.alias()),
             self.value(inner, kind, depth - 1),
             source,
             self.part("WHERE {0}", self.condition([*scope, *inner], depth)),

@@ -1,4 +1,4 @@
-"""Generated queries (queries.py) with the planner's rules switched off, one by one and all at once. Rounds of differ.py."""
+"""Generated queries (queries.py, shapes.py) with the planner's rules switched off, one by one and all at once. Rounds of differ.py."""
 import os
 import random
 import re
@@ -6,9 +6,11 @@ import re
 from agreed import ROWS, Agreed, literal, plain
 from indexes import Difference, ask
 from queries import CREATE, KEYS, TABLES, Writer
+from shapes import ShapeWriter
 from tree import MYSQL, fewer_rows, reduced
 
 QUERIES = 40  # of a round
+SHAPE_ROWS = 5  # those join more tables
 DEFINED = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "sql", "plan", "rule.def")
 SWITCHES = ("optimizer_switch", "tessera_switch")
 DEFAULT = [f"SET {switch} = 'default'" for switch in SWITCHES]
@@ -75,11 +77,12 @@ class Rules:
         chance = random.Random(f"{self.seed} rules {number}")
         self.rules = self.rules or rules_of(cursor)
         all_off = [f"SET {switch} = '{rule}=off'" for switch, rule in self.rules]
+        writer, rows = (Writer(chance), ROWS) if number % 2 == 0 else (ShapeWriter(chance), SHAPE_ROWS)
         tables = [
-            [(at, *(Agreed.value(chance, name) for name in names[1:])) for at in range(1, ROWS + 1)]
+            [(at, *(Agreed.value(chance, name) for name in names[1:])) for at in range(1, rows + 1)]
             for names in TABLES.values()
         ]
-        world, writer = World(cursor, tables, number % 4 != 0, all_off), Writer(chance)
+        world = World(cursor, tables, number % 5 != 0, all_off)
         for _ in range(QUERIES):
             node = writer.change() if chance.random() < 0.1 else writer.query()
             switch, rule = chance.choice(self.rules)
