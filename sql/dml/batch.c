@@ -182,7 +182,8 @@ enum status dml_write_one(struct dml_batch *batch, const struct row_write *write
         .table = batch->table, .writes = &own, .count = 1, .extent = WRITE_PART};
     if (exec_refuses(execution)) return STATUS_INVALID;
     enum status status = filter(batch, &own, &spec.count);
-    if (status != STATUS_OK || spec.count == 0) return status;
+    if (status != STATUS_OK) return status;
+    if (spec.count == 0) return STATUS_END;
     status = batch_write(batch, &spec, execution->eval->arena);
     if (status == STATUS_OK || status == STATUS_DUPLICATE) return status;
     return exec_refused(execution, status);
@@ -228,12 +229,17 @@ static enum status piece_send(struct dml_batch *batch, uint32_t at, struct write
     return status == STATUS_OK ? STATUS_END : status;
 }
 
+bool dml_batch_is_inseparable(const struct dml_batch *batch) {
+    return batch->is_one_change && batch->writes[0].kind == ROW_DELETE &&
+           dml_relations_follow_delete(batch->relations);
+}
+
 /* Rows that IGNORE leaves out are gone before the rest is sent; where rows refer to each other,
  * each is looked at when it is its turn. *count_io: how many are sent next. */
 static enum status batch_filter(struct dml_batch *batch, uint32_t at, uint32_t *count_io) {
     bool is_ignore = (batch->execution->eval->mode & EVAL_IGNORE) != 0;
     if (batch->relations == NULL || !is_ignore) return STATUS_OK;
-    bool is_own = dml_relations_are_own(batch->relations);
+    bool is_own = dml_relations_are_own(batch->relations) && !dml_batch_is_inseparable(batch);
     if (!is_own && at > 0) return STATUS_OK;
     uint32_t before = is_own ? 1 : batch->count, kept = before;
     enum status status = filter(batch, batch->writes + at, &kept);

@@ -290,18 +290,12 @@ static enum status modify_target(struct modification *modification, uint32_t tar
 
 /* ---- all rows ---- */
 
-static enum status flush_target(struct modification *modification, uint32_t target) {
-    struct dml_batch *batch = &modification->batches[target];
-    uint64_t ignored = batch->ignored, raise_to = modification->raises_to[target];
-    struct exec_context *context = modification->execution->context;
-    enum status status = STATUS_OK;
-    if (raise_to > 0)
-        status = cluster_sequence_raise(context->cluster, context->waiter, batch->table, raise_to);
-    if (status != STATUS_OK) return exec_refused(modification->execution, status);
-    modification->raises_to[target] = 0;
+/* The batch's writes, and AFTER triggers for them unless IGNORE left one out. */
+static enum status send_and_fire(struct modification *modification, struct dml_batch *batch) {
     const struct row_write *writes = batch->writes;
     uint32_t count = batch->count;
-    status = dml_batch_send(batch, WRITE_PART);
+    uint64_t ignored = batch->ignored;
+    enum status status = dml_batch_send(batch, WRITE_PART);
     modification->changed -= batch->ignored - ignored;
     bool is_fired = dml_has_triggers(modification->execution) && batch->ignored == ignored;
     for (uint32_t i = 0; i < count && is_fired && status == STATUS_OK; i++) {
@@ -310,6 +304,35 @@ static enum status flush_target(struct modification *modification, uint32_t targ
         status = dml_fire_write(modification->execution, batch->table, AST_AFTER, &writes[i]);
         arena_release(arena, &mark);
     }
+    return status;
+}
+
+/* So that it is known which ones are left out. */
+static enum status send_each(struct modification *modification, struct dml_batch *batch) {
+    struct row_write *writes = batch->writes;
+    uint32_t count = batch->count;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
+        batch->writes = &writes[i];
+        batch->count = 1;
+        status = send_and_fire(modification, batch);
+    }
+    batch->writes = writes;
+    return status;
+}
+
+static enum status flush_target(struct modification *modification, uint32_t target) {
+    struct dml_batch *batch = &modification->batches[target];
+    uint64_t raise_to = modification->raises_to[target];
+    struct exec_context *context = modification->execution->context;
+    enum status status = STATUS_OK;
+    if (raise_to > 0)
+        status = cluster_sequence_raise(context->cluster, context->waiter, batch->table, raise_to);
+    if (status != STATUS_OK) return exec_refused(modification->execution, status);
+    modification->raises_to[target] = 0;
+    bool is_each = modification->plan->bound->is_ignore && batch->count > 1 &&
+                   dml_has_triggers(modification->execution) && !dml_batch_is_inseparable(batch);
+    status = is_each ? send_each(modification, batch) : send_and_fire(modification, batch);
     if (status == STATUS_OK) dml_batch_forget(batch);
     return status;
 }

@@ -158,8 +158,10 @@ MUST_USE enum status dml_batch_resume(struct dml_batch *batch);
 static inline bool dml_batch_is_empty(const struct dml_batch *batch) {
     return batch->count == 0 && batch->later == NULL;
 }
+/* Of one that is not empty: could one of its writes, sent alone, change the row of another? */
+bool dml_batch_is_inseparable(const struct dml_batch *batch);
 /* One write beside those of the batch; DUPLICATE is passed on, other refusals are in the
- * diagnostics. */
+ * diagnostics. END: IGNORE has left it out. */
 MUST_USE enum status dml_write_one(struct dml_batch *batch, const struct row_write *write);
 /* 1062 for a transaction's last refusal; `shown` is the table's name in the message, empty: its
  * own. */

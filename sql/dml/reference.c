@@ -513,6 +513,17 @@ static void drop_refused(struct dml_relations *relations, const struct relation 
     spec->count = kept;
 }
 
+/* The row is not there yet, but is its own parent once it is. */
+static bool is_own_parent(const struct relation *relation, struct slice row, struct arena *arena) {
+    const struct reference_definition *reference = relation->reference;
+    struct key_source source = {relation->child->layout, reference->columns, reference->part_count,
+                                parent_key_layout(relation)};
+    struct slice wanted, own;
+    if (key_between(&source, row, arena, &wanted) != STATUS_OK) return false;
+    source.columns = relation->parent_columns;
+    return key_between(&source, row, arena, &own) == STATUS_OK && slice_equal(wanted, own);
+}
+
 static enum status filter_by_parent(struct dml_relations *relations,
                                     const struct relation *relation, struct write_spec *spec) {
     struct parent_question question = {.relation = relation};
@@ -521,6 +532,10 @@ static enum status filter_by_parent(struct dml_relations *relations,
     if (status == STATUS_OK) status = parent_answer(&question);
     questions_close(&question, 1);
     if (status != STATUS_OK) return status;
+    for (uint32_t i = 0; relation->parent == relations->table && i < spec->count; i++)
+        if (question.is_refused[i] &&
+            is_own_parent(relation, spec->writes[i].row, relations->arena))
+            question.is_refused[i] = 0;
     drop_refused(relations, relation, ER_NO_REFERENCED_ROW_2, question.is_refused, spec);
     return STATUS_OK;
 }
@@ -573,6 +588,14 @@ enum status dml_relations_filter(struct dml_relations *relations, struct row_wri
 bool dml_relations_are_own(const struct dml_relations *relations) {
     for (uint32_t i = 0; i < relations->parent_count; i++)
         if (relations->parents[i].parent == relations->table) return true;
+    return false;
+}
+
+bool dml_relations_follow_delete(const struct dml_relations *relations) {
+    for (uint32_t i = 0; i < relations->child_count; i++) {
+        uint8_t action = action_of(relations, &relations->children[i], ROW_DELETE);
+        if (action == REFERENCE_CASCADE || action == REFERENCE_SET_NULL) return true;
+    }
     return false;
 }
 

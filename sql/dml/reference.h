@@ -29,6 +29,8 @@ MUST_USE enum status dml_parents_find(struct txn *txn, const struct relation *re
                                       const struct write_spec *spec, struct arena *arena);
 /* Does the table reference itself, so that a write's parent may be the one before it? */
 bool dml_relations_are_own(const struct dml_relations *relations);
+/* Does a row that is deleted take children along, or change them? */
+bool dml_relations_follow_delete(const struct dml_relations *relations);
 /* Can actions that follow from a change of the table come back to it? */
 MUST_USE enum status dml_relations_return(struct dml_relations *relations, bool *returns_out);
 /* Does one of these tables refer to the other one? */

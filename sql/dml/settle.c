@@ -63,7 +63,9 @@ static enum status replace_old(struct insertion *insertion, const struct row_wri
     enum status status = read_old_row(insertion, write->row, index, &old_row);
     if (status == STATUS_NOT_FOUND) return STATUS_OK;
     if (status != STATUS_OK) return status;
-    if (lengthy_equal(insertion->execution->context->waiter, old_row, write->row))
+    bool is_noticed =
+        insertion->table->referrer_count > 0 || dml_has_triggers(insertion->execution);
+    if (!is_noticed && lengthy_equal(insertion->execution->context->waiter, old_row, write->row))
         return STATUS_END;
     struct row_write gone = {.kind = ROW_DELETE, .old_row = old_row};
     status = dml_fire_write(insertion->execution, insertion->table, AST_BEFORE, &gone);
@@ -87,7 +89,8 @@ static bool is_generated_key(const struct insertion *insertion, const struct row
     return value_to_uint(&value, &number) == STATUS_OK && number > insertion->explicit_max;
 }
 
-/* (DML-SETTLE-2). The same row again is left as it is and counts once. */
+/* (DML-SETTLE-2). The same row again is left as it is and counts once, unless a foreign key or a
+ * trigger would notice that it goes. */
 static enum status replace(struct insertion *insertion, const struct row_write *write,
                            uint32_t index) {
     struct execution *execution = insertion->execution;
@@ -158,7 +161,7 @@ static enum status update_old(struct insertion *insertion, struct slice old_row)
         status = dml_write_one(&insertion->batch, &write);
     }
     if (status == STATUS_OK) return dml_fire_write(execution, insertion->table, AST_AFTER, &write);
-    if (status != STATUS_DUPLICATE) return status;
+    if (status != STATUS_DUPLICATE && status != STATUS_END) return status;
     if (!insertion->plan->is_ignore) { /* DML-SETTLE-3 */
         return dml_duplicate_error(execution, txn_error(execution->context->txn), SLICE_EMPTY);
     }
@@ -179,7 +182,7 @@ static enum status update(struct insertion *insertion, const struct row_write *w
         if (status != STATUS_NOT_FOUND) return status;
         status = dml_write_one(&insertion->batch, write);
         if (status == STATUS_OK) insertion->replaced++;
-        if (status != STATUS_DUPLICATE) return status;
+        if (status != STATUS_DUPLICATE) return status == STATUS_END ? STATUS_OK : status;
         index = txn_error(execution->context->txn)->index;
     }
 }
