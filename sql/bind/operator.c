@@ -345,7 +345,9 @@ static struct column_type integer_result(enum arithmetic_op op, const struct col
     struct column_type type = column_type_bigint(is_unsigned ? COLUMN_UNSIGNED : 0);
     uint32_t length = MAX(a->length, b->length) + 1;
     if (op == ARITHMETIC_MUL) length = a->length + b->length;
-    if (op == ARITHMETIC_INT_DIV) length = a->length;
+    if (op == ARITHMETIC_INT_DIV)
+        length =
+            column_kind_is_integer(a->kind) && column_kind_is_integer(b->kind) ? a->length : 21;
     type.length = MIN(MAX(length, 1u), 21u);
     return type;
 }

@@ -226,19 +226,28 @@ static enum status tell_ambiguous(struct binder *binder, const struct ast_expr *
 
 /* ---- aliases of the select list ---- */
 
-/* NULL: none. The first one counts; two that differ are ambiguous (count_out 2). */
-static struct expr *find_named_item(const struct scope *scope, struct slice name,
-                                    uint32_t *count_out) {
-    struct expr *found = NULL;
+int32_t bind_named_item(const struct bound_select *select, struct slice name, uint32_t *count_out) {
+    int32_t found = -1;
     *count_out = 0;
-    for (uint32_t i = 0; i < scope->select->item_count; i++) {
-        const struct bound_item *item = &scope->select->items[i];
+    for (uint32_t i = 0; i < select->item_count && *count_out < 2; i++) {
+        const struct bound_item *item = &select->items[i];
         if (!slice_equal_nocase(item->name, name)) continue;
-        if (found != NULL && expr_equal(found, item->expr)) continue;
-        if (found == NULL) found = item->expr;
+        if (item->expr->kind != EXPR_COLUMN) {
+            *count_out = 1;
+            return (int32_t)i;
+        }
+        if (found >= 0 && expr_equal(select->items[found].expr, item->expr)) continue;
+        found = (int32_t)i;
         (*count_out)++;
     }
     return found;
+}
+
+/* NULL: none. */
+static struct expr *find_named_item(const struct scope *scope, struct slice name,
+                                    uint32_t *count_out) {
+    int32_t item = bind_named_item(scope->select, name, count_out);
+    return item < 0 ? NULL : scope->select->items[item].expr;
 }
 
 static struct expr *find_alias(const struct scope *scope, struct slice name, uint32_t *count_out) {

@@ -347,17 +347,12 @@ static enum status order_item(struct binder *binder, const struct ast_expr *ast,
         *item_out = (int32_t)number - 1;
         return STATUS_OK;
     }
-    bool is_name = ast->kind == AST_EXPR_COLUMN && ast->column.table.size == 0;
-    for (uint32_t i = 0; i < select->item_count && is_name; i++) {
-        if (!slice_equal_nocase(select->items[i].name, ast->column.column)) continue;
-        if (*item_out < 0) {
-            *item_out = (int32_t)i;
-        } else if (!expr_equal(select->items[*item_out].expr, select->items[i].expr)) {
-            return diagnostics_error(binder->diagnostics, ER_NON_UNIQ_ERROR,
-                                     bind_column_text(binder, ast), bind_clause_name(binder));
-        }
-    }
-    return STATUS_OK;
+    if (ast->kind != AST_EXPR_COLUMN || ast->column.table.size > 0) return STATUS_OK;
+    uint32_t count;
+    *item_out = bind_named_item(select, ast->column.column, &count);
+    if (count < 2) return STATUS_OK;
+    return diagnostics_error(binder->diagnostics, ER_NON_UNIQ_ERROR, bind_column_text(binder, ast),
+                             bind_clause_name(binder));
 }
 
 static int32_t find_item(const struct bound_select *select, const struct expr *expr) {

@@ -333,6 +333,13 @@ static enum status cast_to_utc(const struct expr *expr, struct eval_context *con
     return STATUS_OK;
 }
 
+struct column_type expr_cast_target(const struct expr *cast) {
+    struct column_type type = cast->type;
+    if (type.kind == COLUMN_DECIMAL && mode_of(cast) == CAST_QUIET)
+        type.precision = DECIMAL_PRECISION_MAX;
+    return type;
+}
+
 static enum status cast_to_other(const struct expr *expr, struct eval_context *context,
                                  const struct value *value, struct value *out) {
     struct convert_options options = options_of(expr, context, value);
@@ -345,7 +352,8 @@ static enum status cast_to_other(const struct expr *expr, struct eval_context *c
                      (expr->type.kind == COLUMN_DATE || expr->type.kind == COLUMN_DATETIME);
     if (is_moment && context->zone == NULL) return STATUS_UNSUPPORTED; /* expr_fold: not yet */
     if (is_moment) (void)timezone_of_text(context->zone, value_slice(value), &source);
-    enum status status = value_convert(&source, &expr->type, &options, context->arena, out);
+    const struct column_type type = expr_cast_target(expr);
+    enum status status = value_convert(&source, &type, &options, context->arena, out);
     if (status == STATUS_UNSUPPORTED) {
         return diagnostics_unsupported(context->diagnostics, "this CAST");
     }

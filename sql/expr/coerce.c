@@ -4,6 +4,8 @@
 #include "row/temporal.h"
 #include "sql/expr/node.h"
 
+#define DIGITS_OF_BIGINT 20 /* with its sign */
+
 bool coerce_is_text(const struct expr *arg) { return column_kind_is_string(arg->type.kind); }
 
 /* ---- casts ---- */
@@ -130,6 +132,14 @@ struct column_type coerce_text_type(uint64_t length_chars, uint16_t collation) {
     return type;
 }
 
+/* The width of TINYINT(1) and of ZEROFILL says nothing of how long the numbers are. */
+static uint32_t shown_length(const struct column_type *type) {
+    struct column_type plain = *type;
+    bool has_width = type->kind == COLUMN_TINYINT || (type->flags & COLUMN_ZEROFILL) != 0;
+    if (has_width && column_kind_is_integer(type->kind)) plain.length = 0;
+    return MAX(column_type_display_length(type, 1), column_type_display_length(&plain, 1));
+}
+
 uint32_t coerce_text_length(const struct expr *arg) {
     const struct column_type *type = &arg->type;
     bool is_counted = type->kind >= COLUMN_CHAR && type->kind <= COLUMN_VARBINARY;
@@ -142,8 +152,23 @@ uint32_t coerce_text_length(const struct expr *arg) {
     case COLUMN_NULL: return 0;
     case COLUMN_BIT: return (type->length + 7) / 8;
     case COLUMN_JSON: return UINT32_MAX / 4;
-    default: return column_type_display_length(type, 1);
+    default: return shown_length(type);
     }
+}
+
+/* The length of 96 is 2, and so it is of whatever passes that on, and of YEAR() 4. */
+static bool lacks_sign_place(const struct expr *arg) {
+    if (arg->kind == EXPR_CONSTANT) return arg->value.kind == VALUE_INT && arg->value.i >= 0;
+    return arg->type.kind == COLUMN_BIGINT && !column_type_is_unsigned(&arg->type) &&
+           arg->type.length > 1 && arg->type.length < DIGITS_OF_BIGINT &&
+           arg->kind != EXPR_ARITHMETIC && arg->kind != EXPR_NEGATE;
+}
+
+/* With the sign, where there is one. */
+static struct column_type integer_of_length(uint32_t length, uint8_t flags) {
+    struct column_type type = column_type_bigint(flags);
+    type.length = length;
+    return type;
 }
 
 struct column_type coerce_number_type(const struct expr *arg) {
@@ -151,23 +176,21 @@ struct column_type coerce_number_type(const struct expr *arg) {
     if (column_kind_is_numeric(type->kind)) {
         if (!column_kind_is_integer(type->kind)) return *type;
         struct column_type integer = column_type_bigint(type->flags & COLUMN_UNSIGNED);
-        integer.length = column_type_display_length(type, 1);
-        bool lacks_sign =
-            arg->kind == EXPR_CONSTANT && arg->value.kind == VALUE_INT && arg->value.i >= 0;
-        if (lacks_sign) integer.length++; /* of all others it has room for one */
+        integer.length = shown_length(type);
+        if (lacks_sign_place(arg)) integer.length++;
         return integer;
     }
     switch (type->kind) {
-    case COLUMN_YEAR:
+    case COLUMN_YEAR: return integer_of_length(4, COLUMN_UNSIGNED);
     case COLUMN_BIT:
     case COLUMN_ENUM:
-    case COLUMN_SET: return column_type_bigint(COLUMN_UNSIGNED);
-    case COLUMN_NULL:
-    case COLUMN_DATE: return column_type_bigint(0);
+    case COLUMN_SET: return integer_of_length(20, COLUMN_UNSIGNED);
+    case COLUMN_NULL: return column_type_bigint(0);
+    case COLUMN_DATE: return integer_of_length(9, 0);
     case COLUMN_TIME:
     case COLUMN_DATETIME:
     case COLUMN_TIMESTAMP:
-        if (type->scale == 0) return column_type_bigint(0);
+        if (type->scale == 0) return integer_of_length(type->kind == COLUMN_TIME ? 8 : 15, 0);
         return column_type_decimal((uint8_t)(14 + type->scale), type->scale);
     default: return column_type_double();
     }

@@ -254,6 +254,9 @@ void expr_cut_places(struct expr *expr);
 struct expr *expr_all_places(struct arena *arena, struct expr *expr);
 /* Slots that the expression reads, as bits in `set` (slot_count bits). */
 void expr_slots(const struct expr *expr, uint64_t *set);
+/* What a CAST converts to. The digits of a type that the binder found are for who asks: no value is
+ * cut to them. */
+struct column_type expr_cast_target(const struct expr *cast);
 /* Is there a user variable in it, read or assigned? One that is assigned? */
 bool expr_has_variable(const struct expr *expr);
 bool expr_assigns_variable(const struct expr *expr);

@@ -243,8 +243,8 @@ static enum status emit_cast(const struct expr *expr, struct expr_program *progr
     if (!is_cast_pushable(expr)) return STATUS_UNSUPPORTED;
     program_operand operand;
     enum status status = emit(expr->args[0], program, &operand);
-    if (status == STATUS_OK)
-        *operand_out = program_emit_cast(program->builder, operand, &expr->type);
+    const struct column_type type = expr_cast_target(expr);
+    if (status == STATUS_OK) *operand_out = program_emit_cast(program->builder, operand, &type);
     return status;
 }
 
