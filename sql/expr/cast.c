@@ -329,6 +329,7 @@ static enum status cast_to_utc(const struct expr *expr, struct eval_context *con
     if (value->i != 0) utc = time_zone_to_utc(context->zone, local);
     /* A time that the clock skipped equals no moment and is below those behind the change. */
     if (value->i != 0 && time_zone_from_utc(context->zone, utc) != local) utc--;
+    if (value->i != 0) utc = MAX(utc, (int64_t)1); /* before 1970, and behind the zero timestamp */
     *out = value_of_temporal(VALUE_TIMESTAMP, utc, expr->type.scale);
     return STATUS_OK;
 }

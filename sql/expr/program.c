@@ -17,7 +17,7 @@
 /* A longer list would travel with each request, and is hashed here (in_set.c). */
 #define LIST_PUSHED_MAX 256
 /* Of a text that a function goes through: a shard does not give way within a row. */
-#define TEXT_CHARS_SHORT 16384
+#define TEXT_CHARS_SHORT 65535
 /* Equal parameters are one when they stand this near each other: a condition may have thousands. */
 #define SHARED_AMONG 64u
 
@@ -69,8 +69,8 @@ static enum status emit_column(const struct expr *expr, struct expr_program *pro
     return STATUS_OK;
 }
 
-/* EXPR-PROGRAM-1: result = first; for each other: unless result decides, result = result op
- * other. */
+/* EXPR-PROGRAM-1: result = the truth of the first; for each other: unless result decides,
+ * result = result op other. */
 static enum status emit_logic(const struct expr *expr, struct expr_program *program,
                               program_operand *operand_out) {
     struct program_builder *builder = program->builder;
@@ -79,7 +79,7 @@ static enum status emit_logic(const struct expr *expr, struct expr_program *prog
     program_operand result = program_new_register(builder), operand;
     enum status status = emit(expr->args[0], program, &operand);
     if (status != STATUS_OK) return status;
-    program_emit_move(builder, result, operand);
+    program_emit_move(builder, result, program_emit_logic(builder, PROGRAM_AND, operand, operand));
     for (uint32_t i = 1; i < expr->arg_count; i++) {
         jumps[i] = program_emit_jump(builder, is_and ? PROGRAM_JUMP_IF_FALSE : PROGRAM_JUMP_IF_TRUE,
                                      result);

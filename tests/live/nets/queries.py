@@ -63,6 +63,7 @@ class Writer:
             lambda: Node("int", "({0} DIV {1})", one, other, sqlite="({0} / {1})"),
             lambda: Node("int", "({0} % {1})", one, other),
             lambda: Node("int", "ABS({0})", one),
+            lambda: Node("int", f"({{0}} {self.chance.choice(('AND', 'OR', '<'))} {{1}})", one, other),
             lambda: Node("int", "COALESCE({0}, {1})", one, other),
             lambda: Node("int", "NULLIF({0}, {1})", one, other),
             lambda: Node("int", "CHAR_LENGTH({0})", self.value(scope, "text", depth), sqlite="LENGTH({0})"),
