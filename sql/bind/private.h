@@ -254,6 +254,8 @@ int32_t bind_find_new_column(const struct scope *scope, struct slice name);
 int32_t bound_find_column(const struct bound_table *table, struct slice name);
 /* 1054 with the name as it was written. */
 MUST_USE enum status bind_tell_unknown(struct binder *binder, const struct ast_expr *ast);
+/* Keys of groups and windows have a TIMESTAMP as it is stored: the same by the session's clock. */
+struct expr *bind_by_clock(struct binder *binder, struct expr *key);
 /* The item of the select list that a name means, or -1. As in MySQL it is the first with that name
  * that is no plain column; two different columns before it are ambiguous (count_out 2). */
 int32_t bind_named_item(const struct bound_select *select, struct slice name, uint32_t *count_out);

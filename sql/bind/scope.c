@@ -128,6 +128,14 @@ struct expr *bind_column_of(struct binder *binder, struct bound_table *table, ui
     return expr;
 }
 
+struct expr *bind_by_clock(struct binder *binder, struct expr *key) {
+    if (key->type.kind != COLUMN_TIMESTAMP || key->eval != expr_eval_slot) return key;
+    struct expr *shown = arena_new(binder->arena, struct expr);
+    *shown = *key;
+    shown->eval = expr_eval_timestamp;
+    return shown;
+}
+
 /* ---- outer references (SQL-BIND-2) ---- */
 
 static void list_slot(struct binder *binder, uint32_t **slots, uint32_t *count, uint32_t slot) {
@@ -497,6 +505,7 @@ enum status bind_column(struct binder *binder, const struct ast_expr *ast, struc
     enum status status;
     if (is_plain && prefers_alias) {
         uint32_t count = find_key(own, lookup.column, out);
+        if (count == 1 && (*out)->table->kind == BOUND_BASE) *out = bind_by_clock(binder, *out);
         if (count > 0) return count > 1 ? tell_ambiguous(binder, ast) : STATUS_OK;
         status = bind_alias(binder, ast, &is_alias, out);
         if (is_alias || status != STATUS_OK) return status;

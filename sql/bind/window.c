@@ -492,11 +492,12 @@ static enum status finish_edge(struct binder *binder, const struct bound_window 
     bool is_descending = order->is_descending != 0;
     bool is_forward = (edge->kind == AST_BOUND_FOLLOWING) != is_descending;
     enum direction direction = is_forward ? TO_LARGER : TO_SMALLER;
-    enum status status = moved_key(binder, edge, order->expr, direction, &edge->limit);
+    struct expr *key = bind_by_clock(binder, order->expr);
+    enum status status = moved_key(binder, edge, key, direction, &edge->limit);
     if (status != STATUS_OK) return status;
     edge->limit_slot = bind_new_slot(binder);
     bool is_below = (side == SIDE_START) != is_descending;
-    return bind_compare(binder, is_below ? PROGRAM_LT : PROGRAM_GT, order->expr,
+    return bind_compare(binder, is_below ? PROGRAM_LT : PROGRAM_GT, key,
                         slot_like(binder, edge->limit, edge->limit_slot), &edge->is_outside);
 }
 
