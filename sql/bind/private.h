@@ -57,6 +57,7 @@ struct scope {
     uint32_t aggregate_depth;              /* inside the args of an aggregate */
     uint8_t allows_aggregates;             /* the clause does */
     uint8_t is_grouping_known;             /* the block's items are bound: names may mean them */
+    uint8_t chains_subqueries;             /* one reads the result of another, by its alias */
     const struct ast_windows *window_asts; /* WINDOW w AS (..), and the same bound: */
     struct bound_window **named_windows;
     struct dependence *dependence; /* on its group keys, once it was asked for (bind/group.c) */

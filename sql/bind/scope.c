@@ -337,6 +337,8 @@ static struct expr *copy_for_inner(struct binder *binder, const struct scope *fo
     struct expr **args = copy->args;
     *copy = *item;
     copy->args = args;
+    copy->flags &= (uint8_t)~EXPR_HAS_SUBQUERY; /* its result is an outer value like any */
+    if (item->kind == EXPR_SLOT) copy->subquery = NULL;
     if (item->kind == EXPR_COLUMN || item->kind == EXPR_SLOT) {
         bind_note_outer(binder, found, item->slot);
     }
@@ -348,7 +350,7 @@ static struct expr *copy_for_inner(struct binder *binder, const struct scope *fo
 
 /* An alias of a block around. NOT_FOUND: it has none of that name. */
 static enum status bind_outer_alias(struct binder *binder, const struct ast_expr *ast,
-                                    const struct scope *scope, struct expr **out) {
+                                    struct scope *scope, struct expr **out) {
     uint32_t count;
     if (scope->select == NULL) return STATUS_NOT_FOUND;
     const struct expr *item = find_named_item(scope, ast->column.column, &count);
@@ -359,10 +361,11 @@ static enum status bind_outer_alias(struct binder *binder, const struct ast_expr
         return diagnostics_error(binder->diagnostics, ER_ILLEGAL_REFERENCE,
                                  bind_column_text(binder, ast), "reference to group function");
     }
-    if ((item->flags & (EXPR_HAS_SUBQUERY | EXPR_NOT_DETERMINISTIC)) != 0) {
+    if ((item->flags & EXPR_NOT_DETERMINISTIC) != 0) {
         return diagnostics_unsupported(binder->diagnostics,
-                                       "a subquery that names an alias of a subquery");
+                                       "a subquery that names an alias whose value varies");
     }
+    if ((item->flags & EXPR_HAS_SUBQUERY) != 0) scope->chains_subqueries = 1;
     *out = copy_for_inner(binder, scope, item);
     return STATUS_OK;
 }

@@ -572,6 +572,9 @@ static enum status bind_clauses(struct binder *binder, const struct ast_select *
 
 static enum status finish_block(struct binder *binder, struct bound_select *select) {
     select->is_grouped = select->group_count > 0 || select->aggregate_count > 0;
+    if (select->is_grouped && binder->scope->chains_subqueries) /* the grouping may part them */
+        return diagnostics_unsupported(binder->diagnostics,
+                                       "a subquery that names an alias of a subquery, with groups");
     enum status status = select->is_grouped ? lift_all(binder, select) : STATUS_OK;
     if (status == STATUS_OK) status = bind_finish_windows(binder, select);
     if (status != STATUS_OK) return status;
