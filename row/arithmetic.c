@@ -197,8 +197,14 @@ static enum status bits_of(const struct value *value, uint64_t *out) {
     int64_t i;
     enum status status = value_to_int(value, &i);
     *out = (uint64_t)i;
-    if (status == STATUS_OUT_OF_RANGE && i > 0) return value_to_uint(value, out);
-    return status;
+    if (status == STATUS_OUT_OF_RANGE && i > 0) status = value_to_uint(value, out);
+    return status == STATUS_OUT_OF_RANGE ? STATUS_TRUNCATED : status;
+}
+
+uint64_t value_bits(const struct value *value) {
+    uint64_t bits;
+    (void)bits_of(value, &bits);
+    return bits;
 }
 
 static enum status bit_operate(enum arithmetic_op op, const struct value *a, const struct value *b,

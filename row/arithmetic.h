@@ -34,6 +34,9 @@ MUST_USE enum status value_arithmetic(enum arithmetic_op op, const struct value 
                                       const struct value *b, struct arena *arena,
                                       struct value *out);
 MUST_USE enum status value_negate(const struct value *a, struct arena *arena, struct value *out);
+/* What bit operations take a value for that is not NULL: the nearest integer, and of what has more
+ * than 64 bits the nearest that has not. */
+uint64_t value_bits(const struct value *value);
 MUST_USE enum status value_bit_not(const struct value *a, struct value *out);
 /* ROUND and TRUNCATE to `places`; the kind stays (integers may overflow). */
 MUST_USE enum status value_round(const struct value *a, int64_t places,

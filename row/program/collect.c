@@ -206,8 +206,8 @@ static enum status accumulate_bits(enum aggregate_function function, struct accu
     struct value so_far = a->count > 0 ? a->value : value_of_uint(0);
     if (a->count == 0 && function == AGGREGATE_BIT_AND) so_far.u = UINT64_MAX;
     a->count++;
-    enum status status = value_arithmetic(ops[function], &so_far, value, NULL, &a->value);
-    return status == STATUS_OUT_OF_RANGE ? status : STATUS_OK;
+    const struct value bits = value_of_uint(value_bits(value));
+    return value_arithmetic(ops[function], &so_far, &bits, NULL, &a->value);
 }
 
 /* One more value that is not NULL. */

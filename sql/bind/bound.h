@@ -193,8 +193,9 @@ struct bound_item {
     struct expr *expr; /* NULL in bound_query.items of several arms */
     struct column_type type;
     uint8_t is_nullable;
-    struct slice name; /* of the result column */
-    uint32_t slot;     /* where the block leaves it */
+    uint8_t coercibility; /* without `expr`: of what the arms give */
+    struct slice name;    /* of the result column */
+    uint32_t slot;        /* where the block leaves it */
     /* Origin of a plain column, for metadata; empty otherwise. */
     struct slice origin_schema, origin_table, origin_alias, origin_column;
     uint16_t origin_flags; /* enum bound_origin_flag */

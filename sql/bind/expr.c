@@ -76,7 +76,7 @@ enum status bind_condition(struct binder *binder, const struct ast_expr *ast, st
     if (status == STATUS_OK) status = bind_scalar(binder, condition);
     if (status == STATUS_OK) status = ask_by_null(binder, &condition);
     if (status != STATUS_OK) return status;
-    expr_conjuncts(condition, binder->arena, list, count);
+    expr_conjuncts(expr_all_places(binder->arena, condition), binder->arena, list, count);
     bind_note_match_conditions(binder, *list, *count);
     return STATUS_OK;
 }

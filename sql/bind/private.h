@@ -339,6 +339,9 @@ MUST_USE enum status bind_order(struct binder *binder, const struct ast_orders *
                                 struct bound_order **order_out, uint32_t *count_out);
 /* Is it a position, ORDER BY 2? Then its number, from 1. */
 bool bind_ordinal(const struct ast_expr *ast, uint64_t *number_out);
+/* Of a query's column, for who reads it: a literal gives way to a table's collation, also from a
+ * derived table, and COLLATE has its way. */
+uint8_t bind_item_coercibility(const struct bound_item *item);
 void bind_finish_item(struct binder *binder, struct bound_item *item);
 /* Above the grouping: replaces group keys by their slots and checks the rest. `number`: of the
  * expression in its list, from 1. */

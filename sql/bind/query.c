@@ -151,7 +151,7 @@ static struct expr *arm_column(struct binder *binder, const struct bound_arm *ar
     slot->type = item->type;
     slot->collation = item->type.collation;
     slot->flags = item->is_nullable ? EXPR_NULLABLE : 0;
-    slot->coercibility = column_kind_is_string(item->type.kind) ? COERCE_IMPLICIT : COERCE_NUMERIC;
+    slot->coercibility = bind_item_coercibility(item);
     return slot;
 }
 
@@ -220,6 +220,7 @@ static enum status unite_column(struct binder *binder, struct bound_query *query
     enum status status = coerce_common(&call, node->args, count);
     if (status != STATUS_OK) return status;
     item->type = node->type;
+    item->coercibility = node->coercibility;
     for (uint32_t i = 0; i < arm_count && status == STATUS_OK; i++) {
         cast_arm_column(binder, &query->arms[i], column, &item->type);
         status = bind_pause(binder);
@@ -302,7 +303,7 @@ static struct expr *union_column(struct binder *binder, const struct bound_query
     slot->slot = query->items[column].slot;
     slot->type = query->items[column].type;
     slot->collation = slot->type.collation;
-    slot->coercibility = column_kind_is_string(slot->type.kind) ? COERCE_IMPLICIT : COERCE_NUMERIC;
+    slot->coercibility = bind_item_coercibility(&query->items[column]);
     slot->flags = EXPR_NULLABLE;
     return slot;
 }

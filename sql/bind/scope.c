@@ -78,6 +78,11 @@ struct bound_table *scope_find_table(const struct scope *scope, struct slice sch
 
 /* ---- the node of a column ---- */
 
+/* Of a derived table or a CTE. */
+static const struct bound_item *item_of_column(const struct bound_table *table, uint32_t column) {
+    return &(table->kind == BOUND_CTE ? table->cte->query : table->query)->items[column];
+}
+
 static struct column_type type_of_column(const struct bound_table *table, uint32_t column) {
     switch (table->kind) {
     case BOUND_BASE: return table->base->definition->columns[column].type;
@@ -87,9 +92,9 @@ static struct column_type type_of_column(const struct bound_table *table, uint32
     case BOUND_DERIVED:
     case BOUND_CTE: break;
     }
-    const struct bound_query *query = table->kind == BOUND_CTE ? table->cte->query : table->query;
-    struct column_type type = query->items[column].type;
-    if (query->items[column].is_nullable)
+    const struct bound_item *item = item_of_column(table, column);
+    struct column_type type = item->type;
+    if (item->is_nullable)
         type.flags &= (uint8_t)~COLUMN_NOT_NULL;
     else
         type.flags |= COLUMN_NOT_NULL;
@@ -122,6 +127,9 @@ struct expr *bind_column_of(struct binder *binder, struct bound_table *table, ui
     bool is_text = column_kind_is_string(bound->type.kind) || bound->type.kind == COLUMN_ENUM ||
                    bound->type.kind == COLUMN_SET || bound->type.kind == COLUMN_JSON;
     expr->coercibility = is_text ? COERCE_IMPLICIT : COERCE_NUMERIC;
+    bool is_of_query = table->kind == BOUND_DERIVED || table->kind == BOUND_CTE;
+    if (is_of_query && column_kind_is_string(bound->type.kind))
+        expr->coercibility = bind_item_coercibility(item_of_column(table, column));
     if (bound->type.kind == COLUMN_TIMESTAMP && table->kind == BOUND_BASE) {
         expr->eval = expr_eval_timestamp;
     }

@@ -16,6 +16,8 @@ static enum status register_subquery(struct binder *binder, struct bound_subquer
     struct scope *scope = binder->scope;
     struct bound_select *select = scope->select;
     if (select == NULL) {
+        if (scope->query != NULL)
+            return diagnostics_unsupported(binder->diagnostics, "a subquery in VALUES ROW");
         if (scope->insert == NULL) return STATUS_OK; /* bind_expression refuses it itself */
         *BIND_PUSH(binder->arena, &scope->insert->subqueries, &scope->insert->subquery_count) =
             subquery;
@@ -83,10 +85,8 @@ static struct expr *result_node(struct binder *binder, const struct bound_subque
     node->operation = 0;
     node->type.flags &= (uint8_t)~COLUMN_NOT_NULL;
     node->collation = item->type.collation;
-    bool is_text = column_kind_is_string(item->type.kind);
-    node->coercibility = item->expr != NULL ? item->expr->coercibility
-                         : is_text          ? COERCE_IMPLICIT
-                                            : COERCE_NUMERIC;
+    node->coercibility =
+        item->expr != NULL ? item->expr->coercibility : bind_item_coercibility(item);
     give_all_places(binder, subquery->query, column, node);
     return node;
 }
@@ -135,8 +135,7 @@ static struct expr *inner_node(struct binder *binder, const struct bound_query *
     node->type = item->type;
     node->collation = item->type.collation;
     node->flags = item->is_nullable ? EXPR_NULLABLE : 0;
-    bool is_text = column_kind_is_string(item->type.kind);
-    node->coercibility = is_text ? COERCE_IMPLICIT : COERCE_NUMERIC;
+    node->coercibility = bind_item_coercibility(item);
     give_all_places(binder, query, column, node);
     return node;
 }

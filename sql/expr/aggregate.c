@@ -144,13 +144,7 @@ static void add_extreme(const struct bound_aggregate *aggregate, struct aggregat
 
 static void add_bits(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                      const struct value *value) {
-    uint64_t bits = value->u;
-    if (value->kind != VALUE_UINT && value->kind != VALUE_BIT) {
-        int64_t i;
-        enum status status = value_to_int(value, &i);
-        if (status == STATUS_OUT_OF_RANGE && i > 0) status = value_to_uint(value, &bits);
-        if (status != STATUS_OUT_OF_RANGE) bits = (uint64_t)i;
-    }
+    uint64_t bits = value_bits(value);
     switch (aggregate_kind_of(aggregate)) {
     case AGGREGATE_KIND_BIT_AND: state->bits &= bits; return;
     case AGGREGATE_KIND_BIT_OR: state->bits |= bits; return;

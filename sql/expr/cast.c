@@ -358,6 +358,12 @@ static enum status cast_to_other(const struct expr *expr, struct eval_context *c
     if (status == STATUS_UNSUPPORTED) {
         return diagnostics_unsupported(context->diagnostics, "this CAST");
     }
+    bool is_number = type.kind == COLUMN_DECIMAL && mode_of(expr) == CAST_WARNING;
+    if (status == STATUS_OUT_OF_RANGE && is_number && source.kind == VALUE_STRING) {
+        struct decimal whole; /* to be compared: it needs fewer places than the type has */
+        status = decimal_from_text(value_slice(&source), &whole);
+        *out = value_of_decimal(&whole, context->arena);
+    }
     return tell_converted(expr, context, &source, status, out);
 }
 
