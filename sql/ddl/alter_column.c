@@ -61,8 +61,7 @@ static enum status wanted_place(struct ddl_alter *alter, const struct ast_alter 
 static bool may_be_refused(const struct session *session, const struct column_definition *column) {
     const uint64_t strict = SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES;
     uint64_t mode = session->settings->sql_mode;
-    bool has_date = column->type.kind == COLUMN_DATE || column->type.kind == COLUMN_DATETIME ||
-                    column->type.kind == COLUMN_TIMESTAMP;
+    bool has_date = column->type.kind == COLUMN_DATE || column->type.kind == COLUMN_DATETIME;
     return has_date && !column_type_is_nullable(&column->type) &&
            column->default_kind == DEFAULT_NONE && (mode & strict) != 0 &&
            (mode & SQL_MODE_NO_ZERO_DATE) != 0;

@@ -148,6 +148,24 @@ static void publish(struct insertion *insertion, uint32_t column) {
     insertion->execution->slots[insertion->plan->new_row_slot + column] = insertion->values[column];
 }
 
+/* What is read of a column before it has got its value: `SET n = n + 1`, DEFAULT (later). */
+static void begin_row(struct insertion *insertion) {
+    struct execution *execution = insertion->execution;
+    const struct table_definition *definition = insertion->table->definition;
+    if (insertion->plan->new_row_slot == UINT32_MAX) return;
+    struct value *row = &execution->slots[insertion->plan->new_row_slot];
+    for (uint32_t i = 0; i < insertion->plan->table->column_count; i++) {
+        const struct column_definition *column = &definition->columns[i];
+        if (column->default_kind == DEFAULT_VALUE)
+            row[i] = column->default_value;
+        else if (column->default_kind == DEFAULT_NOW)
+            row[i] = dml_now(execution, column);
+        else
+            row[i] = column_type_is_nullable(&column->type) ? value_null()
+                                                            : column_type_zero(&column->type);
+    }
+}
+
 /* Whoever inserts through a view may not know the column. */
 static enum status tell_view_default(struct insertion *insertion) {
     const struct bound_view_check *view = &insertion->plan->view_check;
@@ -218,8 +236,9 @@ static enum status settle_nulls(struct insertion *insertion) {
     for (uint32_t i = 0; i < definition->column_count && status == STATUS_OK; i++) {
         const struct column_definition *column = &definition->columns[i];
         struct value *own = &insertion->values[i];
-        bool is_generated =
-            (int32_t)i == insertion->counter_column || (int32_t)i == insertion->row_id_column;
+        bool is_generated = (column->options & COLUMN_GENERATED) != 0 ||
+                            (int32_t)i == insertion->counter_column ||
+                            (int32_t)i == insertion->row_id_column;
         if (is_generated || column_type_is_nullable(&column->type) || !value_is_null(own)) continue;
         if (insertion->is_given[i])
             status = dml_convert(insertion->execution, column, insertion->on_null, &null, own);
@@ -275,7 +294,10 @@ static enum status fire_before(struct insertion *insertion, bool *is_given_io) {
     if (!dml_has_triggers(insertion->execution)) return STATUS_OK;
     bool is_asked = column >= 0 && (!*is_given_io || value_is_null(&insertion->counter_given));
     if (is_asked) insertion->values[column] = value_of_int(0);
-    enum status status = fire(insertion, AST_BEFORE);
+    enum status status =
+        dml_generate(insertion->execution, insertion->table->definition,
+                     &insertion->plan->generated, DML_NULL_LATER, insertion->values);
+    if (status == STATUS_OK) status = fire(insertion, AST_BEFORE);
     if (status == STATUS_OK) status = settle_nulls(insertion);
     if (status != STATUS_OK || column < 0) return status;
     *is_given_io = true;
@@ -471,6 +493,7 @@ static enum status fill_named_default(struct insertion *insertion, uint32_t colu
 static enum status insert_listed_row(struct insertion *insertion, struct expr **row) {
     struct execution *execution = insertion->execution;
     execution->eval->diagnostics->row_number = (uint32_t)insertion->row_at + 1;
+    begin_row(insertion);
     for (uint32_t i = 0; i < insertion->plan->column_count; i++) {
         enum status status;
         uint32_t column = insertion->plan->columns[i];
@@ -505,6 +528,7 @@ static struct value packed_value(const struct insertion *insertion,
 static enum status insert_packed_row(struct insertion *insertion,
                                      const struct ast_packed_literal *row) {
     insertion->execution->eval->diagnostics->row_number = (uint32_t)insertion->row_at + 1;
+    begin_row(insertion);
     for (uint32_t i = 0; i < insertion->plan->column_count; i++) {
         enum status status;
         if (row[i].kind == AST_PACKED_DEFAULT) {
@@ -553,6 +577,7 @@ static enum status insert_selected_row(struct insertion *insertion,
     struct execution *execution = insertion->execution;
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     diagnostics->row_number = diagnostics->row_base + (uint32_t)insertion->row_at + 1;
+    begin_row(insertion);
     for (uint32_t i = 0; i < insertion->plan->column_count; i++) {
         const struct bound_item *item = &query->items[i];
         enum status status = fill_typed(insertion, i, &execution->slots[item->slot], &item->type);

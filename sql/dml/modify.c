@@ -19,6 +19,8 @@
  *       go to a file, but for those that the statement comes back to (KEEP_IN_MEMORY). When the
  *       keys of a join's only target fill the memory, rows with other keys wait in files, too
  *       (exec/partition.c).
+ *   (DML-MODIFY-7) An assignment sees those before it to its own table, and of the other tables
+ *       what was read: `SET a.x = b.x, b.x = a.x` exchanges them.
  */
 #include "base/lengthy.h"
 #include "row/convert.h"
@@ -135,7 +137,9 @@ static enum status fire_before(struct execution *execution, struct dml_update *u
                                     .old = old,
                                     .new = update->values,
                                     .arena = arena};
-    enum status status = dml_fire(execution, &row);
+    enum status status = dml_generate(execution, table->definition, update->generated,
+                                      DML_NULL_LATER, update->values);
+    if (status == STATUS_OK) status = dml_fire(execution, &row);
     return status == STATUS_OK ? settle_nulls(execution, update) : status;
 }
 
@@ -350,7 +354,8 @@ static enum status after_target(struct modification *modification, uint32_t targ
     UNREACHABLE();
 }
 
-/* Assignments write into the slots, where a join has its outer row for the next match. */
+/* Assignments write into the slots, where the next target reads the row as it was (DML-MODIFY-7)
+ * and a join has its outer row for the next match. */
 static enum status modify_row(struct modification *modification) {
     const struct plan_modify *plan = modification->plan;
     if (modification->met != NULL)
@@ -359,8 +364,8 @@ static enum status modify_row(struct modification *modification) {
         enum status status = modify_target(modification, i);
         if (status == STATUS_OK) status = after_target(modification, i);
         if (status != STATUS_OK) return status;
+        slot_image_restore(&modification->source, modification->execution->slots);
     }
-    slot_image_restore(&modification->source, modification->execution->slots);
     return STATUS_OK;
 }
 

@@ -314,8 +314,7 @@ struct value dml_now(const struct execution *execution, const struct column_defi
 /* A column that ALTER TABLE adds to rows, whose type's zero is a date that sql_mode forbids. */
 static bool is_zero_refused(const struct execution *execution,
                             const struct column_definition *column) {
-    bool has_date = column->type.kind == COLUMN_DATE || column->type.kind == COLUMN_DATETIME ||
-                    column->type.kind == COLUMN_TIMESTAMP;
+    bool has_date = column->type.kind == COLUMN_DATE || column->type.kind == COLUMN_DATETIME;
     return execution->context->copy != NULL && has_date && is_strict(execution) &&
            (execution->eval->temporal_flags & TEMPORAL_NO_ZERO_DATE) != 0;
 }
