@@ -163,6 +163,7 @@ struct ddl_rename {
  * name, and OLD_SCHEMA if there is by now; without a name nobody looks. */
 struct ddl_moved {
     struct slice name, new_name, object;
+    uint8_t is_alone; /* no table has the name: it is a view */
 };
 
 struct ddl_change {

@@ -94,6 +94,8 @@ static enum status rename_one(const struct ddl_run *run, struct renames *renames
     struct renamed from = {NULL, rename->database, rename->name};
     struct renamed to = {NULL, rename->new_database, rename->new_name};
     struct renamed *place, *taken;
+    if (rename->name.size == 0) /* an object alone */
+        return rename_find(run, renames, &to, &taken) != NULL ? STATUS_DUPLICATE : STATUS_OK;
     to.table = rename_find(run, renames, &from, &place);
     if (to.table == NULL || !database_exists(run, to.database)) return STATUS_NOT_FOUND;
     if (rename_find(run, renames, &to, &taken) != NULL) return STATUS_DUPLICATE;
@@ -166,15 +168,22 @@ static bool object_is_outdated(const struct ddl_run *run, const struct meta_obje
     return run->ddl->based_on != 0 && (object == NULL || object->version > run->ddl->based_on);
 }
 
-/* Triggers that came, went or changed since the requester read them would be lost. */
+static const struct meta_object *object_named(const struct ddl_run *run, struct slice database,
+                                              struct slice name) {
+    return slice_map_find(&run->dictionary->objects,
+                          object_key(run->decision->arena, database, name));
+}
+
+/* Triggers and views that came, went or changed since the requester read them would be lost. */
 static bool rename_is_outdated(const struct ddl_run *run) {
     struct reader reader = reader_of(run->ddl->definition);
     struct pack_rename rename;
     while (unpack_rename(&reader, &rename)) {
         if (rename.object_name.size == 0) continue;
-        const struct meta_object *object =
-            slice_map_find(&run->dictionary->objects,
-                           object_key(run->decision->arena, rename.database, rename.object_name));
+        const struct meta_object *object = object_named(run, rename.database, rename.object_name);
+        const struct meta_object *other =
+            object_named(run, rename.database, rename.new_object_name);
+        if (rename.name.size == 0 && other != NULL && object_is_outdated(run, other)) return true;
         bool was_there = rename.object.size > 0, is_there = object != NULL;
         if (was_there != is_there || (is_there && object_is_outdated(run, object))) return true;
     }
@@ -224,9 +233,7 @@ static enum status ddl_rename_table(const struct ddl_run *run) {
 }
 
 static const struct meta_object *object_of(const struct ddl_run *run) {
-    const struct ddl *ddl = run->ddl;
-    return slice_map_find(&run->dictionary->objects,
-                          object_key(run->decision->arena, ddl->database, ddl->name));
+    return object_named(run, run->ddl->database, run->ddl->name);
 }
 
 /* An object without a name is the database's own bytes. */

@@ -20,8 +20,9 @@ static struct slice ddl_definition(const struct ddl_change *change, struct arena
         const struct ddl_rename *rename = &change->renames[i];
         const struct ddl_moved moved =
             change->moved != NULL ? change->moved[i] : (struct ddl_moved){0};
-        const struct pack_rename packed = {rename->database, rename->name, rename->new_database,
-                                           rename->new_name, moved.name,   moved.new_name,
+        struct slice table = moved.is_alone ? SLICE_EMPTY : rename->name;
+        const struct pack_rename packed = {rename->database, table,      rename->new_database,
+                                           rename->new_name, moved.name, moved.new_name,
                                            moved.object};
         pack_rename(&bytes, &packed);
     }

@@ -34,7 +34,7 @@ uint32_t ddl_ordinal_of(const struct ddl_table *table, struct slice infix, struc
     uint32_t ordinal = 0;
     if (name.size <= digits_at || name.size > digits_at + 9) return 0;
     if (!names_equal(slice_part(name, 0, own.size), own)) return 0;
-    if (!slice_equal(slice_part(name, own.size, digits_at), infix)) return 0;
+    if (!slice_equal(slice_part(name, own.size, infix.size), infix)) return 0;
     for (size_t i = digits_at; i < name.size; i++) {
         bool is_digit = name.data[i] >= '0' && name.data[i] <= '9';
         if (!is_digit || (ordinal == 0 && name.data[i] == '0')) return 0;

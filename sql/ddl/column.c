@@ -58,6 +58,19 @@ static enum status literal_value(struct ddl_table *table, const struct value *gi
     return STATUS_OK;
 }
 
+/* Without strict mode, `TEXT DEFAULT ''` is a column without default. */
+static enum status refuse_long_default(struct ddl_table *table, const struct value *given,
+                                       struct column_definition *column) {
+    const char *name = ddl_text(table, column->name);
+    const uint64_t strict = SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES;
+    bool is_strict = (table->session->settings->sql_mode & strict) != 0;
+    if (is_strict || given->kind != VALUE_STRING || given->size > 0)
+        return diagnostics_error(table->diagnostics, ER_BLOB_CANT_HAVE_DEFAULT, name);
+    diagnostics_warn(table->diagnostics, CONDITION_WARNING, ER_BLOB_CANT_HAVE_DEFAULT, name);
+    column->default_kind = DEFAULT_NONE;
+    return STATUS_OK;
+}
+
 enum status ddl_column_default(struct ddl_table *table, const struct ast_expr *ast,
                                struct column_definition *column) {
     if (is_now(ast)) {
@@ -79,10 +92,8 @@ enum status ddl_column_default(struct ddl_table *table, const struct ast_expr *a
     if (value_is_null(&value))
         return column_type_is_nullable(&column->type) ? STATUS_OK : refuse_default(table, column);
     bool is_long = column_kind_is_blob(column->type.kind) || column->type.kind == COLUMN_JSON;
-    if (is_long)
-        return diagnostics_error(table->diagnostics, ER_BLOB_CANT_HAVE_DEFAULT,
-                                 ddl_text(table, column->name));
-    return literal_value(table, &value, column);
+    return is_long ? refuse_long_default(table, &value, column)
+                   : literal_value(table, &value, column);
 }
 
 /* ---- what is not there yet ---- */

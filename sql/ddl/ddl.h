@@ -249,8 +249,12 @@ MUST_USE enum status ddl_database_collation(struct session *session,
 /* Triggers go with their table, and follow its name (trigger.c). */
 MUST_USE enum status ddl_triggers_drop(struct session *session, struct slice database,
                                        struct slice table);
-/* They go with the tables that `change` renames. */
-void ddl_triggers_rename(struct session *session, struct ddl_change *change);
+/* They go with a table whose last name will be `last`. */
+struct ddl_moved ddl_triggers_move(struct session *session, const struct ddl_rename *rename,
+                                   struct slice last);
+/* The same of a view itself (view.c). */
+struct ddl_moved ddl_view_move(struct session *session, const struct ddl_rename *rename,
+                               struct slice last);
 
 /* DEFINER = account of a view or a stored program (view.c). */
 /* Nobody holds anything of a procedure or function that is gone: grant.c. */

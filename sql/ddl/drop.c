@@ -191,6 +191,57 @@ static enum status rename_refused(struct session *session, const struct ddl_rena
     return ddl_refused(session, status);
 }
 
+/* The last name that a table gets, and whether it had its first one before. */
+static bool follow_renames(const struct ddl_change *change, uint32_t first, struct slice *last) {
+    const struct ddl_rename *renames = change->renames;
+    for (uint32_t i = 0; i < first; i++)
+        if (slice_equal(renames[i].new_database, renames[first].database) &&
+            slice_equal(renames[i].new_name, renames[first].name))
+            return false;
+    *last = renames[first].new_name;
+    for (uint32_t i = first + 1; i < change->rename_count; i++)
+        if (slice_equal(renames[i].database, renames[first].database) &&
+            slice_equal(renames[i].name, *last))
+            *last = renames[i].new_name;
+    return true;
+}
+
+/* Does a view have the name when the first `count` pairs are done? */
+static bool is_view_after(struct session *session, const struct ddl_rename *renames, uint32_t count,
+                          struct slice database, struct slice name) {
+    for (uint32_t i = count; i > 0; i--) {
+        const struct ddl_rename *rename = &renames[i - 1];
+        if (slice_equal(rename->new_database, database) && slice_equal(rename->new_name, name)) {
+            database = rename->database;
+            name = rename->name;
+        } else if (slice_equal(rename->database, database) && slice_equal(rename->name, name)) {
+            return false;
+        }
+    }
+    struct view view;
+    return view_find(session, database, name, &view);
+}
+
+/* What moves with pair `place`. To meta a view is just an object: its name is judged here. */
+static enum status rename_object(struct session *session, const struct ddl_change *change,
+                                 uint32_t place, struct ddl_moved *out) {
+    const struct ddl_rename *renames = change->renames, *rename = &renames[place];
+    struct arena *arena = session->frame->arena;
+    bool is_view = is_view_after(session, renames, place, rename->database, rename->name);
+    if (is_view_after(session, renames, place, rename->new_database, rename->new_name))
+        return rename_refused(session, rename, STATUS_DUPLICATE);
+    if (is_view && !slice_equal(rename->database, rename->new_database))
+        return diagnostics_error(session->frame->diagnostics, ER_FORBID_SCHEMA_CHANGE,
+                                 arena_text(arena, rename->database),
+                                 arena_text(arena, rename->new_database));
+    struct slice last;
+    if (follow_renames(change, place, &last))
+        *out = is_view ? ddl_view_move(session, rename, last)
+                       : ddl_triggers_move(session, rename, last);
+    out->is_alone = is_view;
+    return STATUS_OK;
+}
+
 /* One change of the dictionary: others see all of them or none. OLD_SCHEMA, without an error: the
  * triggers are others by now. */
 static enum status rename_once(struct session *session, const struct ast_rename *rename) {
@@ -205,7 +256,11 @@ static enum status rename_once(struct session *session, const struct ast_rename 
                                 .renames = renames,
                                 .rename_count = count,
                                 .refused_out = &refused};
-    ddl_triggers_rename(session, &change);
+    struct ddl_moved *moved = arena_array(session->frame->arena, struct ddl_moved, count);
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
+        status = rename_object(session, &change, i, &moved[i]);
+    if (status != STATUS_OK) return status;
+    change.moved = moved;
     status = dictionary_change(session, &change);
     if (status == STATUS_OK || status == STATUS_OLD_SCHEMA) return status;
     return rename_refused(session, &renames[MIN(MAX(refused, 1u), count) - 1], status);

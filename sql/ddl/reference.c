@@ -114,7 +114,8 @@ enum status ddl_reference_add(struct ddl_table *table, const struct ast_key *key
                    sizeof *table->reference_indexes);
     table->references = array_grow(table->arena, table->references, table->reference_count,
                                    &table->reference_capacity, sizeof *table->references);
-    table->reference_indexes[table->reference_count] = key->name;
+    table->reference_indexes[table->reference_count] =
+        key->constraint.size > 0 ? made.name : key->name;
     table->references[table->reference_count++] = made;
     return STATUS_OK;
 }
@@ -178,8 +179,7 @@ enum status ddl_references_index(struct ddl_table *table) {
         if (i < table->kept_reference_count)
             return diagnostics_error(table->diagnostics, ER_DROP_INDEX_FK,
                                      ddl_text(table, index_before(table, reference)));
-        struct slice name = reference->ordinal == 0 ? reference->name : table->reference_indexes[i];
-        enum status status = index_make(table, reference, name);
+        enum status status = index_make(table, reference, table->reference_indexes[i]);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;

@@ -35,38 +35,17 @@ enum status ddl_triggers_drop(struct session *session, struct slice database, st
     return change_triggers(session, &change);
 }
 
-/* The last name that a table gets, and whether it had its first one before. */
-static bool follow_renames(const struct ddl_change *change, uint32_t first, struct slice *last) {
-    const struct ddl_rename *renames = change->renames;
-    for (uint32_t i = 0; i < first; i++)
-        if (slice_equal(renames[i].new_database, renames[first].database) &&
-            slice_equal(renames[i].new_name, renames[first].name))
-            return false;
-    *last = renames[first].new_name;
-    for (uint32_t i = first + 1; i < change->rename_count; i++)
-        if (slice_equal(renames[i].database, renames[first].database) &&
-            slice_equal(renames[i].name, *last))
-            *last = renames[i].new_name;
-    return true;
-}
-
-void ddl_triggers_rename(struct session *session, struct ddl_change *change) {
+struct ddl_moved ddl_triggers_move(struct session *session, const struct ddl_rename *rename,
+                                   struct slice last) {
     struct arena *arena = session->frame->arena;
-    struct ddl_moved *moved = arena_array(arena, struct ddl_moved, change->rename_count);
-    for (uint32_t i = 0; i < change->rename_count; i++) {
-        const struct ddl_rename *rename = &change->renames[i];
-        struct stored_triggers triggers;
-        struct buffer bytes = buffer_of(arena);
-        struct slice last;
-        moved[i] = (struct ddl_moved){0};
-        if (!follow_renames(change, i, &last)) continue;
-        moved[i].name = routine_key(arena, AST_TRIGGER, rename->name);
-        if (!table_has_triggers(session, rename->database, rename->name)) continue;
-        triggers_of(session, rename->database, rename->name, arena, &triggers);
-        for (uint32_t t = 0; t < triggers.count; t++) triggers.items[t].table = last;
-        triggers_encode(&triggers, &bytes);
-        moved[i].new_name = routine_key(arena, AST_TRIGGER, last);
-        moved[i].object = buffer_slice(&bytes);
-    }
-    change->moved = moved;
+    struct ddl_moved moved = {.name = routine_key(arena, AST_TRIGGER, rename->name)};
+    if (!table_has_triggers(session, rename->database, rename->name)) return moved;
+    struct stored_triggers triggers;
+    struct buffer bytes = buffer_of(arena);
+    triggers_of(session, rename->database, rename->name, arena, &triggers);
+    for (uint32_t t = 0; t < triggers.count; t++) triggers.items[t].table = last;
+    triggers_encode(&triggers, &bytes);
+    moved.new_name = routine_key(arena, AST_TRIGGER, last);
+    moved.object = buffer_slice(&bytes);
+    return moved;
 }

@@ -18,6 +18,15 @@ static struct slice view_key(struct session *session, struct slice name) {
     return buffer_slice(&key);
 }
 
+struct ddl_moved ddl_view_move(struct session *session, const struct ddl_rename *rename,
+                               struct slice last) {
+    struct view view;
+    CHECK(view_find(session, rename->database, rename->name, &view));
+    return (struct ddl_moved){.name = view_key(session, rename->name),
+                              .new_name = view_key(session, last),
+                              .object = view_encode(&view, session->frame->arena)};
+}
+
 static void append_account(struct buffer *out, const struct ast_create_view *ast,
                            const struct session *session) {
     bool is_given = ast->has_definer && !ast->definer.is_current;
