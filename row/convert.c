@@ -89,7 +89,7 @@ static double real_kept(const struct column_type *type, double d) {
 }
 
 static double real_max(const struct column_type *type) {
-    bool is_bounded = type->scale < SCALE_NOT_FIXED && type->length > type->scale;
+    bool is_bounded = type->scale < SCALE_NOT_FIXED && type->length >= MAX(type->scale, (uint8_t)1);
     if (is_bounded) return pow(10, type->length - type->scale) - 1 / pow(10, type->scale);
     return type->kind == COLUMN_FLOAT ? (double)FLT_MAX : DBL_MAX;
 }

@@ -129,8 +129,8 @@ static enum status fill_counter(struct insertion *insertion, const struct value 
     uint64_t number;
     bool is_positive =
         !(own->kind == VALUE_INT && own->i <= 0) && value_to_uint(own, &number) == STATUS_OK;
-    if (!is_positive) return STATUS_OK;
     insertion->has_explicit = true;
+    if (!is_positive) return STATUS_OK;
     insertion->explicit_max = MAX(insertion->explicit_max, number);
     insertion->raise_to = MAX(insertion->raise_to, number);
     if (number >= insertion->drawn_next &&
