@@ -171,7 +171,8 @@ static enum status rename_with_object(struct realm_fiber *fiber, struct slice ob
                                       uint32_t based_on) {
     struct ddl_rename rename = {REALM_DATABASE, SLICE_LITERAL("t"), REALM_DATABASE,
                                 SLICE_LITERAL("u")};
-    struct ddl_moved moved = {SLICE_LITERAL("x"), SLICE_LITERAL("y"), object};
+    struct ddl_moved moved = {
+        .name = SLICE_LITERAL("x"), .new_name = SLICE_LITERAL("y"), .object = object};
     struct ddl_change change = {.kind = DDL_RENAME_TABLE,
                                 .based_on = based_on,
                                 .renames = &rename,
