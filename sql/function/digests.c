@@ -156,9 +156,12 @@ static enum status resolve_aes_decrypt(struct function_call *call) {
     return STATUS_OK;
 }
 
-static void fold_key(struct slice key, uint8_t *folded, size_t size) {
+static void fold_key(struct eval_context *context, struct slice key, uint8_t *folded, size_t size) {
     memset(folded, 0, size);
-    for (size_t i = 0; i < key.size; i++) folded[i % size] ^= key.data[i];
+    for (size_t i = 0; i < key.size; i++) {
+        if (i % CHARS_A_TURN == 0 && i > 0) expr_give_way(context);
+        folded[i % size] ^= key.data[i];
+    }
 }
 
 /* The text and the cipher of block_encryption_mode; in->is_null: an arg is. */
@@ -180,7 +183,7 @@ static enum status read_cipher(const struct expr *expr, struct eval_context *con
                                        in, &ignored);
     if (status != STATUS_OK || in->is_null) return status;
     uint8_t *key = arena_alloc(context->arena, AES_KEY_BYTES_MAX);
-    fold_key(in->args[1].text, key, key_bytes);
+    fold_key(context, in->args[1].text, key, key_bytes);
     cipher->key = slice_of(key, key_bytes);
     if (has_iv && !needs_iv)
         diagnostics_warn(context->diagnostics, CONDITION_WARNING, WARN_OPTION_IGNORED, "IV");
