@@ -11,7 +11,8 @@
 #include "sql/ddl/ddl.h"
 #include "sql/query/query.h"
 
-#define ATTEMPTS_MAX 100
+#define ATTEMPTS_MAX     100
+#define RENAME_PAIRS_MAX 1024 /* each is compared with all others, in one turn */
 
 static enum status drop_send(struct session *session, enum ddl_kind kind, struct slice database,
                              struct slice name) {
@@ -267,6 +268,8 @@ static enum status rename_once(struct session *session, const struct ast_rename 
 }
 
 enum status ddl_rename_table_run(struct session *session, const struct ast_statement *statement) {
+    if (statement->rename->from.count > RENAME_PAIRS_MAX)
+        return diagnostics_unsupported(session->frame->diagnostics, "so many renames at once");
     enum status status;
     do status = rename_once(session, statement->rename);
     while (status == STATUS_OLD_SCHEMA);

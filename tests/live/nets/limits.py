@@ -62,6 +62,14 @@ def size(n):
 
 LIMITS = (
     Limit(
+        "RENAME_PAIRS_MAX",
+        "renames of a statement",
+        lambda n: f"CREATE TABLE r0 (a INT); RENAME TABLE {', '.join(f'r{i} TO r{i + 1}' for i in range(n))}; "
+        f"SELECT COUNT(*) + 1 FROM r{n}; DROP TABLE IF EXISTS r0, r{n}",
+        1235,
+        one,
+    ),
+    Limit(
         "IDENTIFIER_CHARS_MAX",
         "name of a table",
         lambda n: f"CREATE TABLE {'é' * n} (a INT); INSERT INTO {'é' * n} VALUES (1); "
