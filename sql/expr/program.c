@@ -17,7 +17,7 @@
 /* A longer list would travel with each request, and is hashed here (in_set.c). */
 #define LIST_PUSHED_MAX 256
 /* Of a text that a function goes through: a shard does not give way within a row. */
-#define TEXT_CHARS_SHORT 65535
+#define TEXT_BYTES_SHORT 65536
 /* Equal parameters are one when they stand this near each other: a condition may have thousands. */
 #define SHARED_AMONG 64u
 
@@ -133,7 +133,8 @@ bool expr_pattern_is_slow(const struct expr *like, struct eval_context *eval) {
 
 static bool is_like_pushed(const struct expr *like, const struct expr_program *program) {
     struct expr_patterns *patterns = program->patterns;
-    if (patterns == NULL || coerce_text_length(like->args[0]) <= TEXT_CHARS_SHORT) return true;
+    if (patterns == NULL || column_type_bytes_max(&like->args[0]->type) <= TEXT_BYTES_SHORT)
+        return true;
     bool is_known = false;
     for (uint32_t i = 0; i < patterns->count; i++) is_known |= patterns->items[i] == like;
     if (!is_parameter(like->args[1], program) ||
@@ -302,7 +303,8 @@ static enum status emit_text(const struct expr *expr, struct expr_program *progr
                              program_operand *operand_out) {
     const struct expr *read = expr->function->kind == PROGRAM_LEFT ? expr : expr->args[0];
     bool is_text = column_kind_is_string(expr->args[0]->type.kind) && expr->arg_count <= 3;
-    if (!is_text || coerce_text_length(read) > TEXT_CHARS_SHORT) return STATUS_UNSUPPORTED;
+    if (!is_text || column_type_bytes_max(&read->type) > TEXT_BYTES_SHORT)
+        return STATUS_UNSUPPORTED;
     program_operand operands[3] = {OPERAND_NONE, OPERAND_NONE, OPERAND_NONE};
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         bool is_read = i == 0 || column_kind_is_integer(expr->args[i]->type.kind);
