@@ -1,24 +1,18 @@
 /* dml/insert.c: INSERT and REPLACE: values become rows, rows go to the cluster in batches.
  *
  *   VALUES, SET, SELECT --> values of all columns --> row bytes --> dml_batch --> txn_write
- *                           defaults, AUTO_INCREMENT
+ *                           defaults, AUTO_INCREMENT (dml/counter.c)
  *
- *   - AUTO_INCREMENT values of one VALUES list follow each other: they are drawn at once.
  *   (DML-INSERT-1) LAST_INSERT_ID() is the first value generated; the OK packet's is that or,
  *       without one, the last row's own.
  *   (DML-INSERT-2) INSERT .. SELECT from its own target reads everything before it writes anything.
  *   (DML-INSERT-3) Affected rows: each row inserted or replaced counts 1, each row deleted by
  *       REPLACE or changed by ON DUPLICATE KEY UPDATE 1 more; a row found and left as it is counts
  *       only with CLIENT_FOUND_ROWS.
- *   (DML-INSERT-4) A generated value above the column's largest becomes that, which 1062 answers
- *       for where it is taken; behind the statement's first one it is 1264. A counter that is used
- *       up (2^64 - 1) is 1467.
  *   (DML-INSERT-5) ON DUPLICATE KEY UPDATE that names columns of the SELECT finds them in the slots
  *       while the row is at hand: each row is written before the next one is read.
  *   (DML-INSERT-6) Rows are made one after the other, and nothing of them stays behind the flush of
  *       their batch; results of subqueries, which lie beside them, do.
- *   (DML-INSERT-7) A generated value that is there already was taken out of this daemon's range by
- *       somebody who named it, through another daemon: the rows at hand get new ones (CORE X11).
  */
 #include "sql/dml/insert.h"
 #include "row/text/collation.h"
@@ -26,119 +20,6 @@
 #include "sql/dml/reference.h"
 
 #define CLIENT_FOUND_ROWS 2
-#define SELECT_DRAW_MAX   65536
-#define REDRAWS_MAX       4
-
-/* ---- AUTO_INCREMENT ---- */
-
-static bool is_zero(const struct value *value) {
-    double number;
-    if (value->kind == VALUE_INT || value->kind == VALUE_UINT) return value->u == 0;
-    return value_is_number(value) && value_to_double(value, &number) == STATUS_OK && number == 0;
-}
-
-static enum status raise_counter(struct insertion *insertion) {
-    if (insertion->raise_to == 0) return STATUS_OK;
-    struct exec_context *context = insertion->execution->context;
-    enum status status = cluster_sequence_raise(context->cluster, context->waiter, insertion->table,
-                                                insertion->raise_to);
-    insertion->raise_to = 0;
-    return status == STATUS_OK ? STATUS_OK : exec_refused(insertion->execution, status);
-}
-
-/* Values are drawn for as many rows as are known to come, times the step between them. */
-static enum status counter_draw(struct insertion *insertion) {
-    struct exec_context *context = insertion->execution->context;
-    uint64_t rows = insertion->plan->row_count - insertion->row_at;
-    if (insertion->plan->query != NULL) rows = insertion->draw_next;
-    insertion->draw_next = MIN((uint64_t)SELECT_DRAW_MAX, insertion->draw_next * 2);
-    uint64_t step = MAX(context->auto_increment_increment, (uint64_t)1);
-    struct sequence_draw draw = {.table = insertion->table,
-                                 .kind = SEQUENCE_AUTO_INCREMENT,
-                                 .count = MAX(rows, (uint64_t)1) * step};
-    enum status status = raise_counter(insertion); /* what is drawn is above explicit values */
-    if (status != STATUS_OK) return status;
-    status =
-        cluster_sequence_next(context->cluster, context->waiter, &draw, &insertion->drawn_next);
-    if (status == STATUS_OUT_OF_RANGE)
-        return diagnostics_error(insertion->execution->eval->diagnostics, ER_AUTOINC_READ_FAILED);
-    if (status != STATUS_OK) return exec_refused(insertion->execution, status);
-    insertion->drawn_end = insertion->drawn_next + draw.count;
-    return STATUS_OK;
-}
-
-/* The next drawn value that is offset + n * increment. */
-static enum status counter_next(struct insertion *insertion, uint64_t *out) {
-    struct exec_context *context = insertion->execution->context;
-    uint64_t step = MAX(context->auto_increment_increment, (uint64_t)1);
-    uint64_t offset = context->auto_increment_offset % step;
-    if (context->insert_id != 0) { /* the statement's values follow it */
-        *out = insertion->first_generated == 0
-                   ? context->insert_id
-                   : insertion->drawn_next + (offset + step - insertion->drawn_next % step) % step;
-        insertion->drawn_next = *out + 1;
-        insertion->raise_to = MAX(insertion->raise_to, *out);
-        return STATUS_OK;
-    }
-    for (;;) {
-        uint64_t ahead = (offset + step - insertion->drawn_next % step) % step;
-        if (insertion->drawn_next + ahead < insertion->drawn_end) {
-            *out = insertion->drawn_next + ahead;
-            insertion->drawn_next = *out + 1;
-            return STATUS_OK;
-        }
-        enum status status = counter_draw(insertion);
-        if (status != STATUS_OK) return status;
-    }
-}
-
-/* DML-INSERT-4 */
-static enum status fit_generated(struct insertion *insertion, uint64_t generated) {
-    struct execution *execution = insertion->execution;
-    const struct column_definition *column =
-        &insertion->table->definition->columns[insertion->counter_column];
-    struct value value = value_of_uint(generated);
-    struct convert_options options = {0};
-    enum status status = value_convert(&value, &column->type, &options, execution->eval->arena,
-                                       &insertion->values[insertion->counter_column]);
-    bool is_first = insertion->first_generated == 0;
-    bool is_strict =
-        (execution->eval->mode & EVAL_STRICT) != 0 && (execution->eval->mode & EVAL_IGNORE) == 0;
-    if (status == STATUS_OK || is_first || !is_strict) return STATUS_OK;
-    return diagnostics_error(execution->eval->diagnostics, ER_WARN_DATA_OUT_OF_RANGE,
-                             arena_text(execution->arena, column->name),
-                             (long)insertion->row_at + 1);
-}
-
-static enum status fill_generated(struct insertion *insertion) {
-    uint64_t generated;
-    enum status status = counter_next(insertion, &generated);
-    if (status == STATUS_OK) status = fit_generated(insertion, generated);
-    if (status != STATUS_OK) return status;
-    if (insertion->first_generated == 0) insertion->first_generated = generated;
-    return STATUS_OK;
-}
-
-/* NULL and 0 ask for a value; any other one raises the counter (X11 of CORE). */
-static enum status fill_counter(struct insertion *insertion, const struct value *given) {
-    if (insertion->counter_column < 0) return STATUS_OK;
-    bool keeps_zero = insertion->execution->context->no_auto_value_on_zero;
-    struct value *own = &insertion->values[insertion->counter_column];
-    bool is_asked = given == NULL || value_is_null(given) || (is_zero(own) && !keeps_zero);
-    if (is_asked) return fill_generated(insertion);
-    uint64_t number;
-    bool is_positive =
-        !(own->kind == VALUE_INT && own->i <= 0) && value_to_uint(own, &number) == STATUS_OK;
-    insertion->has_explicit = true;
-    if (!is_positive) return STATUS_OK;
-    insertion->explicit_max = MAX(insertion->explicit_max, number);
-    insertion->raise_to = MAX(insertion->raise_to, number);
-    if (number >= insertion->drawn_next &&
-        insertion->drawn_end > 0) { /* drawn ones below it are not used any more */
-        insertion->drawn_next = MIN(number, insertion->drawn_end - 1) + 1;
-    }
-    return STATUS_OK;
-}
 
 /* ---- a row ---- */
 
@@ -323,7 +204,7 @@ static struct arena *row_arena(const struct insertion *insertion) {
     return is_long ? exec_arena_open(execution) : execution->arena;
 }
 
-static enum status encode(struct insertion *insertion, struct slice *row_out) {
+enum status insertion_encode(struct insertion *insertion, struct slice *row_out) {
     const struct table *table = insertion->table;
     enum status status = STATUS_OK;
     if (insertion->plan->generated.count > 0)
@@ -346,7 +227,7 @@ static enum status finish_row(struct insertion *insertion) {
     if (status == STATUS_OK) status = check_row(insertion, counter);
     if (status == STATUS_END) return STATUS_OK; /* left out */
     if (status == STATUS_OK) {
-        status = fill_counter(insertion, counter);
+        status = insertion_fill_counter(insertion, counter);
     }
     if (status == STATUS_OK) status = fill_row_id(insertion);
     if (status != STATUS_OK) return status;
@@ -356,80 +237,24 @@ static enum status finish_row(struct insertion *insertion) {
         if (value_to_uint(own, &number) == STATUS_OK) insertion->last_counter = number;
     }
     struct row_write write = {.kind = ROW_INSERT};
-    status = encode(insertion, &write.row);
+    status = insertion_encode(insertion, &write.row);
     if (status != STATUS_OK) return status;
     status = dml_check_partition(insertion->execution, insertion->plan->table, write.row);
     if (status == STATUS_OK) dml_batch_add(&insertion->batch, &write);
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* ---- generated values that are taken (DML-INSERT-7) ---- */
-
-static bool may_redraw(const struct insertion *insertion, uint32_t index) {
-    const struct index_definition *key = &insertion->table->definition->indexes[index];
-    bool is_of_counter =
-        key->part_count == 1 && (int32_t)key->parts[0].column == insertion->counter_column;
-    return is_of_counter && !insertion->has_explicit && insertion->redraw_count < REDRAWS_MAX &&
-           insertion->execution->context->insert_id == 0;
-}
-
-/* Whether the column takes it as it is: DML-INSERT-4. */
-static bool generated_fits(const struct insertion *insertion, uint64_t generated) {
-    const struct column_definition *column =
-        &insertion->table->definition->columns[insertion->counter_column];
-    struct value value = value_of_uint(generated), converted;
-    struct convert_options options = {0};
-    return value_convert(&value, &column->type, &options, insertion->execution->eval->arena,
-                         &converted) == STATUS_OK;
-}
-
-static enum status redraw_row(struct insertion *insertion, struct row_write *write) {
-    uint64_t generated;
-    row_values(insertion->table->layout, write->row, insertion->execution->eval->arena,
-               insertion->values);
-    enum status status = counter_next(insertion, &generated);
-    if (status == STATUS_OK) status = fit_generated(insertion, generated);
-    if (status != STATUS_OK) return status;
-    insertion->last_counter = generated;
-    return encode(insertion, &write->row);
-}
-
-/* They follow each other, as those of before did. */
-static enum status redraw(struct dml_batch *batch, uint32_t at, uint32_t index) {
-    struct insertion *insertion = batch->context;
-    struct exec_context *context = insertion->execution->context;
-    if (!may_redraw(insertion, index)) return STATUS_END;
-    insertion->redraw_count++;
-    cluster_sequence_forget(context->cluster, insertion->table);
-    uint64_t step = MAX(context->auto_increment_increment, (uint64_t)1);
-    struct sequence_draw draw = {.table = insertion->table,
-                                 .kind = SEQUENCE_AUTO_INCREMENT,
-                                 .count = (batch->count - at) * step};
-    enum status status =
-        cluster_sequence_next(context->cluster, context->waiter, &draw, &insertion->drawn_next);
-    if (status == STATUS_OUT_OF_RANGE) return STATUS_END;
-    if (status != STATUS_OK) return exec_refused(insertion->execution, status);
-    insertion->drawn_end = insertion->drawn_next + draw.count;
-    if (!generated_fits(insertion, insertion->drawn_end - 1)) return STATUS_END;
-    bool has_first = at == 0 && batch->first_row == 1;
-    for (uint32_t i = at; i < batch->count && status == STATUS_OK; i++) {
-        status = redraw_row(insertion, &batch->writes[i]);
-        if (has_first && i == 0) insertion->first_generated = insertion->last_counter;
-    }
-    return status;
-}
-
 /* ---- all rows ---- */
 
 static enum status flush(struct insertion *insertion, enum write_extent extent) {
-    enum status status = raise_counter(insertion);
+    enum status status = insertion_raise_counter(insertion);
     return status == STATUS_OK ? dml_batch_flush(&insertion->batch, extent) : status;
 }
 
 /* The row alone, and AFTER INSERT if it became one. */
 static enum status send_row(struct insertion *insertion) {
     uint64_t before = insertion->batch.written + insertion->replaced;
-    enum status status = raise_counter(insertion);
+    enum status status = insertion_raise_counter(insertion);
     if (status == STATUS_OK) status = dml_batch_send(&insertion->batch, WRITE_PART);
     bool is_there = insertion->batch.written + insertion->replaced > before;
     return status == STATUS_OK && is_there ? fire(insertion, AST_AFTER) : status;
@@ -659,7 +484,7 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
     insertion->batch.on_duplicate = insertion_on_duplicate(plan);
     insertion->batch.settle = insertion_settle;
     insertion->batch.context = insertion;
-    if (insertion->counter_column >= 0) insertion->batch.redraw = redraw;
+    if (insertion->counter_column >= 0) insertion->batch.redraw = insertion_redraw;
     bool has_batches = plan->query != NULL || plan->row_count > 1;
     if (has_batches) insertion->batch.arena = exec_arena_open(execution); /* DML-INSERT-6 */
     if (execution->context->copy == NULL) return;

@@ -1,4 +1,4 @@
-/* sql/dml/insert.h: an INSERT under way, shared by dml/insert.c and dml/settle.c.
+/* sql/dml/insert.h: an INSERT under way, shared by dml/insert.c, dml/counter.c and dml/settle.c.
  */
 #ifndef SQL_DML_INSERT_H
 #define SQL_DML_INSERT_H
@@ -25,11 +25,21 @@ struct insertion {
     uint64_t first_generated, last_counter;
     uint64_t explicit_max; /* that a row named */
     bool has_explicit;     /* a row names its value itself */
-    uint32_t redraw_count; /* DML-INSERT-7 */
+    uint32_t redraw_count; /* DML-COUNTER-2 */
     struct aside settling; /* DML-SETTLE-5 */
     /* counts of settled duplicates */
     uint64_t replaced, deleted, updated, touched;
 };
+
+/* The row at hand as bytes, which last as long as its batch. */
+MUST_USE enum status insertion_encode(struct insertion *insertion, struct slice *row_out);
+
+/* AUTO_INCREMENT (dml/counter.c). `given` is what the row names, or NULL. SQL's NULL and 0 ask for
+ * a value; any other one raises the counter (X11 of CORE), which the cluster hears of next. */
+MUST_USE enum status insertion_fill_counter(struct insertion *insertion, const struct value *given);
+MUST_USE enum status insertion_raise_counter(struct insertion *insertion);
+/* A batch's `redraw`. */
+MUST_USE enum status insertion_redraw(struct dml_batch *batch, uint32_t at, uint32_t index);
 
 /* What duplicates are to the statement (dml/settle.c). */
 enum dml_duplicate insertion_on_duplicate(const struct bound_insert *plan);

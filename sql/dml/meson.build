@@ -3,6 +3,7 @@ sources = files(
     'batch.c',
     'check.c',
     'copy.c',
+    'counter.c',
     'dml.c',
     'insert.c',
     'modify.c',
