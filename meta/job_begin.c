@@ -35,6 +35,20 @@ void job_put(struct decision *decision, struct job *job, struct table_definition
     decision_put_job(decision, job_encode(job, decision->arena));
 }
 
+/* An empty table with a number of its own. `old_table_id`: whose place it takes, or 0. */
+static void new_table_begin(struct decision *decision, const struct message *request,
+                            struct table_definition *definition, uint32_t old_table_id) {
+    stored_forget(definition, decision->arena);
+    struct job job = job_open(request);
+    job.version = decision_next_version(decision);
+    job.table_id = decision_next_table_id(decision);
+    job.old_table_id = old_table_id;
+    job.next_index_id = 1;
+    definition->id = job.table_id;
+    job_number(decision, definition, NULL, &job.next_index_id);
+    job_put(decision, &job, definition);
+}
+
 static enum status create_begin(struct decision *decision, const struct message *request) {
     const struct ddl *ddl = &request->ddl;
     const struct meta_dictionary *dictionary = &decision->state->dictionary;
@@ -46,14 +60,7 @@ static enum status create_begin(struct decision *decision, const struct message 
     if (!slice_equal(definition->name, ddl->name) ||
         !slice_equal(definition->database, ddl->database))
         return STATUS_INVALID;
-    stored_forget(definition, decision->arena);
-    struct job job = job_open(request);
-    job.version = decision_next_version(decision);
-    job.table_id = decision_next_table_id(decision);
-    job.next_index_id = 1;
-    definition->id = job.table_id;
-    job_number(decision, definition, NULL, &job.next_index_id);
-    job_put(decision, &job, definition);
+    new_table_begin(decision, request, definition, 0);
     return STATUS_OK;
 }
 
@@ -63,15 +70,7 @@ static enum status truncate_begin(struct decision *decision, const struct messag
         dictionary_table(&decision->state->dictionary, ddl->database, ddl->name);
     if (table == NULL) return STATUS_NOT_FOUND;
     struct table_definition *definition = job_definition(table->definition_bytes, decision->arena);
-    stored_forget(definition, decision->arena);
-    struct job job = job_open(request);
-    job.version = decision_next_version(decision);
-    job.table_id = decision_next_table_id(decision);
-    job.old_table_id = table->id;
-    job.next_index_id = 1;
-    definition->id = job.table_id;
-    job_number(decision, definition, NULL, &job.next_index_id);
-    job_put(decision, &job, definition);
+    new_table_begin(decision, request, definition, table->id);
     return STATUS_OK;
 }
 

@@ -23,7 +23,8 @@ struct pack_row {
 };
 
 /* Of DDL. With the table an object may go, and have another name and other bytes then. OLD_SCHEMA
- * when it is not as it was when the rest was made; empty bytes: there was none. */
+ * when it is not as it was when the rest was made; empty bytes: there was none. Without `name`
+ * the object goes alone: a view. */
 struct pack_rename {
     struct slice database, name, new_database, new_name;
     struct slice object_name, new_object_name, object; /* no name: none is looked at */

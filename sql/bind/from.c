@@ -155,9 +155,9 @@ static enum status bind_cte_table(struct binder *binder, const struct ast_table_
         cte->is_recursive = 1;
     }
     cte->reference_count++;
+    /* Who names it reads what it reads. */
     for (uint32_t i = 0; !cte->is_open && i < cte->query->outer_slot_count; i++)
-        bind_note_outer(binder, cte->around,
-                        cte->query->outer_slots[i]); /* who names it reads them */
+        bind_note_outer(binder, cte->around, cte->query->outer_slots[i]);
     table_columns(binder, table, cte->query->column_count);
     *out = table;
     return STATUS_OK;

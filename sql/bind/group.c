@@ -193,7 +193,8 @@ static void apply_block(struct dependence *outer, const struct bound_table *tabl
 
 /* Of a lateral one nothing: the tables beside it would count as constants. */
 static void apply_blocks(struct dependence *dependence) {
-    for (uint32_t i = 0; i<dependence->select->table_count && * dependence->looks_left> 0; i++) {
+    for (uint32_t i = 0; i < dependence->select->table_count; i++) {
+        if (*dependence->looks_left == 0) return;
         const struct bound_table *table = dependence->select->tables[i];
         const struct bound_query *query =
             table->kind == BOUND_CTE ? table->cte->query : table->query;

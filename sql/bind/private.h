@@ -262,6 +262,9 @@ struct expr *bind_by_clock(struct binder *binder, struct expr *key);
 int32_t bind_named_item(const struct bound_select *select, struct slice name, uint32_t *count_out);
 /* Every subquery between the scope and where it is `found` reads that slot (SQL-BIND-2). */
 void bind_note_outer(struct binder *binder, const struct scope *found, uint32_t slot);
+/* A query reads of the blocks around it what an arm in parentheses does. */
+void bind_inherit_outer(struct binder *binder, struct bound_query *query,
+                        const struct bound_query *arm);
 /* The name as written: a.b.c */
 const char *bind_column_text(struct binder *binder, const struct ast_expr *ast);
 /* Do the schema and table of a qualified name mean this table? */
@@ -307,9 +310,6 @@ MUST_USE enum status bind_json_table(struct binder *binder, const struct ast_tab
 /* ---- bind/query.c, bind/select.c, bind/group.c, bind/subquery.c ---- */
 
 /* Where a query stands. */
-/* A query reads of the blocks around it what an arm in parentheses does. */
-void bind_inherit_outer(struct binder *binder, struct bound_query *query,
-                        const struct bound_query *arm);
 struct query_context {
     struct bound_subquery *owner; /* whose query it is, or NULL */
     struct scope *outer;          /* whose names it sees, or NULL */

@@ -61,13 +61,13 @@ static void item_origin(struct bound_item *item) {
     if (inner->origin_column.size > 0) item->origin_column = inner->origin_column;
 }
 
-/* Type and slot of an item whose expr is final (BOUND-4). */
 uint8_t bind_item_coercibility(const struct bound_item *item) {
     if (!column_kind_is_string(item->type.kind)) return COERCE_NUMERIC;
     uint8_t own = item->expr != NULL ? item->expr->coercibility : item->coercibility;
     return MIN(own, (uint8_t)COERCE_LITERAL);
 }
 
+/* Type and slot of an item whose expr is final (BOUND-4). */
 void bind_finish_item(struct binder *binder, struct bound_item *item) {
     const struct expr *expr = item->expr;
     bool is_slot = (expr->kind == EXPR_SLOT && expr->places != PLACES_CUT) ||
