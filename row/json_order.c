@@ -278,7 +278,10 @@ int json_text_compare(struct slice a, struct slice b) {
 
 static uint64_t hash_number(struct slice text, uint64_t seed) {
     struct number number;
+    struct decimal decimal;
     number_of_text(text, &number);
+    if (number.value.kind == VALUE_DOUBLE && number_decimal(&number, &decimal))
+        return value_hash_decimal(&decimal, seed); /* as compare_numbers tells them apart */
     return value_hash(&number.value, seed);
 }
 

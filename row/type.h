@@ -77,6 +77,9 @@ struct column_type {
 static inline bool column_kind_is_integer(uint8_t kind) {
     return kind >= COLUMN_TINYINT && kind <= COLUMN_BIGINT;
 }
+static inline bool column_kind_is_real(uint8_t kind) {
+    return kind == COLUMN_FLOAT || kind == COLUMN_DOUBLE;
+}
 static inline bool column_kind_is_numeric(uint8_t kind) {
     return kind >= COLUMN_TINYINT && kind <= COLUMN_DECIMAL;
 }

@@ -1,12 +1,14 @@
 /* value.c: order, equality and hash of values, their texts as numbers, their bytes in messages.
  *
  *   (VALUE-1) Numbers of different kinds compare by number. INT, UINT and DECIMAL exactly; with a
- *       FLOAT or DOUBLE as doubles. value_hash hashes the nearest double of any number, which is
- *       the same for all that compare equal.
+ *       FLOAT or DOUBLE as doubles.
  *   (VALUE-2) A decimal is inline when its coefficient is below 10^18, whatever made it.
+ *   (VALUE-3) A number hashes as its nearest double if that tells it from its neighbours, else by
+ *       its digits: a billion ids of 25 digits in a row have one nearest double.
  */
 #include "row/value.h"
 
+#include <float.h>
 #include <math.h>
 
 #include "base/hash.h"
@@ -186,19 +188,65 @@ int value_compare_total(const struct value *a, const struct value *b, uint16_t c
     return status == STATUS_OK || order != 0 ? order : ORDER(a->kind, b->kind);
 }
 
+/* --- hashes --- */
+
+#define DOUBLE_WHOLE_MAX (INT64_C(1) << DBL_MANT_DIG) /* up to which each has its own */
+
+static uint64_t hash_of_double(double number, uint64_t seed) {
+    uint64_t bits;
+    number += 0.0; /* -0 becomes 0 */
+    memcpy(&bits, &number, sizeof bits);
+    return hash_pair(seed, bits);
+}
+
+/* VALUE-3 */
+static uint64_t hash_of_uint(uint64_t integer, uint64_t seed) {
+    return integer <= DOUBLE_WHOLE_MAX ? hash_of_double((double)integer, seed)
+                                       : hash_pair(seed, integer);
+}
+
+static uint64_t hash_of_int(int64_t integer, uint64_t seed) {
+    bool is_narrow = integer >= -DOUBLE_WHOLE_MAX && integer <= DOUBLE_WHOLE_MAX;
+    return is_narrow ? hash_of_double((double)integer, seed) : hash_pair(seed, (uint64_t)integer);
+}
+
+uint64_t value_hash_decimal(const struct decimal *decimal, uint64_t seed) {
+    if (decimal_digits(decimal) <= DBL_DIG) return hash_of_double(decimal_to_double(decimal), seed);
+    uint8_t text[DECIMAL_TEXT_BYTES_MAX];
+    size_t size = decimal_to_text(decimal, text), places = decimal->scale;
+    for (; places > 0 && text[size - 1] == '0'; places--) size--;
+    if (text[size - 1] == '.') size--;
+    int64_t integer;
+    uint64_t natural;
+    if (places == 0 && decimal_to_int(decimal, &integer) == STATUS_OK)
+        return hash_of_int(integer, seed);
+    if (places == 0 && decimal_to_uint(decimal, &natural) == STATUS_OK)
+        return hash_of_uint(natural, seed);
+    if (decimal_digits(decimal) - (decimal->scale - places) <= DBL_DIG)
+        return hash_of_double(decimal_to_double(decimal), seed);
+    return hash_bytes_seeded(slice_of(text, size), seed);
+}
+
 uint64_t value_hash(const struct value *value, uint64_t seed) {
-    if (value->kind == VALUE_NULL) return hash_pair(seed, 0);
-    if (value->kind == VALUE_STRING) {
-        bool known = collation_find(value->collation) != NULL;
-        return collation_hash(known ? value->collation : COLLATION_BINARY, value_slice(value),
-                              seed);
+    switch ((enum number_class)number_classes[value->kind]) {
+    case NUMBER_INT: return hash_of_int(value->i, seed);
+    case NUMBER_UINT: return hash_of_uint(value->u, seed);
+    case NUMBER_DOUBLE: return hash_of_double(value->d, seed);
+    case NUMBER_DECIMAL: {
+        const struct decimal decimal = value_decimal(value);
+        return value_hash_decimal(&decimal, seed);
+    }
+    case NUMBER_NONE: break;
     }
     if (value->kind == VALUE_JSON) return json_text_hash(value_slice(value), seed);
-    if (number_classes[value->kind] == NUMBER_NONE) return hash_pair(seed, value->u);
-    double number = number_double(value) + 0.0; /* -0 becomes 0 */
-    uint64_t bits;
-    memcpy(&bits, &number, sizeof(bits));
-    return hash_pair(seed, bits); /* VALUE-1 */
+    if (value->kind != VALUE_STRING) return hash_pair(seed, value_is_null(value) ? 0 : value->u);
+    bool is_known = collation_find(value->collation) != NULL;
+    return collation_hash(is_known ? value->collation : COLLATION_BINARY, value_slice(value), seed);
+}
+
+uint64_t value_hash_rounded(const struct value *value, uint64_t seed) {
+    if (number_classes[value->kind] == NUMBER_NONE) return value_hash(value, seed);
+    return hash_of_double(number_double(value), seed);
 }
 
 bool values_are_identical(const struct value *a, const struct value *b, uint32_t count) {

@@ -143,9 +143,13 @@ MUST_USE enum status value_compare_under(const struct value *a, const struct val
 /* The same with NULL below everything and the given collation for strings; kinds that do not
  * compare are ordered by kind. A total order, for sorting. */
 int value_compare_total(const struct value *a, const struct value *b, uint16_t collation);
-/* Equal values by value_compare hash equally (strings by their collation; all numbers by number).
- */
+/* Equal values by value_compare hash equally (strings by their collation; all numbers by number),
+ * but for a FLOAT or DOUBLE and an exact number of more than 15 digits. Where these may meet, all
+ * are hashed as rounded to doubles; then neighbours among such numbers have one hash. */
 uint64_t value_hash(const struct value *value, uint64_t seed);
+uint64_t value_hash_rounded(const struct value *value, uint64_t seed);
+/* value_hash of that number. */
+uint64_t value_hash_decimal(const struct decimal *decimal, uint64_t seed);
 /* For caches in front of tables that hash by collation. Identical values have the same bits or
  * bytes, so they are equal in every collation; large decimals never count as identical. The
  * fingerprint is below VALUE_FINGERPRINTS and the same for identical ones. */

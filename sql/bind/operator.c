@@ -324,9 +324,7 @@ static struct column_type decimal_result(enum arithmetic_op op, const struct col
     return column_type_decimal((uint8_t)digits, (uint8_t)scale);
 }
 
-static bool is_real(const struct column_type *type) {
-    return type->kind == COLUMN_DOUBLE || type->kind == COLUMN_FLOAT;
-}
+static bool is_real(const struct column_type *type) { return column_kind_is_real(type->kind); }
 
 /* As many fixed places as the operand that has the most; none when one operand has none. */
 static struct column_type real_result(enum arithmetic_op op, const struct column_type *a,

@@ -259,7 +259,7 @@ static void put_numeric(struct info_row *row, const struct column_type *type) {
     } else if (type->kind == COLUMN_DECIMAL) {
         info_uint(row, type->precision);
         info_uint(row, type->scale);
-    } else if (type->kind == COLUMN_FLOAT || type->kind == COLUMN_DOUBLE) {
+    } else if (column_kind_is_real(type->kind)) {
         info_uint(row, type->kind == COLUMN_FLOAT ? 12 : 22);
         if (type->scale == SCALE_NOT_FIXED)
             info_null(row);

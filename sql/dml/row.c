@@ -120,7 +120,7 @@ static struct complaint complaint_of(struct execution *execution,
                                      const struct value *given, enum status status) {
     if (column->type.kind == COLUMN_JSON) return json_complaint(execution, column, given);
     bool is_member = column->type.kind == COLUMN_ENUM || column->type.kind == COLUMN_SET;
-    bool is_float = column->type.kind == COLUMN_FLOAT || column->type.kind == COLUMN_DOUBLE;
+    bool is_float = column_kind_is_real(column->type.kind);
     bool is_date = column_kind_is_temporal(column->type.kind) && column->type.kind != COLUMN_YEAR;
     if (status == STATUS_OUT_OF_RANGE && !is_date) {
         return (struct complaint){ER_WARN_DATA_OUT_OF_RANGE,

@@ -108,8 +108,7 @@ static bool *has_matched(const struct block_join *join, uint32_t outer) {
 static enum status block_fill(struct block_join *join, struct execution *execution,
                               struct stage *outer) {
     arena_reset(join->block_arena);
-    value_table_open(&join->outer, join->block_arena, join->node->join->key_collations,
-                     join->key_count, sizeof(bool));
+    exec_join_table_open(&join->outer, join->block_arena, join->node, sizeof(bool));
     enum status status = STATUS_OK;
     slot_image_restore(&join->left, execution->slots);
     while (!join->is_outer_over &&

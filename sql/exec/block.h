@@ -17,6 +17,9 @@ MUST_USE enum status block_join_next(struct block_join *join, struct execution *
                                      struct stage *outer);
 void block_join_close(struct block_join *join, struct execution *execution);
 
+/* A table by the keys of a HASH join; of a LOOP it has none. */
+void exec_join_table_open(struct value_table *table, struct arena *arena,
+                          const struct plan_node *node, size_t note_bytes);
 /* Evaluates keys; false: some key is NULL, which equals nothing. */
 MUST_USE enum status exec_join_keys(struct execution *execution, struct expr **exprs,
                                     uint32_t count, struct value *keys, bool *is_whole_out);

@@ -31,6 +31,17 @@ struct kept_join_stage {
     bool is_read, has_matched;
 };
 
+void exec_join_table_open(struct value_table *table, struct arena *arena,
+                          const struct plan_node *node, size_t note_bytes) {
+    const struct plan_join *join = node->join;
+    uint32_t key_count = node->kind == PLAN_HASH ? join->key_count : 0;
+    value_table_open(table, arena, join->key_collations, key_count, note_bytes);
+    for (uint32_t i = 0; i < key_count; i++) {
+        value_table_expect(table, &join->outer_keys[i]->type);
+        value_table_expect(table, &join->inner_keys[i]->type);
+    }
+}
+
 enum status exec_join_keys(struct execution *execution, struct expr **exprs, uint32_t count,
                            struct value *keys, bool *is_whole_out) {
     *is_whole_out = true;
@@ -52,8 +63,7 @@ static void inner_load(const struct kept_join_stage *self, struct execution *exe
 
 static void inner_forget(struct kept_join_stage *self) {
     arena_reset(self->arena);
-    value_table_open(&self->rows, self->arena, self->stage.node->join->key_collations,
-                     self->key_count, 0);
+    exec_join_table_open(&self->rows, self->arena, self->stage.node, 0);
 }
 
 /* EXEC-JOIN-3 */

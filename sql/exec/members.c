@@ -63,6 +63,10 @@ static struct member_set *set_open(struct execution *execution,
     }
     value_table_open(&set->whole, set->arena, collations, count, 0);
     value_table_open(&set->with_null, set->arena, collations, count, 0);
+    for (uint32_t i = 0; i < count; i++) {
+        value_table_expect(&set->whole, &subquery->operands[i]->type);
+        value_table_expect(&set->whole, &subquery->inner_columns[i]->type);
+    }
     return set;
 }
 

@@ -556,7 +556,7 @@ static void finish_number(struct type_mix *mix) {
         uint8_t flags = type->flags;
         *type = column_type_decimal((uint8_t)MAX(digits, 1u), (uint8_t)scale);
         type->flags = flags & COLUMN_UNSIGNED;
-    } else if (type->kind == COLUMN_DOUBLE || type->kind == COLUMN_FLOAT) {
+    } else if (column_kind_is_real(type->kind)) {
         uint8_t kind = type->kind;
         *type = column_type_real(mix->scale);
         type->kind = kind;
@@ -582,7 +582,7 @@ enum status coerce_common(struct function_call *call, struct expr **args, uint32
         if (status != STATUS_OK) return status;
     }
     struct column_type target = expr->type;
-    bool is_real = target.kind == COLUMN_DOUBLE || target.kind == COLUMN_FLOAT;
+    bool is_real = column_kind_is_real(target.kind);
     if (is_real) target.length = 0; /* the length is for who asks, values are not cut to it */
     for (uint32_t i = 0; i < count && mix.count > 0; i++) {
         args[i] = coerce_cast(call->arena, args[i], &target);

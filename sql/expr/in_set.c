@@ -59,6 +59,9 @@ static enum status set_make(const struct expr *expr, struct eval_context *contex
     set->values = arena_array(arena, struct value, count);
     value_table_open(&set->whole, arena, collations, count, 0);
     value_table_open(&set->with_null, arena, collations, count, 0);
+    for (uint32_t i = 0; i < count; i++)
+        for (uint32_t row = 0; row < column_at(expr, i)->arg_count; row++)
+            value_table_expect(&set->whole, &column_at(expr, i)->args[row]->type);
     for (uint32_t row = 1; row < column_at(expr, 0)->arg_count; row++) {
         bool has_null;
         enum status status = row_eval(expr, context, set, row, &has_null);

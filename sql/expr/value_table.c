@@ -27,7 +27,7 @@ uint64_t value_table_hash(const struct value_table *table, const struct value *k
     for (uint32_t i = 0; i < table->key_count; i++) {
         struct value key = keys[i];
         if (key.kind == VALUE_STRING) key.collation = table->collations[i];
-        hash = value_hash(&key, hash);
+        hash = table->has_reals ? value_hash_rounded(&key, hash) : value_hash(&key, hash);
     }
     return hash;
 }

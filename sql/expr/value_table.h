@@ -17,6 +17,7 @@ struct value_table {
     uint32_t key_count;
     uint32_t note_bytes;
     uint32_t count, capacity;
+    bool has_reals;      /* see value_table_expect */
     struct value **rows; /* the note stands before the values */
     uint32_t *hashes, *older, *newest;
 };
@@ -24,9 +25,14 @@ struct value_table {
 /* Rows live in the arena; when it is reset the table is opened anew. */
 void value_table_open(struct value_table *table, struct arena *arena, const uint16_t *collations,
                       uint32_t key_count, size_t note_bytes);
-/* The same with what it was opened with. */
+/* For who compares values of several types, with each of them, before anything is hashed: beside a
+ * FLOAT or DOUBLE exact numbers are equal as doubles are. */
+static inline void value_table_expect(struct value_table *table, const struct column_type *type) {
+    table->has_reals |= column_kind_is_real(type->kind);
+}
+/* Empty again, when its arena was reset. */
 static inline void value_table_forget(struct value_table *table) {
-    value_table_open(table, table->arena, table->collations, table->key_count, table->note_bytes);
+    table->count = table->capacity = 0;
 }
 /* Equal keys hash equally: 1 and 1.0, 'a' and 'A' in a _ci collation. */
 uint64_t value_table_hash(const struct value_table *table, const struct value *keys);

@@ -16,7 +16,7 @@ static enum status resolve_sum(struct function_call *call) {
     expr->args[0] = coerce_member_number(call->arena, expr->args[0]);
     struct column_type type = coerce_number_type(expr->args[0]);
     expr->coercibility = COERCE_NUMERIC;
-    if (type.kind == COLUMN_DOUBLE || type.kind == COLUMN_FLOAT) {
+    if (column_kind_is_real(type.kind)) {
         expr->type = column_type_real(type.scale);
         return STATUS_OK;
     }

@@ -33,7 +33,7 @@ static bool is_column_of(const struct expr *expr, const struct plan_scan *scan) 
 
 static bool is_summed_exactly(const struct column_type *type) {
     return column_kind_is_integer(type->kind) || type->kind == COLUMN_DECIMAL ||
-           type->kind == COLUMN_DOUBLE || type->kind == COLUMN_FLOAT;
+           column_kind_is_real(type->kind);
 }
 
 /* Their order is that of their numbers where the rows are, that of their texts in SQL. */
@@ -43,7 +43,7 @@ static bool is_named(const struct column_type *type) {
 
 /* Computed where the rows are: SUM(price * (1 - discount)). */
 static bool is_number_of(struct planner *planner, struct expr *expr, const struct plan_scan *scan) {
-    bool is_real = expr->type.kind == COLUMN_DOUBLE || expr->type.kind == COLUMN_FLOAT;
+    bool is_real = column_kind_is_real(expr->type.kind);
     if (is_real && expr->type.scale < SCALE_NOT_FIXED) return false; /* a row would round it */
     return is_summed_exactly(&expr->type) && expr->places == PLACES_OF_TYPE &&
            plan_is_pushable(planner, scan->bound, expr);

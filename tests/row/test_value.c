@@ -51,6 +51,41 @@ Test(value, equal_numbers_hash_equally) {
     fixture_close(&fixture);
 }
 
+Test(value, exact_numbers_hash_equally_whatever_their_kind_and_scale) {
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    const struct value pairs[][2] = {
+        {value_of_int(INT64_MAX), value_of_uint(INT64_MAX)},
+        {value_of_int(INT64_MIN), decimal_value("-9223372036854775808.00", arena)},
+        {value_of_uint(UINT64_MAX), decimal_value("18446744073709551615.000", arena)},
+        {value_of_int(1000000000000000000), decimal_value("1000000000000000000", arena)},
+        {value_of_int(9007199254740992), decimal_value("9007199254740992", arena)},
+        {value_of_int(7), decimal_value("7.00000000000000000000", arena)},
+        {value_of_double(0.1), decimal_value("0.100000000000000000000000000000", arena)},
+        {decimal_value("0.1234567890123456", arena), decimal_value("0.12345678901234560", arena)},
+        {decimal_value("1e30", arena), decimal_value("1000000000000000000000000000000.0", arena)},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(pairs); i++)
+        cr_assert_eq(value_hash(&pairs[i][0], 3), value_hash(&pairs[i][1], 3), "pair %zu", i);
+    fixture_close(&fixture);
+}
+
+Test(value, neighbours_with_one_double_hash_equally_only_when_rounded) {
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    const struct value pairs[][2] = {
+        {value_of_int(INT64_MIN), value_of_int(INT64_MIN + 1)},
+        {value_of_uint(UINT64_MAX), value_of_uint(UINT64_MAX - 1)},
+        {decimal_value("1e25", arena), decimal_value("10000000000000000000000001", arena)},
+        {decimal_value("0.5", arena), decimal_value("0.500000000000000000001", arena)},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(pairs); i++) {
+        cr_assert_neq(value_hash(&pairs[i][0], 3), value_hash(&pairs[i][1], 3));
+        cr_assert_eq(value_hash_rounded(&pairs[i][0], 3), value_hash_rounded(&pairs[i][1], 3));
+    }
+    fixture_close(&fixture);
+}
+
 Test(value, kinds_that_do_not_compare_are_refused_but_ordered) {
     struct value text = text_value("1", 255), number = value_of_int(1), null = value_null();
     int result;

@@ -17,9 +17,7 @@
 
 #define VALUES_FEW 0.1 /* of the table's rows */
 
-static bool is_floating(const struct expr *expr) {
-    return expr->type.kind == COLUMN_DOUBLE || expr->type.kind == COLUMN_FLOAT;
-}
+static bool is_floating(const struct expr *expr) { return column_kind_is_real(expr->type.kind); }
 
 /* MEMBER-2 */
 bool join_equals_one(const struct expr *comparison, const struct expr *inner,
