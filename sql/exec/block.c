@@ -8,8 +8,8 @@
  *               \ at the end of the file: LEFT: outer rows that found nothing, inner slots NULL
  *
  *   (BLOCK-1) A block has at least one row, so it ends however little memory there is.
- *   (BLOCK-2) Outer rows with NULL keys are in the table, too: no inner row has NULL keys, so none
- *       finds them.
+ *   (BLOCK-2) Outer rows with NULL keys are in the table, too: an inner row has one only for
+ *       <=>, so no other finds them.
  *   (BLOCK-3) Values of both sides live outside of the rows' temporaries, so these may be forgotten
  *       between matches.
  *   (BLOCK-4) The outer input finds its slots as it left them, however many blocks its rows fill.
@@ -53,6 +53,11 @@ enum status block_join_open(struct execution *execution, const struct plan_node 
     return spill_open(execution, join->write_arena, &join->spill);
 }
 
+void block_join_rewind(struct block_join *join) {
+    join->step = BLOCK_FILL;
+    join->is_outer_over = join->left.is_taken = false;
+}
+
 void block_join_close(struct block_join *join, struct execution *execution) {
     spill_close(execution, join->spill);
     arena_close(join->write_arena);
@@ -82,7 +87,7 @@ enum status block_join_begin(struct block_join *join, struct execution *executio
 static enum status block_add(struct block_join *join, struct execution *execution) {
     const struct plan_node *input = join->node->input;
     bool is_whole; /* BLOCK-2 */
-    enum status status = exec_join_keys(execution, join->node->join->outer_keys, join->key_count,
+    enum status status = exec_join_keys(execution, join->node, join->node->join->outer_keys,
                                         join->values, &is_whole);
     if (status != STATUS_OK) return status;
     for (uint32_t i = 0; i < input->slot_count; i++) {
@@ -148,7 +153,7 @@ static enum status inner_take(struct block_join *join, struct execution *executi
     join->step = BLOCK_MATCHES;
     if (join->key_count == 0) return STATUS_OK;
     bool is_whole;
-    status = exec_join_keys(execution, plan->inner_keys, join->key_count, join->values, &is_whole);
+    status = exec_join_keys(execution, join->node, plan->inner_keys, join->values, &is_whole);
     if (status != STATUS_OK) return status;
     uint64_t hash = value_table_hash(&join->outer, join->values);
     join->match = value_table_find(&join->outer, hash, join->values);

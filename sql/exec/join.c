@@ -10,6 +10,7 @@
  *       ANTI: the first match decides about the row.
  *   (EXEC-JOIN-3) Inner rows that do not fit into memory go to a file, all of them, and
  *       exec/block.c joins.
+ *   (EXEC-JOIN-4) Those of an automatic index are read once for all runs of its subquery.
  */
 #include "row/sieve.h"
 #include "row/text/collation.h"
@@ -31,10 +32,14 @@ struct kept_join_stage {
     bool is_read, has_matched;
 };
 
+static uint32_t key_count_of(const struct plan_node *node) {
+    return node->kind == PLAN_HASH ? node->join->key_count : 0;
+}
+
 void exec_join_table_open(struct value_table *table, struct arena *arena,
                           const struct plan_node *node, size_t note_bytes) {
     const struct plan_join *join = node->join;
-    uint32_t key_count = node->kind == PLAN_HASH ? join->key_count : 0;
+    uint32_t key_count = key_count_of(node);
     value_table_open(table, arena, join->key_collations, key_count, note_bytes);
     for (uint32_t i = 0; i < key_count; i++) {
         value_table_expect(table, &join->outer_keys[i]->type);
@@ -42,13 +47,14 @@ void exec_join_table_open(struct value_table *table, struct arena *arena,
     }
 }
 
-enum status exec_join_keys(struct execution *execution, struct expr **exprs, uint32_t count,
-                           struct value *keys, bool *is_whole_out) {
+enum status exec_join_keys(struct execution *execution, const struct plan_node *node,
+                           struct expr **exprs, struct value *keys, bool *is_whole_out) {
+    const uint32_t count = key_count_of(node);
     *is_whole_out = true;
     for (uint32_t i = 0; i < count; i++) {
         enum status status = expr_eval(exprs[i], execution->eval, &keys[i]);
         if (status != STATUS_OK) return status;
-        if (value_is_null(&keys[i])) *is_whole_out = false;
+        if (value_is_null(&keys[i]) && !node->join->is_null_safe[i]) *is_whole_out = false;
     }
     return STATUS_OK;
 }
@@ -85,7 +91,7 @@ static enum status keep_inner(struct kept_join_stage *self, struct execution *ex
     const struct plan_node *inner = node->inner;
     bool is_whole;
     enum status status =
-        exec_join_keys(execution, node->join->inner_keys, self->key_count, self->values, &is_whole);
+        exec_join_keys(execution, node, node->join->inner_keys, self->values, &is_whole);
     if (status != STATUS_OK || !is_whole) return status;
     if (self->block != NULL) return block_join_keep(self->block, execution);
     for (uint32_t i = 0; i < inner->slot_count; i++) {
@@ -132,7 +138,7 @@ static enum status read_inner(struct kept_join_stage *self, struct execution *ex
         status = block_join_begin(self->block, execution);
     }
     sieves_leave(self, execution);
-    self->is_read = true;
+    self->is_read = status == STATUS_OK;
     return status;
 }
 
@@ -145,7 +151,7 @@ static enum status next_outer(struct kept_join_stage *self, struct execution *ex
     self->match = 0;
     if (self->key_count == 0) return STATUS_OK;
     bool is_whole;
-    status = exec_join_keys(execution, join->outer_keys, self->key_count, self->values, &is_whole);
+    status = exec_join_keys(execution, self->stage.node, join->outer_keys, self->values, &is_whole);
     if (status != STATUS_OK) return status;
     uint64_t hash = value_table_hash(&self->rows, self->values);
     self->match = is_whole ? value_table_find(&self->rows, hash, self->values) : ROW_NONE;
@@ -208,11 +214,15 @@ static enum status kept_join_next(struct stage *stage, struct execution *executi
 static void kept_join_rewind(struct stage *stage, struct execution *execution) {
     struct kept_join_stage *self = (struct kept_join_stage *)stage;
     exec_let_go(&self->outer);
+    stage->input->rewind(stage->input, execution);
+    if (plan_is_automatic_index(stage->node) && self->is_read) { /* EXEC-JOIN-4 */
+        if (self->block != NULL) block_join_rewind(self->block);
+        return;
+    }
     if (self->block != NULL) block_join_close(self->block, execution);
     self->block = NULL;
     inner_forget(self);
     self->is_read = false;
-    stage->input->rewind(stage->input, execution);
     stage->inner->rewind(stage->inner, execution);
 }
 
@@ -221,7 +231,7 @@ struct stage *exec_hash_open(struct execution *execution, const struct plan_node
     self->stage.next = kept_join_next;
     self->stage.rewind = kept_join_rewind;
     self->arena = exec_arena_open(execution);
-    self->key_count = node->kind == PLAN_HASH ? node->join->key_count : 0;
+    self->key_count = key_count_of(node);
     self->values =
         arena_array(execution->arena, struct value, self->key_count + node->inner->slot_count + 1);
     self->stage.node = node;

@@ -134,7 +134,12 @@ static void print_join(struct tree *tree, const struct plan_node *node) {
     const char *kind = kinds[node->join->kind];
     switch (node->kind) {
     case PLAN_LOOKUP: buffer_printf(&tree->out, "Batched key lookup %s join", kind); break;
-    case PLAN_HASH: buffer_printf(&tree->out, "Hash %s join", kind); break;
+    case PLAN_HASH:
+        if (plan_is_automatic_index(node))
+            buffer_printf(&tree->out, "Automatic index lookup");
+        else
+            buffer_printf(&tree->out, "Hash %s join", kind);
+        break;
     default: buffer_printf(&tree->out, "Nested loop %s join", kind); break;
     }
     if (node->join->condition_count == 0) return;
@@ -257,7 +262,7 @@ static void print_node(struct tree *tree, const struct plan_node *node, uint32_t
     }
     buffer_printf(&tree->out, "  (rows=%.0f)", node->rows);
     print_measure(tree, node);
-    print_node(tree, node->input, depth + 1);
+    if (!plan_is_automatic_index(node)) print_node(tree, node->input, depth + 1);
     print_node(tree, node->inner, depth + 1);
     if (node->kind == PLAN_DERIVED && node->query != NULL) {
         print_node(tree, node->query->root, depth + 1);

@@ -213,7 +213,7 @@ static void print_joined(struct report *report, const struct plan_node *node) {
         print_joined(report, node->input);
         return;
     }
-    if (is_join(node)) print_joined(report, node->input);
+    if (is_join(node) && !plan_is_automatic_index(node)) print_joined(report, node->input);
     const struct plan_node *inner = is_join(node) ? node->inner : node;
     begin(report, NULL, '{');
     if (is_table(inner))

@@ -18,6 +18,7 @@ struct table_list {
     struct exec_result *result;
     uint32_t id;
     bool has_sort, has_group, has_window; /* above the block's tables, for the first one's Extra */
+    bool has_automatic_index;             /* above the next one */
     const char *select_type;
 };
 
@@ -111,9 +112,10 @@ static enum status send_table(struct table_list *list, const struct plan_node *n
     if (list->has_group) extra_add(&extra, "Using temporary");
     if (list->has_sort) extra_add(&extra, "Using filesort");
     if (list->has_window) extra_add(&extra, "Using window functions");
+    if (list->has_automatic_index) extra_add(&extra, "Using automatic index");
     if (side == SIDE_INNER && node->kind != PLAN_SCAN)
         extra_add(&extra, "Using join buffer (hash join)");
-    list->has_group = list->has_sort = list->has_window = false;
+    list->has_group = list->has_sort = list->has_window = list->has_automatic_index = false;
     if (extra.size > 0) values[11] = explain_text(buffer_slice(&extra));
     list->result->rows_sent++;
     struct result_sink *sink = list->execution->context->sink;
@@ -169,7 +171,8 @@ static enum status send_nodes(struct table_list *list, const struct plan_node *n
         if (status != STATUS_OK || node->kind != PLAN_DERIVED || node->query == NULL) return status;
         return send_block(list, node->query->root, "DERIVED");
     }
-    status = send_nodes(list, node->input, SIDE_OUTER);
+    list->has_automatic_index = plan_is_automatic_index(node);
+    if (!list->has_automatic_index) status = send_nodes(list, node->input, SIDE_OUTER);
     if (status == STATUS_OK && node->inner != NULL)
         status = send_nodes(list, node->inner, SIDE_INNER);
     for (uint32_t i = 0; node->kind == PLAN_APPLY && i < node->apply.count && status == STATUS_OK;

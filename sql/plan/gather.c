@@ -13,10 +13,14 @@
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
-void plan_gather_begin(struct planner *planner, struct gathering *gathering, const uint64_t *rows,
-                       const uint64_t *known) {
-    *gathering = (struct gathering){.rows = rows, .known = known, .outer = planner->gathering};
+void plan_gather_begin(struct planner *planner, struct gathering *gathering,
+                       const struct plan_node *input, const uint64_t *known) {
+    *gathering = (struct gathering){.known = known, .outer = planner->gathering};
     planner->gathering = gathering;
+    if (input == NULL) return;
+    gathering->rows = node_slots(planner, input);
+    gathering->runs =
+        input->rows * (gathering->outer != NULL ? MAX(gathering->outer->runs, 1.0) : 1);
 }
 
 void plan_gather_end(struct planner *planner, struct plan_apply *item) {

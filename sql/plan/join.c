@@ -272,9 +272,10 @@ static void join_keys(struct planner *planner, struct plan_join *join, const uin
     join->outer_keys = arena_array(planner->arena, struct expr *, join->condition_count + 1);
     join->inner_keys = arena_array(planner->arena, struct expr *, join->condition_count + 1);
     join->key_collations = arena_array(planner->arena, uint16_t, join->condition_count + 1);
+    join->is_null_safe = arena_array(planner->arena, uint8_t, join->condition_count + 1);
     for (uint32_t i = 0; i < join->condition_count; i++) {
         struct expr *condition = join->conditions[i];
-        if (condition->kind != EXPR_COMPARE || condition->operation != PROGRAM_EQ) continue;
+        if (!join_is_equality(condition)) continue;
         uint64_t *left = slots_new(planner), *right = slots_new(planner);
         expr_slots(condition->args[0], left);
         expr_slots(condition->args[1], right);
@@ -285,18 +286,21 @@ static void join_keys(struct planner *planner, struct plan_join *join, const uin
         if (!is_straight && !is_turned) continue;
         if (join->key_count == i) join->hashed_count++;
         join->key_collations[join->key_count] = condition->collation;
+        join->is_null_safe[join->key_count] = condition->operation == PROGRAM_NULL_SAFE_EQ;
         join->outer_keys[join->key_count] = condition->args[is_straight ? 0 : 1];
         join->inner_keys[join->key_count++] = condition->args[is_straight ? 1 : 0];
     }
 }
 
-/* HASH or LOOP over an inner side that is planned on its own. */
-static struct plan_node *join_kept(struct planner *planner, struct plan_node *outer,
-                                   struct plan_node *inner, struct plan_join *join) {
+struct plan_node *join_kept(struct planner *planner, struct plan_node *outer,
+                            struct plan_node *inner, struct plan_join *join,
+                            const uint64_t *around) {
     struct plan_node *node = node_new(planner, PLAN_LOOP, outer);
     node->join = join;
     join_finish(planner, node, inner);
-    join_keys(planner, join, node_slots(planner, outer), node_slots(planner, inner));
+    uint64_t *given = node_slots(planner, outer);
+    if (around != NULL) slots_add(planner, given, around);
+    join_keys(planner, join, given, node_slots(planner, inner));
     if (join->key_count > 0 && rule_is_on(planner, RULE_HASH_TABLES)) node->kind = PLAN_HASH;
     node->rows = join->key_count > 0 ? MAX(outer->rows, inner->rows) : outer->rows * inner->rows;
     node->cost = outer->cost + inner->cost + node->rows;
@@ -397,7 +401,7 @@ static enum status join_read(struct joining *joining, const struct join_unit *un
     struct plan_join *join = join_new(planner, JOIN_INNER);
     join_conditions(joining, inner, conditions, join);
     joining->node = unit->is_of_each ? join_each(planner, joining->node, inner, join)
-                                     : join_kept(planner, joining->node, inner, join);
+                                     : join_kept(planner, joining->node, inner, join, NULL);
     if (joining->node->kind == PLAN_HASH && takes_no_hash(unit)) joining->node->kind = PLAN_LOOP;
     return STATUS_OK;
 }
@@ -472,7 +476,7 @@ static enum status join_tree(struct joining *joining, const struct join_units *u
     if (status != STATUS_OK) return status;
     struct plan_join *join = join_new(planner, JOIN_INNER);
     join_conditions(joining, inner.node, joining->where, join);
-    joining->node = join_kept(planner, joining->node, inner.node, join);
+    joining->node = join_kept(planner, joining->node, inner.node, join, NULL);
     rule_fired(planner, RULE_BUSHY_JOINS);
     return STATUS_OK;
 }

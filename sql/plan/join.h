@@ -71,6 +71,16 @@ MUST_USE enum status join_groups(struct planner *planner, struct conditions *whe
 /* Of different values of `inner`, at most one equals the operand (MEMBER-2). */
 bool join_equals_one(const struct expr *comparison, const struct expr *inner,
                      const struct expr *operand);
+/* = or <=>: what a hash table can find. */
+static inline bool join_is_equality(const struct expr *condition) {
+    return condition->kind == EXPR_COMPARE &&
+           (condition->operation == PROGRAM_EQ || condition->operation == PROGRAM_NULL_SAFE_EQ);
+}
+/* HASH or LOOP over an inner side that is planned on its own. Keys of the outer side may read
+ * `around` beside its rows; NULL: nothing else. */
+struct plan_node *join_kept(struct planner *planner, struct plan_node *outer,
+                            struct plan_node *inner, struct plan_join *join,
+                            const uint64_t *around);
 /* The unit's table when it can be looked up by keys; or NULL. */
 struct bound_table *join_unit_table(const struct join_unit *unit);
 /* The best path to a table's rows by the conditions that read it and nothing but `known`. */

@@ -168,7 +168,7 @@ static void edge_add(struct search *search, const struct condition_pending *cond
         .units = units, .share = selectivity_guess(expr), .owner = owner, .class = NO_CLASS};
     for (uint32_t i = 0; i < search->units->count; i++)
         if ((units & BIT(i)) != 0) search->facts[i].neighbours |= units & ~BIT(i);
-    if (expr->kind != EXPR_COMPARE || expr->operation != PROGRAM_EQ) return;
+    if (!join_is_equality(expr)) return;
     uint64_t left = units_of_expr(search, expr->args[0]);
     uint64_t right = units_of_expr(search, expr->args[1]);
     if (left == 0 || right == 0 || (left & right) != 0) return;
@@ -176,7 +176,8 @@ static void edge_add(struct search *search, const struct condition_pending *cond
     edge->right = right;
     edge->share = equality_share(search, expr->args[0], expr->args[1]);
     if (condition->is_decided) edge->share = 1;
-    if (expr->args[0]->kind == EXPR_COLUMN && expr->args[1]->kind == EXPR_COLUMN)
+    if (expr->operation == PROGRAM_EQ && expr->args[0]->kind == EXPR_COLUMN &&
+        expr->args[1]->kind == EXPR_COLUMN)
         edge_class(search, edge, expr);
 }
 

@@ -1,6 +1,7 @@
 sources = files(
     'access.c',
     'access_positions.c',
+    'automatic_index.c',
     'cost.c',
     'derived.c',
     'gather.c',

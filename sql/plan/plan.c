@@ -161,6 +161,7 @@ static enum status plan_base(struct planner *planner, struct bound_table *table,
         .table = table, .known = known, .row_slot = plan_row_slot(planner, table)};
     conditions_take(planner, conditions, have, &want.conjuncts, &want.conjunct_count);
     enum status status = plan_index_merge(planner, &want, out);
+    if (status == STATUS_OK && *out == NULL) status = plan_automatic_index(planner, &want, out);
     if (status != STATUS_OK || *out != NULL) return status;
     status = plan_scan_make(planner, &want, &node->scan);
     if (status != STATUS_OK) return status;
@@ -217,7 +218,7 @@ static enum status plan_subqueries(struct planner *planner, struct bound_subquer
         item->subquery = subqueries[i];
         const struct bound_query *query = plan_without_order(planner, subqueries[i]->query);
         struct gathering gathering;
-        plan_gather_begin(planner, &gathering, node_slots(planner, apply->input), have);
+        plan_gather_begin(planner, &gathering, apply->input, have);
         enum status status = plan_query_make(planner, query, have, &item->plan);
         plan_gather_end(planner, item);
         if (status == STATUS_OK) plan_mark_hasty(item->plan->root);

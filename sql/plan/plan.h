@@ -120,6 +120,7 @@ struct plan_join {
     enum plan_join_kind kind;
     struct expr **outer_keys, **inner_keys; /* HASH: equal pairs of one type */
     uint16_t *key_collations;
+    uint8_t *is_null_safe; /* by key: it is of <=>, so NULL finds NULL */
     uint32_t key_count;
     uint32_t *sieve_slots; /* HASH: by key, where its sieve is left; UINT32_MAX: none. NULL: none */
     struct expr **conditions; /* the rest of ON, over both sides */
@@ -127,6 +128,7 @@ struct plan_join {
     uint32_t hashed_count;   /* HASH: so many of the first of those are its pairs of keys */
     uint32_t decided_count;  /* LOOKUP: of those, what is true of all rows that the keys find */
     struct plan_node *apply; /* subqueries that the conditions read, run for each pair; or NULL */
+    uint8_t is_automatic_index; /* HASH: the outer side is ONCE (plan/automatic_index.c) */
 };
 
 struct plan_group {
@@ -238,6 +240,10 @@ struct plan_node {
     const struct plan_node *owner; /* WORK, AGAIN: the DERIVED */
     uint32_t number;               /* place of the operator's state in an execution */
 };
+
+static inline bool plan_is_automatic_index(const struct plan_node *node) {
+    return node->kind == PLAN_HASH && node->join->is_automatic_index;
+}
 
 /* A query: its operators and what it returns. */
 struct plan_query {

@@ -10,6 +10,7 @@
 /* Scans of the subquery at hand that are asked for many of the rows that it is about. */
 struct gathering {
     const uint64_t *rows;  /* slots of those rows; NULL: it does not run for rows of an input */
+    double runs;           /* about so many rows */
     const uint64_t *known; /* slots that are filled before it runs */
     struct plan_node **scans;
     uint32_t count, capacity;
@@ -245,9 +246,9 @@ struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *nod
 uint8_t plan_limit_class(const struct expr *limit, const struct expr *offset,
                          struct eval_context *eval);
 
-/* Subqueries that look up keys of their rows (plan/gather.c). */
-void plan_gather_begin(struct planner *planner, struct gathering *gathering, const uint64_t *rows,
-                       const uint64_t *known);
+/* Subqueries that look up keys of their rows (plan/gather.c); `input` gives these, or is NULL. */
+void plan_gather_begin(struct planner *planner, struct gathering *gathering,
+                       const struct plan_node *input, const uint64_t *known);
 void plan_gather_end(struct planner *planner, struct plan_apply *item);
 bool plan_path_is_gathered(const struct access_path *path);
 /* The scan is one of those, if it can be. */
@@ -299,6 +300,10 @@ struct bound_column *plan_slot_new(struct planner *planner, const struct bound_t
  * pay. */
 MUST_USE enum status plan_index_merge(struct planner *planner, const struct scan_want *all,
                                       struct plan_node **out);
+/* A table that a subquery searches for each row, by what no index knows (plan/automatic_index.c);
+ * NULL: it is not that. */
+MUST_USE enum status plan_automatic_index(struct planner *planner, const struct scan_want *all,
+                                          struct plan_node **out);
 /* The share of the table's rows that its conditions leave, without those whose bit is set
  * (plan/sample.c). */
 double plan_share_left(struct planner *planner, const struct scan_want *want, uint64_t covered);

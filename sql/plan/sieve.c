@@ -25,7 +25,8 @@ static struct plan_scan *scan_below(const struct plan_node *node, const struct b
 static struct plan_scan *scan_of_inner(const struct plan_node *node,
                                        const struct bound_table *table) {
     bool is_kept = node->kind == PLAN_HASH || node->kind == PLAN_LOOP;
-    return is_kept && node->join->kind == JOIN_INNER ? scan_below(node->inner, table) : NULL;
+    bool is_read_anew = is_kept && !plan_is_automatic_index(node);
+    return is_read_anew && node->join->kind == JOIN_INNER ? scan_below(node->inner, table) : NULL;
 }
 
 /* (PLAN-SIEVE-1) NULL: the table is not read by a scan that may leave rows out. */
@@ -115,7 +116,7 @@ void plan_push_sieves(struct planner *planner, struct plan_node *node) {
     for (uint32_t i = 0; i < join->key_count; i++) {
         const struct expr *outer = join->outer_keys[i], *inner = join->inner_keys[i];
         join->sieve_slots[i] = UINT32_MAX;
-        if (!is_number(outer, inner)) continue;
+        if (!is_number(outer, inner) || join->is_null_safe[i]) continue;
         struct plan_scan *scan = scan_below(node->input, outer->table);
         if (scan != NULL && pays(planner, scan, outer, inner, node->inner->rows))
             (void)sieve_push(planner, scan, outer->column, &join->sieve_slots[i]);

@@ -96,8 +96,7 @@ enum status plan_apply_make(struct planner *planner, const struct apply_want *wa
     const uint64_t *awaited =
         want->conditions != NULL ? slots_awaited(planner, want->conditions) : NULL;
     *out = want->input;
-    bool is_for_input = want->place == APPLY_ROWS && want->input != NULL;
-    const uint64_t *rows = is_for_input ? node_slots(planner, want->input) : NULL;
+    const struct plan_node *rows = want->place == APPLY_ROWS ? want->input : NULL;
     if (want->have != NULL) slots_add(planner, have = slots_new(planner), want->have);
     for (uint32_t i = 0; i < pending->count; i++) {
         struct bound_subquery *subquery = pending->items[i];

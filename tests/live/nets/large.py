@@ -7,10 +7,10 @@ from indexes import Difference, ask
 from live import tmp_table_size
 from rules import DEFAULT, rules_of
 
-QUERIES = 46  # of a round
+QUERIES = 50  # of a round
 IN_MEMORY = "SET tmp_table_size = DEFAULT"
 ROWS = 20000
-MUST_FIRE = {"index_merge", "join_sieves", "firstmatch", "aggregate_pushdown", "first_rows_pushdown"}
+MUST_FIRE = {"index_merge", "join_sieves", "firstmatch", "aggregate_pushdown", "first_rows_pushdown", "automatic_index"}
 MANY = f"WITH RECURSIVE n AS (SELECT 1 AS i UNION ALL SELECT i + 1 FROM n WHERE i < {ROWS})"
 SCHEMA = (
     f"SET cte_max_recursion_depth = {ROWS}",
@@ -38,6 +38,8 @@ SELECT a, COUNT(*), MIN(s), SUM(c) FROM big WHERE b < {n} GROUP BY a ORDER BY a
 SELECT COUNT(*), MIN(c), MAX(s) FROM big WHERE {or} OR id < {n}
 SELECT c, id FROM big WHERE {x} ORDER BY c DESC, id LIMIT 7
 SELECT COUNT(*), SUM(id) FROM few WHERE c > (SELECT AVG(c) FROM big WHERE big.a = few.a)
+SELECT SUM((SELECT COUNT(*) FROM big WHERE big.c <=> few.c AND {x})) FROM few WHERE id < 300 + {n}
+SELECT COUNT(*), SUM(x.id) FROM big x JOIN few y ON y.c <=> x.c WHERE y.a < {n} OR y.c IS NULL
 SELECT COUNT(DISTINCT c), SUM(DISTINCT b), COUNT(DISTINCT s, a % 3) FROM big WHERE {x}
 SELECT COUNT(*), SUM(c) FROM (SELECT c FROM big WHERE {x} EXCEPT ALL SELECT c FROM few UNION SELECT a FROM few WHERE c < {m}) u
 SELECT SUM(id * r) FROM (SELECT id, RANK() OVER (PARTITION BY a % 5 ORDER BY c) AS r FROM big WHERE {x}) w WHERE r > {n}

@@ -37,6 +37,16 @@ struct rule_case {
 };
 
 static const struct rule_case cases[] = {
+    {RULE_AUTOMATIC_INDEX,
+     "SELECT SUM((SELECT COUNT(*) FROM many WHERE many.w = few.m_w AND many.s = 'A')) FROM few",
+     {"Automatic index lookup ((`test`.`many`.`w` = `test`.`few`.`m_w`))", "Table scan on many"},
+     "with pushed aggregates",
+     "24"},
+    {RULE_HASH_TABLES,
+     "SELECT COUNT(*) FROM few a JOIN few b ON a.m_w <=> b.m_w",
+     {"Hash inner join"},
+     "Nested loop",
+     "41"},
     {RULE_NEEDLESS_DISTINCT,
      "SELECT DISTINCT s, id FROM many WHERE id < 3 LIMIT 2",
      {"Index range scan on many using PRIMARY, with pushed limit"},
