@@ -335,6 +335,9 @@ struct scan_spec {
     /* Ranges leave out what the statement has written, so that a scan never meets its own changes;
      * with this, only what it writes from now on. */
     uint8_t sees_statement;
+    /* Without a lock: all rows are wanted, and the transaction writes nothing meanwhile. So shards
+     * are asked for their next ones while the caller has these. */
+    uint8_t reads_ahead;
     uint8_t takes_stubs; /* without a program: keys are all that is wanted of rows (row/stub.h) */
 };
 

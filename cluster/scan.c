@@ -27,6 +27,8 @@
  *       request of a part. Only its rows count: whatever else it says, the primary is asked.
  *   (SCAN-10) Rows of an answer that has stubs are given one at a time, each finished in its turn
  *       (overflow.c): it may be as long as memory allows, or be dropped by the filter.
+ *   (SCAN-11) With reads_ahead a part is asked again when its last row is given, not at the next
+ *       call. Its two arenas take turns: it holds two answers at most.
  */
 #include "cluster/scan.h"
 
@@ -79,6 +81,7 @@ static struct scan_part *part_take(struct scan *scan, const struct scan_split *s
     } else {
         part = arena_new(&cluster->cluster_arena, struct scan_part);
         arena_open(&part->part_arena, cluster->options.source, 0);
+        arena_open(&part->given_arena, cluster->options.source, 0);
     }
     part->scan = scan;
     part->state = PART_IDLE;
@@ -104,7 +107,10 @@ void scans_close(struct cluster *cluster) {
     arena_close(&CONTAINER_OF(link, struct scan, link)->scan_arena);
     LIST_EACH(link, &cluster->open_scans) {
         struct scan *scan = CONTAINER_OF(link, struct scan, link);
-        for (uint32_t i = 0; i < scan->part_count; i++) arena_close(&scan->parts[i]->part_arena);
+        for (uint32_t i = 0; i < scan->part_count; i++) {
+            arena_close(&scan->parts[i]->part_arena);
+            arena_close(&scan->parts[i]->given_arena);
+        }
         arena_close(&scan->scan_arena);
         arena_close(&scan->row_arena);
     }
@@ -351,6 +357,7 @@ void scan_close(struct scan *scan) {
         struct scan_part *part = scan->parts[i];
         part_forget_ask(part);
         arena_reset(&part->part_arena);
+        if (part->given_arena.used_bytes > 0) arena_close(&part->given_arena);
         list_push_first(&cluster->free_parts, &part->link);
     }
     arena_reset(&scan->scan_arena);
@@ -596,6 +603,22 @@ static uint32_t scan_give(struct scan *scan) {
     return 0;
 }
 
+/* SCAN-11 */
+static enum status scan_ask_ahead(struct scan *scan) {
+    if (!scan->spec.reads_ahead || scan_is_locking(scan) || scan->spec.row_limit != 0)
+        return STATUS_OK;
+    for (uint32_t i = 0; i < scan->part_count; i++) {
+        struct scan_part *part = scan->parts[i];
+        if (part->state != PART_IDLE || !part->has_more) continue;
+        const struct arena given = part->part_arena;
+        part->part_arena = part->given_arena;
+        part->given_arena = given;
+        enum status status = part_ask(part);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}
+
 /* END: there is no row after all. */
 static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_out) {
     const struct scan_spec *spec = &scan->spec;
@@ -608,7 +631,7 @@ static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_o
     if (spec->row_limit != 0) count = MIN(count, spec->row_limit - scan->rows_given);
     scan->rows_given += count;
     *batch_out = (struct scan_batch){scan->rows, count};
-    return count > 0 ? STATUS_OK : STATUS_END;
+    return count > 0 ? scan_ask_ahead(scan) : STATUS_END;
 }
 
 static enum status scan_await(struct scan *scan) {

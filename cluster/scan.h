@@ -15,7 +15,8 @@ struct scan_part {
     struct list_link link; /* in cluster->free_parts */
     struct scan *scan;
     struct ask ask;
-    struct arena part_arena; /* what the last answer said; keeps a chunk over its lives */
+    struct arena part_arena;  /* what the last answer said; keeps a chunk over its lives */
+    struct arena given_arena; /* (SCAN-11) the answer before */
     enum part_state state;
     uint16_t shard;
     uint16_t partition; /* place from 1; 0: the table has none */

@@ -19,6 +19,8 @@
  *   (DRIVER-6) CONFIGURATION is for a process as much as for its machines: it is read wherever it
  *       passes, for addresses, for lives to watch and for status. No machine has to help; no other
  *       message is read.
+ *   (DRIVER-7) Fibers that run again in one turn are long work that has given way. What is for
+ *       peers does not wait for its end: they work meanwhile.
  */
 #include "server/driver/driver.h"
 
@@ -359,11 +361,14 @@ static bool driver_step_deadlines(struct driver *driver) { /* DRIVER-2 */
  * over (DRIVER-3). */
 static void driver_run(struct driver *driver) {
     uint64_t end_us = driver->now_us + TURN_US;
+    uint32_t guest_rounds = 0;
     while (driver->now_us < end_us) {
         bool goes_on = driver_report_disks(driver);
         goes_on |= driver_deliver_letters(driver);
-        if (driver->guest.run != NULL)
-            goes_on |= driver->guest.run(driver->guest.context, driver->now_us);
+        if (driver->guest.run != NULL && driver->guest.run(driver->guest.context, driver->now_us)) {
+            if (++guest_rounds > 1) peers_flush(driver->peers); /* DRIVER-7 */
+            goes_on = true;
+        }
         if (!goes_on && driver->letters == NULL) goes_on = driver_step_deadlines(driver);
         if (driver->stop_reason != NULL || !goes_on) return;
         driver->now_us = clock_monotonic_us();

@@ -119,12 +119,16 @@ struct scan_run {
     const struct access_positions *positions; /* at least one */
     enum scan_order order;
     struct arena *arena; /* of what it needs until it is closed */
+    bool reads_ahead;    /* see exec_may_read_ahead */
 };
 /* The partitions that a scan or change asks: those that the conditions leave (`plan`, or NULL) of
  * those that the statement names. NULL: all, or there are none. (partition_choice.c) */
 MUST_USE enum status exec_partitions(struct execution *execution, const struct bound_table *table,
                                      const struct plan_partitions *plan, struct arena *arena,
                                      const struct partition_set **out);
+/* Will all rows of the node be read, while the table's are neither locked nor changed? */
+bool exec_may_read_ahead(const struct execution *execution, const struct plan_node *node,
+                         const struct bound_table *table);
 MUST_USE enum status exec_scan_start(struct execution *execution, const struct plan_scan *plan,
                                      const struct scan_run *run, struct scan **scan_out);
 /* Where to read for a path that skips (exec/skip.c). */

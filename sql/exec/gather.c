@@ -83,7 +83,8 @@ static enum status scan_gather(struct gatherer *gatherer, struct execution *exec
     }
     forward.is_descending = 0;
     access_pack(&asked.positions, asking->arena, &positions);
-    const struct scan_run run = {&positions, scan->order, asking->arena};
+    const struct scan_run run = {
+        .positions = &positions, .order = scan->order, .arena = asking->arena};
     status = exec_scan_start(execution, &forward, &run, &open);
     if (status != STATUS_OK) return status;
     status = answered_take(found, &asked, asking, open);

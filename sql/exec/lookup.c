@@ -92,8 +92,9 @@ static enum status ask_batch(struct lookup_stage *self, struct execution *execut
     if (batch->asked.wanted_count == 0) return STATUS_OK;
     struct access_positions positions;
     access_pack(&batch->asked.positions, asking->arena, &positions);
-    const struct scan_run run = {&positions, batch->is_ordered ? SCAN_USUAL_ORDER : SCAN_ANY_ORDER,
-                                 asking->arena};
+    const struct scan_run run = {.positions = &positions,
+                                 .order = batch->is_ordered ? SCAN_USUAL_ORDER : SCAN_ANY_ORDER,
+                                 .arena = asking->arena};
     status = exec_scan_start(execution, plan, &run, &batch->scan);
     if (status != STATUS_OK) batch->scan = NULL;
     return status;
@@ -102,12 +103,8 @@ static enum status ask_batch(struct lookup_stage *self, struct execution *execut
 /* (LOOKUP-5) Not behind a batch that its bytes have ended: that would double the memory. */
 static bool may_ask_ahead(const struct lookup_stage *self, const struct execution *execution) {
     const struct plan_node *node = self->stage.node;
-    const struct asking *asking = &self->batch.asking;
-    const struct plan *plan = execution->context->plan;
-    bool is_plain = node->inner->scan->bound->lock_mode == LOCK_NONE && plan->kind == BOUND_QUERY &&
-                    !plan->bound->has_routine;
-    return asking->rows.count == ASKING_MAX && !node->is_hasty && is_plain &&
-           !txn_reads_lock(execution->context->txn);
+    return self->batch.asking.rows.count == ASKING_MAX &&
+           exec_may_read_ahead(execution, node, node->inner->scan->bound);
 }
 
 static enum status ask_ahead(struct lookup_stage *self, struct execution *execution) {

@@ -82,6 +82,13 @@ void exec_count_read(struct execution *execution, const struct access_path *path
     counts->whole_reads += path->kind == ACCESS_FULL;
 }
 
+bool exec_may_read_ahead(const struct execution *execution, const struct plan_node *node,
+                         const struct bound_table *table) {
+    const struct plan *plan = execution->context->plan;
+    return !node->is_hasty && table->lock_mode == LOCK_NONE && plan->kind == BOUND_QUERY &&
+           !plan->bound->has_routine && !txn_reads_lock(execution->context->txn);
+}
+
 enum status exec_scan_start(struct execution *execution, const struct plan_scan *plan,
                             const struct scan_run *run, struct scan **scan_out) {
     struct buffer parameters = buffer_of(run->arena);
@@ -94,6 +101,7 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
                              .lock_mode = plan->bound->lock_mode,
                              .wait_policy = plan->bound->wait_policy,
                              .locks_ranges = 1,
+                             .reads_ahead = run->reads_ahead,
                              .is_collected = plan->is_grouped || plan->is_top,
                              .flags = scan_flags(plan),
                              .order = plan->path->array != NULL ? SCAN_ANY_ORDER : run->order,
@@ -138,7 +146,8 @@ static enum status scan_start(struct scan_stage *self, struct execution *executi
     access_pack(&list, self->arena, &positions);
     self->is_done = positions.count == 0;
     if (self->is_done) return STATUS_OK;
-    const struct scan_run run = {&positions, plan->order, self->arena};
+    const struct scan_run run = {&positions, plan->order, self->arena,
+                                 exec_may_read_ahead(execution, self->stage.node, plan->bound)};
     status = exec_scan_start(execution, plan, &run, &self->scan);
     self->is_open = status == STATUS_OK;
     return status;
