@@ -12,7 +12,7 @@
  *
  *   (AUTOMATIC-INDEX-1) The kept rows are the same in each run: the statement changes no table and
  *       calls nothing that could, it locks none of these rows, and no condition reads a variable.
- *   (AUTOMATIC-INDEX-2) Only for many runs, and only where neither an index nor the choice of
+ *   (AUTOMATIC-INDEX-2) Only when the runs cost more, and only where neither an index nor the choice of
  *       partitions can use the outer row.
  *   (AUTOMATIC-INDEX-3) A key has fewer rows than there are keys. Else a scan that wants the first
  *       row, or the last, comes to it sooner than a run here has seen all.
@@ -20,8 +20,7 @@
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
-#define RUNS_MIN                                                                                   \
-    16 /* a row that is brought and kept costs as much as several that a shard refuses */
+#define COST_BROUGHT 16.0 /* a row that is brought and kept, against one that a shard refuses */
 
 static bool reads_variable(const struct expr *expr) {
     for (uint32_t i = 0; i < expr->arg_count; i++)
@@ -64,11 +63,15 @@ static const struct expr *key_of(struct planner *planner, const struct expr *con
     return NULL;
 }
 
+static double rows_of(const struct table_statistics *statistics) {
+    return statistics == NULL ? ROWS_SUPPOSED : MAX(1.0, (double)statistics->rows);
+}
+
 /* (AUTOMATIC-INDEX-3) How many rows a run finds; 0: there is no key, or they are too many. */
 static double rows_of_a_run(struct planner *planner, const struct bound_table *table,
                             const struct plan_join *join, const uint64_t *own) {
     const struct table_statistics *statistics = plan_statistics(planner, table->base);
-    double rows = statistics == NULL ? ROWS_SUPPOSED : MAX(1.0, (double)statistics->rows);
+    double rows = rows_of(statistics);
     double values = 0;
     for (uint32_t i = 0; i < join->condition_count; i++) {
         const struct expr *key = key_of(planner, join->conditions[i], own);
@@ -84,7 +87,10 @@ static double rows_of_a_run(struct planner *planner, const struct bound_table *t
 
 /* AUTOMATIC-INDEX-2 */
 static bool is_searched_in_vain(struct planner *planner, const struct scan_want *all) {
-    if (all->table->base->definition->partitioning != NULL) return false;
+    double rows = rows_of(plan_statistics(planner, all->table->base));
+    bool pays =
+        planner->gathering->runs * (COST_REQUEST + rows) > COST_REQUEST + rows * COST_BROUGHT;
+    if (!pays || all->table->base->definition->partitioning != NULL) return false;
     const struct access_path *path = plan_path_best(planner, all);
     return path->kind != ACCESS_POINT && path->match == NULL &&
            !slots_meet(planner, path->slots, all->known);
@@ -110,7 +116,7 @@ static struct plan_join *conjuncts_divide(struct planner *planner, const struct 
 enum status plan_automatic_index(struct planner *planner, const struct scan_want *all,
                                  struct plan_node **out) {
     *out = NULL;
-    bool is_asked = planner->gathering != NULL && planner->gathering->runs >= RUNS_MIN &&
+    bool is_asked = planner->gathering != NULL && planner->gathering->runs > 1 &&
                     rule_is_on(planner, RULE_AUTOMATIC_INDEX) &&
                     rule_is_on(planner, RULE_HASH_TABLES) && stays_the_same(planner, all);
     if (!is_asked) return STATUS_OK;

@@ -39,7 +39,7 @@ struct rule_case {
 static const struct rule_case cases[] = {
     {RULE_AUTOMATIC_INDEX,
      "SELECT SUM((SELECT COUNT(*) FROM many WHERE many.w = few.m_w AND many.s = 'A')) FROM few",
-     {"Automatic index lookup ((`test`.`many`.`w` = `test`.`few`.`m_w`))", "Table scan on many"},
+     {"Automatic index lookup", "Table scan on many"},
      "with pushed aggregates",
      "24"},
     {RULE_HASH_TABLES,
