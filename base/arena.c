@@ -158,11 +158,15 @@ char *arena_printf(struct arena *arena, const char *format, ...) {
     va_list args, again;
     va_start(args, format);
     va_copy(again, args);
-    int length = vsnprintf(NULL, 0, format, args);
+    char first[128]; /* most are short, and printed once */
+    int length = vsnprintf(first, sizeof first, format, args);
     va_end(args);
     CHECK(length >= 0);
     char *text = arena_alloc(arena, (size_t)length + 1);
-    vsnprintf(text, (size_t)length + 1, format, again);
+    if ((size_t)length < sizeof first)
+        memcpy(text, first, (size_t)length + 1);
+    else
+        vsnprintf(text, (size_t)length + 1, format, again);
     va_end(again);
     return text;
 }
@@ -182,11 +186,6 @@ void buffer_append(struct buffer *buffer, struct slice bytes) {
     buffer_reserve(buffer, bytes.size);
     memcpy(buffer->data + buffer->size, bytes.data, bytes.size);
     buffer->size += bytes.size;
-}
-
-void buffer_append_byte(struct buffer *buffer, uint8_t byte) {
-    buffer_reserve(buffer, 1);
-    buffer->data[buffer->size++] = byte;
 }
 
 void buffer_printf(struct buffer *buffer, const char *format, ...) {

@@ -110,7 +110,10 @@ static inline void buffer_reserve(struct buffer *buffer, size_t more) {
     if (more > buffer->capacity - buffer->size) buffer_grow(buffer, more);
 }
 void buffer_append(struct buffer *buffer, struct slice bytes);
-void buffer_append_byte(struct buffer *buffer, uint8_t byte);
+static inline void buffer_append_byte(struct buffer *buffer, uint8_t byte) {
+    buffer_reserve(buffer, 1);
+    buffer->data[buffer->size++] = byte;
+}
 void buffer_printf(struct buffer *buffer, const char *format, ...) PRINTF_LIKE(2, 3);
 static inline struct slice buffer_slice(const struct buffer *buffer) {
     return (struct slice){buffer->data, buffer->size};

@@ -19,7 +19,7 @@ bool slice_equal_nocase(struct slice a, struct slice b) {
     return true;
 }
 
-uint64_t reader_varint(struct reader *reader) {
+uint64_t reader_varint_slow(struct reader *reader) {
     uint64_t value = 0;
     for (unsigned i = 0; i < VARINT_BYTES_MAX && reader->at < reader->end; i++) {
         uint8_t byte = *reader->at++;
@@ -31,11 +31,6 @@ uint64_t reader_varint(struct reader *reader) {
     }
     reader_fail(reader);
     return 0;
-}
-
-struct slice reader_slice(struct reader *reader) {
-    uint64_t size = reader_varint(reader);
-    return reader_take(reader, size);
 }
 
 void writer_varint(struct writer *writer, uint64_t value) {

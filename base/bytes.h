@@ -129,9 +129,16 @@ static inline uint64_t reader_u64(struct reader *r) {
     return s.size == 8 ? load_le64(s.data) : 0;
 }
 /* LEB128, 10 bytes at most, the shortest form only. */
-uint64_t reader_varint(struct reader *reader);
+uint64_t reader_varint_slow(struct reader *reader);
+static inline uint64_t reader_varint(struct reader *reader) {
+    bool is_one_byte = reader->at != reader->end && *reader->at < 0x80;
+    return is_one_byte ? *reader->at++ : reader_varint_slow(reader);
+}
 /* varint size, then that many bytes. */
-struct slice reader_slice(struct reader *reader);
+static inline struct slice reader_slice(struct reader *reader) {
+    uint64_t size = reader_varint(reader);
+    return reader_take(reader, size);
+}
 
 /* Writes into memory that it does not own; see struct buffer (base/arena.h) for one that grows. */
 struct writer {

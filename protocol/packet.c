@@ -238,7 +238,8 @@ void packet_cut(struct output *output, uint8_t *sequence) {
 }
 
 void packet_end(struct output *output, uint8_t *sequence) {
-    packet_cut(output, sequence);
+    CHECK(output->packet_at != PACKET_NONE);
+    if (output->size - output->packet_at >= PACKET_PIECE_BYTES_MAX) packet_cut(output, sequence);
     size_t size = output->size - output->packet_at - PACKET_HEADER_BYTES;
     header_write(output->data + output->packet_at, size, (*sequence)++);
     output->packet_at = PACKET_NONE;

@@ -53,18 +53,6 @@ bool unpack_rename(struct reader *reader, struct pack_rename *rename_out) {
     return !reader->failed;
 }
 
-size_t pack_row_open(struct buffer *buffer, uint32_t ordinal) {
-    size_t opened_at = buffer->size;
-    pack_u32(buffer, ordinal);
-    pack_u32(buffer, 0);
-    return opened_at;
-}
-
-void pack_row_close(struct buffer *buffer, size_t opened_at) {
-    CHECK(buffer->size >= opened_at + 8);
-    store_le32(buffer->data + opened_at + 4, (uint32_t)(buffer->size - opened_at - 8));
-}
-
 bool unpack_point(struct reader *reader, struct slice *key_out) {
     if (reader_left(reader) == 0) return false;
     *key_out = reader_slice(reader);

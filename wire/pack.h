@@ -36,8 +36,17 @@ void pack_op(struct buffer *buffer, const struct pack_op *op);
 
 /* A row in two moves, so that it is built in place: open reserves its head, close patches the size
  * in. Nothing else may be appended to the buffer outside of the row in between. */
-size_t pack_row_open(struct buffer *buffer, uint32_t ordinal);
-void pack_row_close(struct buffer *buffer, size_t opened_at);
+static inline size_t pack_row_open(struct buffer *buffer, uint32_t ordinal) {
+    size_t opened_at = buffer->size;
+    buffer_reserve(buffer, 8);
+    store_le32(buffer->data + opened_at, ordinal);
+    buffer->size += 8;
+    return opened_at;
+}
+static inline void pack_row_close(struct buffer *buffer, size_t opened_at) {
+    CHECK(buffer->size >= opened_at + 8);
+    store_le32(buffer->data + opened_at + 4, (uint32_t)(buffer->size - opened_at - 8));
+}
 static inline void pack_row(struct buffer *buffer, uint32_t ordinal, struct slice bytes) {
     buffer_reserve(buffer, 8 + bytes.size);
     uint8_t *at = buffer->data + buffer->size;

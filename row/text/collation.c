@@ -521,11 +521,11 @@ static bool are_plain_ascii(const uint8_t *at) {
 
 /* Their weights, 16 bytes. */
 static void key_put_plain(const uint16_t *weights, const uint8_t *at, uint8_t *to) {
-    for (uint32_t i = 0; i < 8; i += 4) {
-        uint64_t four = (uint64_t)weights[at[i]] << 48 | (uint64_t)weights[at[i + 1]] << 32 |
-                        (uint64_t)weights[at[i + 2]] << 16 | weights[at[i + 3]];
-        store_be64(to + 2 * i, four);
-    }
+    uint16_t __attribute__((vector_size(16)))
+    eight = {weights[at[0]], weights[at[1]], weights[at[2]], weights[at[3]],
+             weights[at[4]], weights[at[5]], weights[at[6]], weights[at[7]]};
+    eight = eight << 8 | eight >> 8; /* big endian */
+    memcpy(to, &eight, sizeof eight);
 }
 
 /* The weights of the ASCII characters at the front; returns how many bytes those were. */
