@@ -165,7 +165,9 @@ static enum status match_next(struct block_join *join, struct execution *executi
     const struct plan_join *plan = join->node->join;
     while (join->match != ROW_NONE && join->match < join->outer.count) {
         uint32_t outer = join->match;
-        join->match = join->key_count > 0 ? value_table_find_older(&join->outer, outer) : outer + 1;
+        join->match = join->key_count > 0
+                          ? value_table_find_older(&join->outer, outer, join->values)
+                          : outer + 1;
         if (*has_matched(join, outer) && exec_join_asks(plan)) continue;
         outer_load(join, execution, outer);
         bool passes;

@@ -159,8 +159,9 @@ static enum status next_outer(struct kept_join_stage *self, struct execution *ex
 }
 
 static void advance(struct kept_join_stage *self) {
-    self->match =
-        self->key_count > 0 ? value_table_find_older(&self->rows, self->match) : self->match + 1;
+    self->match = self->key_count > 0
+                      ? value_table_find_older(&self->rows, self->match, self->values)
+                      : self->match + 1;
 }
 
 void exec_null_slots(struct execution *execution, const struct plan_node *node) {

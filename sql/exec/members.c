@@ -190,7 +190,7 @@ static enum status compare_found(const struct member_set *set, struct execution 
     while (row != ROW_NONE) {
         status = row_compare(set, execution, table->rows[row] - first, truth_io);
         if (status != STATUS_OK || is_decided(set, *truth_io)) break;
-        row = value_table_find_older(table, row);
+        row = value_table_find_older(table, row, keys);
     }
     return status;
 }

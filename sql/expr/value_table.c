@@ -55,8 +55,9 @@ uint32_t value_table_find(const struct value_table *table, uint64_t hash,
     return chain_find(table, first, (uint32_t)hash, keys);
 }
 
-uint32_t value_table_find_older(const struct value_table *table, uint32_t row) {
-    return chain_find(table, table->older[row], table->hashes[row], table->rows[row]);
+uint32_t value_table_find_older(const struct value_table *table, uint32_t row,
+                                const struct value *keys) {
+    return chain_find(table, table->older[row], table->hashes[row], keys);
 }
 
 /* ---- adding ---- */

@@ -53,7 +53,7 @@ Test(value_table, rows_with_equal_keys_come_the_newest_first) {
     struct value key = value_of_int(3);
     int64_t expected = 4993;
     uint32_t row = value_table_find(&table, value_table_hash(&table, &key), &key);
-    for (; row != ROW_NONE; row = value_table_find_older(&table, row), expected -= 10) {
+    for (; row != ROW_NONE; row = value_table_find_older(&table, row, &key), expected -= 10) {
         cr_assert_eq(table.rows[row][1].i, expected);
     }
     cr_assert_eq(expected, -7);
