@@ -125,12 +125,20 @@ static void set_variable(struct expr *expr, const struct column_type *type) {
     expr_inherit(expr);
 }
 
+/* In a condition it is a constant, so a key and pushed down, unless the statement sets variables. */
+static bool is_steady(const struct binder *binder, const struct ast_expr *ast) {
+    const struct scope *scope = binder->scope;
+    return scope != NULL && (scope->clause == CLAUSE_WHERE || scope->clause == CLAUSE_ON) &&
+           !*ast->variable.are_set;
+}
+
 static enum status bind_user_variable(struct binder *binder, const struct ast_expr *ast,
                                       struct expr **out) {
     struct expr *expr = expr_new(binder->arena, EXPR_VARIABLE, 0);
     expr->name = bind_copy(binder, ast->variable.name);
     struct column_type type = type_of_variable(binder, expr->name);
     set_variable(expr, &type);
+    if (is_steady(binder, ast)) expr->flags = EXPR_STATEMENT_CONSTANT | EXPR_NULLABLE;
     binder->statement->is_deterministic = 0;
     *out = expr;
     return STATUS_OK;

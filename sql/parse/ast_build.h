@@ -37,6 +37,7 @@ struct parser {
     const uint8_t *end;              /* behind the last token shifted */
     uint32_t ordinal, ordinal_ahead; /* of that token as a lifted literal, and of the next token */
     uint32_t parameter_count, literal_count;
+    bool *sets_variables; /* ast_expr.variable.are_set; NULL: there was none yet */
     bool is_done, is_failed;
     uint16_t start; /* the token that comes before the text's: what is read is no statement */
     bool is_cancelled, is_packed_misplaced;
@@ -218,6 +219,8 @@ struct ast_expr *build_column(struct parser *p, const struct token *schema,
 struct ast_expr *build_parameter(struct parser *p, const struct token *token);
 struct ast_expr *build_default(struct parser *p, const struct token *token);
 struct ast_expr *build_user_variable(struct parser *p, const struct token *token);
+/* By := or as LOAD DATA does; behind the variable. */
+void build_sets_variables(struct parser *p);
 struct ast_expr *build_system_variable(struct parser *p, const struct token *token);
 struct ast_expr *build_literal(struct parser *p, const struct token *token);
 struct ast_expr *build_literal_word(struct parser *p, int kind, const struct token *token);

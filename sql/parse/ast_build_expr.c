@@ -281,7 +281,13 @@ struct ast_expr *build_user_variable(struct parser *p, const struct token *token
     struct ast_expr *expr = expr_new(p, AST_EXPR_USER_VARIABLE, token->data);
     expr->source.size = token->size;
     expr->variable.name = build_at_name(p, token);
+    if (p->sets_variables == NULL) p->sets_variables = arena_new(p->arena, bool);
+    expr->variable.are_set = p->sets_variables;
     return expr;
+}
+
+void build_sets_variables(struct parser *p) {
+    if (p->sets_variables != NULL) *p->sets_variables = true;
 }
 
 static enum ast_scope scope_of(struct slice word) {

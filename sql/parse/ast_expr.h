@@ -267,6 +267,8 @@ struct ast_expr {
             enum ast_scope scope;
             struct slice name; /* without @ */
             struct slice base; /* @@base.name: a structured variable */
+            /* Of a user's, one for all of its statement: that sets some from row to row. */
+            bool *are_set;
         } variable;
         struct {
             struct slice schema, name;

@@ -39,9 +39,9 @@ static bool is_column(const struct expr *expr, const struct access_input *input,
     return expr->kind == EXPR_COLUMN && expr->table == input->table && expr->column == column;
 }
 
-/* May `expr` be evaluated before the table is read? */
+/* May `expr` be evaluated before the table is read? A DETERMINISTIC stored function may. */
 static bool is_known(const struct expr *expr, const struct access_input *input) {
-    if ((expr->flags & (EXPR_NOT_DETERMINISTIC | EXPR_WAITS)) != 0) return false;
+    if ((expr->flags & EXPR_NOT_DETERMINISTIC) != 0) return false;
     if ((expr->flags & EXPR_STATEMENT_CONSTANT) != 0) return true;
     uint64_t *slots = arena_alloc_zeroed(input->sets, input->slot_words * sizeof *slots);
     expr_slots(expr, slots);

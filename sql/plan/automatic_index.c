@@ -8,35 +8,29 @@
  *
  * A scan of u for each t is the product of their sizes. So u is read once, by the conditions that
  * are about it alone, and kept by the others' equalities; what the subquery does with the rows that
- * are found stays the same. The name is SQLite's ("The SQLite Query Optimizer Overview").
+ * are found stays the same. So with a derived table.
+ * The name is SQLite's ("The SQLite Query Optimizer Overview").
  *
- *   (AUTOMATIC-INDEX-1) The kept rows are the same in each run: the statement changes no table and
- *       calls nothing that could, it locks none of these rows, and no condition reads a variable.
- *   (AUTOMATIC-INDEX-2) Only when the runs cost more, and only where neither an index nor the choice of
- *       partitions can use the outer row.
+ *   (AUTOMATIC-INDEX-1) The kept rows are the same in each run: a scan never sees what its own
+ *       statement writes, no other statement runs inside that one, and no row is to be locked.
+ *   (AUTOMATIC-INDEX-2) Only when the runs cost more, and only where no index and no choice of
+ *       partitions narrows a run as much.
  *   (AUTOMATIC-INDEX-3) A key has fewer rows than there are keys. Else a scan that wants the first
  *       row, or the last, comes to it sooner than a run here has seen all.
  */
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
-#define COST_BROUGHT 16.0 /* a row that is brought and kept, against one that a shard refuses */
-
-static bool reads_variable(const struct expr *expr) {
-    for (uint32_t i = 0; i < expr->arg_count; i++)
-        if (reads_variable(expr->args[i])) return true;
-    return expr->kind == EXPR_VARIABLE;
-}
+#define COST_BROUGHT  16.0 /* a row that is brought and kept, against one that a shard refuses */
+#define ROWS_OF_A_KEY 10.0 /* where nobody has counted */
 
 /* AUTOMATIC-INDEX-1 */
-static bool stays_the_same(const struct planner *planner, const struct scan_want *all) {
-    const struct bound_statement *bound = planner->input->bound;
-    for (uint32_t i = 0; i < all->conjunct_count; i++) {
-        const struct expr *conjunct = all->conjuncts[i];
-        bool is_active = (conjunct->flags & (EXPR_NOT_DETERMINISTIC | EXPR_WAITS)) != 0;
-        if (is_active || reads_variable(conjunct)) return false;
-    }
-    return bound->kind == BOUND_QUERY && !bound->has_routine && all->table->lock_mode == LOCK_NONE;
+static bool is_asked(const struct planner *planner, const struct scan_want *all) {
+    if (planner->gathering == NULL || planner->gathering->runs <= 1) return false;
+    for (uint32_t i = 0; i < all->conjunct_count; i++)
+        if ((all->conjuncts[i]->flags & EXPR_NOT_DETERMINISTIC) != 0) return false;
+    return !planner->input->bound->has_routine && all->table->lock_mode == LOCK_NONE &&
+           rule_is_on(planner, RULE_AUTOMATIC_INDEX) && rule_is_on(planner, RULE_HASH_TABLES);
 }
 
 /* Of the slots that the expression reads, has the table all, or some? */
@@ -77,8 +71,8 @@ static double rows_of_a_run(struct planner *planner, const struct bound_table *t
         const struct expr *key = key_of(planner, join->conditions[i], own);
         if (key == NULL) continue;
         bool is_column = key->kind == EXPR_COLUMN;
-        double of_key =
-            is_column ? distinct_values(table->base, statistics, key->column, rows) : rows / 10;
+        double of_key = is_column ? distinct_values(table->base, statistics, key->column, rows)
+                                  : rows / ROWS_OF_A_KEY;
         values = MIN(rows, MAX(values, 1.0) * MAX(of_key, 1.0));
     }
     bool are_few = values > 0 && rows / values <= MAX(values, GATHERED_ROWS_MAX);
@@ -86,52 +80,79 @@ static double rows_of_a_run(struct planner *planner, const struct bound_table *t
 }
 
 /* AUTOMATIC-INDEX-2 */
-static bool is_searched_in_vain(struct planner *planner, const struct scan_want *all) {
-    double rows = rows_of(plan_statistics(planner, all->table->base));
-    bool pays =
-        planner->gathering->runs * (COST_REQUEST + rows) > COST_REQUEST + rows * COST_BROUGHT;
-    if (!pays || all->table->base->definition->partitioning != NULL) return false;
+static bool pays(struct planner *planner, const struct scan_want *all, double found) {
+    if (found == 0 || all->table->base->definition->partitioning != NULL) return false;
     const struct access_path *path = plan_path_best(planner, all);
-    return path->kind != ACCESS_POINT && path->match == NULL &&
-           !slots_meet(planner, path->slots, all->known);
+    bool is_by_outer = slots_meet(planner, path->slots, all->known);
+    bool is_narrow =
+        path->kind == ACCESS_POINT || path->match != NULL ||
+        (is_by_outer && (access_is_batched(path) || path->rows < found * COST_BROUGHT));
+    double brought = is_by_outer ? rows_of(plan_statistics(planner, all->table->base)) : path->rows;
+    return !is_narrow && planner->gathering->runs * (COST_REQUEST + path->rows) >
+                             COST_REQUEST + brought * COST_BROUGHT;
 }
 
-/* Conditions that read nothing but the table go to *inner_out, the others to the join. */
-static struct plan_join *conjuncts_divide(struct planner *planner, const struct scan_want *all,
-                                          const uint64_t *own, struct conditions *inner_out) {
+/* A table's conditions: those that read nothing else, and the join's. */
+struct division {
+    uint64_t *own; /* the table's slots */
+    struct conditions alone;
+    struct plan_join *join;
+};
+
+static struct division division_of(struct planner *planner, const struct scan_want *all) {
     struct plan_join *join = arena_new(planner->arena, struct plan_join);
+    struct division division = {.own = slots_new(planner), .join = join};
+    slots_of_table(all->table, division.own);
     join->kind = JOIN_INNER;
     join->is_automatic_index = 1;
     join->conditions = arena_array(planner->arena, struct expr *, all->conjunct_count);
-    *inner_out = (struct conditions){0};
     for (uint32_t i = 0; i < all->conjunct_count; i++) {
-        if (is_all_of(planner, all->conjuncts[i], own))
-            conditions_add(planner, inner_out, all->conjuncts[i]);
+        if (is_all_of(planner, all->conjuncts[i], division.own))
+            conditions_add(planner, &division.alone, all->conjuncts[i]);
         else
             join->conditions[join->condition_count++] = all->conjuncts[i];
     }
-    return join;
+    return division;
+}
+
+static struct plan_node *index_over(struct planner *planner, struct plan_node *rows,
+                                    struct plan_join *join, const uint64_t *known, double found) {
+    struct plan_node *once = node_new(planner, PLAN_ONCE, NULL);
+    once->rows = 1;
+    struct plan_node *node = join_kept(planner, once, rows, join, known);
+    node->rows = node->cost = MIN(found, rows->rows);
+    rule_fired(planner, RULE_AUTOMATIC_INDEX);
+    return node;
 }
 
 enum status plan_automatic_index(struct planner *planner, const struct scan_want *all,
                                  struct plan_node **out) {
     *out = NULL;
-    bool is_asked = planner->gathering != NULL && planner->gathering->runs > 1 &&
-                    rule_is_on(planner, RULE_AUTOMATIC_INDEX) &&
-                    rule_is_on(planner, RULE_HASH_TABLES) && stays_the_same(planner, all);
-    if (!is_asked) return STATUS_OK;
-    uint64_t *own = slots_new(planner);
-    slots_of_table(all->table, own);
-    struct conditions alone;
-    struct plan_join *join = conjuncts_divide(planner, all, own, &alone);
-    double found = rows_of_a_run(planner, all->table, join, own);
-    if (found == 0 || !is_searched_in_vain(planner, all)) return STATUS_OK;
-    struct plan_node *inner, *once = node_new(planner, PLAN_ONCE, NULL);
-    once->rows = 1;
-    enum status status = plan_table(planner, all->table, &alone, slots_new(planner), &inner);
-    if (status != STATUS_OK) return status;
-    *out = join_kept(planner, once, inner, join, all->known);
-    (*out)->rows = (*out)->cost = MIN(found, inner->rows);
-    rule_fired(planner, RULE_AUTOMATIC_INDEX);
-    return STATUS_OK;
+    if (!is_asked(planner, all)) return STATUS_OK;
+    struct division division = division_of(planner, all);
+    double found = rows_of_a_run(planner, all->table, division.join, division.own);
+    if (!pays(planner, all, found)) return STATUS_OK;
+    struct plan_node *rows;
+    enum status status =
+        plan_table(planner, all->table, &division.alone, slots_new(planner), &rows);
+    if (status == STATUS_OK) *out = index_over(planner, rows, division.join, all->known, found);
+    return status;
+}
+
+struct plan_node *plan_automatic_index_of_kept(struct planner *planner, struct plan_node *filter,
+                                               const uint64_t *known) {
+    struct plan_node *kept = filter->input;
+    const struct scan_want all = {.table = (struct bound_table *)(uintptr_t)kept->table,
+                                  .conjuncts = filter->filter.conditions,
+                                  .conjunct_count = filter->filter.condition_count};
+    bool is_made_once =
+        kept->kind == PLAN_AGAIN || (kept->kind == PLAN_DERIVED && !kept->is_correlated);
+    if (!is_made_once || !is_asked(planner, &all)) return filter;
+    struct division division = division_of(planner, &all);
+    for (uint32_t i = 0; i < division.join->condition_count; i++) {
+        if (key_of(planner, division.join->conditions[i], division.own) == NULL) continue;
+        struct plan_node *rows = filter_above(planner, kept, &division.alone, division.own);
+        return index_over(planner, rows, division.join, known, ROWS_OF_A_KEY);
+    }
+    return filter;
 }

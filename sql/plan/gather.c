@@ -13,21 +13,28 @@
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
+void plan_repeat_begin(struct planner *planner, struct gathering *gathering,
+                       const struct plan_node *input) {
+    double runs = planner->gathering != NULL ? planner->gathering->runs : 1;
+    if (input != NULL) runs *= MAX(input->rows, 1.0);
+    *gathering = (struct gathering){.runs = runs, .outer = planner->gathering};
+    planner->gathering = gathering;
+}
+
+void plan_repeat_end(struct planner *planner) { planner->gathering = planner->gathering->outer; }
+
 void plan_gather_begin(struct planner *planner, struct gathering *gathering,
                        const struct plan_node *input, const uint64_t *known) {
-    *gathering = (struct gathering){.known = known, .outer = planner->gathering};
-    planner->gathering = gathering;
-    if (input == NULL) return;
-    gathering->rows = node_slots(planner, input);
-    gathering->runs =
-        input->rows * (gathering->outer != NULL ? MAX(gathering->outer->runs, 1.0) : 1);
+    plan_repeat_begin(planner, gathering, input);
+    gathering->known = known;
+    if (input != NULL) gathering->rows = node_slots(planner, input);
 }
 
 void plan_gather_end(struct planner *planner, struct plan_apply *item) {
     const struct gathering *gathering = planner->gathering;
     item->gathered = gathering->scans;
     item->gathered_count = gathering->count;
-    planner->gathering = gathering->outer;
+    plan_repeat_end(planner);
 }
 
 bool plan_path_is_gathered(const struct access_path *path) {

@@ -358,21 +358,27 @@ static enum status join_found(struct joining *joining, const struct join_unit *u
                        &joining->node);
 }
 
+static enum status from_rows(struct planner *planner, const struct bound_from *from,
+                             struct conditions *conditions, const uint64_t *known,
+                             struct plan_node **out) {
+    if (from->kind == FROM_JOIN) return plan_from(planner, from, conditions, known, out);
+    return plan_table(planner, from->table, conditions, known, out);
+}
+
 /* The unit alone. */
 static enum status unit_rows(const struct joining *joining, const struct join_unit *unit,
                              struct conditions *conditions, struct plan_node **out) {
     struct planner *planner = joining->planner;
-    const uint64_t *known = joining->known;
     *out = unit->node;
     if (unit->node != NULL) return STATUS_OK;
-    if (unit->is_of_each) {
-        uint64_t *have = node_slots(planner, joining->node);
-        slots_add(planner, have, known);
-        known = have;
-    }
-    if (unit->from->kind == FROM_JOIN)
-        return plan_from(planner, unit->from, conditions, known, out);
-    return plan_table(planner, unit->from->table, conditions, known, out);
+    if (!unit->is_of_each) return from_rows(planner, unit->from, conditions, joining->known, out);
+    uint64_t *have = node_slots(planner, joining->node);
+    slots_add(planner, have, joining->known);
+    struct gathering gathering;
+    plan_repeat_begin(planner, &gathering, joining->node);
+    enum status status = from_rows(planner, unit->from, conditions, have, out);
+    plan_repeat_end(planner);
+    return status;
 }
 
 /* NO_BNL */

@@ -213,6 +213,8 @@ static enum status plan_set_values(struct planner *planner, const struct bound_m
     struct subqueries_pending pending;
     subqueries_open(&pending, bound->set_subqueries, bound->set_subquery_count, planner->arena);
     planner->subqueries = &pending;
+    struct gathering gathering;
+    plan_repeat_begin(planner, &gathering, plan->source);
     plan->applies = arena_array(planner->arena, struct plan_node **, bound->target_count + 1);
     plan->view_applies = arena_array(planner->arena, struct plan_node **, bound->target_count + 1);
     enum status status = STATUS_OK;
@@ -224,6 +226,7 @@ static enum status plan_set_values(struct planner *planner, const struct bound_m
             status = plan_assignments(planner, target->view_check.conditions,
                                       target->view_check.count, &plan->view_applies[i]);
     }
+    plan_repeat_end(planner);
     planner->subqueries = NULL;
     return status;
 }

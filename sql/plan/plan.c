@@ -109,10 +109,10 @@ void conditions_add(struct planner *planner, struct conditions *conditions, stru
     conditions->items = array_grow(planner->arena, conditions->items, conditions->count,
                                    &conditions->capacity, sizeof *conditions->items);
     struct condition_pending *item = &conditions->items[conditions->count++];
-    *item = (struct condition_pending){
-        .expr = expr,
-        .slots = slots_new(planner),
-        .is_for_whole_rows = (expr->flags & (EXPR_NOT_DETERMINISTIC | EXPR_WAITS)) != 0};
+    *item = (struct condition_pending){.expr = expr,
+                                       .slots = slots_new(planner),
+                                       .is_for_whole_rows =
+                                           (expr->flags & EXPR_NOT_DETERMINISTIC) != 0};
     expr_slots(expr, item->slots);
 }
 
@@ -195,7 +195,9 @@ enum status plan_table(struct planner *planner, struct bound_table *table,
     if (status != STATUS_OK) return status;
     struct plan_node *own = *out;
     *out = filter_above(planner, own, conditions, known);
-    if (own->kind == PLAN_VIRTUAL && *out != own) own->above = *out;
+    if (*out == own) return STATUS_OK;
+    if (own->kind == PLAN_VIRTUAL) own->above = *out;
+    *out = plan_automatic_index_of_kept(planner, *out, known);
     return STATUS_OK;
 }
 

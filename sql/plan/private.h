@@ -249,6 +249,10 @@ uint8_t plan_limit_class(const struct expr *limit, const struct expr *offset,
 /* Subqueries that look up keys of their rows (plan/gather.c); `input` gives these, or is NULL. */
 void plan_gather_begin(struct planner *planner, struct gathering *gathering,
                        const struct plan_node *input, const uint64_t *known);
+/* What is planned until plan_repeat_end runs for each row of `input`, too; but nobody gathers. */
+void plan_repeat_begin(struct planner *planner, struct gathering *gathering,
+                       const struct plan_node *input);
+void plan_repeat_end(struct planner *planner);
 void plan_gather_end(struct planner *planner, struct plan_apply *item);
 bool plan_path_is_gathered(const struct access_path *path);
 /* The scan is one of those, if it can be. */
@@ -304,6 +308,9 @@ MUST_USE enum status plan_index_merge(struct planner *planner, const struct scan
  * NULL: it is not that. */
 MUST_USE enum status plan_automatic_index(struct planner *planner, const struct scan_want *all,
                                           struct plan_node **out);
+/* The same in place of the filter above a table that the statement makes; or that filter. */
+struct plan_node *plan_automatic_index_of_kept(struct planner *planner, struct plan_node *filter,
+                                               const uint64_t *known);
 /* The share of the table's rows that its conditions leave, without those whose bit is set
  * (plan/sample.c). */
 double plan_share_left(struct planner *planner, const struct scan_want *want, uint64_t covered);

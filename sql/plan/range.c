@@ -22,12 +22,26 @@
 #define POSITIONS_WEIGHED 64 /* more are not worth the time */
 #define CLASS_MAX         8
 
+static bool waits(const struct expr *bound) {
+    return bound != NULL && (bound->flags & EXPR_WAITS) != 0;
+}
+
+/* No statement runs while another one is planned. */
+static bool calls_routine(const struct access_path *path) {
+    for (uint32_t i = 0; i < path->part_count; i++) {
+        const struct access_part *part = &path->parts[i];
+        for (uint32_t k = 0; k < part->interval_count; k++)
+            if (waits(part->intervals[k].low) || waits(part->intervals[k].high)) return true;
+    }
+    return path->match != NULL && waits(path->match_above);
+}
+
 static bool has_values(const struct access_path *path, const struct access_input *input) {
     double positions = 1;
     for (uint32_t i = 0; i < input->slot_words; i++)
         if (path->slots[i] != 0) return false;
     for (uint32_t i = 0; i < path->part_count; i++) positions *= path->parts[i].interval_count;
-    return positions <= POSITIONS_WEIGHED;
+    return positions <= POSITIONS_WEIGHED && !calls_routine(path);
 }
 
 static bool share_of_positions(const struct access_path *path,
