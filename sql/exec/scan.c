@@ -17,6 +17,7 @@ struct scan_stage {
     struct scan_batch batch;
     struct arena *arena; /* of what one run needs; the execution's for the first one */
     uint32_t at;         /* next row of the batch */
+    uint64_t given;      /* rows of a trial */
     bool is_open, is_done;
 };
 
@@ -56,11 +57,17 @@ static enum status top_parameter(struct execution *execution, const struct plan_
     return STATUS_OK;
 }
 
+/* (plan_scan.trial) 0: all rows. */
+static uint32_t trial_count(const struct execution *execution, const struct plan_scan *scan) {
+    const struct value *count = scan->trial != NULL ? &execution->slots[scan->trial->slot] : NULL;
+    return count == NULL || value_is_null(count) ? 0 : (uint32_t)count->u;
+}
+
 /* LIMIT + OFFSET, when both are pushed; 0: none. */
 static enum status pushed_limit(struct execution *execution, const struct plan_scan *scan,
                                 uint32_t *limit_out) {
     uint64_t limit, offset;
-    *limit_out = 0;
+    *limit_out = scan->filter_count == 0 ? trial_count(execution, scan) : 0;
     if (scan->limit == NULL) return STATUS_OK;
     enum status status = exec_count(execution, scan->limit, UINT64_MAX, &limit);
     if (status == STATUS_OK) status = exec_count(execution, scan->offset_in_limit, 0, &offset);
@@ -190,6 +197,16 @@ static enum status scan_stage_next(struct stage *stage, struct execution *execut
     }
 }
 
+static enum status scan_trial_next(struct stage *stage, struct execution *execution) {
+    struct scan_stage *self = (struct scan_stage *)stage;
+    const struct plan_scan *plan = stage->node->scan;
+    if (self->given > 0 && self->given == trial_count(execution, plan)) return STATUS_END;
+    enum status status = scan_stage_next(stage, execution);
+    if (status == STATUS_END) execution->slots[plan->trial->slot] = value_null();
+    self->given += status == STATUS_OK;
+    return status;
+}
+
 static void scan_stage_close(struct stage *stage, struct execution *execution) {
     (void)execution;
     struct scan_stage *self = (struct scan_stage *)stage;
@@ -206,12 +223,12 @@ static void scan_stage_rewind(struct stage *stage, struct execution *execution) 
         arena_reset(self->arena);
     self->is_done = false;
     self->at = self->batch.count = 0;
+    self->given = 0;
 }
 
 struct stage *exec_scan_open(struct execution *execution, const struct plan_node *node) {
-    (void)node;
     struct scan_stage *self = arena_new(execution->arena, struct scan_stage);
-    self->stage.next = scan_stage_next;
+    self->stage.next = node->scan->trial != NULL ? scan_trial_next : scan_stage_next;
     self->stage.rewind = scan_stage_rewind;
     self->stage.close = scan_stage_close;
     self->arena = execution->arena;

@@ -3,8 +3,15 @@
  * SORT gives all its input to a sorter (exec/sorter.c), each row as the values of the order
  * expressions and then the slots that the node defines. With a limit the sorter keeps the limit +
  * offset first rows only. DISTINCT of columns that are all ordered by is done by the sorter.
+ *
+ *   (SORT-1) Where the input is a join that begins with a scan in this order, what the scan's first
+ *       rows give is before all the rest. So it gives a few on trial, and eight times as many while
+ *       that is too little: the trials that fail cost a seventh of the last.
  */
 #include "sql/exec/sorter.h"
+
+#define TRIAL_ROWS_MORE 16 /* than are wanted, at first */
+#define TRIAL_GROWTH    8
 
 struct sort_stage {
     struct stage stage;
@@ -67,19 +74,41 @@ static void sort_count(struct execution *execution, uint64_t rows) {
         counts->sort_scans++;
 }
 
-static enum status sort_read(struct sort_stage *self, struct execution *execution) {
-    uint64_t keep, rows = 0;
-    enum status status = rows_wanted(self->stage.node, execution, &keep);
-    if (status != STATUS_OK) return status;
-    sorter_begin(self, execution, keep);
-    while ((status = stage_step(self->stage.input, execution)) == STATUS_OK) {
+static enum status sort_add_all(struct sort_stage *self, struct execution *execution,
+                                uint64_t *count_out) {
+    enum status status;
+    for (*count_out = 0; (status = stage_step(self->stage.input, execution)) == STATUS_OK;
+         ++*count_out) {
         status = sort_add(self, execution);
-        rows++;
         if (status == STATUS_OK) status = exec_pause(execution);
         if (status != STATUS_OK) return status;
         exec_forget(execution);
     }
-    if (status != STATUS_END) return status;
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+/* SORT-1 */
+static enum status sort_add_on_trial(struct sort_stage *self, struct execution *execution,
+                                     uint64_t keep, uint64_t *count_out) {
+    struct value *asked = &execution->slots[self->stage.node->sort.trial->slot];
+    for (uint64_t count = MIN(keep, (uint64_t)UINT32_MAX) + TRIAL_ROWS_MORE;;
+         count *= TRIAL_GROWTH) {
+        *asked = count < UINT32_MAX ? value_of_uint(count) : value_null();
+        enum status status = sort_add_all(self, execution, count_out);
+        if (status != STATUS_OK || *count_out >= keep || value_is_null(asked)) return status;
+        sorter_reset(self->sorter, keep);
+        self->stage.input->rewind(self->stage.input, execution);
+    }
+}
+
+static enum status sort_read(struct sort_stage *self, struct execution *execution) {
+    uint64_t keep, rows;
+    enum status status = rows_wanted(self->stage.node, execution, &keep);
+    if (status != STATUS_OK) return status;
+    sorter_begin(self, execution, keep);
+    status = self->stage.node->sort.trial != NULL ? sort_add_on_trial(self, execution, keep, &rows)
+                                                  : sort_add_all(self, execution, &rows);
+    if (status != STATUS_OK) return status;
     self->is_read = true;
     sort_count(execution, rows);
     return sorter_finish(self->sorter);

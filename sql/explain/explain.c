@@ -167,6 +167,7 @@ static void print_order(struct tree *tree, const struct plan_node *node) {
         if (node->sort.order[i].is_descending) buffer_printf(&tree->out, " DESC");
     }
     if (node->sort.limit != NULL) buffer_printf(&tree->out, ", limit input to the first rows");
+    if (node->sort.trial != NULL) buffer_printf(&tree->out, ", from the first of an ordered scan");
 }
 
 static void print_window(struct tree *tree, const struct plan_node *node) {

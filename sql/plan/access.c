@@ -7,6 +7,8 @@
  *   c LIKE 'abc%'                    one range
  *   e MEMBER OF (c) and its kin      points, of the array part of a multi-valued index
  *   any of these OR any of these     the list of both, when all are about the same column
+ *   ? IS NULL OR any of these        and one of all values, if the constant is true (ACCESS-7)
+ *   NOT (c > e)                      c <= e
  *   (c, d) IN ((e, f), ..)           points; those of two parts of one index go in pairs
  *   (a = e AND b = f) OR (..) OR ..  a path of its own for each arm; so is (a, b) > (e, f), which
  *                                    the binder makes of these
@@ -18,10 +20,16 @@
  *       are joined into one. What is not taken stays a filter.
  *   (ACCESS-6) A multi-valued index serves only where its array is searched: a row with an empty
  *       array has no entry under its other parts. All conditions stay filters.
+ *   (ACCESS-7) A constant arm of an OR is how forms leave a search field out. It is taken for the
+ *       first part only, where nothing else is said, and of a table so large that a plan is weighed
+ *       for its values (plan/range.c).
+ *   (ACCESS-8) An ENUM is compared by its name and ordered by its number, so only equality counts:
+ *       the point is the member that the text would be stored as. The filter stays.
  */
 #include "sql/plan/access.h"
 
 #include "row/text/collation.h"
+#include "sql/expr/coerce.h"
 #include "sql/expr/full_text.h"
 #include "sql/expr/json/array_key.h"
 #include "sql/expr/node.h"
@@ -32,7 +40,8 @@
 struct found {
     struct access_interval *intervals;
     uint32_t count;
-    bool is_exact; /* the intervals say all that the conjunct says */
+    bool is_exact;    /* the intervals say all that the conjunct says */
+    bool is_optional; /* ACCESS-7 */
 };
 
 static bool is_column(const struct expr *expr, const struct access_input *input, uint32_t column) {
@@ -58,6 +67,26 @@ static bool keeps_order(const struct expr *comparison, const struct expr *column
     if (column->type.kind == COLUMN_ENUM || column->type.kind == COLUMN_SET) return false;
     if (!column_kind_is_text(column->type.kind)) return true;
     return comparison->collation == column->type.collation;
+}
+
+/* ACCESS-8 */
+static bool is_name_of(const struct expr *comparison, const struct expr *side,
+                       const struct access_input *input, uint32_t column) {
+    if (side->kind != EXPR_CAST || !is_column(side->args[0], input, column)) return false;
+    const struct column_type *type = &side->args[0]->type;
+    for (uint32_t i = 0; i < type->member_count; i++)
+        if (type->members[i].size == 0) return false; /* so is the error member called */
+    return type->kind == COLUMN_ENUM && side->operation == CAST_QUIET &&
+           column_kind_is_text(side->type.kind) && comparison->collation == type->collation;
+}
+
+/* May the points that this side is equal to be keys? */
+static bool has_points(const struct expr *comparison, const struct expr *side,
+                       const struct access_input *input, uint32_t column, struct found *found) {
+    if (!is_name_of(comparison, side, input, column))
+        return is_column(side, input, column) && keeps_order(comparison, side);
+    found->is_exact = false;
+    return true;
 }
 
 static void found_add(struct found *found, const struct access_input *input,
@@ -102,28 +131,48 @@ static bool interval_of_op(enum program_op op, const struct expr *bound,
     }
 }
 
-static bool find_compare(const struct access_input *input, const struct expr *expr, uint32_t column,
-                         struct found *found) {
-    const struct expr *left = expr->args[0], *right = expr->args[1];
-    enum program_op op = (enum program_op)expr->operation;
-    if (!is_column(left, input, column)) {
-        const struct expr *swap = left;
-        left = right;
-        right = swap;
-        op = op_turned(op);
+/* `op`: the comparison's own, or its opposite. */
+static bool find_compare(const struct access_input *input, const struct expr *expr,
+                         enum program_op op, uint32_t column, struct found *found) {
+    for (uint32_t i = 0; i < 2; i++, op = op_turned(op)) {
+        const struct expr *side = expr->args[i], *other = expr->args[1 - i];
+        bool is_key = op == PROGRAM_EQ ? has_points(expr, side, input, column, found)
+                                       : is_column(side, input, column) && keeps_order(expr, side);
+        struct access_interval interval;
+        if (!is_key || !is_known(other, input) || !interval_of_op(op, other, &interval)) continue;
+        found_add(found, input, interval);
+        return true;
     }
-    struct access_interval interval;
-    bool is_usable = is_column(left, input, column) && keeps_order(expr, left) &&
-                     is_known(right, input) && interval_of_op(op, right, &interval);
-    if (is_usable) found_add(found, input, interval);
-    return is_usable;
+    return false;
+}
+
+static bool find_opposite(const struct access_input *input, const struct expr *expr,
+                          uint32_t column, struct found *found) {
+    static const uint8_t opposites[] = {
+        [PROGRAM_EQ] = PROGRAM_NE, [PROGRAM_NE] = PROGRAM_EQ, [PROGRAM_LT] = PROGRAM_GE,
+        [PROGRAM_LE] = PROGRAM_GT, [PROGRAM_GT] = PROGRAM_LE, [PROGRAM_GE] = PROGRAM_LT};
+    return expr->kind == EXPR_COMPARE && expr->operation != PROGRAM_NULL_SAFE_EQ &&
+           find_compare(input, expr, opposites[expr->operation], column, found);
+}
+
+/* ACCESS-7 */
+static bool find_optional(const struct access_input *input, const struct expr *arm,
+                          struct found *found) {
+    bool is_constant = (arm->flags & EXPR_STATEMENT_CONSTANT) != 0 &&
+                       (arm->flags & (EXPR_WAITS | EXPR_HAS_SUBQUERY)) == 0;
+    bool is_large = input->statistics != NULL && (double)input->statistics->rows > ROWS_SUPPOSED;
+    if (!is_constant || !is_large) return false;
+    found_add(found, input, (struct access_interval){.only_if = arm});
+    found->is_optional = true;
+    return true;
 }
 
 static bool find_in(const struct access_input *input, const struct expr *expr, uint32_t column,
                     struct found *found) {
     const struct expr *needle = expr->args[0];
-    if ((expr->flags & EXPR_IS_NEGATED) != 0 || !is_column(needle, input, column)) return false;
-    if (!keeps_order(expr, needle) || expr->arg_count > ACCESS_INTERVALS_MAX) return false;
+    if ((expr->flags & EXPR_IS_NEGATED) != 0 || expr->arg_count > ACCESS_INTERVALS_MAX)
+        return false;
+    if (!has_points(expr, needle, input, column, found)) return false;
     for (uint32_t i = 1; i < expr->arg_count; i++) {
         if (!is_known(expr->args[i], input)) return false;
     }
@@ -210,7 +259,8 @@ static bool find_elements(const struct access_input *input, const struct expr *e
 static bool find_intervals(const struct access_input *input, const struct expr *expr,
                            uint32_t column, struct found *found) {
     switch ((enum expr_kind)expr->kind) {
-    case EXPR_COMPARE: return find_compare(input, expr, column, found);
+    case EXPR_COMPARE: return find_compare(input, expr, expr->operation, column, found);
+    case EXPR_NOT: return find_opposite(input, expr->args[0], column, found);
     case EXPR_IN: return find_in(input, expr, column, found);
     case EXPR_IN_ROWS: return find_in_rows(input, expr, column, found);
     case EXPR_BETWEEN: return find_between(input, expr, column, found);
@@ -220,11 +270,13 @@ static bool find_intervals(const struct access_input *input, const struct expr *
     case EXPR_OR: break;
     default: return false;
     }
+    bool is_about = false;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
-        if (!find_intervals(input, expr->args[i], column, found)) return false;
-        if (found->count > ACCESS_INTERVALS_MAX) return false;
+        if (find_optional(input, expr->args[i], found)) continue;
+        is_about = find_intervals(input, expr->args[i], column, found);
+        if (!is_about || found->count > ACCESS_INTERVALS_MAX) return false;
     }
-    return true;
+    return is_about;
 }
 
 /* ---- one part ---- */
@@ -266,12 +318,15 @@ static bool join_halves(struct access_part *part, const struct found *found) {
 static void part_find(const struct access_input *input, struct access_path *path,
                       struct access_part *part, const struct index_part *definition) {
     uint64_t taken = 0, exact = 0;
+    bool is_optional = false; /* ACCESS-7: what the part has so far */
     for (uint32_t i = 0; i < input->conjunct_count; i++) {
         struct found found = {.is_exact = true};
         if (!find_intervals(input, input->conjuncts[i], definition->column, &found)) continue;
         uint64_t bit = i < 64 ? (uint64_t)1 << i : 0;
         bool is_points = found_is_points(&found);
-        if (part->interval_count == 0 || (is_points && !part->is_points)) {
+        if (found.is_optional && (part != path->parts || part->interval_count > 0)) continue;
+        if (part->interval_count == 0 || is_optional || (is_points && !part->is_points)) {
+            is_optional = found.is_optional;
             const struct expr *conjunct = input->conjuncts[i];
             *part = (struct access_part){.intervals = found.intervals,
                                          .interval_count = found.count,
@@ -335,7 +390,7 @@ static void path_estimate(struct access_path *path, const struct access_input *i
 
 static bool part_may_be_null(const struct access_part *part) {
     for (uint32_t i = 0; i < part->interval_count; i++) {
-        if ((part->intervals[i].flags & (ACCESS_IS_NULL | ACCESS_NULL_SAFE)) != 0) return true;
+        if (access_interval_has_null(&part->intervals[i])) return true;
     }
     return false;
 }

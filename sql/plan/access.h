@@ -37,9 +37,16 @@ struct access_interval {
     uint8_t flags;
     uint16_t escape;           /* LIKE */
     const struct expr *search; /* of an array part: the condition; the point is one of its args */
+    const struct expr
+        *only_if; /* without bounds: there is the interval when this is true; or NULL */
 };
 
 bool access_interval_is_point(const struct access_interval *interval);
+/* With some values of its expressions. */
+static inline bool access_interval_has_null(const struct access_interval *interval) {
+    return (interval->flags & (ACCESS_IS_NULL | ACCESS_NULL_SAFE)) != 0 ||
+           interval->only_if != NULL;
+}
 
 struct access_part {
     struct access_interval *intervals; /* alternatives */

@@ -105,6 +105,10 @@ static enum status bound_eval(struct maker *maker, const struct expr *expr, uint
         out->value = near_number(&asked, type);
     else
         status = value_convert(&asked, &wide, &options, maker->arena, &out->value);
+    if (type->kind == COLUMN_ENUM) { /* (ACCESS-8) what is no member may be the empty one */
+        if (out->value.kind != VALUE_ENUM) out->value = column_type_zero(type);
+        return STATUS_OK;
+    }
     if (status == STATUS_INVALID) out->is_null = true;
     if (!out->is_null && value_compare(&out->value, &asked, &out->moved) != STATUS_OK)
         out->moved = 0;
@@ -164,6 +168,11 @@ static enum status add_range(struct maker *maker, uint32_t part,
                              const struct access_interval *interval) {
     struct key_bounds bounds = {.low_kind = KEY_BOUND_OPEN, .high_kind = KEY_BOUND_OPEN};
     struct bound bound;
+    if (interval->only_if != NULL) {
+        int truth;
+        enum status status = expr_truth(interval->only_if, maker->context, &truth);
+        if (status != STATUS_OK || truth <= 0) return status;
+    }
     if ((interval->flags & ACCESS_NOT_NULL) != 0) bounds.low_kind = KEY_BOUND_NOT_NULL;
     if (interval->low != NULL) {
         enum status status = bound_eval(maker, interval->low, part, &bound);

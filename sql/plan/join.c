@@ -544,6 +544,8 @@ enum status plan_from(struct planner *planner, const struct bound_from *from,
     struct joining joining = {.planner = planner, .where = conditions, .known = known};
     status = join_steps(&joining, &units, steps, units.count);
     if (status != STATUS_OK) return status;
+    if (conditions->has_leader && planner->has_order)
+        joining.node = plan_first_rows(planner, joining.node, conditions);
     *out = plan_gate_close(planner, joining.node, &gate);
     return STATUS_OK;
 }

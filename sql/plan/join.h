@@ -35,10 +35,9 @@ struct join_step {
      * is the inner side of what is there. 0: the unit alone. */
     uint8_t inner_count;
 };
-/* All units, each once. `where`: conditions that wait. */
+/* All units, each once. `where`: conditions that wait; it is told whether it has a leader. */
 void join_order_find(struct planner *planner, const struct join_units *units,
-                     const struct conditions *where, const uint64_t *known,
-                     struct join_step *steps_out);
+                     struct conditions *where, const uint64_t *known, struct join_step *steps_out);
 /* About how many rows they will have together. */
 double join_rows(struct planner *planner, const struct join_units *units,
                  const struct conditions *where, const uint64_t *known);
@@ -49,6 +48,9 @@ void join_keep_orders(struct planner *planner, const struct bound_select *select
 /* Which outer joins wait until the first rows are known (rewrite/first_rows.c). */
 void plan_first_rows_units(struct planner *planner, const struct conditions *where,
                            struct join_units *units);
+/* Units, as bits, of which the first rows are enough when the others are joined to them. */
+uint64_t plan_first_rows_leaders(struct planner *planner, const struct conditions *where,
+                                 const uint64_t *known, const struct join_units *units);
 /* Adds the slots of all tables; a merged one stands for those that it is made of. */
 void join_slots_of_from(const struct planner *planner, const struct bound_from *from,
                         uint64_t *set);

@@ -18,6 +18,8 @@
  *   (JOIN-ORDER-5) Columns that are compared with a unique key are taken to refer to it: each row
  *       finds one of the key's table. So the equalities of a key of several parts count as one, and
  *       a column of whose values nothing is known has as many as the key.
+ *   (JOIN-ORDER-6) Under a LIMIT the order is sought once more, with a leader first of which so
+ *       much is read as gives the first rows (rewrite/first_rows.c).
  *
  * How many rows a set has: those of its units, times the share that each condition leaves. Shares
  * of several conditions are hardly independent, so only the smallest counts in full, and what is
@@ -36,8 +38,10 @@
 #define NO_CLASS        64
 #define ROWS_OF_UNKNOWN 1000.0
 #define ROWS_FEW        100.0
-#define ROWS_OF_EACH    10.0 /* that are made of one row */
-#define ROWS_FIRST      20.0 /* of a LIMIT */
+#define ROWS_OF_EACH    10.0    /* that are made of one row */
+#define ROWS_FIRST      20.0    /* of a LIMIT */
+#define LEADER_COST_MIN 10000.0 /* JOIN-ORDER-6: some milliseconds */
+#define LEADER_GAIN_MIN 4       /* since the rows that match may all be at the far end */
 
 /* A condition about several units. */
 struct edge {
@@ -79,6 +83,7 @@ struct search {
     uint32_t edge_count;
     struct reference references[REFERENCES_MAX];
     uint32_t reference_count;
+    uint64_t leader; /* (JOIN-ORDER-6) the unit that must come first; or 0 */
 };
 
 /* The cheapest way found to some set of units. */
@@ -406,6 +411,7 @@ static struct way way_on(struct search *search, uint64_t set, const struct way *
 /* Units that may come next (JOIN-ORDER-1, JOIN-ORDER-2). */
 static uint64_t candidates(const struct search *search, uint64_t set) {
     uint64_t free = 0, connected = 0;
+    if (set == 0 && search->leader != 0) return search->leader;
     for (uint32_t i = 0; i < search->units->count; i++) {
         const struct join_unit *unit = &search->units->items[i];
         if ((set & BIT(i)) != 0 || (unit->after & ~set) != 0) continue;
@@ -477,7 +483,7 @@ static uint32_t steps_fill(const struct way *ways, uint64_t set, struct join_ste
     return end;
 }
 
-static double search_all(struct search *search, struct join_step *steps) {
+static struct way search_all(struct search *search, struct join_step *steps) {
     uint32_t count = search->units->count;
     uint64_t all = BIT(count) - 1, apart = units_apart(search);
     struct way *ways = arena_alloc_zeroed(search->planner->arena, (all + 1) * sizeof *ways);
@@ -493,7 +499,7 @@ static double search_all(struct search *search, struct join_step *steps) {
         }
     }
     (void)steps_fill(ways, all, steps, count);
-    return ways[all].rows;
+    return ways[all];
 }
 
 /* Always the cheapest next unit. */
@@ -528,7 +534,7 @@ static uint64_t fewest_rows(const struct search *search, uint64_t units) {
     return best;
 }
 
-static double search_some(struct search *search, struct join_step *steps) {
+static struct way search_some(struct search *search, struct join_step *steps) {
     uint64_t beginnings = candidates(search, 0);
     struct join_step tried[JOIN_UNITS_MAX];
     struct way best = {.cost = INFINITY};
@@ -540,11 +546,11 @@ static double search_some(struct search *search, struct join_step *steps) {
         best = way;
         memcpy(steps, tried, search->units->count * sizeof *steps);
     }
-    return best.rows;
+    return best;
 }
 
 /* STRAIGHT_JOIN: only the ways are chosen. */
-static double search_none(struct search *search, struct join_step *steps) {
+static struct way search_none(struct search *search, struct join_step *steps) {
     struct way way = way_begin(search, 0);
     steps[0] = way.last;
     steps[0].rows = way.rows;
@@ -553,39 +559,63 @@ static double search_none(struct search *search, struct join_step *steps) {
         steps[i] = way.last;
         steps[i].rows = way.rows;
     }
-    return way.rows;
+    return way;
 }
 
-/* Rows of all. */
-static double order_find(struct planner *planner, const struct join_units *units,
-                         const struct conditions *where, const uint64_t *known,
-                         struct join_step *steps_out) {
-    double rows;
-    struct plan_mark mark = plan_mark(planner);
+static struct search search_open(struct planner *planner, const struct join_units *units,
+                                 const struct conditions *where, const uint64_t *known) {
     struct search search = {.planner = planner, .units = units, .where = where, .known = known};
     search.facts = arena_alloc_zeroed(planner->arena, units->count * sizeof *search.facts);
     facts_find(&search);
     edges_find(&search);
     for (uint32_t i = 0; i < units->count; i++) references_find(&search, i);
-    if (units->is_straight)
-        rows = search_none(&search, steps_out);
-    else if (units->count <= UNITS_TRIED)
-        rows = search_all(&search, steps_out);
-    else
-        rows = search_some(&search, steps_out);
-    plan_release(planner, &mark);
-    return rows;
+    return search;
+}
+
+static struct way search_best(struct search *search, struct join_step *steps) {
+    if (search->units->is_straight) return search_none(search, steps);
+    return search->units->count <= UNITS_TRIED ? search_all(search, steps)
+                                               : search_some(search, steps);
+}
+
+/* (JOIN-ORDER-6) True: `steps` are other ones now. */
+static bool search_led(struct search *search, uint64_t leaders, const struct way *whole,
+                       struct join_step *steps) {
+    uint32_t leader =
+        (leaders & BIT(steps[0].unit)) != 0 ? steps[0].unit : (uint32_t)__builtin_ctzll(leaders);
+    if (search->units->is_straight && leader != 0) return false;
+    struct unit_facts *facts = &search->facts[leader];
+    const double share = MIN(1.0, ROWS_FIRST / whole->rows);
+    facts->rows = MAX(1.0, facts->rows * share);
+    facts->cost *= share;
+    search->leader = BIT(leader);
+    struct join_step led[JOIN_UNITS_MAX];
+    if (search_best(search, led).cost * LEADER_GAIN_MIN > whole->cost) return false;
+    memcpy(steps, led, search->units->count * sizeof *steps);
+    return true;
 }
 
 void join_order_find(struct planner *planner, const struct join_units *units,
-                     const struct conditions *where, const uint64_t *known,
-                     struct join_step *steps_out) {
+                     struct conditions *where, const uint64_t *known, struct join_step *steps_out) {
     steps_out[0] = (struct join_step){0};
-    if (units->count > 1) (void)order_find(planner, units, where, known, steps_out);
+    if (units->count == 1) return;
+    struct plan_mark mark = plan_mark(planner);
+    struct search search = search_open(planner, units, where, known);
+    const struct way whole = search_best(&search, steps_out);
+    bool is_much = whole.cost > LEADER_COST_MIN &&
+                   (BIT(units->count) - 1 - units->late) != BIT(steps_out[0].unit);
+    uint64_t leaders = is_much ? plan_first_rows_leaders(planner, where, known, units) : 0;
+    where->has_leader = leaders != 0 && search_led(&search, leaders, &whole, steps_out);
+    if (where->has_leader) rule_fired(planner, RULE_EARLY_LIMIT);
+    plan_release(planner, &mark);
 }
 
 double join_rows(struct planner *planner, const struct join_units *units,
                  const struct conditions *where, const uint64_t *known) {
     struct join_step steps[JOIN_UNITS_MAX];
-    return order_find(planner, units, where, known, steps);
+    struct plan_mark mark = plan_mark(planner);
+    struct search search = search_open(planner, units, where, known);
+    double rows = search_best(&search, steps).rows;
+    plan_release(planner, &mark);
+    return rows;
 }

@@ -99,6 +99,9 @@ struct plan_scan {
      * together, is its last parameter. */
     uint8_t is_top;
     struct expr *top_limit, *top_offset;
+    /* (rewrite/first_rows.c) Its slot says how many rows are to be given, NULL: all. A scan that has
+     * no more than that leaves NULL there. NULL: it has no such slot. */
+    const struct bound_column *trial;
     struct plan_sieve *sieves; /* (plan/sieve.c) tried by the program, too */
     uint32_t sieve_count;
 };
@@ -210,6 +213,7 @@ struct plan_node {
             uint32_t order_count;
             struct expr *limit, *offset; /* top-n: NULL keeps all */
             uint8_t is_distinct; /* of rows that are equal in all of `order`, only the first */
+            const struct bound_column *trial; /* that of a scan below; or NULL */
         } sort;
         struct {
             struct expr *limit, *offset;

@@ -82,7 +82,8 @@ struct condition_pending {
 struct conditions {
     struct condition_pending *items;
     uint32_t count, capacity;
-    bool has_whole_rows;              /* all tables are joined */
+    bool has_leader;     /* the first table was chosen for LIMIT (rewrite/first_rows.c) */
+    bool has_whole_rows; /* all tables are joined */
     const struct bound_select *block; /* whose WHERE it is; NULL: ON */
 };
 

@@ -39,7 +39,7 @@ static bool may_read_ends(const struct plan_node *grouped) {
 
 static bool part_has_null(const struct access_part *part) {
     for (uint32_t i = 0; i < part->interval_count; i++)
-        if ((part->intervals[i].flags & (ACCESS_IS_NULL | ACCESS_NULL_SAFE)) != 0) return true;
+        if (access_interval_has_null(&part->intervals[i])) return true;
     return false;
 }
 

@@ -8,11 +8,18 @@
  *
  *   LIMIT > SORT > APPLY > LEFT JOIN u > SORT, first rows > SCAN p
  *
+ * An inner join loses rows, and nobody knows how many. Where an index of one table has the order,
+ * that table comes first and gives a few rows on trial; when too few of them are left, the join is
+ * run again with many more (exec/sort.c). Without an order it is enough to choose the ways of a
+ * join for few rows.
+ *
  *   (FIRST-ROWS-1) All conditions are tried before, and the order reads nothing that comes later.
  *   (FIRST-ROWS-2) As many rows come through as are wanted, or more: the sort and the limit above
  *       stay, since a join may give its rows in another order.
  *   (FIRST-ROWS-3) A plan is for few rows or for many: its LIMIT is weighed like a range
  *       (plan/range.c).
+ *   (FIRST-ROWS-4) A trial leaves nothing behind: it locks no row, calls no program and draws no
+ *       number. Only where the whole join would cost much.
  */
 #include "sql/plan/join.h"
 
@@ -110,6 +117,73 @@ void plan_first_rows_units(struct planner *planner, const struct conditions *whe
     units->late = late;
 }
 
+/* ---- inner joins ---- */
+
+static bool is_repeatable(const struct conditions *conditions) {
+    for (uint32_t i = 0; conditions != NULL && i < conditions->count; i++) {
+        const struct condition_pending *item = &conditions->items[i];
+        bool is_later = item->is_for_whole_rows || (item->expr->flags & EXPR_HAS_SUBQUERY) != 0;
+        if (!item->is_used && is_later) return false;
+    }
+    return true;
+}
+
+/* FIRST-ROWS-4 */
+static bool may_try(const struct planner *planner, const struct conditions *where,
+                    const struct join_units *units) {
+    for (uint32_t i = 0; i < units->count; i++) {
+        const struct bound_table *table = join_unit_table(&units->items[i]);
+        bool is_locked = table != NULL && table->lock_mode != LOCK_NONE;
+        if (is_locked || !is_repeatable(units->items[i].on)) return false;
+    }
+    return !planner->input->bound->has_routine && is_repeatable(where);
+}
+
+static bool gives_order(struct planner *planner, const struct conditions *where,
+                        const uint64_t *known, struct bound_table *table) {
+    const struct bound_query *query = planner->limited;
+    const struct plan_mark mark = plan_mark(planner);
+    const uint32_t rules_used = planner->rules_used;
+    struct scan_want want;
+    struct plan_scan scan = {.bound = table,
+                             .path = join_path(planner, where, table, known, &want)};
+    bool gives = scan.path->kind != ACCESS_POINT &&
+                 plan_scan_in_order(planner, &scan, query, query->arms[0].select);
+    planner->rules_used = rules_used;
+    plan_release(planner, &mark);
+    return gives;
+}
+
+uint64_t plan_first_rows_leaders(struct planner *planner, const struct conditions *where,
+                                 const uint64_t *known, const struct join_units *units) {
+    uint64_t leaders = 0;
+    if (!is_of_limited(planner, where) || !may_try(planner, where, units)) return 0;
+    for (uint32_t i = 0; i < units->count; i++) {
+        const struct join_unit *unit = &units->items[i];
+        struct bound_table *table = join_unit_table(unit);
+        if (table == NULL || unit->on != NULL || unit->after != 0) continue;
+        if (planner->limited->order_count == 0 || gives_order(planner, where, known, table))
+            leaders |= BIT(i);
+    }
+    return leaders;
+}
+
+/* The scan that the joins below begin with, when it can give its first rows in order. */
+static void trial_make(struct planner *planner, struct plan_node *sort,
+                       const struct bound_query *query) {
+    struct plan_node *first = sort->input;
+    while (first->kind == PLAN_FILTER || first->inner != NULL) first = first->input;
+    if (first->kind != PLAN_SCAN || first->scan->is_gathered) return;
+    const struct column_type type = column_type_bigint(COLUMN_UNSIGNED);
+    const struct bound_column *count = plan_slot_new(planner, first->scan->bound, &type);
+    if (count == NULL || !plan_scan_in_order(planner, first->scan, query, query->arms[0].select))
+        return;
+    sort->sort.trial = first->scan->trial = count;
+    first->is_hasty = 1;
+}
+
+/* ---- the place ---- */
+
 static struct plan_node *limit_make(struct planner *planner, struct plan_node *node,
                                     const struct bound_query *query) {
     struct plan_node *limit = node_new(planner, PLAN_LIMIT, node);
@@ -155,5 +229,8 @@ struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *nod
     bool is_ordered = query->order_count == 0 ||
                       (node->kind == PLAN_SCAN &&
                        plan_scan_in_order(planner, node->scan, query, query->arms[0].select));
-    return is_ordered ? limit_make(planner, node, query) : sort_make(planner, node, query);
+    if (is_ordered) return limit_make(planner, node, query);
+    struct plan_node *sort = sort_make(planner, node, query);
+    if (where->has_leader) trial_make(planner, sort, query);
+    return sort;
 }

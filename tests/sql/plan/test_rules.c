@@ -37,6 +37,12 @@ struct rule_case {
 };
 
 static const struct rule_case cases[] = {
+    {RULE_EARLY_LIMIT,
+     "SELECT a.id FROM many a JOIN many b ON b.id = a.w WHERE b.id + a.v = 714 ORDER BY a.id DESC "
+     "LIMIT 2",
+     {"from the first of an ordered scan", "Batched key lookup"},
+     "Hash",
+     "707\n357"},
     {RULE_AUTOMATIC_INDEX,
      "SELECT SUM((SELECT COUNT(*) FROM many WHERE many.w = few.m_w AND many.s = 'A')) FROM few",
      {"Automatic index lookup", "Table scan on many"},
