@@ -125,7 +125,7 @@ static void set_variable(struct expr *expr, const struct column_type *type) {
     expr_inherit(expr);
 }
 
-/* In a condition it is a constant, so a key and pushed down, unless the statement sets variables. */
+/* In a condition it is a constant, so it may be a key; unless the statement sets variables. */
 static bool is_steady(const struct binder *binder, const struct ast_expr *ast) {
     const struct scope *scope = binder->scope;
     return scope != NULL && (scope->clause == CLAUSE_WHERE || scope->clause == CLAUSE_ON) &&

@@ -36,7 +36,8 @@ static inline void value_table_forget(struct value_table *table) {
 }
 /* Equal keys hash equally: 1 and 1.0, 'a' and 'A' in a _ci collation. */
 uint64_t value_table_hash(const struct value_table *table, const struct value *keys);
-/* The newest row with these keys, or ROW_NONE; and the next older one with the same. Its own would not do: integers that differ may equal one DOUBLE. */
+/* The newest row with these keys, or ROW_NONE; and the next older one with the same.
+ * Its own would not do: integers that differ may equal one DOUBLE. */
 uint32_t value_table_find(const struct value_table *table, uint64_t hash, const struct value *keys);
 uint32_t value_table_find_older(const struct value_table *table, uint32_t row,
                                 const struct value *keys);

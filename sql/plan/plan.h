@@ -99,8 +99,8 @@ struct plan_scan {
      * together, is its last parameter. */
     uint8_t is_top;
     struct expr *top_limit, *top_offset;
-    /* (rewrite/first_rows.c) Its slot says how many rows are to be given, NULL: all. A scan that has
-     * no more than that leaves NULL there. NULL: it has no such slot. */
+    /* (rewrite/first_rows.c) Its slot says how many rows are to be given, NULL: all. A scan that
+     * has fewer leaves NULL there. NULL: it has no such slot. */
     const struct bound_column *trial;
     struct plan_sieve *sieves; /* (plan/sieve.c) tried by the program, too */
     uint32_t sieve_count;

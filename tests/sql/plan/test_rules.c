@@ -46,7 +46,7 @@ static const struct rule_case cases[] = {
     {RULE_AUTOMATIC_INDEX,
      "SELECT SUM((SELECT COUNT(*) FROM many WHERE many.w = few.m_w AND many.s = 'A')) FROM few",
      {"Automatic index lookup", "Table scan on many"},
-     "with pushed aggregates",
+     "filter: ",
      "24"},
     {RULE_HASH_TABLES,
      "SELECT COUNT(*) FROM few a JOIN few b ON a.m_w <=> b.m_w",
