@@ -21,8 +21,8 @@
  *   (ACCESS-6) A multi-valued index serves only where its array is searched: a row with an empty
  *       array has no entry under its other parts. All conditions stay filters.
  *   (ACCESS-7) A constant arm of an OR is how forms leave a search field out. It is taken for the
- *       first part only, where nothing else is said, and of a table so large that a plan is weighed
- *       for its values (plan/range.c).
+ *       first part only, no array (ACCESS-6), where nothing else is said, and of a table so large
+ *       that a plan is weighed for its values (plan/range.c).
  *   (ACCESS-8) An ENUM is compared by its name and ordered by its number, so only equality counts:
  *       the point is the member that the text would be stored as. The filter stays.
  */
@@ -318,13 +318,14 @@ static bool join_halves(struct access_part *part, const struct found *found) {
 static void part_find(const struct access_input *input, struct access_path *path,
                       struct access_part *part, const struct index_part *definition) {
     uint64_t taken = 0, exact = 0;
+    const bool may_be_optional = part == path->parts && (definition->flags & INDEX_PART_ARRAY) == 0;
     bool is_optional = false; /* ACCESS-7: what the part has so far */
     for (uint32_t i = 0; i < input->conjunct_count; i++) {
         struct found found = {.is_exact = true};
         if (!find_intervals(input, input->conjuncts[i], definition->column, &found)) continue;
         uint64_t bit = i < 64 ? (uint64_t)1 << i : 0;
         bool is_points = found_is_points(&found);
-        if (found.is_optional && (part != path->parts || part->interval_count > 0)) continue;
+        if (found.is_optional && !(may_be_optional && part->interval_count == 0)) continue;
         if (part->interval_count == 0 || is_optional || (is_points && !part->is_points)) {
             is_optional = found.is_optional;
             const struct expr *conjunct = input->conjuncts[i];
