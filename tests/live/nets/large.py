@@ -40,8 +40,8 @@ SELECT c, id FROM big WHERE {x} ORDER BY c DESC, id LIMIT 7
 SELECT COUNT(*), SUM(id) FROM few WHERE c > (SELECT AVG(c) FROM big WHERE big.a = few.a)
 SELECT SUM((SELECT COUNT(*) FROM big WHERE big.c <=> few.c AND {x})) FROM few WHERE id < 300 + {n}
 SELECT COUNT(*), SUM(x.id) FROM big x JOIN few y ON y.c <=> x.c WHERE y.a < {n} OR y.c IS NULL
-SELECT big.id, y.a FROM big JOIN big y ON y.id = big.c WHERE {x} ORDER BY big.b DESC, big.id DESC LIMIT {n}
-SELECT big.id, y.a FROM big JOIN big y ON y.id = big.c WHERE (y.a + big.b) % 999 = {n} ORDER BY big.id LIMIT 5
+SELECT big.id, y.a FROM big JOIN big y ON y.id = big.c WHERE big.b < 600 ORDER BY big.b DESC, big.id DESC LIMIT {n}
+SELECT big.id, y.a FROM big JOIN big y ON y.id = big.c WHERE big.id < 3000 AND (y.a + big.b) % 99 = {n} ORDER BY big.id LIMIT 5
 SELECT COUNT(DISTINCT c), SUM(DISTINCT b), COUNT(DISTINCT s, a % 3) FROM big WHERE {x}
 SELECT COUNT(*), SUM(c) FROM (SELECT c FROM big WHERE {x} EXCEPT ALL SELECT c FROM few UNION SELECT a FROM few WHERE c < {m}) u
 SELECT SUM(id * r) FROM (SELECT id, RANK() OVER (PARTITION BY a % 5 ORDER BY c) AS r FROM big WHERE {x}) w WHERE r > {n}
