@@ -45,7 +45,7 @@ SELECT big.id, y.a FROM big JOIN big y ON y.id = big.c WHERE big.id < 3000 AND (
 SELECT COUNT(DISTINCT c), SUM(DISTINCT b), COUNT(DISTINCT s, a % 3) FROM big WHERE {x}
 SELECT COUNT(*), SUM(c) FROM (SELECT c FROM big WHERE {x} EXCEPT ALL SELECT c FROM few UNION SELECT a FROM few WHERE c < {m}) u
 SELECT SUM(id * r) FROM (SELECT id, RANK() OVER (PARTITION BY a % 5 ORDER BY c) AS r FROM big WHERE {x}) w WHERE r > {n}
-SELECT COUNT(*), SUM(x.id) FROM big x JOIN (SELECT c, MAX(id) AS id FROM big GROUP BY c) y USING (c) WHERE x.id < y.id - {m}
+SELECT COUNT(*), SUM(x.id) FROM big x JOIN (SELECT c, MAX(id) AS id FROM big GROUP BY c) y USING (c) WHERE x.id % 8 = 0 AND x.id < y.id - {m}
 UPDATE big SET id = id + 100000, a = a + 1 WHERE {x} AND id < {m}
 UPDATE big SET c = c + 1 WHERE {or}
 UPDATE big SET s = 'x' WHERE {x} AND id < {m}
