@@ -147,6 +147,8 @@ static enum status bind_pairs(struct binder *binder, struct bound_subquery *subq
     uint32_t given = left->kind == EXPR_ROW ? left->arg_count : 1;
     if (given != count)
         return diagnostics_error(binder->diagnostics, ER_OPERAND_COLUMNS, (int)given);
+    if (count > 1 && subquery->kind != SUBQUERY_IN) /* rows have = ANY and <> ALL alone */
+        return diagnostics_error(binder->diagnostics, ER_OPERAND_COLUMNS, 1);
     subquery->operands = arena_array(binder->arena, struct expr *, count);
     subquery->inner_columns = arena_array(binder->arena, struct expr *, count);
     subquery->comparisons = arena_array(binder->arena, struct expr *, count);

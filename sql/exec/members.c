@@ -11,7 +11,8 @@
  *   (MEMBERS-1) What a table finds is compared again: hashing only leaves out what cannot be equal.
  *   (MEMBERS-2) Beside a NULL, IN is not true: the first unknown comparison decides. Rows to try
  *       are found by a column in which neither side has one; only without that, all are tried.
- *   (MEMBERS-3) ANY and ALL are of one column, and what is so of its two ends is so of all between.
+ *   (MEMBERS-3) ANY and ALL are of one column (the binder refuses others), and what is so of its
+ *       two ends is so of all between.
  */
 #include "sql/exec/members.h"
 

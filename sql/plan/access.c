@@ -69,11 +69,14 @@ static bool keeps_order(const struct expr *comparison, const struct expr *column
     return comparison->collation == column->type.collation;
 }
 
+#define MEMBERS_SOUGHT_MAX 255 /* each point is sought among all of them */
+
 /* ACCESS-8 */
 static bool is_name_of(const struct expr *comparison, const struct expr *side,
                        const struct access_input *input, uint32_t column) {
     if (side->kind != EXPR_CAST || !is_column(side->args[0], input, column)) return false;
     const struct column_type *type = &side->args[0]->type;
+    if (type->member_count > MEMBERS_SOUGHT_MAX) return false;
     for (uint32_t i = 0; i < type->member_count; i++)
         if (type->members[i].size == 0) return false; /* so is the error member called */
     return type->kind == COLUMN_ENUM && side->operation == CAST_QUIET &&
