@@ -8,7 +8,10 @@
  */
 #include "base/wait.h"
 
-void wait_queue_open(struct wait_queue *queue) { list_open(&queue->ready); }
+void wait_queue_open(struct wait_queue *queue) {
+    list_open(&queue->ready);
+    queue->side = NULL;
+}
 
 void waiter_open(struct waiter *waiter, struct wait_queue *queue, struct fiber *fiber) {
     CHECK(queue != NULL && fiber != NULL);
@@ -21,6 +24,7 @@ static void suspend(struct waiter *waiter, enum wait_reason reason) {
     waiter->reason = reason;
     fiber_suspend(waiter->fiber);
     waiter->reason = WAIT_NONE;
+    waiter->work = 0;
     if (waiter->now_us >= waiter->limit_us) { /* WAIT-5 */
         waiter->limit_us = UINT64_MAX;
         if (waiter->cancel == CANCEL_NOT) waiter->cancel = CANCEL_TIMEOUT;
@@ -37,6 +41,13 @@ void waiter_pass(struct waiter *waiter) {
     bool may_pass =
         waiter != NULL && waiter->cancel != CANCEL_SHUTDOWN && fiber_is_live(waiter->fiber);
     if (may_pass) suspend(waiter, WAIT_YIELD);
+}
+
+enum wait_result waiter_work_aside(struct waiter *waiter, const struct side_work *work) {
+    bool may_wait = waiter != NULL && waiter->queue->side != NULL && fiber_is_live(waiter->fiber);
+    if (may_wait) return waiter->queue->side->await(waiter->queue->side, waiter, work);
+    work->run(work->bytes);
+    return WAIT_WOKEN;
 }
 
 void waiter_wake(struct waiter *waiter) {

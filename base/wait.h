@@ -17,6 +17,8 @@
  *   (WAIT-6) Long work that cannot end in the middle lets others run with waiter_pass: with
  *       waiter_wait it would keep them waiting from the moment when it is cancelled. At a shutdown
  *       nobody is left to run.
+ *   (WAIT-7) Work on texts is counted since the fiber last waited (base/effort.h), whoever does it:
+ *       many values of middling length give way as one long one does.
  */
 #ifndef BASE_WAIT_H
 #define BASE_WAIT_H
@@ -30,7 +32,7 @@ enum wait_reason {
     WAIT_CLIENT,   /* the client reads, or sends LOCAL INFILE data */
     WAIT_SPILL,    /* a spill block */
     WAIT_DEADLINE, /* SLEEP, lock time-out: deadline_us */
-    WAIT_WORKER,   /* a worker thread of io/: password hash */
+    WAIT_WORKER,   /* a worker thread of io/: password hash, side work */
     WAIT_YIELD,    /* nothing: let others run; ready at once */
 };
 enum wait_result { WAIT_WOKEN, WAIT_CANCELLED };
@@ -42,9 +44,25 @@ enum cancel_cause {
     CANCEL_SHUTDOWN
 };
 
+struct waiter;
+
+/* Long work that cannot give way, because a library does it. It needs nothing but its bytes, which
+ * hold what it is to do and afterwards the result, and which may be moved. */
+struct side_work {
+    void *bytes;
+    size_t size;
+    void (*run)(void *bytes);  /* on another thread */
+    void (*drop)(void *bytes); /* behind `run`, when nobody waits for the result any more */
+};
+struct side_thread {
+    enum wait_result (*await)(struct side_thread *thread, struct waiter *waiter,
+                              const struct side_work *work);
+};
+
 /* FIFO of waiters to resume; one per driver thread. */
 struct wait_queue {
     struct list ready;
+    struct side_thread *side; /* NULL: side work is done in place */
 };
 
 struct waiter {
@@ -56,6 +74,7 @@ struct waiter {
     uint64_t deadline_us; /* the driver wakes it then; UINT64_MAX: not */
     uint64_t limit_us;    /* (WAIT-5) UINT64_MAX: none */
     uint64_t now_us;      /* as of the last resume: the only clock that code on a fiber has */
+    uint64_t work;        /* WAIT-7 */
 };
 
 void wait_queue_open(struct wait_queue *queue);
@@ -64,6 +83,13 @@ void waiter_open(struct waiter *waiter, struct wait_queue *queue, struct fiber *
 MUST_USE enum wait_result waiter_wait(struct waiter *waiter, enum wait_reason reason);
 /* Others run now, though the waiter may be cancelled (WAIT-6). NULL, or no fiber: nothing. */
 void waiter_pass(struct waiter *waiter);
+#define WAIT_TURN_BYTES 262144
+/* (WAIT-7) As waiter_pass, when a turn's work is done. */
+static inline void waiter_count(struct waiter *waiter, uint64_t bytes) {
+    if (waiter != NULL && (waiter->work += bytes) >= WAIT_TURN_BYTES) waiter_pass(waiter);
+}
+/* Until the work is done; the waiter may be NULL. CANCELLED: its bytes hold no result. */
+MUST_USE enum wait_result waiter_work_aside(struct waiter *waiter, const struct side_work *work);
 /* Any number of times, from anywhere in the same thread. */
 void waiter_wake(struct waiter *waiter);
 void waiter_cancel(struct waiter *waiter, enum cancel_cause cause);

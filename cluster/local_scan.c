@@ -4,6 +4,7 @@
  * gives partial results of the stretch. Between two calls rows may come and go, so a scan keeps the
  * key that it has passed, not a place.
  */
+#include "base/effort.h"
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
 #include "cluster/local.h"
@@ -95,16 +96,29 @@ struct stretch {
     struct scan_row *rows;
     uint32_t count, count_max, examined;
     bool is_collected, has_filter;
+    bool is_alone; /* it has a long row, and no other */
 };
+
+/* Has it no room for that row? */
+static bool stretch_is_full(const struct stretch *stretch, const struct local_row *row) {
+    if (stretch->examined == STRETCH_ENTRIES || stretch->count == stretch->count_max) return true;
+    if (stretch->run == NULL || stretch->examined == 0) return false;
+    return stretch->is_alone || local_row_bytes(row).size > STEP_EFFORT_MAX ||
+           program_effort(stretch->run)->spent >= STEP_EFFORT_MAX;
+}
 
 static enum status stretch_row(struct stretch *stretch, const struct local_row *row) {
     struct slice bytes = local_row_bytes(row);
     struct scan_row *out = &stretch->rows[stretch->count];
     bool accepts = true;
+    stretch->is_alone = bytes.size > STEP_EFFORT_MAX;
     if (stretch->has_filter) {
         enum status status = program_accepts(stretch->run, bytes, &accepts);
         if (status != STATUS_OK || !accepts) return status;
     }
+    if (stretch->is_collected && stretch->is_alone &&
+        program_has_groups(stretch->scan->home.program))
+        return program_collect_alone(stretch->run, bytes);
     if (stretch->is_collected) return program_collect(stretch->run, bytes);
     stretch->count++;
     *out = (struct scan_row){stretch->local->position, bytes}; /* LOCAL-1 */
@@ -129,7 +143,7 @@ static enum status stretch_range(struct stretch *stretch, bool *is_end_out) {
         if (is_descending ? order < 0 : order > 0) return STATUS_OK;
     }
     while (entry != NULL && entry != end && status == STATUS_OK) {
-        if (stretch->examined == STRETCH_ENTRIES || stretch->count == stretch->count_max) {
+        if (stretch_is_full(stretch, entry->row)) {
             *is_end_out = false;
             break;
         }
@@ -169,6 +183,7 @@ static enum status stretch_open(struct stretch *stretch, struct scan *scan) {
         enum status status = program_start(home->program, home->values, home->value_count,
                                            &scan->scan_arena, &stretch->run);
         if (status != STATUS_OK) return status;
+        program_effort(stretch->run)->waiter = scan->txn->waiter;
         stretch->has_filter = program_has_filter(home->program);
         stretch->is_collected = program_is_collected(home->program);
     }

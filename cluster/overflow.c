@@ -1,5 +1,5 @@
 /* overflow.c: what does a scan make of a stub (row/stub.h) on which a shard could not run its
- * program?
+ * program, or would have taken too long to?
  *
  *   stub --> a row with holes --a READ a part--> whole --filter--> output, or a group of one row
  *
@@ -14,6 +14,7 @@
  */
 #include "cluster/overflow.h"
 
+#include "base/effort.h"
 #include "cluster/cluster_private.h"
 #include "row/stub.h"
 
@@ -129,11 +130,11 @@ static enum status overflow_run(struct overflow *overflow) {
     enum status status =
         program_start(home->program, home->values, home->value_count, overflow->arena, &run);
     if (status != STATUS_OK) return status;
-    program_set_waiter(run, overflow->txn->waiter);
+    program_effort(run)->waiter = overflow->txn->waiter;
     status = program_accepts(run, overflow->row, &accepts);
     if (status != STATUS_OK || !accepts) return status == STATUS_OK ? STATUS_END : status;
     if (program_has_groups(home->program)) {
-        status = program_collect(run, overflow->row);
+        status = program_collect_alone(run, overflow->row);
         if (status == STATUS_OK) status = program_finish(run, FINISH_PARTIAL);
         return status == STATUS_OK ? program_next(run, &overflow->row) : status;
     }

@@ -108,6 +108,8 @@ int json_compare(const struct json *a, const struct json *b);
 struct value json_number_value(const struct json *json, struct arena *arena);
 /* The same of two normal texts; equal ones have one hash. */
 int json_text_compare(struct slice a, struct slice b);
+/* On a fiber, where others run meanwhile. */
+int json_text_compare_passing(struct slice a, struct slice b, struct waiter *waiter);
 uint64_t json_text_hash(struct slice text, uint64_t seed);
 /* As a condition: all is true but the number 0. */
 bool json_text_truth(struct slice text);

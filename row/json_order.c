@@ -12,6 +12,7 @@
  */
 #include "base/hash.h"
 #include "base/text.h"
+#include "base/wait.h"
 #include "row/json.h"
 
 enum json_class {
@@ -145,10 +146,13 @@ int json_compare(const struct json *a, const struct json *b) {
 
 struct cursor {
     const uint8_t *at, *end;
+    struct waiter *waiter; /* counts the work of comparing; or NULL */
 };
 
+#define VALUE_EFFORT 16 /* base/effort.h */
+
 static struct cursor cursor_of(struct slice text) {
-    return (struct cursor){text.data, bytes_after(text.data, text.size)};
+    return (struct cursor){text.data, bytes_after(text.data, text.size), NULL};
 }
 
 /* 0 at the end; a normal text has none. */
@@ -221,6 +225,7 @@ static int compare_strings(struct cursor *a, struct cursor *b) {
         int left = take_byte(a), right = take_byte(b);
         if (left != right) return left - right;
         if (left < 0) break;
+        waiter_count(a->waiter, 1);
     }
     skip(a, 1);
     skip(b, 1);
@@ -261,10 +266,11 @@ static int compare_lists(struct cursor *a, struct cursor *b, uint32_t depth) {
 static int compare_values(struct cursor *a, struct cursor *b, uint32_t depth) {
     int left = (int)class_at(a), right = (int)class_at(b);
     if (left != right) return left - right;
+    waiter_count(a->waiter, VALUE_EFFORT);
     if (left == CLASS_STRING) return compare_strings(a, b);
     if (left == CLASS_ARRAY || left == CLASS_OBJECT) return compare_lists(a, b, depth + 1);
     struct slice x = take_scalar(a), y = take_scalar(b);
-    if (left != CLASS_NUMBER) return slice_compare(x, y);
+    if (left != CLASS_NUMBER || slice_equal(x, y)) return slice_compare(x, y);
     struct number v, w;
     number_of_text(x, &v);
     number_of_text(y, &w);
@@ -272,7 +278,12 @@ static int compare_values(struct cursor *a, struct cursor *b, uint32_t depth) {
 }
 
 int json_text_compare(struct slice a, struct slice b) {
+    return json_text_compare_passing(a, b, NULL);
+}
+
+int json_text_compare_passing(struct slice a, struct slice b, struct waiter *waiter) {
     struct cursor left = cursor_of(a), right = cursor_of(b);
+    left.waiter = waiter;
     return compare_values(&left, &right, 0);
 }
 
@@ -285,13 +296,20 @@ static uint64_t hash_number(struct slice text, uint64_t seed) {
     return value_hash(&number.value, seed);
 }
 
+/* Of a longer document these bytes are hashed, of which a number is one: equal ones have them in
+ * common, too. */
+#define HASHED_BYTES_MAX 131072
+
 uint64_t json_text_hash(struct slice text, uint64_t seed) {
     struct cursor cursor = cursor_of(text);
     const uint8_t *start = cursor.at; /* of what is not hashed yet */
-    while (cursor.at < cursor.end) {
+    for (size_t left = HASHED_BYTES_MAX; cursor.at < cursor.end && left > 0; left--) {
         uint8_t byte = *cursor.at;
         if (byte == '"') {
-            take_string(&cursor);
+            struct cursor some =
+                cursor_of(slice_of(cursor.at, MIN(left, (size_t)(cursor.end - cursor.at))));
+            left -= take_string(&some).size - 1;
+            cursor.at = some.at;
         } else if (byte == '-' || (byte >= '0' && byte <= '9')) { /* JSON-ORDER-1 */
             if (cursor.at > start)
                 seed = hash_bytes_seeded(slice_of(start, (size_t)(cursor.at - start)), seed);

@@ -14,6 +14,9 @@
  *
  * An operand is a column of the input row, a parameter or a register. Three-valued logic: NULL,
  * 0, 1. Comparisons follow value_compare; sql casts both sides to one kind first.
+ *
+ * A run counts its effort (base/effort.h). Where that has a limit, a row for which it does not
+ * suffice is given up with BUSY; nothing is collected of it then, and no output is whole.
  */
 #ifndef ROW_PROGRAM_H
 #define ROW_PROGRAM_H
@@ -232,8 +235,9 @@ MUST_USE enum status program_start(const struct program *program, const struct v
 /* Temporary values (large decimals, cast strings) go here and may be forgotten between rows: the
  * caller resets it. The run's own arena serves until another is given. */
 void program_set_scratch(struct program_run *run, struct arena *scratch);
-/* On a fiber: others run while long values are copied into rows (base/lengthy.h). */
-void program_set_waiter(struct program_run *run, struct waiter *waiter);
+struct effort;
+/* Of all rows so far. Who runs the program sets its limit, or on a fiber its waiter. */
+struct effort *program_effort(struct program_run *run);
 /* UINT64_MAX without a limit. */
 uint64_t program_limit(const struct program_run *run);
 /* Warnings so far (division by zero, truncated casts) and the first one's status. */
@@ -263,6 +267,8 @@ MUST_USE enum status program_assign(struct program_run *run, struct slice row,
 
 /* Adds an accepted row to the groups, or to the top-n. */
 MUST_USE enum status program_collect(struct program_run *run, struct slice row);
+/* The same for the only row of a run with groups, whatever the length of its keys. */
+MUST_USE enum status program_collect_alone(struct program_run *run, struct slice row);
 /* Adds a row that another run of the same program collected: partial aggregates are merged. The row
  * is verified here against the output layout: CORRUPT. */
 MUST_USE enum status program_merge(struct program_run *run, struct slice output_row);

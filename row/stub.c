@@ -80,6 +80,13 @@ struct slice stub_of_row(const struct stub_recipe *recipe, struct slice row, str
     return mark_stub(&bytes, size, writer_written(&behind));
 }
 
+void stub_append_uncut(struct slice row, struct buffer *out) {
+    static const uint8_t tail[TAIL_BYTES];
+    buffer_reserve(out, row.size + sizeof tail);
+    buffer_append(out, row);
+    if (!row_is_stub(row)) mark_stub(out, row.size, slice_of(tail, sizeof tail));
+}
+
 void stub_project(const struct row_layout *layout, struct slice row, const uint16_t *columns,
                   const struct row_layout *projected, struct buffer *out) {
     if (row.size <= STUB_KEPT_BYTES) {

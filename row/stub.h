@@ -49,6 +49,9 @@ struct stub_recipe {
 };
 /* In the arena; the row itself when it has no value to cut. */
 struct slice stub_of_row(const struct stub_recipe *recipe, struct slice row, struct arena *arena);
+/* Appends a stub from which nothing is cut, and of a stub that one: for a SQL daemon that is to run
+ * a program itself. It is never stored. */
+void stub_append_uncut(struct slice row, struct buffer *out);
 /* As row_project, with no more of a value than a stub keeps: so a row and its stub give the same.
  * For entries of indexes. */
 void stub_project(const struct row_layout *layout, struct slice row, const uint16_t *columns,

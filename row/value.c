@@ -11,11 +11,11 @@
 #include <float.h>
 #include <math.h>
 
+#include "base/effort.h"
 #include "base/hash.h"
 #include "base/lengthy.h"
 #include "row/json.h"
 #include "row/temporal.h"
-#include "row/text/collation.h"
 
 #define INLINE_DECIMAL_LIMIT INT64_C(1000000000000000000) /* 10^18 */
 static_assert(VALUE_KIND_COUNT <= 256, "kind is a byte");
@@ -74,6 +74,19 @@ uint32_t value_twin(const struct value *values, uint32_t at) {
 
 void values_copy(const struct value *values, uint32_t count, struct value *out,
                  struct arena *arena) {
+    values_copy_passing(values, count, out, arena, NULL);
+}
+
+struct value value_copy_passing(const struct value *value, struct arena *arena,
+                                struct waiter *waiter) {
+    if (!has_bytes(value) || value->size < LONG_BYTES) return value_copy(value, arena);
+    struct value copy = *value;
+    copy.bytes = lengthy_keep(waiter, arena, value_slice(value)).data;
+    return copy;
+}
+
+void values_copy_passing(const struct value *values, uint32_t count, struct value *out,
+                         struct arena *arena, struct waiter *waiter) {
     for (uint32_t i = 0; i < count; i++) {
         out[i] = values[i];
         if (values[i].size == 0 && !has_bytes(&values[i])) continue;
@@ -81,7 +94,7 @@ void values_copy(const struct value *values, uint32_t count, struct value *out,
         if (twin < i)
             out[i].bytes = out[twin].bytes;
         else
-            out[i] = value_copy(&values[i], arena);
+            out[i] = value_copy_passing(&values[i], arena, waiter);
     }
 }
 
@@ -186,6 +199,17 @@ int value_compare_total(const struct value *a, const struct value *b, uint16_t c
     int order;
     enum status status = value_compare_under(a, b, collation, &order);
     return status == STATUS_OK || order != 0 ? order : ORDER(a->kind, b->kind);
+}
+
+int value_compare_passing(const struct value *a, const struct value *b, uint16_t collation,
+                          struct waiter *waiter) {
+    if (value_orders_by_int(a, b)) return ORDER(a->i, b->i);
+    if (value_are_long_texts(a, b))
+        return collation_compare_long(collation, value_slice(a), value_slice(b),
+                                      &(struct effort){.waiter = waiter});
+    if (a->kind == VALUE_JSON && b->kind == VALUE_JSON)
+        return json_text_compare_passing(value_slice(a), value_slice(b), waiter);
+    return value_compare_total(a, b, collation);
 }
 
 /* --- hashes --- */

@@ -26,6 +26,7 @@
 #define ROW_VALUE_H
 
 #include "row/decimal.h"
+#include "row/text/collation.h"
 #include "row/type.h"
 
 /* Stored in keys of hidden columns, parameters and messages: the numbers never change. */
@@ -123,6 +124,12 @@ struct value value_copy(const struct value *value, struct arena *arena);
 uint32_t value_twin(const struct value *values, uint32_t at);
 void values_copy(const struct value *values, uint32_t count, struct value *out,
                  struct arena *arena);
+/* Both on a fiber, where others run while long values are copied. NULL: nobody. */
+struct waiter;
+struct value value_copy_passing(const struct value *value, struct arena *arena,
+                                struct waiter *waiter);
+void values_copy_passing(const struct value *values, uint32_t count, struct value *out,
+                         struct arena *arena, struct waiter *waiter);
 
 /* --- order --- */
 
@@ -143,6 +150,14 @@ MUST_USE enum status value_compare_under(const struct value *a, const struct val
 /* The same with NULL below everything and the given collation for strings; kinds that do not
  * compare are ordered by kind. A total order, for sorting. */
 int value_compare_total(const struct value *a, const struct value *b, uint16_t collation);
+/* Is one a text that is too long to compare without counting (base/effort.h)? */
+static inline bool value_are_long_texts(const struct value *a, const struct value *b) {
+    return a->kind == VALUE_STRING && b->kind == VALUE_STRING &&
+           (a->size | b->size) >= COLLATION_BYTES_SHORT;
+}
+/* As value_compare_total, on a fiber: others run while long texts are compared. NULL: nobody. */
+int value_compare_passing(const struct value *a, const struct value *b, uint16_t collation,
+                          struct waiter *waiter);
 /* Equal values by value_compare hash equally (strings by their collation; all numbers by number),
  * but for a FLOAT or DOUBLE and an exact number of more than 15 digits. Where these may meet, all
  * are hashed as rounded to doubles; then neighbours among such numbers have one hash. */
@@ -214,7 +229,6 @@ MUST_USE enum status value_to_decimal(const struct value *value, struct decimal 
  * puts large decimals into the arena. A bad encoding fails the reader and gives NULL. */
 void value_encode(const struct value *value, struct buffer *out);
 /* The same on a fiber: others run while a long one is copied (base/lengthy.h). */
-struct waiter;
 void value_encode_passing(const struct value *value, struct waiter *waiter, struct buffer *out);
 struct value value_decode(struct reader *reader, struct arena *arena);
 

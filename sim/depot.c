@@ -166,7 +166,8 @@ static void parcel_look(struct depot_client *client) {
     uint32_t id;
     if (!parcel_pick(client, &id)) return;
     struct answer answer = answer_to(&client->talker);
-    if (!say(&answer, PARCEL_COLUMNS "FROM parcel WHERE id = %u", id)) return;
+    const char *toil = id % 2 == 0 ? " AND body NOT LIKE '%~%'" : ""; /* which no body has */
+    if (!say(&answer, PARCEL_COLUMNS "FROM parcel WHERE id = %u%s", id, toil)) return;
     told(client)->reads++;
     parcel_check(client, id, answer.row_count > 0 ? answer.numbers : NULL);
 }

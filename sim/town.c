@@ -112,6 +112,7 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
                                     .log_held_bytes = town->log_held_bytes,
                                     .log_gap_bytes = town->log_gap_bytes,
                                     .pace_look_us = town->pace_look_us,
+                                    .step_effort = town->step_effort,
                                     .seed = town->seed + node->node,
                                     .fault = town->fault};
     return store_open(&options, now_us, out);

@@ -35,7 +35,7 @@ struct town_options {
     size_t memory_bytes;
     uint32_t log_segment_bytes, table_count, tail_bytes, part_bytes;
     uint64_t checkpoint_log_bytes, log_held_bytes, log_gap_bytes;
-    uint32_t pace_look_us;
+    uint32_t pace_look_us, step_effort;
     uint32_t first_rows;                      /* of struct workload_options */
     uint32_t row_bytes_max, value_part_bytes; /* of struct cluster_options */
     /* Of struct depot_options. */

@@ -49,6 +49,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     arena_open(&arena, options->source, 0);
     struct store *store = arena_new(&arena, struct store);
     store->common.options = *options;
+    if (options->step_effort == 0) store->common.options.step_effort = STEP_EFFORT_MAX;
     store->common.store_arena = arena;
     store->common.now_us = now_us;
     store->common.step_rows = STEP_ROWS_MAX;

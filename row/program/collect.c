@@ -12,6 +12,7 @@
  *       little memory.
  *   (PROGRAM-COLLECT-3) A partial result is the output row itself: counts, sums, least and greatest
  *       merge by columns.
+ *   (PROGRAM-COLLECT-4) A row's texts are paid for before anything is kept of it.
  */
 #include <math.h>
 
@@ -54,6 +55,7 @@ struct collected {
     uint64_t row_count, row_capacity;
     uint64_t next; /* of program_next */
     bool is_heap;
+    bool is_alone; /* one row, which needs no key: that of a long text is longer */
     struct buffer scratch_key, scratch_row; /* in the run's arena, used again for each row */
 };
 
@@ -82,11 +84,7 @@ static void slots_grow(struct collected *c, struct arena *arena) {
 }
 
 static struct value value_keep(const struct program_run *run, const struct value *value) {
-    if (value->kind != VALUE_STRING && value->kind != VALUE_JSON)
-        return value_copy(value, run->arena);
-    struct value copy = *value;
-    copy.bytes = lengthy_keep(run->waiter, run->arena, value_slice(value)).data;
-    return copy;
+    return value_copy_passing(value, run->arena, run->effort.waiter);
 }
 
 static struct group *group_new(struct program_run *run, struct slice key, uint64_t hash) {
@@ -116,15 +114,12 @@ static enum status group_find(struct program_run *run, struct group **out) {
     struct collected *c = collected_of(run);
     const struct program *program = run->program;
     c->scratch_key.size = 0;
-    for (uint32_t i = 0; i < program->group_count; i++) {
+    for (uint32_t i = 0; i < program->group_count && !c->is_alone; i++) {
         const struct column_type *type = program_type(program, program->outputs[i].type);
         const struct value *value = &run->output_values[i];
-        if (value->kind == VALUE_STRING && value->size > MESSAGE_BYTES_MAX) {
-            /* Its key could be gigabytes. Such a row is collected alone (cluster/overflow.c). */
-            *out = group_new(run, SLICE_EMPTY, 0);
-            return c->group_count == 1 ? STATUS_OK : STATUS_TOO_LARGE;
-        }
-        enum status status = key_append_value(type, &run->output_values[i], 0, &c->scratch_key);
+        bool is_too_long = value->kind == VALUE_STRING && value->size > MESSAGE_BYTES_MAX;
+        if (is_too_long) return STATUS_TOO_LARGE; /* its key could be gigabytes */
+        enum status status = key_append_value(type, value, 0, &c->scratch_key);
         if (status != STATUS_OK) return status;
     }
     struct slice key = buffer_slice(&c->scratch_key);
@@ -224,7 +219,9 @@ static enum status accumulate(struct program_run *run, const struct program_aggr
         enum status status = program_value_as(run, type, value, &fitting);
         if (status == STATUS_UNSUPPORTED) return status;
         if (a->count++ > 0) {
-            int order = value_compare_total(&fitting, &a->value, type->collation);
+            effort_add(&run->effort, program_value_effort(&a->value));
+            int order =
+                value_compare_passing(&fitting, &a->value, type->collation, run->effort.waiter);
             bool better = item->function == AGGREGATE_MIN ? order < 0 : order > 0;
             if (!better) return STATUS_OK;
         }
@@ -270,10 +267,28 @@ static enum status group_of_row(struct program_run *run, struct group **out) {
     return status;
 }
 
+/* PROGRAM-COLLECT-4 */
+static uint64_t group_effort(struct program_run *run) {
+    const struct program *program = run->program;
+    struct value place;
+    uint64_t effort = 0;
+    for (uint32_t i = 0; i < program->group_count; i++)
+        effort +=
+            program_value_effort(program_operand_value(run, program->outputs[i].operand, &place));
+    for (uint32_t i = 0; i < program->aggregate_count; i++) {
+        const struct program_aggregate *item = &program->aggregates[i];
+        if (item->operand == OPERAND_NONE || item->function == AGGREGATE_COUNT) continue;
+        effort += program_value_effort(program_operand_value(run, item->operand, &place));
+    }
+    return effort;
+}
+
 static enum status collect_group(struct program_run *run, struct slice row) {
     const struct program *program = run->program;
     struct group *group = NULL;
     enum status status = program_run_section(run, SECTION_OUTPUT, row);
+    if (status == STATUS_OK && program->collects_long_texts)
+        status = program_spend(run, group_effort(run));
     if (status == STATUS_OK) status = group_of_row(run, &group);
     for (uint32_t i = 0; i < program->aggregate_count && status == STATUS_OK; i++) {
         const struct program_aggregate *item = &program->aggregates[i];
@@ -374,7 +389,7 @@ static void kept_fill(struct kept_row *kept, struct slice key, struct slice row,
         kept->data = arena_alloc(run->arena, size);
     }
     if (key.size > 0) memcpy(kept->data, key.data, key.size);
-    lengthy_copy(run->waiter, kept->data + key.size, row);
+    lengthy_copy(run->effort.waiter, kept->data + key.size, row);
     kept->key_size = (uint32_t)key.size;
     kept->row_size = (uint32_t)row.size;
 }
@@ -411,7 +426,8 @@ static void keep_row(struct program_run *run, struct slice row, uint64_t limit) 
     struct collected *c = collected_of(run);
     if (limit == 0) return;
     c->scratch_key.size = 0;
-    if (run->program->order != NULL) key_of_row(run->program->order, row, &c->scratch_key);
+    if (run->program->order != NULL && !c->is_alone)
+        key_of_row(run->program->order, row, &c->scratch_key);
     struct slice key = buffer_slice(&c->scratch_key);
     if (c->row_count < limit) {
         if (c->row_count == c->row_capacity) rows_grow(c, run->arena);
@@ -456,6 +472,19 @@ static void rows_sort(struct collected *c, struct arena *arena) {
 
 /* --- the whole --- */
 
+/* (PROGRAM-COLLECT-4) Of the output row's key. */
+static uint64_t order_effort(struct program_run *run, struct slice output) {
+    const struct key_layout *order = run->program->order;
+    uint64_t effort = 0;
+    if (output.size < COLLATION_BYTES_SHORT) return output.size;
+    for (uint32_t i = 0; i < order->part_count; i++) {
+        const struct value key =
+            row_value(order->row, output, order->parts[i].column, run->scratch);
+        effort += program_value_effort(&key);
+    }
+    return effort;
+}
+
 enum status program_collect(struct program_run *run, struct slice row) {
     CHECK(program_is_collected(run->program));
     if (program_has_groups(run->program)) return collect_group(run, row);
@@ -463,8 +492,18 @@ enum status program_collect(struct program_run *run, struct slice row) {
     struct slice output;
     c->scratch_row.size = 0;
     enum status status = program_output(run, row, &c->scratch_row, &output);
-    if (status == STATUS_OK) keep_row(run, output, run->limit);
-    return status;
+    if (status == STATUS_OK) status = program_spend(run, order_effort(run, output));
+    if (status != STATUS_OK) return status;
+    effort_add(&run->effort, effort_of_copy(output.size));
+    keep_row(run, output, run->limit);
+    return STATUS_OK;
+}
+
+enum status program_collect_alone(struct program_run *run, struct slice row) {
+    struct collected *c = collected_of(run);
+    CHECK(program_has_groups(run->program) && c->group_count == 0);
+    c->is_alone = true;
+    return collect_group(run, row);
 }
 
 enum status program_merge(struct program_run *run, struct slice output_row) {
@@ -488,7 +527,7 @@ static enum status keep_group(struct program_run *run, struct group *group, uint
     }
     struct slice row;
     run->collected->scratch_row.size = 0;
-    enum status status = row_encode_passing(program->output, values, run->waiter,
+    enum status status = row_encode_passing(program->output, values, run->effort.waiter,
                                             &run->collected->scratch_row, &row);
     if (status == STATUS_OK) keep_row(run, row, limit);
     return status;

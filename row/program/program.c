@@ -266,6 +266,32 @@ static void derive_assigned(struct program *program, struct arena *arena) {
     program->assigned_count = count;
 }
 
+/* A column by its own type; what is computed by the type that is made of it. */
+static bool may_be_long(const struct program *program, program_operand operand, uint16_t made) {
+    if (operand == OPERAND_NONE) return false;
+    bool is_column = (operand & 0xc000) == OPERAND_COLUMN;
+    const struct column_type *type =
+        is_column ? &program->input->columns[operand & 0x3fff].type : program_type(program, made);
+    return column_type_bytes_max(type) >= COLLATION_BYTES_SHORT;
+}
+
+static void derive_efforts(struct program *program) {
+    for (uint32_t i = 0; i < SECTION_COUNT; i++) {
+        uint32_t code_count = (uint32_t)(program->sections[i].end - program->sections[i].start);
+        program->efforts[i] = EFFORT_ITEM * code_count;
+    }
+    program->efforts[SECTION_OUTPUT] +=
+        EFFORT_ITEM * (uint32_t)(program->group_count + program->aggregate_count);
+    for (uint32_t i = 0; i < program->group_count; i++)
+        program->collects_long_texts |=
+            may_be_long(program, program->outputs[i].operand, program->outputs[i].type);
+    for (uint32_t i = 0; i < program->aggregate_count; i++) {
+        const struct program_aggregate *item = &program->aggregates[i];
+        program->collects_long_texts |=
+            item->function != AGGREGATE_COUNT && may_be_long(program, item->operand, item->type);
+    }
+}
+
 enum status program_open(struct slice bytes, const struct row_layout *input, struct arena *arena,
                          struct program **out) {
     struct program *program = arena_new(arena, struct program);
@@ -279,6 +305,7 @@ enum status program_open(struct slice bytes, const struct row_layout *input, str
     derive_output(program, arena);
     if (!derive_order(program, &lists, arena)) return STATUS_CORRUPT;
     derive_assigned(program, arena);
+    derive_efforts(program);
     *out = program;
     return STATUS_OK;
 }

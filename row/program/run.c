@@ -6,8 +6,11 @@
  *
  * Truth in registers is INT 1, INT 0 or NULL. A warning is counted and remembered (the first one's
  * status); in a strict assignment it ends the row.
+ *
+ *   (PROGRAM-RUN-1) An instruction pays for a text before it reads it: for all of it, or, where it
+ *       may need little (comparisons, LIKE, LEFT), piece by piece.
  */
-#include "base/wait.h"
+#include "base/lengthy.h"
 #include "row/program/private.h"
 #include "row/sieve.h"
 #include "row/temporal.h"
@@ -68,15 +71,32 @@ static uint16_t known_collation(const struct program_code *code) {
     return code->c == COLLATION_NONE ? COLLATION_BINARY : code->c;
 }
 
+/* Of what is neither an integer nor a short text. */
+static enum status order_of_others(struct program_run *run, uint16_t collation,
+                                   const struct value *a, const struct value *b, int *order_out) {
+    *order_out = 0;
+    if (value_are_long_texts(a, b)) {
+        *order_out =
+            collation_compare_long(collation, value_slice(a), value_slice(b), &run->effort);
+        return effort_is_over(&run->effort) ? STATUS_BUSY : STATUS_OK;
+    }
+    enum status status = program_spend(run, program_value_effort(a) + program_value_effort(b));
+    if (status != STATUS_OK) return status;
+    if (a->kind != VALUE_JSON || b->kind != VALUE_JSON)
+        return value_compare_under(a, b, collation, order_out);
+    *order_out = value_compare_passing(a, b, collation, run->effort.waiter);
+    return STATUS_OK;
+}
+
 /* Neither is NULL. */
-static inline enum status order_of(const struct program_code *code, const struct value *a,
-                                   const struct value *b, int *order_out) {
+static inline enum status order_of(struct program_run *run, const struct program_code *code,
+                                   const struct value *a, const struct value *b, int *order_out) {
     if (value_orders_by_int(a, b))
         *order_out = (a->i > b->i) - (a->i < b->i);
-    else if (a->kind == VALUE_STRING && b->kind == VALUE_STRING)
+    else if (a->kind == VALUE_STRING && b->kind == VALUE_STRING && !value_are_long_texts(a, b))
         *order_out = collation_compare(known_collation(code), value_slice(a), value_slice(b));
     else
-        return value_compare_under(a, b, known_collation(code), order_out);
+        return order_of_others(run, known_collation(code), a, b, order_out);
     return STATUS_OK;
 }
 
@@ -91,7 +111,7 @@ static enum status compare(struct program_run *run, const struct program_code *c
         return STATUS_OK;
     }
     int order;
-    enum status status = order_of(code, a, b, &order);
+    enum status status = order_of(run, code, a, b, &order);
     *truth_out = order_satisfies(code->op, order);
     return status;
 }
@@ -114,13 +134,15 @@ static enum status in_list(struct program_run *run, const struct program_code *c
     bool has_null = false;
     *out = value_null();
     if (a->kind == VALUE_NULL) return STATUS_OK;
+    if (program_spend(run, code->d * (a->kind == VALUE_STRING ? EFFORT_ITEM : 1u)) != STATUS_OK)
+        return STATUS_BUSY;
     for (uint32_t i = 0; i < code->d; i++) {
         int order;
         if (list[i].kind == VALUE_NULL) {
             has_null = true;
             continue;
         }
-        enum status status = order_of(code, a, &list[i], &order);
+        enum status status = order_of(run, code, a, &list[i], &order);
         if (status != STATUS_OK) return status;
         if (order == 0) {
             *out = truth(true);
@@ -131,22 +153,17 @@ static enum status in_list(struct program_run *run, const struct program_code *c
     return STATUS_OK;
 }
 
-static bool like_passing(const struct program_run *run, const struct program_code *code,
-                         struct slice text, struct slice pattern) {
-    struct like_search *search =
-        collation_like_open(known_collation(code), text, pattern, code->d, run->scratch);
-    bool matches;
-    while (collation_like_step(search, &matches) == STATUS_BUSY) waiter_pass(run->waiter);
-    return matches;
-}
-
-static struct value like(const struct program_run *run, const struct program_code *code,
-                         const struct value *a, const struct value *b) {
+static enum status like(struct program_run *run, const struct program_code *code,
+                        const struct value *a, const struct value *b, struct value *out) {
     uint8_t a_memory[VALUE_TEXT_BYTES_MAX], b_memory[VALUE_TEXT_BYTES_MAX];
-    if (a->kind == VALUE_NULL || b->kind == VALUE_NULL) return value_null();
+    if (a->kind == VALUE_NULL || b->kind == VALUE_NULL) {
+        *out = value_null();
+        return STATUS_OK;
+    }
     const struct slice text = value_text(a, a_memory), pattern = value_text(b, b_memory);
-    if (run->waiter != NULL) return truth(like_passing(run, code, text, pattern));
-    return truth(collation_like(known_collation(code), text, pattern, code->d));
+    bool matches = collation_like_long(known_collation(code), text, pattern, code->d, &run->effort);
+    *out = truth(matches);
+    return effort_is_over(&run->effort) ? STATUS_BUSY : STATUS_OK;
 }
 
 /* Errors pass; warnings are counted, or are errors in a strict assignment. */
@@ -243,14 +260,33 @@ static struct value text_part(struct program_run *run, const struct program_code
     return value_of_string(part_by(code->op, charset, text, b, count), collation);
 }
 
+#define CASE_PIECE_BYTES 65536
+
+/* On a fiber others run between the pieces of a long text. */
+static struct slice in_case(struct program_run *run, uint16_t collation, struct slice text,
+                            enum letter_case to) {
+    if (text.size <= CASE_PIECE_BYTES)
+        return collation_change_case(collation, text, to, run->scratch);
+    struct buffer changed = buffer_of(run->scratch);
+    uint8_t charset = collation_charset(collation)->id;
+    buffer_reserve(&changed, text.size);
+    for (size_t at = 0; at < text.size;) {
+        const struct slice piece = charset_piece(charset, text, at, CASE_PIECE_BYTES);
+        lengthy_append(run->effort.waiter, &changed,
+                       collation_change_case(collation, piece, to, run->scratch));
+        waiter_count(run->effort.waiter, piece.size);
+        at += piece.size;
+    }
+    return buffer_slice(&changed);
+}
+
 static struct value changed_text(struct program_run *run, const struct program_code *code,
                                  const struct value *a) {
     if (a->kind != VALUE_STRING) return value_null();
     if (code->op <= PROGRAM_SUBSTRING) return text_part(run, code, value_slice(a));
     uint16_t collation = known_collation(code);
     enum letter_case to = code->op == PROGRAM_UPPER ? LETTER_UPPER : LETTER_LOWER;
-    return value_of_string(collation_change_case(collation, value_slice(a), to, run->scratch),
-                           collation);
+    return value_of_string(in_case(run, collation, value_slice(a), to), collation);
 }
 
 /* --- parts of dates --- */
@@ -279,25 +315,53 @@ static bool jumps(uint8_t op, const struct value *a) {
     }
 }
 
+/* (PROGRAM-RUN-1) Of an instruction whose first operand is a text. */
+static uint64_t text_effort(struct program_run *run, const struct program_code *code,
+                            const struct value *a) {
+    struct value place;
+    int64_t chars;
+    switch (code->op) {
+    case PROGRAM_MOVE:
+    case PROGRAM_IS_NULL:
+    case PROGRAM_IS_NOT_NULL:
+    case PROGRAM_JUMP_IF_NULL:
+    case PROGRAM_JUMP_IF_NOT_NULL:
+    case PROGRAM_IN:
+    case PROGRAM_LIKE: return 0;
+    case PROGRAM_LEFT:
+        if (!number_of(program_operand_value(run, code->b, &place), &chars)) return 0;
+        return (uint64_t)MIN(MAX(chars, INT64_C(0)), (int64_t)a->size);
+    default: return a->size;
+    }
+}
+
+static inline enum status pay_for(struct program_run *run, const struct program_code *code,
+                                  const struct value *operand) {
+    if (program_value_effort(operand) == 0) return STATUS_OK;
+    return program_spend(run, text_effort(run, code, operand));
+}
+
 /* Everything but comparisons and jumps. */
 static enum status operate(struct program_run *run, const struct program_code *code) {
     struct value a_place, b_place, *dst = &run->registers[code->dst];
     const struct value *a = program_operand_value(run, code->a, &a_place), *b;
+    if (pay_for(run, code, a) != STATUS_OK) return STATUS_BUSY;
     switch ((enum program_op)code->op) {
     case PROGRAM_AND:
     case PROGRAM_OR:
     case PROGRAM_XOR:
         b = program_operand_value(run, code->b, &b_place);
+        if (pay_for(run, code, b) != STATUS_OK) return STATUS_BUSY;
         *dst = logic(code->op, truth_in(a), truth_in(b));
         return STATUS_OK;
     case PROGRAM_ARITHMETIC:
         b = program_operand_value(run, code->b, &b_place);
+        if (pay_for(run, code, b) != STATUS_OK) return STATUS_BUSY;
         return settle(run,
                       value_arithmetic((enum arithmetic_op)code->aux, a, b, run->scratch, dst));
     case PROGRAM_LIKE:
         b = program_operand_value(run, code->b, &b_place);
-        *dst = like(run, code, a, b);
-        return STATUS_OK;
+        return like(run, code, a, b, dst);
     case PROGRAM_IN: return in_list(run, code, a, dst);
     case PROGRAM_IN_SIEVE:
         b = program_operand_value(run, code->b, &b_place);
@@ -349,6 +413,7 @@ enum status program_run_section(struct program_run *run, enum program_section se
     const struct program *program = run->program;
     struct program_section_range range = program->sections[section];
     run->row = row_open(program->input, row.data);
+    effort_add(&run->effort, program->efforts[section]);
     if (range.start == range.end) return STATUS_OK;
     memset(run->registers, 0, program->register_count * sizeof(struct value));
     const struct program_code *first = program->code, *end = first + range.end;
@@ -367,8 +432,9 @@ enum status program_run_section(struct program_run *run, enum program_section se
             next = first + code->d;
         } else if (code->op > PROGRAM_JUMP && code->op <= PROGRAM_JUMP_IF_NOT_NULL) {
             struct value place;
-            if (jumps(code->op, program_operand_value(run, code->a, &place)))
-                next = first + code->d;
+            const struct value *a = program_operand_value(run, code->a, &place);
+            status = pay_for(run, code, a);
+            if (status == STATUS_OK && jumps(code->op, a)) next = first + code->d;
         } else {
             status = operate(run, code);
         }
@@ -406,7 +472,9 @@ enum status program_start(const struct program *program, const struct value *par
 }
 
 void program_set_scratch(struct program_run *run, struct arena *scratch) { run->scratch = scratch; }
-void program_set_waiter(struct program_run *run, struct waiter *waiter) { run->waiter = waiter; }
+struct effort *program_effort(struct program_run *run) {
+    return &run->effort;
+}
 uint64_t program_limit(const struct program_run *run) { return run->limit; }
 uint32_t program_warnings(const struct program_run *run, enum status *first_out) {
     *first_out = run->warning_first;
@@ -421,8 +489,9 @@ enum status program_accepts(struct program_run *run, struct slice row, bool *acc
     if (status != STATUS_OK) return status;
     struct value place;
     const struct value *condition = program_operand_value(run, program->filter, &place);
-    *accepts_out = truth_in(condition) > 0;
-    return STATUS_OK;
+    status = program_spend(run, program_value_effort(condition));
+    if (status == STATUS_OK) *accepts_out = truth_in(condition) > 0;
+    return status;
 }
 
 /* An expression's value need not have its column's exact form: 1 as DECIMAL(3,1) is 1.0. */
@@ -443,16 +512,18 @@ enum status program_output(struct program_run *run, struct slice row, struct buf
                            struct slice *row_out) {
     const struct program *program = run->program;
     size_t start = out->size;
+    bool may_pass = run->effort.waiter != NULL && row.size > LENGTHY_PIECE_BYTES;
     CHECK(!program_has_groups(program));
     if (program->output == program->input) {
         buffer_append(out, row);
-    } else if (program->plain_columns != NULL && run->waiter == NULL) {
+    } else if (program->plain_columns != NULL && !may_pass) {
         row_project(program->input, row, program->plain_columns, program->output, out);
     } else {
         enum status status = program_run_section(run, SECTION_OUTPUT, row);
         if (status == STATUS_OK) status = output_values(run);
         if (status != STATUS_OK) return status;
-        return row_encode_passing(program->output, run->output_values, run->waiter, out, row_out);
+        return row_encode_passing(program->output, run->output_values, run->effort.waiter, out,
+                                  row_out);
     }
     *row_out = slice_of(out->data + start, out->size - start);
     return STATUS_OK;
@@ -480,6 +551,7 @@ enum status program_assign(struct program_run *run, struct slice row, enum assig
     run->bad_column = program->assigned_count > 0 ? program->assigned[0] : 0;
     enum status status = program_run_section(run, SECTION_ASSIGN, row);
     if (status == STATUS_OK) {
+        effort_add(&run->effort, effort_of_copy(row.size));
         result_out->changed = row_changed(run, row);
         status = row_encode(program->input, values, out, &result_out->row);
     }

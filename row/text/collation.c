@@ -20,11 +20,13 @@
  *   (COLLATION-4) A language may give several characters side by side elements of their own. So
  *       where there is a tailoring nothing is skipped, and the key of a prefix ends before what
  *       could begin such a sequence.
+ *   (COLLATION-5) A cursor with an effort pays for each piece of the text before it reads it. When
+ *       that is refused, the text ends there for it, and its caller's result is void.
  */
 #include "row/text/collation.h"
 
+#include "base/effort.h"
 #include "base/hash.h"
-#include "base/wait.h"
 #include "row/text/collation_private.h"
 
 #define WEIGHT_END (-1)
@@ -183,6 +185,8 @@ uint32_t char_elements(const struct collation *collation, uint32_t code_point, u
 
 struct cursor {
     const uint8_t *at, *end;
+    const uint8_t *paid; /* up to here (COLLATION-5); without an effort the end */
+    struct effort *effort;
     const struct collation *collation;
     uint32_t level; /* 1 to 3 */
     uint32_t pending_count;
@@ -193,10 +197,28 @@ struct cursor {
 static void cursor_open(struct cursor *cursor, const struct collation *collation, struct slice text,
                         uint32_t level) {
     cursor->at = text.data;
-    cursor->end = text.data + text.size;
+    cursor->end = cursor->paid = text.data + text.size;
     cursor->collation = collation;
     cursor->level = level;
     cursor->pending_count = 0;
+}
+
+/* COLLATION-5; NULL changes nothing. */
+static void cursor_charge(struct cursor *cursor, struct effort *effort) {
+    cursor->effort = effort;
+    if (effort != NULL) cursor->paid = cursor->at;
+}
+
+#define PAID_BYTES 64
+
+__attribute__((noinline)) static bool cursor_pay(struct cursor *cursor) {
+    if (!effort_spend(cursor->effort, PAID_BYTES)) return false;
+    cursor->paid = cursor->at + MIN(cursor->end - cursor->at, (ptrdiff_t)PAID_BYTES);
+    return true;
+}
+
+static inline bool cursor_is_done(struct cursor *cursor) {
+    return cursor->at >= cursor->paid && (cursor->at == cursor->end || !cursor_pay(cursor));
 }
 
 static int32_t cursor_next_ducet(struct cursor *cursor) {
@@ -207,7 +229,7 @@ static int32_t cursor_next_ducet(struct cursor *cursor) {
             if (weight != 0) return (int32_t)weight; /* COLLATION-3 */
         }
         const struct collation *collation = cursor->collation;
-        if (cursor->at == cursor->end) return WEIGHT_END;
+        if (cursor_is_done(cursor)) return WEIGHT_END;
         bool is_plain = cursor->level == 1 && *cursor->at < 0x80 && collation->tailoring == NULL;
         if (is_plain && collation->ducet->ascii[*cursor->at] != 0)
             return collation->ducet->ascii[*cursor->at++]; /* most of most texts */
@@ -232,7 +254,7 @@ static int32_t cursor_next_ducet(struct cursor *cursor) {
 
 static int32_t cursor_next_code(struct cursor *cursor) {
     if (cursor->pending_count == 0) {
-        if (cursor->at == cursor->end) return WEIGHT_END;
+        if (cursor_is_done(cursor)) return WEIGHT_END;
         uint32_t size, code_point = code_point_at(cursor->at, cursor->end, &size);
         uint8_t weights[CODE_WEIGHTS_MAX];
         cursor->at += size;
@@ -247,12 +269,12 @@ static int32_t cursor_next_code(struct cursor *cursor) {
 static int32_t cursor_next(struct cursor *cursor) {
     uint32_t size;
     switch ((enum collation_order)cursor->collation->order) {
-    case COLLATION_ORDER_BYTES: return cursor->at == cursor->end ? WEIGHT_END : *cursor->at++;
+    case COLLATION_ORDER_BYTES: return cursor_is_done(cursor) ? WEIGHT_END : *cursor->at++;
     case COLLATION_ORDER_TABLE8:
-        if (cursor->at == cursor->end) return WEIGHT_END;
+        if (cursor_is_done(cursor)) return WEIGHT_END;
         return cursor->collation->table8[*cursor->at++];
     case COLLATION_ORDER_GENERAL: {
-        if (cursor->at == cursor->end) return WEIGHT_END;
+        if (cursor_is_done(cursor)) return WEIGHT_END;
         uint32_t code_point = code_point_at(cursor->at, cursor->end, &size);
         cursor->at += size;
         return (int32_t)general_weight(code_point);
@@ -281,10 +303,12 @@ static int compare_to_pad(struct cursor *cursor, int32_t weight, int32_t pad) {
 }
 
 static int compare_level(const struct collation *collation, struct slice a, struct slice b,
-                         uint32_t level) {
+                         uint32_t level, struct effort *effort) {
     struct cursor x, y;
     cursor_open(&x, collation, a, level);
     cursor_open(&y, collation, b, level);
+    cursor_charge(&x, effort);
+    cursor_charge(&y, effort);
     int32_t pad = pad_weight(collation);
     for (;;) {
         int32_t v = cursor_next(&x), w = cursor_next(&y);
@@ -334,17 +358,19 @@ static int compare_ascii(const uint16_t *weights, struct slice a, struct slice b
 
 /* The first `same` bytes are equal. Not inline: its cursors would weigh on the short ways. */
 __attribute__((noinline)) static int compare_behind(const struct collation *collation,
-                                                    struct slice a, struct slice b, size_t same) {
+                                                    struct slice a, struct slice b, size_t same,
+                                                    struct effort *effort) {
     if (collation->tailoring != NULL) same = 0; /* COLLATION-4 */
     if (charset_is_utf8(collation->charset)) same = back_to_character(a, same);
     a = slice_part(a, same, a.size);
     b = slice_part(b, same, b.size);
-    if (collation->order == COLLATION_ORDER_DUCET && collation->tailoring == NULL) {
+    bool is_plain = collation->order == COLLATION_ORDER_DUCET && collation->tailoring == NULL;
+    if (is_plain && effort == NULL) {
         int order = compare_ascii(collation->ducet->ascii, a, b);
         if (order != 0) return order;
     }
     for (uint32_t level = 1; level <= collation->levels; level++) {
-        int order = compare_level(collation, a, b, level);
+        int order = compare_level(collation, a, b, level, effort);
         if (order != 0) return order;
     }
     return 0;
@@ -363,7 +389,19 @@ int collation_compare(uint16_t id, struct slice a, struct slice b) {
         int v = collation->ducet->ascii[a.data[same]], w = collation->ducet->ascii[b.data[same]];
         if (v != 0 && w != 0 && v != w) return (v > w) - (v < w);
     }
-    return compare_behind(collation, a, b, same);
+    return compare_behind(collation, a, b, same, NULL);
+}
+
+int collation_compare_long(uint16_t id, struct slice a, struct slice b, struct effort *effort) {
+    const struct collation *collation = collation_known(id);
+    size_t same = 0, more;
+    do {
+        more = common_size(slice_part(a, same, WEIGHTS_BYTES), slice_part(b, same, WEIGHTS_BYTES));
+        same += more;
+        if (!effort_spend(effort, effort_of_copy(more))) return 0;
+    } while (more == WEIGHTS_BYTES);
+    if (same == a.size && same == b.size) return 0;
+    return compare_behind(collation, a, b, same, effort);
 }
 
 bool collation_equal(uint16_t id, struct slice a, struct slice b) {
@@ -596,15 +634,15 @@ bool collation_weights(struct weights_reader *reader, struct buffer *out) {
     struct slice rest = slice_part(reader->text, reader->at, reader->text.size);
     const uint8_t *enough = rest.data + MIN(rest.size, (size_t)WEIGHTS_BYTES);
     struct cursor cursor;
-    int32_t weight = 0;
     cursor_open(&cursor, collation, rest, reader->level + 1);
     if (reader->level > 0 && reader->at == 0) key_put_weight(out, 0, 2);
-    while (cursor.at < enough || cursor.pending_count > 0) {
-        weight = cursor_next(&cursor);
+    for (;;) {
+        if (cursor.at >= enough) cursor.end = cursor.paid = cursor.at; /* what is pending comes */
+        int32_t weight = cursor_next(&cursor);
         if (weight == WEIGHT_END) break;
         key_put_weight(out, weight, is_wide ? 2 : 1);
     }
-    reader->at = reader->text.size - (size_t)(cursor.end - cursor.at);
+    reader->at += (size_t)(cursor.at - rest.data);
     if (reader->at < reader->text.size) return true;
     reader->at = 0;
     return ++reader->level < collation->levels;

@@ -161,6 +161,11 @@ const struct charset *collation_charset(uint16_t id);
 /* --- order; ids must be known ones (collation_find), any bytes do --- */
 
 int collation_compare(uint16_t id, struct slice a, struct slice b);
+#define COLLATION_BYTES_SHORT 256 /* a shorter text is not worth counting (base/effort.h) */
+struct effort;
+/* The same for texts of any length, at the cost of what is read of them. The result says nothing
+ * when the effort is over its limit afterwards. */
+int collation_compare_long(uint16_t id, struct slice a, struct slice b, struct effort *effort);
 bool collation_equal(uint16_t id, struct slice a, struct slice b);
 /* Equal strings hash equally. */
 uint64_t collation_hash(uint16_t id, struct slice text, uint64_t seed);
@@ -189,10 +194,15 @@ void collation_prefix_key(uint16_t id, struct slice prefix, struct buffer *out);
 bool collation_escape(uint16_t id, struct slice text, uint32_t *escape_out);
 /* `escape` as collation_escape gives it. */
 bool collation_like(uint16_t id, struct slice text, struct slice pattern, uint32_t escape);
-/* The same in steps, for texts that may be long: BUSY until the answer is there. */
+/* The same at the cost of what is read, as collation_compare_long. */
+bool collation_like_long(uint16_t id, struct slice text, struct slice pattern, uint32_t escape,
+                         struct effort *effort);
+/* The same in steps, for who may stop in between: BUSY until the answer is there. */
 struct like_search;
 struct like_search *collation_like_open(uint16_t id, struct slice text, struct slice pattern,
                                         uint32_t escape, struct arena *arena);
+/* Others run within a step, too: one reads as much of the pattern as there is. */
+void collation_like_pace(struct like_search *search, struct waiter *waiter);
 MUST_USE enum status collation_like_step(struct like_search *search, bool *matches_out);
 /* Whether a match may take as many steps as text and pattern together multiplied: one with _ in a
  * long part between two %. */
@@ -208,11 +218,13 @@ struct weight_sums {
     uint64_t sums[3], powers[3]; /* by level */
 };
 struct collation_search {
+    struct waiter *waiter; /* may be set: others run while a long match is made sure of */
     uint16_t id;
     struct slice text, what;
     struct weight_sums whole, from, to;
     size_t read, at, behind; /* of `what`; of the text: the part that is looked at */
 };
+#define SEARCH_BYTES_SHORT 262144 /* what is longer, memmem takes too long to get ready for */
 void collation_search_open(struct collation_search *search, uint16_t id, struct slice text,
                            struct slice what);
 /* Some thousand characters further: BUSY. OK: the first place where as many bytes as `what` has,

@@ -11,6 +11,7 @@
  * A long segment is found by sums of weights (search.c), so that the time is text and pattern
  * together, not their product; one with _ in it is tried at each place.
  */
+#include "base/effort.h"
 #include "row/text/collation.h"
 #include "row/text/collation_private.h"
 
@@ -19,6 +20,7 @@ struct like {
     uint32_t escape;       /* 0: none */
     bool is_decoded;       /* characters are code points, not bytes */
     const uint16_t *ascii; /* weights that alone tell whether two of ASCII are equal; or NULL */
+    struct waiter *waiter; /* counts what is read of a long pattern; or NULL */
 };
 
 struct like_char {
@@ -34,10 +36,22 @@ static inline struct like_char like_char_at(const struct like *like, const uint8
     return c;
 }
 
+/* The character's first weight, where the table has it at hand; else 0. */
+static inline uint32_t first_weight(const struct ducet *ducet, uint32_t code_point) {
+    uint32_t entry = ducet_entry(ducet, code_point);
+    if (entry == DUCET_NONE) return 0;
+    if (entry >= DUCET_EXPANSION) entry = ducet->expansions[(entry - DUCET_EXPANSION) >> 6];
+    return element_weight(entry, 1);
+}
+
+/* Most characters that differ do so there. */
+static inline bool differ_at_once(const struct collation *collation, uint32_t a, uint32_t b) {
+    if (collation->order != COLLATION_ORDER_DUCET || collation->tailoring != NULL) return false;
+    uint32_t v = first_weight(collation->ducet, a), w = first_weight(collation->ducet, b);
+    return v != w && v != 0 && w != 0;
+}
+
 static bool ducet_equal(const struct collation *collation, uint32_t a, uint32_t b) {
-    const uint16_t *weights = collation->ducet->ascii;
-    bool is_plain = (a | b) < 0x80 && collation->tailoring == NULL;
-    if (is_plain && weights[a] != weights[b]) return false;
     uint32_t made_a[4], made_b[4];
     const uint32_t *x, *y;
     uint32_t x_count = char_elements(collation, a, made_a, &x);
@@ -75,7 +89,7 @@ static bool weights_equal(const struct like *like, uint32_t a, uint32_t b) {
 
 static inline bool char_equal(const struct like *like, uint32_t a, uint32_t b) {
     if (like->ascii != NULL && (a | b) < 0x80) return like->ascii[a] == like->ascii[b];
-    return a == b || weights_equal(like, a, b);
+    return a == b || (!differ_at_once(like->collation, a, b) && weights_equal(like, a, b));
 }
 
 enum pattern_kind { PATTERN_LITERAL, PATTERN_ONE, PATTERN_MANY };
@@ -88,6 +102,7 @@ struct pattern_item {
 static inline struct pattern_item pattern_at(const struct like *like, const uint8_t *at,
                                              const uint8_t *end) {
     struct like_char c = like_char_at(like, at, end);
+    waiter_count(like->waiter, 1);
     if (like->escape != 0 && c.code == like->escape && at + c.size < end) {
         struct like_char next = like_char_at(like, at + c.size, end);
         return (struct pattern_item){PATTERN_LITERAL, next.code, c.size + next.size};
@@ -105,7 +120,8 @@ static struct like like_of(uint16_t id, uint32_t escape) {
         charset_is_utf8(collation->charset) || collation->order == COLLATION_ORDER_DUCET;
     bool is_plain = collation->order == COLLATION_ORDER_DUCET && collation->tailoring == NULL &&
                     collation->levels == 1;
-    return (struct like){collation, escape, is_decoded, is_plain ? collation->ducet->ascii : NULL};
+    return (struct like){collation, escape, is_decoded, is_plain ? collation->ducet->ascii : NULL,
+                         NULL};
 }
 
 bool collation_escape(uint16_t id, struct slice text, uint32_t *escape_out) {
@@ -165,6 +181,7 @@ struct like_search {
     struct segment segment;             /* that is looked for from t on */
     struct weight_sums whole, from, to; /* of a long one; the text's between t and `behind` */
     const uint8_t *behind;
+    uint64_t taken; /* characters that this step has looked at */
     bool has_begun;
 };
 
@@ -192,6 +209,7 @@ static void segment_begin(struct like_search *search) {
     }
     for (uint64_t i = 0; i < segment->char_count; i++) {
         if (search->behind == search->t_end) return;
+        waiter_count(like->waiter, 1);
         search->behind +=
             weight_sums_add(&search->to, like->collation, search->behind, search->t_end);
     }
@@ -228,8 +246,8 @@ static bool segment_advance(struct like_search *search) {
 static enum status segment_find(struct like_search *search, const uint8_t **behind_out) {
     const struct segment *segment = &search->segment;
     uint64_t each = is_long(segment) ? 1 : segment->char_count + 1; /* what a place may take */
-    for (uint64_t taken = 0; taken < SEARCH_CHARS_A_STEP; taken += each) {
-        if (!is_long(segment)) taken += skip_others(search);
+    for (; search->taken < SEARCH_CHARS_A_STEP; search->taken += each) {
+        if (!is_long(segment)) search->taken += skip_others(search);
         bool may_match =
             !is_long(segment) || weight_sums_may_equal(&search->from, &search->to, &search->whole);
         *behind_out = may_match ? match_at(&search->like, segment, search->t, search->t_end) : NULL;
@@ -239,15 +257,26 @@ static enum status segment_find(struct like_search *search, const uint8_t **behi
     return STATUS_BUSY;
 }
 
+#define CHAR_BYTES_MAX 4
+
+/* At least so many, if it has them, from where a character begins. */
+static struct slice last_bytes(uint8_t charset, struct slice text, uint64_t size) {
+    size_t from = text.size - (size_t)MIN(size, (uint64_t)text.size);
+    for (uint32_t back = 1; back < CHAR_BYTES_MAX && from > 0 && charset_is_utf8(charset); back++)
+        from -= (text.data[from] & 0xc0) == 0x80;
+    return slice_part(text, from, text.size);
+}
+
 static bool ends_with(const struct like *like, const struct segment *segment, const uint8_t *t,
                       const uint8_t *t_end) {
     struct slice rest = slice_of(t, (size_t)(t_end - t));
     uint8_t charset = like->collation->charset;
     if (segment->char_count == 0) return true;
+    rest = last_bytes(charset, rest, segment->char_count * CHAR_BYTES_MAX);
     size_t chars = charset_length(charset, rest);
     if (chars < segment->char_count) return false;
     size_t from = charset_offset(charset, rest, chars - (size_t)segment->char_count);
-    return match_at(like, segment, t + from, t_end) == t_end;
+    return match_at(like, segment, rest.data + from, t_end) == t_end;
 }
 
 static void like_begin(struct like_search *search, struct slice text, struct slice pattern) {
@@ -280,9 +309,12 @@ enum status collation_like_step(struct like_search *search, bool *matches_out) {
     const struct like *like = &search->like;
     const uint8_t *behind;
     *matches_out = false;
+    search->taken = 0;
     if (!search->has_begun) {
+        const uint8_t *pattern = search->segment.end;
         search->has_begun = true;
         behind = match_begin(search);
+        search->taken = (uint64_t)(search->segment.end - pattern);
         *matches_out = behind == search->t_end;
         if (behind == NULL || search->segment.is_last) return STATUS_OK;
     } else {
@@ -291,11 +323,16 @@ enum status collation_like_step(struct like_search *search, bool *matches_out) {
     }
     search->t = behind;
     search->segment = segment_at(like, search->segment.end + 1, search->p_end);
+    search->taken += search->segment.char_count;
     *matches_out =
         search->segment.is_last && ends_with(like, &search->segment, search->t, search->t_end);
     if (search->segment.is_last) return STATUS_OK;
     segment_begin(search);
     return STATUS_BUSY;
+}
+
+void collation_like_pace(struct like_search *search, struct waiter *waiter) {
+    if (search->p_end - search->segment.end > COLLATION_BYTES_SHORT) search->like.waiter = waiter;
 }
 
 struct like_search *collation_like_open(uint16_t id, struct slice text, struct slice pattern,
@@ -306,13 +343,22 @@ struct like_search *collation_like_open(uint16_t id, struct slice text, struct s
     return search;
 }
 
-bool collation_like(uint16_t id, struct slice text, struct slice pattern, uint32_t escape) {
+bool collation_like_long(uint16_t id, struct slice text, struct slice pattern, uint32_t escape,
+                         struct effort *effort) {
     struct like_search search; /* what begins to count is filled when it does */
-    bool matches;
+    bool matches = false, goes_on = effort_spend(effort, pattern.size);
     search.like = like_of(id, escape);
     like_begin(&search, text, pattern);
-    while (collation_like_step(&search, &matches) != STATUS_OK) {}
+    collation_like_pace(&search, effort->waiter);
+    while (goes_on) {
+        enum status status = collation_like_step(&search, &matches);
+        goes_on = effort_spend(effort, search.taken) && status == STATUS_BUSY;
+    }
     return matches;
+}
+
+bool collation_like(uint16_t id, struct slice text, struct slice pattern, uint32_t escape) {
+    return collation_like_long(id, text, pattern, escape, &(struct effort){0});
 }
 
 #define PATTERN_BYTES_LOOKED 65536 /* a longer one counts as slow */

@@ -9,6 +9,7 @@
  *   (SEARCH-1) Equal texts have equal sums; the space that PAD SPACE adds at ends counts as
  *       nothing. So sums only leave out what cannot be equal, and what they leave is compared.
  */
+#include "base/effort.h"
 #include "row/text/collation_private.h"
 
 /* Odd, so that no weight is ever multiplied away. */
@@ -110,10 +111,12 @@ enum status collation_search_step(struct collation_search *search, size_t *place
     CHECK(collation != NULL);
     struct slice text = search->text, what = search->what;
     uint32_t left = SEARCH_CHARS_A_STEP;
+    struct effort effort = {.waiter = search->waiter};
     *place_out = 0;
     if (what.size == 0) return STATUS_OK;
     if (text.size < what.size) return STATUS_END;
-    if (collation->is_binary) return search_bytes(collation, search, place_out);
+    if (collation->is_binary && what.size <= SEARCH_BYTES_SHORT)
+        return search_bytes(collation, search, place_out);
     read_what(collation, search, &left);
     const uint8_t *end = text.data + text.size;
     while (search->at + what.size <= text.size) {
@@ -125,7 +128,8 @@ enum status collation_search_step(struct collation_search *search, size_t *place
         bool may_be = search->behind == until &&
                       weight_sums_may_equal(&search->from, &search->to, &search->whole);
         *place_out = search->at;
-        if (may_be && collation_equal(search->id, slice_part(text, search->at, what.size), what))
+        if (may_be && collation_compare_long(search->id, slice_part(text, search->at, what.size),
+                                             what, &effort) == 0)
             return STATUS_OK; /* SEARCH-1 */
         search->at += weight_sums_add(&search->from, collation, text.data + search->at, end);
     }

@@ -38,7 +38,8 @@ enum status asking_read(struct asking *asking, struct execution *execution, stru
             asking->is_input_done = true;
             break;
         }
-        if (status == STATUS_OK) row_store_add(&asking->rows, execution->slots);
+        if (status == STATUS_OK)
+            row_store_add(&asking->rows, execution->slots, execution->context->waiter);
         exec_forget(execution);
         if (status == STATUS_OK) status = exec_pause(execution);
         if (status != STATUS_OK) return status;

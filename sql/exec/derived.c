@@ -76,7 +76,7 @@ static enum status keep_row(struct derived_stage *self, struct execution *execut
     if (!row_is_new(self)) return STATUS_OK;
     bool is_plain = self->stage.node->step == NULL && self->rows.count > 0;
     if (is_plain && exec_is_full(execution, self->arena)) return row_to_file(self, execution);
-    row_store_add(&self->rows, self->items);
+    row_store_add(&self->rows, self->items, execution->context->waiter);
     return STATUS_OK;
 }
 
@@ -138,6 +138,7 @@ static enum status derived_make(struct derived_stage *self, struct execution *ex
     self->spill = NULL;
     row_store_open(&self->rows, self->arena, self->places, count);
     value_table_open(&self->seen, self->arena, node->collations, count, 0);
+    value_table_pace(&self->seen, execution->context->waiter);
     self->round_from = self->round_to = 0;
     enum status status = count_rows(self, execution);
     if (status == STATUS_OK) status = open_or_rewind(execution, node->query, &self->root);
@@ -294,7 +295,7 @@ static enum status virtual_emit(void *to, const struct value *values) {
     for (uint32_t i = 0; i < table->column_count; i++) {
         if (table->columns[i] != NULL) execution->slots[table->columns[i]->slot] = values[i];
     }
-    row_store_add(&target->stage->rows, execution->slots);
+    row_store_add(&target->stage->rows, execution->slots, execution->context->waiter);
     return exec_pause(execution);
 }
 

@@ -24,14 +24,15 @@ struct different {
     struct value *values;     /* of the row at hand */
 };
 
-static void seen_open(struct different *different, struct arena *arena, uint32_t place) {
+static void seen_open(struct different *different, struct execution *execution, uint32_t place) {
     const struct bound_aggregate *aggregate = &different->plan->aggregates[place];
-    uint16_t *collations = arena_array(arena, uint16_t, 1 + aggregate->arg_count);
+    uint16_t *collations = arena_array(execution->arena, uint16_t, 1 + aggregate->arg_count);
     collations[0] = COLLATION_BINARY;
     for (uint32_t i = 0; i < aggregate->arg_count; i++)
         collations[1 + i] = aggregate->args[i]->collation;
     value_table_open(&different->seen[place], different->arena, collations,
                      1 + aggregate->arg_count, 0);
+    value_table_pace(&different->seen[place], execution->context->waiter);
 }
 
 struct different *different_open(struct execution *execution, const struct plan_group *plan,
@@ -48,7 +49,7 @@ struct different *different_open(struct execution *execution, const struct plan_
         .arena = exec_arena_open(execution),
         .seen = arena_array(execution->arena, struct value_table, plan->aggregate_count),
         .values = arena_array(execution->arena, struct value, width)};
-    for (uint32_t i = 0; i < plan->aggregate_count; i++) seen_open(different, execution->arena, i);
+    for (uint32_t i = 0; i < plan->aggregate_count; i++) seen_open(different, execution, i);
     return different;
 }
 

@@ -12,6 +12,7 @@
 
 struct distinct_stage {
     struct stage stage;
+    struct waiter *waiter;
     struct arena *arena; /* of what was seen */
     struct value_table seen;
     struct partitions parts;
@@ -58,6 +59,7 @@ static void forget_seen(struct distinct_stage *self) {
     arena_reset(self->arena);
     value_table_open(&self->seen, self->arena, self->collations, self->stage.node->project.count,
                      0);
+    value_table_pace(&self->seen, self->waiter);
 }
 
 static enum status next_new(struct distinct_stage *self, struct execution *execution) {
@@ -131,6 +133,7 @@ struct stage *exec_distinct_open(struct execution *execution, const struct plan_
     self->stage.rewind = distinct_rewind;
     self->stage.node = node;
     self->arena = exec_arena_open(execution);
+    self->waiter = execution->context->waiter;
     self->slot_count = node->project.count + node->project.hidden_count;
     self->row = arena_array(execution->arena, struct value, 1 + self->slot_count);
     self->collations = arena_array(execution->arena, uint16_t, node->project.count + 1);

@@ -192,7 +192,7 @@ struct row_store {
 void row_store_open(struct row_store *store, struct arena *arena, const uint32_t *slots,
                     uint32_t slot_count);
 /* Copies the slots, their bytes too. */
-void row_store_add(struct row_store *store, const struct value *slots);
+void row_store_add(struct row_store *store, const struct value *slots, struct waiter *waiter);
 void row_store_load(const struct row_store *store, uint64_t row, struct value *slots);
 
 /* The slots of an operator's input as the input left them. Whoever loads kept rows of its input

@@ -11,13 +11,13 @@
  *       group behind the groups that it sums up. They must all be in memory for that: the
  *       statement's budget is their limit.
  */
-#include <stdlib.h>
-
+#include "base/paced_sort.h"
 #include "row/text/collation.h"
 #include "sql/exec/different.h"
 
 struct group_stage {
     struct stage stage;
+    struct waiter *waiter;
     struct arena *arena; /* of the groups that are in memory */
     struct partitions parts;
     struct different *different; /* NULL: no aggregate may wait */
@@ -45,7 +45,7 @@ static uint32_t group_find(struct group_stage *self, struct execution *execution
     group = value_table_add(&self->groups, hash, self->keys, self->groups.key_count);
     struct aggregate_state *states = value_table_note(&self->groups, group);
     for (uint32_t i = 0; i < plan->aggregate_count; i++) {
-        aggregate_open(&plan->aggregates[i], &states[i], self->arena);
+        aggregate_open(&plan->aggregates[i], &states[i], self->arena, self->waiter);
     }
     return group;
 }
@@ -116,25 +116,35 @@ static enum status group_add_row(struct group_stage *self, struct execution *exe
 static int rollup_order(const void *a, const void *b, void *context) {
     const struct group_stage *self = context;
     const struct plan_group *plan = self->stage.node->group;
-    const struct value *left = self->groups.rows[*(const uint32_t *)a];
-    const struct value *right = self->groups.rows[*(const uint32_t *)b];
+    const struct value *left = *(struct value *const *)a;
+    const struct value *right = *(struct value *const *)b;
     int64_t left_level = left[plan->key_count].i, right_level = right[plan->key_count].i;
     for (uint32_t i = 0; i < plan->key_count; i++) {
         bool is_left_rolled = i >= left_level, is_right_rolled = i >= right_level;
         if (is_left_rolled != is_right_rolled) return is_left_rolled ? 1 : -1;
         if (is_left_rolled) return 0;
         uint16_t collation = plan->keys[i]->type.collation;
-        int order = value_compare_total(&left[i], &right[i], collation);
+        int order = value_compare_passing(&left[i], &right[i], collation, self->waiter);
         if (order != 0) return order;
     }
     return 0;
 }
 
 /* EXEC-GROUP-2 */
-static void rollup_sort(struct group_stage *self) {
-    self->order = arena_array(self->arena, uint32_t, self->groups.count + 1);
-    for (uint32_t i = 0; i < self->groups.count; i++) self->order[i] = i;
-    qsort_r(self->order, self->groups.count, sizeof *self->order, rollup_order, self);
+static enum status rollup_sort(struct group_stage *self, struct execution *execution) {
+    uint32_t count = self->groups.count;
+    struct paced_sort sort = {.items = arena_array(self->arena, const void *, count + 1),
+                              .count = count,
+                              .compare = rollup_order,
+                              .of = self,
+                              .arena = self->arena,
+                              .waiter = self->waiter};
+    for (uint32_t i = 0; i < count; i++) sort.items[i] = &self->groups.rows[i];
+    if (paced_sort(&sort) != STATUS_OK) return exec_refused(execution, STATUS_CANCELLED);
+    self->order = arena_array(self->arena, uint32_t, count + 1);
+    for (uint32_t i = 0; i < count; i++)
+        self->order[i] = (uint32_t)((struct value *const *)sort.items[i] - self->groups.rows);
+    return STATUS_OK;
 }
 
 static enum status group_read(struct group_stage *self, struct execution *execution) {
@@ -151,7 +161,8 @@ static enum status group_read(struct group_stage *self, struct execution *execut
         uint32_t group = group_find(self, execution, 0);
         CHECK(group != ROW_NONE);
     }
-    if (plan->has_rollup) rollup_sort(self);
+    status = plan->has_rollup ? rollup_sort(self, execution) : STATUS_OK;
+    if (status != STATUS_OK) return status;
     self->is_read = true;
     return self->different == NULL ? STATUS_OK : different_finish(self->different, execution);
 }
@@ -162,6 +173,7 @@ static void groups_forget(struct group_stage *self) {
     value_table_open(&self->groups, self->arena, self->collations,
                      plan->key_count + (plan->has_rollup ? 1 : 0),
                      plan->aggregate_count * sizeof(struct aggregate_state));
+    value_table_pace(&self->groups, self->waiter);
     self->order = NULL;
     self->at = 0;
     self->is_read = false;
@@ -213,6 +225,7 @@ struct stage *exec_group_open(struct execution *execution, const struct plan_nod
     self->stage.next = group_next;
     self->stage.rewind = group_rewind;
     self->arena = exec_arena_open(execution);
+    self->waiter = execution->context->waiter;
     self->keys = arena_array(execution->arena, struct value, node->group->key_count + 1);
     self->collations = arena_array(execution->arena, uint16_t, node->group->key_count + 1);
     for (uint32_t i = 0; i < node->group->key_count; i++) {

@@ -67,9 +67,10 @@ static void inner_load(const struct kept_join_stage *self, struct execution *exe
     }
 }
 
-static void inner_forget(struct kept_join_stage *self) {
+static void inner_forget(struct kept_join_stage *self, struct execution *execution) {
     arena_reset(self->arena);
     exec_join_table_open(&self->rows, self->arena, self->stage.node, 0);
+    value_table_pace(&self->rows, execution->context->waiter);
 }
 
 /* EXEC-JOIN-3 */
@@ -81,7 +82,7 @@ static enum status inner_to_file(struct kept_join_stage *self, struct execution 
         if (status == STATUS_OK) status = exec_pause(execution);
         exec_forget(execution);
     }
-    inner_forget(self);
+    inner_forget(self, execution);
     return status;
 }
 
@@ -222,7 +223,7 @@ static void kept_join_rewind(struct stage *stage, struct execution *execution) {
     }
     if (self->block != NULL) block_join_close(self->block, execution);
     self->block = NULL;
-    inner_forget(self);
+    inner_forget(self, execution);
     self->is_read = false;
     stage->inner->rewind(stage->inner, execution);
 }
@@ -236,7 +237,7 @@ struct stage *exec_hash_open(struct execution *execution, const struct plan_node
     self->values =
         arena_array(execution->arena, struct value, self->key_count + node->inner->slot_count + 1);
     self->stage.node = node;
-    inner_forget(self);
+    inner_forget(self, execution);
     return &self->stage;
 }
 

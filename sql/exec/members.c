@@ -73,6 +73,8 @@ static struct member_set *set_open(struct execution *execution,
     }
     value_table_open(&set->whole, set->arena, collations, count, 0);
     value_table_open(&set->with_null, set->arena, collations, count, 0);
+    value_table_pace(&set->whole, execution->context->waiter);
+    value_table_pace(&set->with_null, execution->context->waiter);
     for (uint32_t i = 0; i < count; i++) {
         value_table_expect(&set->whole, &subquery->operands[i]->type);
         value_table_expect(&set->whole, &subquery->inner_columns[i]->type);
@@ -89,17 +91,18 @@ struct ends {
     struct end least, greatest;
 };
 
-static void end_move(struct end *end, const struct value *row) {
+static void end_move(struct end *end, const struct value *row, struct waiter *waiter) {
     arena_reset(end->arena);
-    values_copy(row, ARRAY_COUNT(end->values), end->values, end->arena);
+    values_copy_passing(row, ARRAY_COUNT(end->values), end->values, end->arena, waiter);
 }
 
-static void ends_widen(struct ends *ends, const struct value *row, uint16_t collation) {
+static void ends_widen(struct ends *ends, const struct value *row, uint16_t collation,
+                       struct waiter *waiter) {
     bool is_first = value_is_null(ends->least.values);
-    if (is_first || value_compare_total(row, ends->least.values, collation) < 0)
-        end_move(&ends->least, row);
-    if (is_first || value_compare_total(row, ends->greatest.values, collation) > 0)
-        end_move(&ends->greatest, row);
+    if (is_first || value_compare_passing(row, ends->least.values, collation, waiter) < 0)
+        end_move(&ends->least, row, waiter);
+    if (is_first || value_compare_passing(row, ends->greatest.values, collation, waiter) > 0)
+        end_move(&ends->greatest, row, waiter);
 }
 
 static void table_add_once(struct value_table *table, const struct value *row) {
@@ -121,7 +124,7 @@ static enum status set_add(struct member_set *set, struct execution *execution, 
     if (has_null)
         table_add_once(&set->with_null, set->values);
     else if (ends != NULL)
-        ends_widen(ends, set->values, set->whole.collations[0]);
+        ends_widen(ends, set->values, set->whole.collations[0], set->whole.waiter);
     else
         table_add_once(&set->whole, set->values);
     return exec_pause(execution);
@@ -212,6 +215,7 @@ static enum status index_make(struct member_set *set, struct execution *executio
     struct column_index *index = &set->indexes[column];
     if (index->is_made) return STATUS_OK;
     value_table_open(&index->rows, set->arena, &set->whole.collations[column], 1, 0);
+    value_table_pace(&index->rows, set->whole.waiter);
     value_table_expect(&index->rows, &set->subquery->operands[column]->type);
     value_table_expect(&index->rows, &set->subquery->inner_columns[column]->type);
     enum status status = index_add(&index->rows, execution, &set->whole, column);

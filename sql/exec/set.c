@@ -196,8 +196,9 @@ struct stage *exec_set_open(struct execution *execution, const struct plan_node 
         const struct plan_set_arm *arm = &node->set.arms[i];
         if (arm->op != ARM_UNION || !arm->is_all) self->is_counted = true;
     }
-    if (self->is_counted)
-        value_table_open(&self->rows, exec_arena_open(execution), self->collations, count,
-                         sizeof(struct row_counts));
+    if (!self->is_counted) return &self->stage;
+    value_table_open(&self->rows, exec_arena_open(execution), self->collations, count,
+                     sizeof(struct row_counts));
+    value_table_pace(&self->rows, execution->context->waiter);
     return &self->stage;
 }

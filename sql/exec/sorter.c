@@ -124,7 +124,8 @@ static int keys_compare(const struct sorter *sorter, const struct value *a, cons
     for (uint32_t i = 0; i < sorter->spec.key_count; i++) {
         bool are_texts = a[i].kind == VALUE_STRING && b[i].kind == VALUE_STRING; /* SORTER-3 */
         int order = are_texts ? slice_compare(value_slice(&a[i]), value_slice(&b[i]))
-                              : value_compare_total(&a[i], &b[i], COLLATION_BINARY);
+                              : value_compare_passing(&a[i], &b[i], COLLATION_BINARY,
+                                                      sorter->execution->context->waiter);
         if (order != 0) return sorter->spec.keys[i].is_descending ? -order : order;
     }
     return 0;

@@ -14,6 +14,7 @@
  */
 #include "sql/exec/spill.h"
 
+#include "base/effort.h"
 #include "base/lengthy.h"
 
 #include "sql/common/spill.h"
@@ -76,6 +77,7 @@ struct packed_row *row_pack(struct execution *execution, struct arena *arena,
         tail_write(execution->context->waiter, &values[i], tail);
         tail += tail_size(&values[i]);
     }
+    waiter_count(execution->context->waiter, size); /* also for what made its keys */
     return row;
 }
 
@@ -222,6 +224,7 @@ enum status spill_read(struct execution *execution, struct spill_reader *reader,
     if (status != STATUS_OK) return status;
     struct packed_row *row = (struct packed_row *)(void *)(reader->block + reader->from);
     reader->from += row->size;
+    waiter_count(execution->context->waiter, effort_of_copy(row->size));
     row_mend(row);
     *row_out = row;
     return STATUS_OK;

@@ -67,7 +67,7 @@ static struct aggregate_state *states_new(const struct window_fold *fold, struct
 static void states_open(const struct window_fold *fold, struct aggregate_state *states,
                         struct arena *arena) {
     for (uint32_t i = 0; i < fold->width; i++) {
-        aggregate_open(fold->aggregates[i], &states[i], arena);
+        aggregate_open(fold->aggregates[i], &states[i], arena, fold->execution->context->waiter);
     }
 }
 
@@ -155,7 +155,7 @@ static struct aggregate_state *states_copy(const struct window_fold *fold,
     for (uint32_t i = 0; i < fold->width; i++) {
         copy[i] = states[i];
         copy[i].arena = arena;
-        copy[i].value = value_copy(&states[i].value, arena);
+        copy[i].value = value_copy_passing(&states[i].value, arena, states[i].waiter);
         copy[i].room = 0;
     }
     return copy;
@@ -313,7 +313,7 @@ enum status window_fold_result(struct window_fold *fold, uint32_t number, struct
                                struct value *out) {
     const struct bound_aggregate *aggregate = fold->aggregates[number];
     struct aggregate_state state;
-    aggregate_open(aggregate, &state, arena);
+    aggregate_open(aggregate, &state, arena, fold->execution->context->waiter);
     enum status status = is_added_in_order(fold, aggregate) ? add_in_order(fold, aggregate, &state)
                                                             : sum_of_parts(fold, number, &state);
     if (status == STATUS_OK)

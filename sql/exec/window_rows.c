@@ -163,10 +163,11 @@ static enum status row_take(struct window_rows *rows, struct execution *executio
 }
 
 static bool keys_are_equal(const struct window_key *keys, uint32_t count, const struct value *a,
-                           const struct value *b) {
+                           const struct value *b, struct waiter *waiter) {
     for (uint32_t i = 0; i < count; i++) {
         uint32_t place = keys[i].place;
-        if (value_compare_total(&a[place], &b[place], keys[i].collation) != 0) return false;
+        if (value_compare_passing(&a[place], &b[place], keys[i].collation, waiter) != 0)
+            return false;
     }
     return true;
 }
@@ -181,10 +182,11 @@ static enum status input_read(struct window_rows *rows, struct execution *execut
     slot_image_take(&rows->image, execution->slots);
     memcpy(rows->values, rows->image.values, rows->image.slot_count * sizeof *rows->values);
     const struct value *last = rows->last == NULL ? NULL : rows->last->values;
-    bool is_same =
-        last != NULL && keys_are_equal(rows->partition, rows->partition_count, last, rows->values);
+    struct waiter *waiter = execution->context->waiter;
+    bool is_same = last != NULL && keys_are_equal(rows->partition, rows->partition_count, last,
+                                                  rows->values, waiter);
     if (is_same) {
-        bool is_peer = keys_are_equal(rows->order, rows->order_count, last, rows->values);
+        bool is_peer = keys_are_equal(rows->order, rows->order_count, last, rows->values, waiter);
         status = row_take(rows, execution, rows->last->tag + (is_peer ? 0 : 1));
     } else {
         arena_reset(rows->pending_arena);

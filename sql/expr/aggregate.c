@@ -12,6 +12,7 @@
 
 #include <math.h>
 
+#include "base/lengthy.h"
 #include "row/temporal.h"
 #include "sql/expr/aggregate_private.h"
 #include "sql/expr/bits.h"
@@ -24,8 +25,8 @@ enum aggregate_kind aggregate_kind_of(const struct bound_aggregate *aggregate) {
 }
 
 void aggregate_open(const struct bound_aggregate *aggregate, struct aggregate_state *state,
-                    struct arena *arena) {
-    *state = (struct aggregate_state){.arena = arena};
+                    struct arena *arena, struct waiter *waiter) {
+    *state = (struct aggregate_state){.arena = arena, .waiter = waiter};
     state->decimal = decimal_from_int(0, 0);
     if (aggregate_kind_of(aggregate) == AGGREGATE_KIND_BIT_AND) state->bits = UINT64_MAX;
 }
@@ -44,6 +45,7 @@ static void entries_open(const struct bound_aggregate *aggregate, struct aggrega
     }
     state->entries = arena_new(state->arena, struct value_table);
     value_table_open(state->entries, state->arena, collations, key_count, 0);
+    value_table_pace(state->entries, state->waiter);
 }
 
 /* Was this combination here before? Otherwise it is now. */
@@ -125,21 +127,23 @@ static void keep_value(struct aggregate_state *state, const struct value *value)
     }
     state->value = *value;
     if (size == 0) return;
-    memmove(state->memory, value->bytes, size);
+    if (value->bytes != state->memory)
+        lengthy_copy(state->waiter, state->memory, slice_of(value->bytes, size));
     state->value.bytes = state->memory;
 }
 
 /* Is it what MIN or MAX of both is? Of equal ones the first stays. */
 static bool is_further(const struct bound_aggregate *aggregate, const struct value *value,
-                       const struct value *extreme) {
-    int order = value_compare_total(value, extreme, aggregate->args[0]->collation);
+                       const struct aggregate_state *state) {
+    int order =
+        value_compare_passing(value, &state->value, aggregate->args[0]->collation, state->waiter);
     return aggregate_kind_of(aggregate) == AGGREGATE_KIND_MIN ? order < 0 : order > 0;
 }
 
 static void add_extreme(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                         const struct value *value) {
     bool is_first = state->count == 1;
-    if (is_first || is_further(aggregate, value, &state->value)) keep_value(state, value);
+    if (is_first || is_further(aggregate, value, state)) keep_value(state, value);
 }
 
 static void add_bits(const struct bound_aggregate *aggregate, struct aggregate_state *state,
@@ -368,7 +372,7 @@ enum status aggregate_unite(const struct bound_aggregate *aggregate, struct aggr
     case AGGREGATE_KIND_AVG: unite_sums(state, more); break;
     case AGGREGATE_KIND_MIN:
     case AGGREGATE_KIND_MAX:
-        if (is_further(aggregate, &more->value, &state->value)) state->value = more->value;
+        if (is_further(aggregate, &more->value, state)) state->value = more->value;
         break;
     case AGGREGATE_KIND_BIT_AND:
     case AGGREGATE_KIND_BIT_OR:
@@ -447,13 +451,20 @@ static struct value spread_result(const struct bound_aggregate *aggregate,
     return value_of_double(is_std ? sqrt(variance) : variance);
 }
 
+struct entry_ordering {
+    const struct bound_aggregate *aggregate;
+    struct waiter *waiter;
+};
+
 static int entry_order(const void *a, const void *b, void *of) {
-    const struct bound_aggregate *aggregate = of;
+    const struct entry_ordering *ordering = of;
+    const struct bound_aggregate *aggregate = ordering->aggregate;
     const struct value *left = a, *right = b;
     for (uint32_t i = 0; i < aggregate->order_count; i++) {
         const struct bound_order *by = &aggregate->order[i];
         uint32_t at = aggregate->arg_count + i;
-        int order = value_compare_total(&left[at], &right[at], by->expr->collation);
+        int order =
+            value_compare_passing(&left[at], &right[at], by->expr->collation, ordering->waiter);
         if (order != 0) return by->is_descending ? -order : order;
     }
     return 0;
@@ -485,7 +496,8 @@ static enum status concat_result(const struct bound_aggregate *aggregate,
                                  struct value *out) {
     *out = value_null();
     if (state->entries == NULL) return STATUS_OK;
-    struct paced_sort sort = {.of = (void *)aggregate};
+    struct entry_ordering ordering = {aggregate, context->waiter};
+    struct paced_sort sort = {.of = &ordering};
     if (aggregate->order_count > 0) sort.compare = entry_order;
     enum status status = aggregate_entries(state, &sort, context);
     if (status != STATUS_OK) return status;

@@ -71,7 +71,8 @@ enum aggregate_kind aggregate_kind_of(const struct bound_aggregate *aggregate);
 /* Zeroed memory and aggregate_open make one. */
 struct aggregate_state {
     struct arena *arena;
-    uint64_t count; /* values so far, or rows of COUNT(*) */
+    struct waiter *waiter; /* or NULL */
+    uint64_t count;        /* values so far, or rows of COUNT(*) */
     uint64_t bits;
     __int128 whole;         /* SUM and AVG of integers, and of small decimals */
     struct decimal decimal; /* of the other ones */
@@ -84,7 +85,7 @@ struct aggregate_state {
 };
 
 void aggregate_open(const struct bound_aggregate *aggregate, struct aggregate_state *state,
-                    struct arena *arena);
+                    struct arena *arena, struct waiter *waiter);
 /* The row is in context->slots. */
 MUST_USE enum status aggregate_add(const struct bound_aggregate *aggregate,
                                    struct aggregate_state *state, struct eval_context *context);

@@ -7,6 +7,8 @@
  */
 #include "sql/expr/aggregate_private.h"
 
+#include "base/lengthy.h"
+#include "base/wait.h"
 #include "sql/expr/json/args.h"
 
 static struct slice text_of(const struct value *item) {
@@ -27,7 +29,7 @@ void aggregate_json_add_item(struct aggregate_state *state, const struct value *
         *state->text = buffer_of(state->arena);
     }
     buffer_append(state->text, state->text->size == 0 ? SLICE_LITERAL("[") : SLICE_LITERAL(", "));
-    buffer_append(state->text, text_of(item));
+    lengthy_append(state->waiter, state->text, text_of(item));
 }
 
 enum status aggregate_json_array(struct aggregate_state *state, struct eval_context *context,
@@ -56,13 +58,14 @@ void aggregate_json_add_member(struct aggregate_state *state, const struct value
     if (state->entries == NULL) {
         state->entries = arena_new(state->arena, struct value_table);
         value_table_open(state->entries, state->arena, &collation, 1, 0);
+        value_table_pace(state->entries, state->waiter);
     }
     uint64_t hash = value_table_hash(state->entries, member);
     uint32_t row = value_table_find(state->entries, hash, member);
     if (row == ROW_NONE) {
         value_table_add(state->entries, hash, member, 2);
     } else {
-        state->entries->rows[row][1] = value_copy(&member[1], state->arena);
+        state->entries->rows[row][1] = value_copy_passing(&member[1], state->arena, state->waiter);
     }
 }
 
@@ -72,6 +75,20 @@ static int member_order(const void *a, const void *b, void *of) {
 }
 
 #define MEMBERS_A_TURN 16384
+
+static enum status member_print(const struct value *member, struct eval_context *context,
+                                struct buffer *text) {
+    const struct json name = {.kind = JSON_STRING, .text = value_slice(&member[0])};
+    struct json_writer writer = {
+        .text = text, .bytes_max = SIZE_MAX, .waiter = context->waiter, .paused_at = text->size};
+    lengthy_reserve(context->waiter, text, name.text.size + text_of(&member[1]).size);
+    json_write(&name, &writer);
+    if (writer.status != STATUS_OK) return diagnostics_status(context->diagnostics, writer.status);
+    buffer_append(text, SLICE_LITERAL(": "));
+    lengthy_append(context->waiter, text, text_of(&member[1]));
+    waiter_count(context->waiter, name.text.size + member[1].size);
+    return check_size(context, (uint64_t)text->size + 1);
+}
 
 enum status aggregate_json_object(struct aggregate_state *state, struct eval_context *context,
                                   struct value *out) {
@@ -83,12 +100,8 @@ enum status aggregate_json_object(struct aggregate_state *state, struct eval_con
     for (uint32_t i = 0; i < state->entries->count && status == STATUS_OK; i++) {
         if (i % MEMBERS_A_TURN == MEMBERS_A_TURN - 1) status = expr_pause(context);
         if (status != STATUS_OK) return status;
-        const struct value *member = sort.items[i];
         buffer_append(&text, i == 0 ? SLICE_LITERAL("{") : SLICE_LITERAL(", "));
-        json_print_string(value_slice(&member[0]), &text);
-        buffer_append(&text, SLICE_LITERAL(": "));
-        buffer_append(&text, text_of(&member[1]));
-        status = check_size(context, (uint64_t)text.size + 1);
+        status = member_print(sort.items[i], context, &text);
     }
     if (status != STATUS_OK) return status;
     buffer_append_byte(&text, '}');

@@ -7,7 +7,7 @@
  *       ERROR_FOR_DIVISION_BY_ZERO is on, and an error when the statement writes in strict mode as
  *       well.
  */
-#include "base/wait.h"
+#include "base/effort.h"
 #include "sql/expr/bits.h"
 #include "sql/expr/in_set.h"
 #include "sql/expr/node.h"
@@ -43,24 +43,28 @@ static int truth_flip(const struct expr *expr, int truth) {
     return truth < 0 || !is_negated(expr) ? truth : !truth;
 }
 
+/* Whoever asks for a long text is taken to read all of it (WAIT-7). */
+static inline enum status give(struct eval_context *context, const struct value *value,
+                               struct value *out) {
+    *out = *value;
+    if (out->size >= COLLATION_BYTES_SHORT) waiter_count(context->waiter, out->size);
+    return STATUS_OK;
+}
+
 enum status expr_eval_constant(const struct expr *expr, struct eval_context *context,
                                struct value *out) {
-    (void)context;
-    *out = expr->value;
-    return STATUS_OK;
+    return give(context, &expr->value, out);
 }
 
 enum status expr_eval_parameter(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
     CHECK(expr->ordinal < context->parameter_count);
-    *out = context->parameters[expr->ordinal];
-    return STATUS_OK;
+    return give(context, &context->parameters[expr->ordinal], out);
 }
 
 enum status expr_eval_slot(const struct expr *expr, struct eval_context *context,
                            struct value *out) {
-    *out = context->slots[expr->slot];
-    return STATUS_OK;
+    return give(context, &context->slots[expr->slot], out);
 }
 
 /* A stored TIMESTAMP is UTC; everybody above the slot sees the session's clock. A slot that has it
@@ -157,6 +161,10 @@ static enum status order_of(const struct expr *expr, struct eval_context *contex
                             const struct value *a, const struct value *b, int *order_out) {
     if (value_orders_by_int(a, b)) {
         *order_out = (a->i > b->i) - (a->i < b->i);
+        return STATUS_OK;
+    }
+    if (value_are_long_texts(a, b) || (a->kind == VALUE_JSON && b->kind == VALUE_JSON)) {
+        *order_out = value_compare_passing(a, b, expr->collation, context->waiter);
         return STATUS_OK;
     }
     struct value left = *a;
@@ -285,11 +293,14 @@ static enum status like_matches(const struct expr *expr, struct eval_context *co
                                 const struct value texts[2], uint32_t escape, bool *matches_out) {
     struct slice text = value_slice(&texts[0]), pattern = value_slice(&texts[1]);
     if (text.size <= LIKE_BYTES_SHORT) {
-        *matches_out = collation_like(expr->collation, text, pattern, escape);
+        struct effort effort = {.waiter = context->waiter};
+        *matches_out = collation_like_long(expr->collation, text, pattern, escape, &effort);
         return STATUS_OK;
     }
+    waiter_count(context->waiter, text.size);
     struct like_search *search =
         collation_like_open(expr->collation, text, pattern, escape, context->arena);
+    collation_like_pace(search, context->waiter);
     while (collation_like_step(search, matches_out) == STATUS_BUSY) {
         enum status status = expr_pause(context);
         if (status != STATUS_OK) return status;
@@ -464,6 +475,7 @@ enum status expr_eval_variable(const struct expr *expr, struct eval_context *con
     enum status status;
     if (expr->arg_count == 0) {
         status = context->get_variable(context->session, expr->name, out);
+        if (status == STATUS_OK) waiter_count(context->waiter, out->size);
         return status == STATUS_OK ? variable_as(expr, context, out) : status;
     }
     status = expr_eval(expr->args[0], context, out);

@@ -95,6 +95,21 @@ size_t function_offset(struct eval_context *context, uint8_t charset, struct sli
     }
 }
 
+size_t function_find_bytes(struct eval_context *context, struct slice text, struct slice what) {
+    if (text.size < what.size) return SIZE_MAX;
+    if (what.size <= SEARCH_BYTES_SHORT) {
+        const uint8_t *found = memmem(text.data, text.size, what.data, what.size);
+        return found == NULL ? SIZE_MAX : (size_t)(found - text.data);
+    }
+    struct collation_search search;
+    enum status status;
+    size_t place;
+    collation_search_open(&search, COLLATION_BINARY, text, what);
+    search.waiter = context->waiter;
+    while ((status = collation_search_step(&search, &place)) == STATUS_BUSY) expr_give_way(context);
+    return status == STATUS_OK ? place : SIZE_MAX;
+}
+
 uint8_t function_charset(const struct expr *expr) { return collation_charset(expr->collation)->id; }
 
 size_t function_char_size(uint8_t charset, struct slice text) {

@@ -61,11 +61,7 @@ static inline void function_count(struct eval_context *context, size_t *count_io
 /* The character set that the function's texts are in. */
 uint8_t function_charset(const struct expr *expr);
 /* Where the bytes stand in the text; SIZE_MAX: nowhere. Whole characters begin at one. */
-static inline size_t function_find_bytes(struct slice text, struct slice what) {
-    const uint8_t *found =
-        text.size < what.size ? NULL : memmem(text.data, text.size, what.data, what.size);
-    return found == NULL ? SIZE_MAX : (size_t)(found - text.data);
-}
+size_t function_find_bytes(struct eval_context *context, struct slice text, struct slice what);
 /* Bytes of the first character; 0 of an empty text. */
 size_t function_char_size(uint8_t charset, struct slice text);
 

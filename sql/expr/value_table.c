@@ -12,6 +12,8 @@
  */
 #include "sql/expr/value_table.h"
 
+#include "base/wait.h"
+
 #define ROWS_FIRST 16
 
 void value_table_open(struct value_table *table, struct arena *arena, const uint16_t *collations,
@@ -27,13 +29,16 @@ uint64_t value_table_hash(const struct value_table *table, const struct value *k
     for (uint32_t i = 0; i < table->key_count; i++) {
         struct value key = keys[i];
         if (key.kind == VALUE_STRING) key.collation = table->collations[i];
+        if (key.size != 0) waiter_count(table->waiter, key.size);
         hash = table->has_reals ? value_hash_rounded(&key, hash) : value_hash(&key, hash);
     }
     return hash;
 }
 
-static bool keys_are_equal(const struct value *a, const struct value *b, uint16_t collation) {
-    return value_orders_by_int(a, b) ? a->i == b->i : value_compare_total(a, b, collation) == 0;
+static bool keys_are_equal(const struct value_table *table, uint32_t key, const struct value *a,
+                           const struct value *b) {
+    if (value_orders_by_int(a, b)) return a->i == b->i;
+    return value_compare_passing(a, b, table->collations[key], table->waiter) == 0;
 }
 
 static uint32_t chain_find(const struct value_table *table, uint32_t row, uint32_t hash,
@@ -42,7 +47,7 @@ static uint32_t chain_find(const struct value_table *table, uint32_t row, uint32
         uint32_t i = 0;
         if (table->hashes[row] != hash) continue;
         const struct value *own = table->rows[row];
-        while (i < table->key_count && keys_are_equal(&own[i], &keys[i], table->collations[i])) i++;
+        while (i < table->key_count && keys_are_equal(table, i, &own[i], &keys[i])) i++;
         if (i == table->key_count) break;
     }
     return row;
@@ -107,6 +112,6 @@ uint32_t value_table_add(struct value_table *table, uint64_t hash, const struct 
     uint8_t *memory = arena_alloc(table->arena, table->note_bytes + count * sizeof *values);
     struct value *own = (struct value *)(memory + table->note_bytes);
     if (table->note_bytes > 0) memset(memory, 0, table->note_bytes);
-    values_copy(values, count, own, table->arena);
+    values_copy_passing(values, count, own, table->arena, table->waiter);
     return value_table_add_placed(table, hash, own);
 }

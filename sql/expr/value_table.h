@@ -13,6 +13,7 @@
 
 struct value_table {
     struct arena *arena;
+    struct waiter *waiter;      /* see value_table_pace */
     const uint16_t *collations; /* one a key */
     uint32_t key_count;
     uint32_t note_bytes;
@@ -25,6 +26,10 @@ struct value_table {
 /* Rows live in the arena; when it is reset the table is opened anew. */
 void value_table_open(struct value_table *table, struct arena *arena, const uint16_t *collations,
                       uint32_t key_count, size_t note_bytes);
+/* For a table of one fiber's own: others run while long values are hashed, compared and copied. */
+static inline void value_table_pace(struct value_table *table, struct waiter *waiter) {
+    table->waiter = waiter;
+}
 /* For who compares values of several types, with each of them, before anything is hashed: beside a
  * FLOAT or DOUBLE exact numbers are equal as doubles are. */
 static inline void value_table_expect(struct value_table *table, const struct column_type *type) {

@@ -383,7 +383,7 @@ static enum status extreme(const struct expr *expr, struct eval_context *context
         enum status status = expr_eval(expr->args[i], context, &arg);
         if (status != STATUS_OK || value_is_null(&arg)) return status;
         int order = wanted;
-        if (i > 0) order = value_compare_total(&arg, &best, expr->collation);
+        if (i > 0) order = value_compare_passing(&arg, &best, expr->collation, context->waiter);
         if (i == 0 || order * wanted > 0) best = arg;
     }
     *out = best;

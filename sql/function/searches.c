@@ -6,6 +6,7 @@
  *       the collation: what MySQL does for multi-byte character sets. So a match is as long as what
  *       was searched for.
  */
+#include "base/effort.h"
 #include "sql/function/private.h"
 
 /* ---- finding ---- */
@@ -16,6 +17,7 @@ static enum status search(const struct expr *expr, struct eval_context *context,
     struct collation_search search;
     enum status found;
     collation_search_open(&search, expr->collation, text, what);
+    search.waiter = context->waiter;
     while ((found = collation_search_step(&search, found_out)) == STATUS_BUSY) {
         enum status status = expr_pause(context);
         if (status != STATUS_OK) return status;
@@ -85,19 +87,20 @@ static enum status eval_find_in_set(const struct expr *expr, struct eval_context
     if (status != STATUS_OK || in.is_null) return status;
     struct slice what = in.args[0].text, list = in.args[1].text;
     bool has_comma = what.size > 0 && memchr(what.data, ',', what.size) != NULL;
-    size_t count = 0;
+    struct effort effort = {.waiter = context->waiter};
     *out = value_of_int(0);
     if (list.size == 0 || has_comma) return STATUS_OK;
     for (int64_t index = 1;; index++) {
         const uint8_t *comma = list.size == 0 ? NULL : memchr(list.data, ',', list.size);
         size_t size = comma == NULL ? list.size : (size_t)(comma - list.data);
-        if (collation_equal(expr->collation, slice_part(list, 0, size), what)) {
+        const struct slice item = slice_part(list, 0, size);
+        if (collation_compare_long(expr->collation, item, what, &effort) == 0) {
             *out = value_of_int(index);
             return STATUS_OK;
         }
         if (comma == NULL) return STATUS_OK;
         list = slice_part(list, size + 1, list.size);
-        function_count(context, &count, ITEM_CHARS + size);
+        effort_add(&effort, ITEM_CHARS + size);
     }
 }
 
@@ -129,11 +132,7 @@ static enum status eval_field(const struct expr *expr, struct eval_context *cont
     for (uint32_t i = 1; i < expr->arg_count; i++) {
         status = expr_eval(expr->args[i], context, &item);
         if (status != STATUS_OK) return status;
-        int order = 1;
-        bool is_comparable =
-            !value_is_null(&item) &&
-            value_compare_under(&what, &item, expr->collation, &order) == STATUS_OK;
-        if (!is_comparable || order != 0) continue;
+        if (value_compare_passing(&what, &item, expr->collation, context->waiter) != 0) continue;
         *out = value_of_int((int64_t)i);
         return STATUS_OK;
     }
@@ -153,7 +152,8 @@ static enum status eval_strcmp(const struct expr *expr, struct eval_context *con
     struct function_input in;
     enum status status = function_read(expr, context, "tt", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
-    int order = collation_compare(expr->collation, in.args[0].text, in.args[1].text);
+    int order = collation_compare_long(expr->collation, in.args[0].text, in.args[1].text,
+                                       &(struct effort){.waiter = context->waiter});
     *out = value_of_int((order > 0) - (order < 0));
     return STATUS_OK;
 }
@@ -175,7 +175,7 @@ static size_t nth_place(struct eval_context *context, struct slice text, struct 
                         int64_t *count_io) {
     size_t at = 0, count = 0;
     for (;;) {
-        size_t found = function_find_bytes(slice_part(text, at, text.size), mark);
+        size_t found = function_find_bytes(context, slice_part(text, at, text.size), mark);
         if (found == SIZE_MAX) return SIZE_MAX;
         if (--*count_io == 0) return at + found;
         at += found + mark.size;

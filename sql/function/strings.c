@@ -554,7 +554,7 @@ static enum status eval_replace(const struct expr *expr, struct eval_context *co
     struct slice text = in.args[0].text, what = in.args[1].text;
     struct buffer made = buffer_of(context->arena);
     size_t found, count = 0;
-    while (what.size > 0 && (found = function_find_bytes(text, what)) != SIZE_MAX) {
+    while (what.size > 0 && (found = function_find_bytes(context, text, what)) != SIZE_MAX) {
         function_count(context, &count, found + what.size + in.args[2].text.size);
         if (!append_fits(expr, context, &made, slice_part(text, 0, found))) return STATUS_OK;
         if (!append_fits(expr, context, &made, in.args[2].text)) return STATUS_OK;

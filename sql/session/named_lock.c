@@ -57,12 +57,15 @@ static enum status call_sleep(struct session *session, const struct waiting_call
     return STATUS_OK;
 }
 
+#define LOCK_NAME_BYTES_TOLD 1024 /* more than a name has, and than an error shows */
+
 static enum status lock_name(struct session *session, const struct value *arg,
                              struct slice *name_out) {
     struct arena *arena = session->frame->arena;
     struct slice name = value_is_null(arg)
                             ? SLICE_EMPTY
                             : value_text(arg, arena_alloc(arena, VALUE_TEXT_BYTES_MAX));
+    name = charset_piece(CHARSET_UTF8MB4, name, 0, LOCK_NAME_BYTES_TOLD);
     size_t chars = charset_length(CHARSET_UTF8MB4, name);
     if (chars == 0 || chars > LOCK_NAME_CHARS_MAX)
         return diagnostics_error(session->frame->diagnostics, ER_USER_LOCK_WRONG_NAME,

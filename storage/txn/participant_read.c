@@ -12,6 +12,7 @@
  *       several.
  *   (PARTICIPANT-READ-6) A stub whose cut values are wanted is given as it is stored, and its parts
  *       to further requests. So it is no answer to a newest read, which has no second step.
+ *   (PARTICIPANT-READ-7) A row that the program has given up becomes a stub without parts.
  */
 #include "row/stub.h"
 #include "storage/txn/branch.h"
@@ -107,17 +108,17 @@ static void read_put_key(struct position_scan *scan, struct slice key, struct sl
     store_le16(rows->data + at, (uint16_t)(rows->size - at - 2));
 }
 
-/* A row into the answer, through the program's outputs. */
+/* A row into the answer, through the program's outputs. BUSY: the answer is as it was. */
 static enum status read_put(struct position_scan *scan, struct slice key, struct slice row) {
     CHECK(!((struct read_answer *)scan->context)->is_collected);
     struct read_answer *answer = scan->context;
-    answer->row_count++;
     if (scan->program_run == NULL && !answer->is_with_keys && !answer->is_keys_only) {
         pack_row(&answer->rows, scan->position, row);
+        answer->row_count++;
         return STATUS_OK;
     }
     enum status status = STATUS_OK;
-    size_t opened = pack_row_open(&answer->rows, scan->position);
+    size_t before = answer->rows.size, opened = pack_row_open(&answer->rows, scan->position);
     if (answer->is_with_keys) read_put_key(scan, key, row, &answer->rows);
     struct slice output;
     if (answer->is_keys_only) {
@@ -128,25 +129,28 @@ static enum status read_put(struct position_scan *scan, struct slice key, struct
         status = program_output(scan->program_run, row, &answer->rows, &output);
     }
     pack_row_close(&answer->rows, opened);
+    if (status == STATUS_OK)
+        answer->row_count++;
+    else
+        answer->rows.size = before;
     return status;
 }
 
 static bool read_needs_parts(const struct position_scan *scan, struct slice stub) {
     const struct read_answer *answer = scan->context;
     if (scan->program == NULL) return !answer->is_keys_only;
-    return stub_misleads(stub, scan->program, SECTION_FILTER) ||
-           (!answer->is_keys_only && stub_misleads(stub, scan->program, SECTION_OUTPUT));
+    return !answer->is_keys_only && stub_misleads(stub, scan->program, SECTION_OUTPUT);
 }
 
-/* PARTICIPANT-READ-6 */
+/* (PARTICIPANT-READ-6), (PARTICIPANT-READ-7) */
 static enum scan_stop read_put_stub(struct position_scan *scan, struct slice key,
-                                    struct slice stub) {
+                                    struct slice row) {
     const struct read *read = &scan->run->message->read;
     struct read_answer *answer = scan->context;
     if (read->lock_mode == LOCK_NONE && read->snapshot == 0) return SCAN_STOP_FULL;
     size_t opened = pack_row_open(&answer->rows, answer->is_collected ? 0 : scan->position);
-    if (answer->is_with_keys) read_put_key(scan, key, stub, &answer->rows);
-    buffer_append(&answer->rows, stub);
+    if (answer->is_with_keys) read_put_key(scan, key, row, &answer->rows);
+    stub_append_uncut(row, &answer->rows);
     pack_row_close(&answer->rows, opened);
     answer->row_count++;
     answer->has_stubs = true;
@@ -166,10 +170,12 @@ static bool read_is_full(const struct position_scan *scan, size_t row_size) {
 static enum scan_stop read_accept(struct position_scan *scan, struct slice key, struct slice row) {
     struct read_answer *answer = scan->context;
     if (read_is_full(scan, row.size)) return SCAN_STOP_FULL;
-    if (row_is_stub(row) && read_needs_parts(scan, row)) return read_put_stub(scan, key, row);
+    if (scan->is_unjudged || (row_is_stub(row) && read_needs_parts(scan, row)))
+        return read_put_stub(scan, key, row);
     enum status status =
         answer->is_collected ? program_collect(scan->program_run, row) : read_put(scan, key, row);
     if (status == STATUS_OK) return SCAN_STOP_NONE;
+    if (status == STATUS_BUSY) return read_put_stub(scan, key, row);
     scan->status = status;
     return SCAN_STOP_FAILED;
 }

@@ -9,9 +9,13 @@
  * Of an inverted index, where a row has several entries, the last one counts: a locking scan looks
  * for later ones with the row's lock in hand, and keeps it, so that nobody takes them away.
  * What it has passed it may close to new entries: see participant_range.c.
+ *
+ * A step has its rows, and its effort for the program: no row is begun behind step_effort, and
+ * one is given up at twice that. Then it is the SQL daemon's, which can let others run meanwhile.
  */
 #include "storage/txn/participant_scan.h"
 
+#include "base/effort.h"
 #include "row/stub.h"
 
 #define SCAN_BATCH_ROWS 64
@@ -31,7 +35,12 @@ enum status position_scan_program(struct position_scan *scan, struct slice progr
         values[read_count++] = value_decode(&reader, run->out->arena);
     if (reader.failed) return STATUS_CORRUPT;
     scan->has_filter = program_has_filter(scan->program);
-    return program_start(scan->program, values, read_count, run->out->arena, &scan->program_run);
+    status = program_start(scan->program, values, read_count, run->out->arena, &scan->program_run);
+    if (status != STATUS_OK) return status;
+    struct effort *effort = program_effort(scan->program_run);
+    effort->limit = 2 * (uint64_t)run->shard->store->options.step_effort;
+    scan->effort = effort;
+    return STATUS_OK;
 }
 
 /* The point or range number `position` is behind the reader afterwards. */
@@ -86,8 +95,13 @@ static enum scan_stop scan_wait_outcome(struct position_scan *scan, uint32_t wri
     return SCAN_STOP_OUTCOME;
 }
 
+static inline bool scan_has_toiled(const struct position_scan *scan) {
+    return scan->effort != NULL && scan->effort->spent >= scan->effort->limit / 2;
+}
+
 /* The next row goes beyond what one step may do. */
 static bool scan_is_spent(struct position_scan *scan) {
+    if (scan_has_toiled(scan)) return true;
     scan->examined++;
     uint32_t *left = &scan->run->shard->participants->work_left;
     if (*left > 0) {
@@ -109,8 +123,11 @@ static inline enum scan_stop scan_judge(struct position_scan *scan, struct slice
     CHECK(key.size > 0);
     *kept_out = true;
     if (scan->has_filter) {
-        if (scan_cannot_judge(scan, row)) return scan->accept(scan, key, row);
-        enum status status = program_accepts(scan->program_run, row, kept_out);
+        enum status status = scan_cannot_judge(scan, row)
+                                 ? STATUS_BUSY
+                                 : program_accepts(scan->program_run, row, kept_out);
+        scan->is_unjudged = status == STATUS_BUSY;
+        if (scan->is_unjudged) return scan->accept(scan, key, row);
         if (status != STATUS_OK) return scan_fail(scan, status);
         if (!*kept_out) return SCAN_STOP_NONE;
     }
@@ -304,7 +321,9 @@ static enum scan_stop scan_batch_rows(struct position_scan *scan,
         const struct fragment_row *row = &batch->rows[i];
         bool kept, is_locking = scan->lock_mode != LOCK_NONE;
         enum scan_stop stop = SCAN_STOP_NONE;
-        if (is_locking)
+        if (scan_has_toiled(scan))
+            stop = SCAN_STOP_FULL;
+        else if (is_locking)
             stop = scan_locked_key(scan, row->key, row->entry);
         else if (!scan->is_inverted || !scan_leaves_for_later(scan, row))
             stop = scan_judge(scan, row->key, row->row, &kept);
@@ -440,5 +459,10 @@ static enum scan_stop scan_ranges(struct position_scan *scan) {
 enum scan_stop position_scan_run(struct position_scan *scan) {
     CHECK(scan->lock_mode == LOCK_NONE || scan->run->txn != NULL);
     bool is_hashed = scan->position_kind == POSITION_POINTS && scan->ordinal == 0;
-    return is_hashed ? scan_points(scan) : scan_ranges(scan);
+    enum scan_stop stop = is_hashed ? scan_points(scan) : scan_ranges(scan);
+    uint32_t *left = &scan->run->shard->participants->work_left;
+    if (scan->effort != NULL) /* as rows, for the other requests of this turn */
+        *left -=
+            (uint32_t)MIN((uint64_t)*left, scan->effort->spent / (STEP_EFFORT_MAX / STEP_ROWS_MAX));
+    return stop;
 }

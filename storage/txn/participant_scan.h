@@ -34,10 +34,11 @@ struct position_scan {
     struct slice positions;
     const struct program *program; /* NULL: none */
     struct program_run *program_run;
+    const struct effort *effort; /* the run's */
     bool has_filter;
 
-    /* the work on an accepted row: READ gives, CHANGE writes; may stop. A stub that the filter
-     * cannot judge comes, too. */
+    /* the work on an accepted row: READ gives, CHANGE writes; may stop. A row that the filter could
+     * not judge comes, too: then `is_unjudged`. */
     enum scan_stop (*accept)(struct position_scan *scan, struct slice key, struct slice row);
     void *context;
 
@@ -47,6 +48,7 @@ struct position_scan {
     struct pack_range range; /* at hand */
     bool is_inverted;        /* the index has several entries a row (FRAGMENT-INVERTED-2) */
     uint32_t accepted, examined;
+    bool is_unjudged;  /* the row at hand: a stub without its values, or too much for a step */
     bool has_met;      /* a row of the position at hand, dropped by the filter or not */
     bool has_enough;   /* of that position: READ_ONE_OF_EACH */
     bool has_progress; /* something was passed since the scan began */

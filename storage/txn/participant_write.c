@@ -17,7 +17,8 @@
  *   (PARTICIPANT-WRITE-4) A row that no record of the log can hold is refused with its statement:
  *       at COMMIT it would take the transaction along. SQL daemons send such rows as stubs.
  *   (PARTICIPANT-WRITE-5) A CHANGE works on a stub as long as it has nothing to do with the values
- *       that are cut. Else it is refused, and the SQL daemon reads and writes the rows.
+ *       that are cut, and on any row as long as a step's effort suffices. Else it is refused, and
+ *       the SQL daemon reads and writes the rows.
  */
 #include "row/stub.h"
 #include "storage/rows/range_lock.h"
@@ -302,6 +303,12 @@ static enum scan_stop change_pass_ranges(struct position_scan *scan,
     return position_scan_locked(scan, txn_pass_ranges(scan->run, &arrival), skip_out);
 }
 
+/* PARTICIPANT-WRITE-5 */
+static enum scan_stop change_refuse(struct position_scan *scan) {
+    scan->status = STATUS_UNSUPPORTED;
+    return SCAN_STOP_FAILED;
+}
+
 /* The new row; none when it is as it was, or is passed over. */
 static enum scan_stop change_assign(struct position_scan *scan, struct slice row,
                                     struct fragment_write *write) {
@@ -310,6 +317,7 @@ static enum scan_stop change_assign(struct position_scan *scan, struct slice row
     work->row.size = 0;
     scan->status = program_assign(scan->program_run, row, work->mode, &work->row, &result);
     scan->error_detail = result.bad_column;
+    if (scan->status == STATUS_BUSY) return change_refuse(scan);
     if (scan->status != STATUS_OK) return SCAN_STOP_FAILED;
     if (!result.changed) return SCAN_STOP_NONE;
     write->row = result.row;
@@ -320,14 +328,10 @@ static enum scan_stop change_assign(struct position_scan *scan, struct slice row
     return stop;
 }
 
-/* PARTICIPANT-WRITE-5. Its parts may be as many as a step has rows. */
+/* Its parts may be as many as a step has rows. */
 static enum scan_stop change_meet_stub(struct position_scan *scan, struct slice stub) {
     const struct program *program = scan->program;
-    if (program != NULL && (stub_misleads(stub, program, SECTION_FILTER) ||
-                            stub_misleads(stub, program, SECTION_ASSIGN))) {
-        scan->status = STATUS_UNSUPPORTED;
-        return SCAN_STOP_FAILED;
-    }
+    if (program != NULL && stub_misleads(stub, program, SECTION_ASSIGN)) return change_refuse(scan);
     bool is_spent = scan->run->shard->participants->work_left == 0 && scan->has_progress;
     return is_spent ? SCAN_STOP_FULL : SCAN_STOP_NONE;
 }
@@ -343,6 +347,7 @@ static enum scan_stop change_accept(struct position_scan *scan, struct slice key
         .writer = scan->run->txn->slot,
         .statement = write_version_number(scan->run->txn, change->request_number),
     };
+    if (scan->is_unjudged) return change_refuse(scan);
     enum scan_stop stop = row_is_stub(row) ? change_meet_stub(scan, row) : SCAN_STOP_NONE;
     if (stop == SCAN_STOP_NONE && write.kind == WRITE_UPDATE)
         stop = change_assign(scan, row, &write);

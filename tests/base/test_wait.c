@@ -120,3 +120,24 @@ Test(wait, waiters_run_in_the_order_of_their_wakes) {
     cr_assert_eq(guests[0].result_count, 1);
     for (int i = 0; i < 3; i++) guest_close(&guests[i]);
 }
+
+static void count_rounds(struct fiber *fiber, void *argument) {
+    (void)fiber;
+    struct guest *guest = argument;
+    for (; guest->result_count < 6; guest->result_count++)
+        waiter_count(&guest->waiter, WAIT_TURN_BYTES / 4);
+}
+
+Test(wait, small_pieces_of_work_add_up_to_a_turn) {
+    struct wait_queue queue;
+    wait_queue_open(&queue);
+    struct guest guest = {.stack = malloc(FIBER_STACK_BYTES)};
+    fiber_open(&guest.fiber, guest.stack, FIBER_STACK_BYTES, count_rounds, &guest);
+    waiter_open(&guest.waiter, &queue, &guest.fiber);
+    waiter_wake(&guest.waiter);
+    wait_queue_run(&queue, 1);
+    cr_assert_eq(guest.result_count, 3);
+    wait_queue_run(&queue, 2);
+    cr_assert_not(fiber_is_live(&guest.fiber));
+    guest_close(&guest);
+}

@@ -5,10 +5,11 @@
                protocol; and what the statement made is used. Then expressions that are nested by chance
     functions  all functions, with args of all types
     sizes      the same with large args, and statements with many of each thing; another session's SELECT 1 stays fast
+    heavy      statements on tables of long rows, beside the same watch
     kills      statements that are killed at any of their waits; afterwards nothing is locked
     beside     sessions beside DDL, LOCK TABLES and KILL QUERY
 
-All but `sizes` run on daemons under ASan and UBSan; the last two on storage daemons with two replicas. What is random comes
+All but `sizes` and `heavy` run on daemons under ASan and UBSan; the last two on storage daemons with two replicas. What is random comes
 from the seed and the number of the case: --net NAME --case N runs one again. A fault has a kind (nets/watched.py); those in
 nets/fuzz.known are passed over, and must still be there. The last line is "N passed, N failed"."""
 import argparse
@@ -21,6 +22,7 @@ sys.path[:0] = [os.path.join(HERE, "nets"), os.path.join(HERE, "lib")]
 import live  # noqa: E402
 from beside import SCHEMA as SCHEMA_BESIDE, Beside, Kills  # noqa: E402
 from functions import Functions, Sizes  # noqa: E402
+from heavy import SCHEMA as SCHEMA_HEAVY, Heavy  # noqa: E402
 from known import Known  # noqa: E402
 from lab import Fault, Lab, Step  # noqa: E402
 from places import SCHEMA, Places  # noqa: E402
@@ -33,6 +35,7 @@ NETS = (
     (Places, SANITIZED, ("--embedded",), SCHEMA, 0.4),
     (Functions, SANITIZED, ("--embedded",), SCHEMA, 0.15),
     (Sizes, live.BUILD, ("--embedded",), SCHEMA, 0.15),
+    (Heavy, live.BUILD, ("--embedded",), SCHEMA_HEAVY, 0.15),
     (Kills, SANITIZED, POOL, SCHEMA_BESIDE, 0.15),
     (Beside, SANITIZED, POOL, SCHEMA_BESIDE, 0.15),
 )

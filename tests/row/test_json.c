@@ -75,3 +75,19 @@ Test(json, texts_order_by_class_and_equal_numbers_hash_equally) {
     cr_expect_eq(json_text_compare(one, same), 0);
     cr_expect_eq(json_text_hash(one, 7), json_text_hash(same, 7));
 }
+
+Test(json, a_long_document_is_hashed_by_its_first_part_however_its_numbers_are_written) {
+    static const char *const items[][2] = {{"1, \"ab\", ", "1]"}, {"1.00, \"ab\", ", "2]"}};
+    uint64_t hashes[2];
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    for (size_t i = 0; i < 2; i++) {
+        struct buffer text = buffer_of(arena);
+        buffer_append_byte(&text, '[');
+        for (int n = 0; n < 20000; n++) buffer_append(&text, slice_of_text(items[i][0]));
+        buffer_append(&text, slice_of_text(items[i][1]));
+        hashes[i] = json_text_hash(buffer_slice(&text), 7);
+    }
+    cr_expect_eq(hashes[0], hashes[1]);
+    fixture_close(&fixture);
+}

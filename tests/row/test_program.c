@@ -1,3 +1,4 @@
+#include "base/effort.h"
 #include "row/program.h"
 #include "row/sieve.h"
 #include "tests/row/tables.h"
@@ -628,4 +629,53 @@ Test(program, damaged_programs_are_refused_or_run_without_harm, .timeout = 200) 
         free(copy);
         bench_close(&b);
     }
+}
+
+/* ---- effort ---- */
+
+/* name LIKE ?1, so many times. */
+static void filter_like(struct bench *b, uint32_t count) {
+    program_operand last = OPERAND_NONE;
+    program_begin(&b->builder, SECTION_FILTER);
+    for (uint32_t i = 0; i < count; i++)
+        last = program_emit_like(&b->builder, operand_column(NAME), operand_param(0), 255, 0);
+    program_set_filter(&b->builder, last);
+    b->params[0] = text_value("%x%", 255);
+}
+
+Test(program, effort_adds_up_over_rows_and_a_row_is_given_up_at_its_limit) {
+    struct bench b;
+    bool result;
+    bench_open(&b);
+    filter_like(&b, 100);
+    bench_start(&b);
+    struct effort *effort = program_effort(b.run);
+    const struct slice row = bench_row(&b, 1, 5, "twenty letters and x", 0);
+    cr_assert(accepts(&b, row));
+    uint64_t of_one = effort->spent;
+    cr_assert_geq(of_one, 100 * 20);
+    effort->limit = 2 * of_one;
+    cr_assert(accepts(&b, row));
+    cr_assert_eq(program_accepts(b.run, row, &result), STATUS_BUSY);
+    bench_close(&b);
+}
+
+Test(program, nothing_is_collected_of_a_row_that_was_given_up) {
+    struct bench b;
+    const struct column_type count = column_type_bigint(0);
+    bench_open(&b);
+    const struct column_type *name = &b.layout->columns[NAME].type;
+    program_begin(&b.builder, SECTION_OUTPUT);
+    const struct program_text upper = {PROGRAM_UPPER, operand_column(NAME), OPERAND_NONE,
+                                       OPERAND_NONE, 255};
+    program_add_aggregate(&b.builder, AGGREGATE_COUNT_ROWS, OPERAND_NONE, &count);
+    program_add_aggregate(&b.builder, AGGREGATE_MAX, program_emit_text(&b.builder, &upper), name);
+    bench_start(&b);
+    struct effort *effort = program_effort(b.run);
+    cr_assert_eq(program_collect(b.run, bench_row(&b, 1, 5, "ann", 0)), STATUS_OK);
+    effort->limit = 2 * effort->spent - 1;
+    cr_assert_eq(program_collect(b.run, bench_row(&b, 2, 5, "bob", 0)), STATUS_BUSY);
+    cr_assert_eq(program_finish(b.run, FINISH_PARTIAL), STATUS_OK);
+    cr_assert_str_eq(results(&b), "(1, 'ANN')");
+    bench_close(&b);
 }

@@ -1,5 +1,6 @@
 #include <unicode/ucol.h>
 
+#include "base/effort.h"
 #include "tests/row/fixture.h"
 
 /* One of each order; then languages, and weights of bytes. */
@@ -271,6 +272,58 @@ Test(collation, the_key_of_a_long_text_is_the_same_when_it_is_made_in_pieces) {
         collation_sort_key_paced(ids[i], text, NULL, &paced);
         cr_assert(slice_equal(buffer_slice(&paced), key(ids[i], text, arena)), "%u", ids[i]);
     }
+    fixture_close(&fixture);
+}
+
+static struct slice repeated(const char *piece, size_t count, const char *end,
+                             struct arena *arena) {
+    struct buffer text = buffer_of(arena);
+    for (size_t i = 0; i < count; i++) buffer_append(&text, S(piece));
+    buffer_append(&text, S(end));
+    return buffer_slice(&text);
+}
+
+Test(collation, weights_come_in_pieces_when_each_character_has_several) {
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    struct weights_reader reader = {.text = repeated("\u00e9", 200000, "", arena),
+                                    .collation = 255};
+    struct buffer weights = buffer_of(arena);
+    cr_assert(collation_weights(&reader, &weights));
+    cr_assert_not(collation_weights(&reader, &weights));
+    cr_assert_eq(weights.size, 2 * 200000);
+    fixture_close(&fixture);
+}
+
+Test(collation, long_texts_have_the_same_order_when_the_effort_is_counted) {
+    static const char *const pieces[] = {"ch", "CH", "\u00e9", "e", " ", "\x01"};
+    static const char *const ends[] = {"", " ", "a", "\t"};
+    struct slice texts[ARRAY_COUNT(pieces) * ARRAY_COUNT(ends)];
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
+        texts[i] = repeated(pieces[i / ARRAY_COUNT(ends)], 101, ends[i % ARRAY_COUNT(ends)], arena);
+    for (size_t i = 0; i < ARRAY_COUNT(ids); i++) {
+        for (size_t pair = 0; pair < ARRAY_COUNT(texts) * ARRAY_COUNT(texts); pair++) {
+            struct slice a = texts[pair / ARRAY_COUNT(texts)], b = texts[pair % ARRAY_COUNT(texts)];
+            int plain = collation_compare(ids[i], a, b);
+            int counted = collation_compare_long(ids[i], a, b, &(struct effort){0});
+            cr_assert((plain < 0) == (counted < 0) && (plain > 0) == (counted > 0), "%u %zu",
+                      ids[i], pair);
+        }
+    }
+    fixture_close(&fixture);
+}
+
+Test(collation, a_comparison_costs_what_it_reads_and_ends_at_the_limit) {
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    struct effort effort = {.limit = 1000};
+    cr_assert_gt(collation_compare_long(255, repeated("b", 100000, "", arena), S("a"), &effort), 0);
+    cr_assert_not(effort_is_over(&effort));
+    collation_compare_long(255, repeated("\x01", 100000, "", arena), S("a"), &effort);
+    cr_assert(effort_is_over(&effort));
+    cr_assert_lt(effort.spent, 2000);
     fixture_close(&fixture);
 }
 

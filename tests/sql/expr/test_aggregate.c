@@ -20,8 +20,8 @@ static const char *aggregate_of(struct bind_world *world, const char *text, cons
     struct bound_column **columns = select->tables[0]->columns;
     struct eval_context context = world_context(world);
     struct aggregate_state state, more;
-    aggregate_open(aggregate, &state, &world->arena);
-    aggregate_open(aggregate, &more, &world->arena);
+    aggregate_open(aggregate, &state, &world->arena, NULL);
+    aggregate_open(aggregate, &more, &world->arena, NULL);
     for (size_t i = 0; i < count; i++) {
         struct value k = rows[i].k == INT64_MIN ? value_null() : value_of_int(rows[i].k);
         if (columns[1] != NULL) context.slots[columns[1]->slot] = k;
