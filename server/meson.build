@@ -14,6 +14,7 @@ server_sources = files(
     'front/events.c',
     'front/front.c',
     'front/result.c',
+    'front/side.c',
     'front/spill.c',
     'front/task.c',
     'front/zone.c',

@@ -17,6 +17,7 @@
 #include "server/front/connection.h"
 #include "server/front/door.h"
 #include "server/front/events.h"
+#include "server/front/side.h"
 #include "server/front/spill.h"
 #include "server/front/zone.h"
 
@@ -292,6 +293,7 @@ struct front *front_open(const struct front_options *options) {
     front->look_again_us = UINT64_MAX;
     front->now_us = clock_monotonic_us();
     tasks_open(&front->tasks, options->source, connection_on_parked_wake);
+    front->tasks.queue.side = side_open(options->loop);
     slice_map_open(&front->passwords, options->source, entropy_u64());
     deadline_open(&front->deadlines, options->source);
     list_open(&front->listeners);
@@ -329,6 +331,7 @@ void front_close(struct front *front) {
     if (front->is_ready) task_abandon(&front->tasks, &front->fellows);
     if (front->events != NULL) front_events_close(front->events);
     worker_close(front->worker);
+    side_close(front->tasks.queue.side);
     tasks_close(&front->tasks);
     sql_server_close(front->server);
     if (front->spill_files != NULL) spill_files_close(front->spill_files);

@@ -7,6 +7,9 @@
  *       with_pattern opens and closes. But patterns that are the same for all rows are compiled
  *       once and kept until the execution ends (regexps_close).
  *   (FUNCTION-REGEXPS-2) ICU calls back while it searches: then others run, and KILL ends it.
+ *   (FUNCTION-REGEXPS-3) It does not while it compiles, which may take seconds: 10 ms for one set
+ *       like [\p{Any}] without regard to case, and the square of the length for (a|b)*(a|b)*..
+ *       So only small patterns are compiled here, and the others aside (base/wait.h).
  *   - A search has a bounded number of steps and a bounded stack (regexp_time_limit,
  *     regexp_stack_limit of MySQL): errors 3699 and 3698.
  */
@@ -16,12 +19,14 @@
 #include <unicode/uregex.h>
 #include <unicode/ustring.h>
 
-#define REGEXP_TIME_LIMIT  32
-#define REGEXP_STACK_BYTES 8000000
-#define REGEXP_UNITS_MAX   (INT32_MAX / 4)
-#define PATTERN_UNITS_MAX  (512 * 1024) /* compiled in one go: others wait so long */
-#define PLACES_A_TURN      32768        /* or matches, before others run */
-#define MATCH_CHARS        8            /* are copied in the time that a match takes */
+#define REGEXP_TIME_LIMIT   32
+#define REGEXP_STACK_BYTES  8000000
+#define REGEXP_UNITS_MAX    (INT32_MAX / 4)
+#define PATTERN_UNITS_MAX   (512 * 1024)
+#define PATTERN_SETS_MAX    1024 /* wide ones */
+#define PATTERN_UNITS_SMALL 1024
+#define PATTERN_UNIT_EFFORT 256
+#define MATCH_CHARS         8 /* are copied in the time that a match takes */
 
 /* UTF-16 in the arena. */
 struct wide {
@@ -174,31 +179,83 @@ typedef enum status search_function(struct search *search, struct value *out);
 /* After some thousand steps of a match; false ends it. */
 static UBool U_CALLCONV on_match_steps(const void *context, int32_t steps) {
     (void)steps;
-    struct waiter *waiter = ((const struct eval_context *)context)->waiter;
+    struct waiter *waiter = ((const struct search *)context)->context->waiter;
     return waiter == NULL || waiter_wait(waiter, WAIT_YIELD) == WAIT_WOKEN;
 }
 
-/* After each place where nothing matches. */
+/* After each place where nothing matches. A run of letters is one step, however long. */
 static UBool U_CALLCONV on_next_place(const void *context, int64_t place) {
-    return place % PLACES_A_TURN != 0 || on_match_steps(context, 0);
+    const struct search *search = context;
+    struct waiter *waiter = search->context->waiter;
+    (void)place;
+    waiter_count(waiter, MATCH_CHARS + (uint64_t)search->pattern.size);
+    return waiter == NULL || waiter->cancel == CANCEL_NOT;
 }
 
 /* (FUNCTION-REGEXPS-2) */
 static void take_turns(const struct search *search) {
     UErrorCode code = U_ZERO_ERROR;
-    uregex_setMatchCallback(search->regex, on_match_steps, search->context, &code);
-    uregex_setFindProgressCallback(search->regex, on_next_place, search->context, &code);
+    uregex_setMatchCallback(search->regex, on_match_steps, search, &code);
+    uregex_setFindProgressCallback(search->regex, on_next_place, search, &code);
     CHECK(U_SUCCESS(code));
+}
+
+/* ---- compiling (FUNCTION-REGEXPS-3) ---- */
+
+struct compilation {
+    URegularExpression *regex;
+    UErrorCode code;
+    UParseError where;
+    uint32_t flags;
+    int32_t size;
+    UChar units[];
+};
+
+static void compilation_run(void *bytes) {
+    struct compilation *c = bytes;
+    c->regex = uregex_open(c->units, c->size, c->flags, &c->where, &c->code);
+}
+
+static void compilation_drop(void *bytes) { uregex_close(((struct compilation *)bytes)->regex); }
+
+/* At least as many as it has sets with more than ASCII in them. Only escapes, names and such
+ * characters themselves bring these into brackets. */
+static uint32_t wide_set_count(struct wide pattern) {
+    uint32_t brackets = 0, properties = 0;
+    bool is_ascii = true;
+    for (int32_t i = 0; i < pattern.size; i++) {
+        UChar unit = pattern.units[i], before = i > 0 ? pattern.units[i - 1] : 0;
+        brackets += unit == '[';
+        properties += before == '\\' && (unit == 'p' || unit == 'P');
+        if (unit >= 0x80 || unit == '\\' || unit == ':') is_ascii = false;
+    }
+    return is_ascii ? 0 : brackets + properties;
+}
+
+static enum status compile(struct search *search) {
+    const struct wide pattern = search->pattern;
+    struct waiter *waiter = search->context->waiter;
+    uint32_t sets = pattern.size > PATTERN_UNITS_MAX ? UINT32_MAX : wide_set_count(pattern);
+    if (sets > PATTERN_SETS_MAX) return tell(search, U_REGEX_PATTERN_TOO_BIG, NULL);
+    size_t bytes = (size_t)pattern.size * sizeof(UChar), size = sizeof(struct compilation) + bytes;
+    struct compilation *c = arena_alloc(search->context->arena, size);
+    *c = (struct compilation){.flags = search->flags, .size = pattern.size};
+    memcpy(c->units, pattern.units, bytes);
+    const struct side_work work = {c, size, compilation_run, compilation_drop};
+    if (sets <= 1 && pattern.size <= PATTERN_UNITS_SMALL) {
+        waiter_count(waiter, sets * WAIT_TURN_BYTES + (uint64_t)pattern.size * PATTERN_UNIT_EFFORT);
+        compilation_run(c);
+    } else if (waiter_work_aside(waiter, &work) == WAIT_CANCELLED) {
+        return tell(search, U_REGEX_STOPPED_BY_CALLER, NULL);
+    }
+    search->regex = c->regex;
+    return U_FAILURE(c->code) ? tell(search, c->code, &c->where) : STATUS_OK;
 }
 
 static enum status open_regex(struct search *search) {
     UErrorCode code = U_ZERO_ERROR;
-    UParseError where = {0};
-    if (search->pattern.size > PATTERN_UNITS_MAX)
-        return tell(search, U_REGEX_PATTERN_TOO_BIG, NULL);
-    search->regex =
-        uregex_open(search->pattern.units, search->pattern.size, search->flags, &where, &code);
-    if (U_FAILURE(code)) return tell(search, code, &where);
+    enum status status = compile(search);
+    if (status != STATUS_OK) return status;
     uregex_setTimeLimit(search->regex, REGEXP_TIME_LIMIT, &code);
     uregex_setStackLimit(search->regex, REGEXP_STACK_BYTES, &code);
     take_turns(search);
@@ -279,7 +336,7 @@ static enum status find(struct search *search, bool *is_found_out) {
     UErrorCode code = U_ZERO_ERROR;
     *is_found_out = uregex_find(search->regex, (int32_t)search->place, &code) != 0;
     for (int64_t i = 1; i < search->occurrence && *is_found_out && U_SUCCESS(code); i++) {
-        if (i % PLACES_A_TURN == 0) expr_give_way(search->context);
+        waiter_count(search->context->waiter, MATCH_CHARS + (uint64_t)search->pattern.size);
         *is_found_out = uregex_findNext(search->regex, &code) != 0;
     }
     return U_FAILURE(code) ? tell(search, code, NULL) : STATUS_OK;

@@ -6,6 +6,7 @@ import os
 import struct
 import subprocess
 import sys
+import time
 
 import pymysql
 from pymysql.constants import COMMAND
@@ -45,6 +46,30 @@ def large_rows(c):
     answers(c, "SELECT SUM(k), SUM(LENGTH(b)), MIN(k) FROM (SELECT * FROM large ORDER BY k LIMIT 350) x", "95050\t48000000\t901")
     answers(c, "SELECT COUNT(*), SUM(m = REPEAT('A', 480000)) FROM (SELECT k, MIN(b) m FROM large GROUP BY k) x", "100\t4")
     c.mysql("USE d; DROP TABLE large")
+
+
+def terms(c):
+    stores = [node["detail"]["store"] for node in c.status() if "store" in node["detail"]]
+    return sorted({(shard["id"], shard["term"], shard["version"]) for store in stores for shard in store["shards"]})
+
+
+def toilsome_rows(c):
+    """A condition that takes seconds for one row: no shard is silent for so long."""
+    before = terms(c)
+    likes = " OR ".join(f"b LIKE '%x{i}%'" for i in range(7))
+    c.mysql("USE d; CREATE TABLE toil (id INT PRIMARY KEY, b LONGTEXT, c LONGTEXT COLLATE utf8mb4_general_ci);"
+            "INSERT INTO toil VALUES (1, CONCAT(REPEAT('x', 3000000), '6'), SPACE(3000000)), (2, 'x', 'x')")
+    blanks = " + ".join(f"(c = SPACE({i}))" for i in range(200))
+    answers(c, f"SELECT SUM(id) FROM toil WHERE ({likes}) AND {blanks} = 200", "1")
+    answers(c, f"DELETE FROM toil WHERE {blanks} = 200; SELECT id FROM toil; DROP TABLE toil", "2")
+    expect(terms(c) == before, f"{before} became {terms(c)}")
+
+
+def pattern_killed(c):
+    """KILL does not wait for a pattern that takes seconds to compile."""
+    since = time.monotonic()
+    got = c.mysql(r"SET max_execution_time = 100; SELECT 'x' REGEXP REPEAT('[\\p{Any}]', 400)", check=False)
+    expect("3024" in got and time.monotonic() - since < 2, got)
 
 
 def peak_mb(pid):
@@ -169,6 +194,8 @@ def main():
         cases.run("conditions of any size are tried somewhere", large_conditions, c)
         cases.run("a lock ends with the OK of its transaction", locks_after_commit, c)
         cases.run("first rows and groups of large rows come in portions", large_rows, c)
+        cases.run("a row that is much work is not a shard's", toilsome_rows, c)
+        cases.run("a statement ends while its pattern is compiled", pattern_killed, c)
         cases.run("a long text stands in a row many times", wide_rows, c)
         cases.run("long data that is too long is an error", long_data, c)
         for isolation in ("REPEATABLE READ", "READ COMMITTED"):

@@ -307,6 +307,13 @@ SELECT FIND_IN_SET('x', REPEAT('a,', 20000000))
 SELECT REGEXP_INSTR(REPEAT('a', 20000000), 'b')
 SELECT INSERT(REPEAT('é', 20000000), 10000000, 5, 'x') IS NULL
 SELECT CAST(REPEAT(' ', 40000000) AS DATE)
+SELECT REGEXP_SUBSTR(REPEAT('-', 13185), REPEAT('-', 400331))
+SELECT 'x' REGEXP REPEAT('[\\\\p{Any}]', 30)
+SELECT LENGTH(JSON_OBJECTAGG(REPEAT('{"a":', 2000000), 1))
+SELECT LENGTH(GREATEST(REPEAT(' ', 7730279), ' ', ' ', ' '))
+SELECT IS_USED_LOCK(REPEAT('a', 45000000))
+SELECT REPEAT('é', 5000000) LIKE REPEAT('E', 5000000)
+SELECT LENGTH(REPLACE(REPEAT('ab', 9000000), REPEAT('ab', 8000000), 'x'))
 """.strip().splitlines()
 
 
@@ -489,7 +496,8 @@ class Sizes(Functions):
             worst.append(self.watch.worst())
             if worst[-1] <= self.limit_seconds:
                 return
+        step = max(steps, key=lambda each: len(each.text))
         raise Fault(
             f"slow: {self.what(number)}",
-            f"SELECT 1 waits {min(worst) * 1000:.0f} ms beside {str(steps[0])[:200]} " f"({len(steps[0].text)} bytes)",
+            f"SELECT 1 waits {min(worst) * 1000:.0f} ms beside {str(step)[:200]} ({len(step.text)} bytes)",
         )
