@@ -13,6 +13,7 @@
  *   - A search has a bounded number of steps and a bounded stack (regexp_time_limit,
  *     regexp_stack_limit of MySQL): errors 3699 and 3698.
  */
+#include "base/lengthy.h"
 #include "base/wait.h"
 #include "sql/function/private.h"
 
@@ -412,20 +413,14 @@ static enum status append_match(struct search *search, struct wide *made, int32_
     return STATUS_OK;
 }
 
-/* What a match that is passed over leaves as it is: all up to its end, since ICU copies from the
- * last match's end only. */
-static void append_passed(struct search *search, struct wide *made, int32_t capacity,
-                          int32_t *copied, int64_t *needed) {
-    UErrorCode code = U_ZERO_ERROR;
-    int32_t end = uregex_end(search->regex, 0, &code), size = end - *copied;
-    int32_t fitting = MIN(size, capacity - made->size);
-    if (fitting > 0) {
-        memcpy(made->units + made->size, search->text.units + *copied,
-               (size_t)fitting * sizeof *made->units);
-        made->size += fitting;
-    }
-    *needed += size;
-    *copied = end;
+/* The text between two places as it is, so far as there is room. Returns what it needs. */
+static int32_t append_kept(const struct search *search, struct wide *made, int32_t capacity,
+                           int32_t from, int32_t to) {
+    int32_t fitting = MIN(to - from, capacity - made->size);
+    lengthy_copy(search->context->waiter, (uint8_t *)(made->units + made->size),
+                 slice_of(search->text.units + from, (size_t)fitting * sizeof(UChar)));
+    made->size += fitting;
+    return to - from;
 }
 
 /* One pass with so much room; *needed_out counts on when it is too small. Occurrence 0 replaces
@@ -442,8 +437,10 @@ static enum status replace_once(struct search *search, struct wide *made, int32_
     uregex_useTransparentBounds(search->regex, 1, &code);
     for (int64_t number = 1; uregex_findNext(search->regex, &code) != 0; number++) {
         function_count(search->context, &count, MATCH_CHARS + (size_t)more);
+        int32_t from = copied; /* ICU copies from the last match's end only */
+        copied = uregex_end(search->regex, 0, &code);
         if (search->occurrence != 0 && number != search->occurrence) {
-            append_passed(search, made, capacity, &copied, needed_out);
+            *needed_out += append_kept(search, made, capacity, from, copied);
             continue;
         }
         enum status status = append_match(search, made, capacity, &more);
@@ -452,10 +449,7 @@ static enum status replace_once(struct search *search, struct wide *made, int32_
         if (search->occurrence != 0 || *needed_out > REGEXP_UNITS_MAX) break;
     }
     if (U_FAILURE(code)) return tell(search, code, NULL);
-    UChar *at = made->units + made->size;
-    int32_t left = capacity - made->size;
-    *needed_out += uregex_appendTail(search->regex, &at, &left, &code);
-    made->size = (int32_t)MIN(*needed_out, (int64_t)capacity);
+    *needed_out += append_kept(search, made, capacity, copied, search->text.size);
     return STATUS_OK;
 }
 
