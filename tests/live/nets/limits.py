@@ -303,6 +303,14 @@ LIMITS = (
         None,
         lambda n: n + 1,
     ),
+    Limit(
+        "STEP_EFFORT_MAX",
+        "bytes that a condition reads",
+        lambda n: f"CREATE TABLE y (a LONGTEXT); INSERT INTO y VALUES (REPEAT('x', {n})), ('a'), (REPEAT('x', 2 * {n})), "
+        f"(REPEAT('x', {n})); SELECT SUM(LENGTH(a)) FROM y WHERE RIGHT(a, 1) = 'X'; DROP TABLE y",
+        None,
+        lambda n: 4 * n,
+    ),
 )
 
 # No SQL reaches these: they bound the pool and what goes between nodes, are MySQL's limits of values too large for a test, or are tested
