@@ -46,7 +46,7 @@ static inline uint32_t first_weight(const struct ducet *ducet, uint32_t code_poi
 
 /* Most characters that differ do so there. */
 static inline bool differ_at_once(const struct collation *collation, uint32_t a, uint32_t b) {
-    if (collation->order != COLLATION_ORDER_DUCET || collation->tailoring != NULL) return false;
+    if (collation->tailoring != NULL) return false;
     uint32_t v = first_weight(collation->ducet, a), w = first_weight(collation->ducet, b);
     return v != w && v != 0 && w != 0;
 }
@@ -75,13 +75,16 @@ static bool code_equal(const struct collation *collation, uint32_t a, uint32_t b
     return count == code_weights(collation, b, y) && memcmp(x, y, count) == 0;
 }
 
-static bool weights_equal(const struct like *like, uint32_t a, uint32_t b) {
+/* Not inline: it would keep char_equal from being so. */
+__attribute__((noinline)) static bool weights_equal(const struct like *like, uint32_t a,
+                                                    uint32_t b) {
     switch ((enum collation_order)like->collation->order) {
     case COLLATION_ORDER_BYTES: return false;
     case COLLATION_ORDER_TABLE8:
         return like->collation->table8[a & 0xff] == like->collation->table8[b & 0xff];
     case COLLATION_ORDER_GENERAL: return general_weight(a) == general_weight(b);
-    case COLLATION_ORDER_DUCET: return ducet_equal(like->collation, a, b);
+    case COLLATION_ORDER_DUCET:
+        return !differ_at_once(like->collation, a, b) && ducet_equal(like->collation, a, b);
     case COLLATION_ORDER_CODES: return code_equal(like->collation, a, b);
     }
     UNREACHABLE();
@@ -89,7 +92,7 @@ static bool weights_equal(const struct like *like, uint32_t a, uint32_t b) {
 
 static inline bool char_equal(const struct like *like, uint32_t a, uint32_t b) {
     if (like->ascii != NULL && (a | b) < 0x80) return like->ascii[a] == like->ascii[b];
-    return a == b || (!differ_at_once(like->collation, a, b) && weights_equal(like, a, b));
+    return a == b || weights_equal(like, a, b);
 }
 
 enum pattern_kind { PATTERN_LITERAL, PATTERN_ONE, PATTERN_MANY };
