@@ -19,7 +19,15 @@ def log_bytes(cluster):
     return max(store["store"]["log_appended"] for store in stores(cluster))
 
 
+def usual_rate(cluster):
+    """MB of log a second while nobody catches up; who does takes processors, and may slow commits."""
+    since, log = time.monotonic(), log_bytes(cluster)
+    time.sleep(3)
+    return (log_bytes(cluster) - log) / (time.monotonic() - since) / 1e6
+
+
 def comes_back(cluster, name):
+    print(f"     {usual_rate(cluster):.0f} MB/s of log before", flush=True)
     cluster.tool("kill", name)
     killed, log = time.monotonic(), log_bytes(cluster)
     cluster.tool("start", name, check=False, timeout=AGAIN_SECONDS)
@@ -42,7 +50,6 @@ def main():
         while cases.failed == 0 and (cases.passed == 1 or time.monotonic() < end):
             name = f"store{1 + cases.passed % 2}"
             cases.run(f"{name} is in sync again", comes_back, cluster, name)
-            time.sleep(2)
         cases.run("the writers went on", lambda: expect(all(writer.is_alive() for writer in writers), "one failed"))
         for writer in writers:
             writer.kill()
