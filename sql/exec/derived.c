@@ -295,7 +295,8 @@ static enum status virtual_emit(void *to, const struct value *values) {
     for (uint32_t i = 0; i < table->column_count; i++) {
         if (table->columns[i] != NULL) execution->slots[table->columns[i]->slot] = values[i];
     }
-    row_store_add(&target->stage->rows, execution->slots, execution->context->waiter);
+    /* Nobody runs in between: the values may be another session's. */
+    row_store_add(&target->stage->rows, execution->slots, NULL);
     return exec_pause(execution);
 }
 
