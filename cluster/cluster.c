@@ -215,11 +215,12 @@ void cluster_on_ask_ended(struct cluster *cluster, struct ask *ask) {
 }
 
 static void on_answer(struct cluster *cluster, const struct message *message) {
-    spread_hear(&cluster->spread, &message->header, cluster->now_us);
-    if (message->header.kind == MESSAGE_VOUCHED) {
+    if (message->header.kind ==
+        MESSAGE_VOUCHED) { /* perhaps not of the node itself, but of its pledge */
         witness_on_vouched(cluster, message);
         return;
     }
+    spread_hear(&cluster->spread, &message->header, cluster->now_us);
     struct ask *ask = ask_on_answer(cluster, message);
     if (ask != NULL) cluster_on_ask_ended(cluster, ask);
 }

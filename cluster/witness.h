@@ -3,7 +3,8 @@
  *     request, witnessed --> primary --answer--> kept until ..
  *     VOUCH -------------> each listed backup --VOUCHED--> .. all have said: no later term here
  *
- * That is one round trip where the primary's own confirm round makes two.
+ * That is one round trip where the primary's own confirm round makes two. A backup on the
+ * reader's host is not even woken: the driver answers from its pledge (wire/pledge.h).
  *
  *   (WITNESS-1) A round serves the asks that were made before its messages left: those of its turn.
  *   (WITNESS-2) Rounds are of one configuration (term, version); the primary relies on them only if

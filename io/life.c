@@ -1,18 +1,21 @@
 /* life.c: who waits for a mutex that is never unlocked learns when its owner dies.
  *
- *     page: | magic | count | mutex of thread 0 | mutex of thread 1 | ...
+ *     page: | magic | count | mutex of thread 0 | of thread 1 | ... | poster's mutex | notices |
  *
  *   (LIFE-1) A holder never unlocks. So whoever gets a mutex, with EOWNERDEAD or, after another
  *       watcher had it, without, knows that its thread is gone.
  *   (LIFE-2) A process is dead when all its mutexes were got: a thread that still lives may still
  *       send or write.
  *   (LIFE-3) A restarted process makes a new file. Watches of the old one keep the old page mapped.
+ *   (LIFE-4) Nobody waits for the poster's mutex, so its word names a thread exactly as long as the
+ *       poster lives (futex(2), robust lists). A notice is read before that word.
  */
 #include "io/life.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/futex.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -25,15 +28,16 @@
 #include "io/file.h"
 #include "io/mailbox.h"
 
-enum { LIFE_THREADS_MAX = 32, LIFE_PAGE_BYTES = 4096, WATCH_STACK_BYTES = 65536 };
-#define LIFE_MAGIC UINT64_C(0x7465737365726131)
+enum { LIFE_THREADS_MAX = 32, WATCH_STACK_BYTES = 65536 };
+#define LIFE_MAGIC UINT64_C(0x7465737365726132)
 
 struct life {
     uint64_t magic;
     _Atomic uint32_t count; /* mutexes that are held */
     pthread_mutex_t mutexes[LIFE_THREADS_MAX];
+    pthread_mutex_t poster; /* LIFE-4 */
+    _Atomic uint64_t notices[LIFE_NOTICES_MAX];
 };
-static_assert(sizeof(struct life) <= LIFE_PAGE_BYTES, "one page");
 
 struct life_watcher {
     struct mailbox box;
@@ -58,19 +62,22 @@ static void life_make_mutexes(struct life *life) {
                    pthread_mutexattr_setrobust(&attributes, PTHREAD_MUTEX_ROBUST) == 0;
     for (uint32_t i = 0; i < LIFE_THREADS_MAX && is_made; i++)
         is_made = pthread_mutex_init(&life->mutexes[i], &attributes) == 0;
-    if (!is_made) die("cannot make robust mutexes");
+    if (!is_made || pthread_mutex_init(&life->poster, &attributes) != 0)
+        die("cannot make robust mutexes");
     pthread_mutexattr_destroy(&attributes);
 }
 
 struct life *life_hold(const char *path) {
     (void)unlink(path); /* LIFE-3 */
     int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0 || ftruncate(fd, LIFE_PAGE_BYTES) != 0) die("cannot make %s", path);
-    struct life *life = mmap(NULL, LIFE_PAGE_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    /* Without holes: a store into one would end the process when the disk is full. */
+    if (fd < 0 || posix_fallocate(fd, 0, sizeof(struct life)) != 0) die("cannot make %s", path);
+    struct life *life = mmap(NULL, sizeof *life, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (life == MAP_FAILED) die("cannot map %s", path);
     close(fd);
     life_make_mutexes(life);
     life_join(life);
+    if (pthread_mutex_lock(&life->poster) != 0) die("cannot hold a robust mutex");
     life->magic = LIFE_MAGIC;
     return life;
 }
@@ -81,6 +88,42 @@ void life_join(struct life *life) {
     CHECK(index < LIFE_THREADS_MAX);
     if (pthread_mutex_lock(&life->mutexes[index]) != 0) die("cannot hold a robust mutex");
 }
+
+void life_post(struct life *life, uint32_t notice, uint64_t word) {
+    if (life != NULL && notice < LIFE_NOTICES_MAX) atomic_store(&life->notices[notice], word);
+}
+
+/* ---- reading ---- */
+
+/* NULL: there is no such page. */
+static struct life *page_map(const char *path, int protection) {
+    struct stat stat_buffer;
+    int fd = open(path, O_RDWR | O_CLOEXEC);
+    if (fd < 0) return NULL;
+    struct life *life = MAP_FAILED;
+    if (fstat(fd, &stat_buffer) == 0 && stat_buffer.st_size >= (off_t)sizeof *life)
+        life = mmap(NULL, sizeof *life, protection, MAP_SHARED, fd, 0);
+    close(fd);
+    if (life == MAP_FAILED) return NULL;
+    if (life->magic == LIFE_MAGIC) return life;
+    life_unmap(life);
+    return NULL;
+}
+
+const struct life *life_map(const char *path) { return page_map(path, PROT_READ); }
+
+void life_unmap(const struct life *life) {
+    if (life != NULL) munmap((void *)(uintptr_t)life, sizeof *life);
+}
+
+uint64_t life_notice(const struct life *life, uint32_t notice) { /* LIFE-4 */
+    if (notice >= LIFE_NOTICES_MAX) return 0;
+    uint64_t word = atomic_load(&life->notices[notice]);
+    int owner = __atomic_load_n(&life->poster.__data.__lock, __ATOMIC_SEQ_CST);
+    return (owner & FUTEX_TID_MASK) != 0 ? word : 0;
+}
+
+/* ---- watching ---- */
 
 /* True: its thread is gone (LIFE-1). */
 static bool mutex_await(pthread_mutex_t *mutex) {
@@ -112,7 +155,7 @@ static void watcher_on_mail(struct loop_watch *loop_watch, enum loop_interest wh
         mail = mail->next;
         watcher->waiting--;
         if (watch->is_dead) watcher->on_dead(watcher->context, watch->tag);
-        munmap(watch->life, LIFE_PAGE_BYTES);
+        life_unmap(watch->life);
         free(watch);
     }
 }
@@ -136,25 +179,10 @@ void life_watcher_close(struct life_watcher *watcher) {
     free(watcher);
 }
 
-/* NULL: there is no such page. */
-static struct life *life_map(const char *path) {
-    struct stat stat_buffer;
-    int fd = open(path, O_RDWR | O_CLOEXEC);
-    if (fd < 0) return NULL;
-    struct life *life = MAP_FAILED;
-    if (fstat(fd, &stat_buffer) == 0 && stat_buffer.st_size >= LIFE_PAGE_BYTES)
-        life = mmap(NULL, LIFE_PAGE_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-    close(fd);
-    if (life == MAP_FAILED) return NULL;
-    if (life->magic == LIFE_MAGIC) return life;
-    munmap(life, LIFE_PAGE_BYTES);
-    return NULL;
-}
-
 void life_watch(struct life_watcher *watcher, const char *path, uint64_t tag) {
     pthread_attr_t attributes;
     pthread_t thread;
-    struct life *life = life_map(path);
+    struct life *life = page_map(path, PROT_READ | PROT_WRITE);
     if (life == NULL) return;
     struct watch *watch = calloc(1, sizeof *watch);
     if (watch == NULL) die("no memory for a watch");

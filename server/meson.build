@@ -5,6 +5,7 @@ server_sources = files(
     'machines.c',
     'driver/disk_files.c',
     'driver/driver.c',
+    'driver/lives.c',
     'driver/peers.c',
     'driver/store_ops.c',
     'front/command.c',

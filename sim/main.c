@@ -38,6 +38,7 @@ static const struct {
     [FAULT_FALSE_WITNESS] = {"false-witness", FOUND_STALE},
     [FAULT_READ_UNCOVERED] = {"read-uncovered", FOUND_STALE},
     [FAULT_PASS_PREPARES] = {"pass-prepares", FOUND_SNAPSHOT},
+    [FAULT_KEEP_PLEDGE] = {"keep-pledge", FOUND_STALE},
 };
 
 struct totals {
@@ -57,6 +58,7 @@ struct totals {
     T(unknowns, "unknown")                                                                         \
     T(reads, "reads")                                                                              \
     T(backup_reads, "requests that backups read")                                                  \
+    T(pledges, "pledges taken")                                                                    \
     T(snapshots, "snapshots")                                                                      \
     T(statements, "SQL statements")                                                                \
     T(errors, "SQL errors")                                                                        \

@@ -334,6 +334,7 @@ void run_seed(const struct run_options *options, struct run_result *result_out) 
                                       .undone = depot->undone,
                                       .emptied = depot->emptied,
                                       .proofs = counts->proofs,
+                                      .pledges = counts->pledges,
                                       .rots = counts->rots,
                                       .wipes = counts->wipes,
                                       .full_disks = counts->full_disks,

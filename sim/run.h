@@ -20,7 +20,7 @@ struct run_result {
     char violation[256]; /* in words */
     uint64_t trace_hash, virtual_us;
     uint64_t faults, failovers, recoveries, commits, aborts, unknowns, reads, snapshots;
-    uint64_t backup_reads;
+    uint64_t backup_reads, pledges;
     uint64_t pieces_read, commits_held; /* for replicas that catch up */
     uint64_t copies, copy_parts, copy_crashes[COPY_STAGES], checkpoints;
     uint64_t statements, errors, changes, comparisons; /* SQL: of the schema, of indexes */

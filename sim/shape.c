@@ -81,6 +81,7 @@ struct town_options shape_of(struct random *random, enum world world) {
     town.host_count = town.replica_count == 1 ? 1 : (uint16_t)random_range(&aside, 1, 3);
     town.has_host_blocks = random_chance(&aside, 0.5);
     if (random_chance(&aside, 0.25)) town.step_effort = 256u << random_below(&aside, 6);
+    town.faults.pledge_chance = 5000 * (uint32_t)random_below(&aside, 3);
     if (world == WORLD_WIDE) widen(random, &town);
     return town;
 }

@@ -26,7 +26,8 @@ struct node {
     struct sim_machine machine;
     void *context, *state; /* state: the machine, NULL when down */
     uint32_t life;
-    uint32_t incarnation; /* as it calls itself; 0: it has not spoken in this life */
+    uint32_t incarnation;             /* as it calls itself; 0: it has not spoken in this life */
+    uint64_t pledges[SIM_SHARDS_MAX]; /* of this life, by shard, as words */
     uint64_t deadline_us;
     struct node_memory memory, effects_memory;
     struct arena arena;
@@ -259,11 +260,24 @@ static void send_between(struct sim *sim, const struct message *message, uint32_
     }
 }
 
+/* Who sees a pledge sees it through any cut, and while its maker is paused. */
+static bool is_pledged(struct sim *sim, const struct node *to, const struct message *message) {
+    if (message->header.kind != MESSAGE_VOUCH || !sim_chance(sim, sim->faults.pledge_chance))
+        return false;
+    CHECK(message->header.shard < SIM_SHARDS_MAX);
+    return pledge_answers(to->pledges[message->header.shard], message);
+}
+
 static void send_message(struct sim *sim, struct node *from, const struct message *message) {
     CHECK(message->header.from_node == from->node);
     from->incarnation = MAX(from->incarnation, message->header.from_incarnation);
     const struct node *to = node_find(sim, message->header.to_node);
-    if (to != NULL && to->process != from->process) {
+    if (to != NULL && is_pledged(sim, to, message)) {
+        struct message answer;
+        pledge_answer(message, &answer);
+        sim_push(sim, frame_event(sim, &answer, from->process));
+        sim->counts.pledges++;
+    } else if (to != NULL && to->process != from->process) {
         send_between(sim, message, from->process, to->process);
     } else if (to != NULL || client_find(sim, message->header.to_node) != NULL) {
         sim_push(sim, frame_event(sim, message, to != NULL ? from->process : SIM_PROCESSES_MAX));
@@ -301,6 +315,10 @@ static void carry_out(struct sim *sim, struct node *node, const struct effect *e
     case EFFECT_STORE:
         sim->counts.changes_asked += effect->store_op.kind == STORE_CHANGE;
         sim_config_store_submit(sim->store, node->node, node->life, &effect->store_op);
+        return;
+    case EFFECT_PLEDGE:
+        CHECK(effect->pledge.shard < SIM_SHARDS_MAX);
+        node->pledges[effect->pledge.shard] = pledge_word(&effect->pledge);
         return;
     case EFFECT_NOTE: print_note(sim, node, "notes", effect->note); return;
     case EFFECT_STOP:
@@ -400,6 +418,7 @@ static void node_forget(struct node *node) {
     if (node->machine.forget != NULL) node->machine.forget(node->state);
     node->state = NULL;
     node->life++;
+    memset(node->pledges, 0, sizeof node->pledges); /* PLEDGE-2 */
     effects_clear(&node->effects);
     node_memory_forget(&node->memory);
 }
@@ -510,7 +529,8 @@ void sim_disk_suffers(struct sim *sim, uint32_t process, enum sim_disk_fault fau
 }
 
 void sim_calm(struct sim *sim) {
-    struct sim_faults calm = {.delay_us_min = sim->faults.delay_us_min,
+    struct sim_faults calm = {.pledge_chance = sim->faults.pledge_chance,
+                              .delay_us_min = sim->faults.delay_us_min,
                               .delay_us_max = sim->faults.delay_us_max,
                               .disk_us_min = sim->faults.disk_us_min,
                               .disk_us_max = sim->faults.disk_us_max,

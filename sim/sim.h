@@ -23,6 +23,7 @@
 
 #define SIM_NODES_MAX     16
 #define SIM_PROCESSES_MAX 16
+#define SIM_SHARDS_MAX    256
 
 struct sim;
 struct sim_disk;
@@ -45,7 +46,8 @@ struct sim_faults {
     uint32_t delay_us_min, delay_us_max; /* of a message between processes */
     uint32_t slow_message_chance;        /* it takes up to 50 ms */
     uint32_t break_chance;               /* the connection breaks at this message */
-    uint32_t proof_chance; /* of a process that ends: its death is seen, not only its silence */
+    uint32_t proof_chance;  /* of a process that ends: its death is seen, not only its silence */
+    uint32_t pledge_chance; /* of a VOUCH: its sender can see the backup's pledge */
     uint32_t repeat_chance, reorder_chance;
     uint32_t disk_us_min, disk_us_max, slow_disk_chance;
     uint32_t sync_ns_a_byte; /* of what is dirty, one thing after the other; 0: neither */
@@ -57,7 +59,7 @@ struct sim_counts {
     uint64_t events, messages, breaks, repeats, reorders, crashes, restarts, pauses, cuts;
     uint64_t disk_writes, disk_syncs, checkpoints, writes_lost, writes_torn, lost_answers, stops,
         proofs;
-    uint64_t changes_asked, orphan_changes, full_disks, rots, wipes;
+    uint64_t changes_asked, orphan_changes, full_disks, rots, wipes, pledges;
 };
 
 /* What a step got (NULL: no message) and what it answered with; before the effects are carried

@@ -33,6 +33,7 @@ enum planted_fault {
     FAULT_FALSE_WITNESS,     /* a backup vouches for a term that it knows to be over (T10) */
     FAULT_READ_UNCOVERED,    /* a backup reads what it has, without asking its primary (T11) */
     FAULT_PASS_PREPARES,     /* a backup reads past undecided prepares (T11) */
+    FAULT_KEEP_PLEDGE,       /* a backup that takes over leaves its pledge standing (T10) */
     FAULT_COUNT
 };
 

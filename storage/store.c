@@ -18,6 +18,7 @@
 
 #include "storage/log/recovery.h"
 #include "storage/replica/backup.h"
+#include "storage/replica/proof.h"
 #include "storage/replica/replica.h"
 #include "storage/state/refusal.h"
 #include "storage/txn/backup_read.h"
@@ -400,9 +401,11 @@ static void store_step_recovered(struct store *store, const struct event *event,
     case EVENT_STORE_DONE: UNREACHABLE(); /* storage asks nothing of the configuration store */
     }
     store_on_log_moved(store, out);
-    for (uint32_t i = 0; i < store->shard_count; i++)
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        proof_pledge(store->shards[i], out);
         if (!fragments_step_end(store->shards[i]->fragments, STEP_FREED * store->common.step_rows))
             store_want_turn_end(&store->common);
+    }
     store_set_deadline(store, out);
 }
 

@@ -2,6 +2,7 @@ wire_sources = files(
     'configuration.c',
     'message.c',
     'pack.c',
+    'pledge.c',
     'step.c',
 )
 

@@ -18,6 +18,7 @@
 #define WIRE_STEP_H
 
 #include "wire/message.h"
+#include "wire/pledge.h"
 
 /* ---- disk ---- */
 
@@ -106,13 +107,21 @@ struct event {
     };
 };
 
-enum effect_kind { EFFECT_SEND, EFFECT_DISK, EFFECT_STORE, EFFECT_NOTE, EFFECT_STOP };
+enum effect_kind {
+    EFFECT_SEND,
+    EFFECT_DISK,
+    EFFECT_STORE,
+    EFFECT_PLEDGE,
+    EFFECT_NOTE,
+    EFFECT_STOP
+};
 struct effect {
     enum effect_kind kind;
     union {
         const struct message *message; /* to message->header.to_node */
         struct disk_op disk_op;
         struct store_op store_op;
+        struct pledge pledge;
         struct slice note; /* a line for the daemon's log */
         const char
             *stop_reason; /* a lost disk, a newer incarnation: leave the cluster, peers take over */
@@ -138,6 +147,7 @@ struct message *effects_answer(struct effects *effects, const struct message *re
                                enum message_kind kind);
 void effects_disk(struct effects *effects, const struct disk_op *op);
 void effects_store(struct effects *effects, const struct store_op *op);
+void effects_pledge(struct effects *effects, const struct pledge *pledge);
 /* The text lies in the effects' arena. */
 void effects_note(struct effects *effects, struct slice text);
 void effects_stop(struct effects *effects, const char *reason);

@@ -3,6 +3,8 @@
  *   event (peer's frame, disk, store, deadline) -> step -> effects -> carried out at once:
  *       SEND to a machine here   -> queue of this turn, by pointer
  *       SEND to another process  -> bytes in that peer's buffer, sent at the end of the turn
+ *       VOUCH, and it is pledged -> its answer, in the queue of this turn (wire/pledge.h)
+ *       PLEDGE                   -> the process's life page
  *       DISK, STORE              -> their threads; the answer is a later event
  *       STOP                     -> the process ends
  *
@@ -17,8 +19,8 @@
  *       it.
  *   (DRIVER-5) Machines in one process see each other as peers that opened at the start.
  *   (DRIVER-6) CONFIGURATION is for a process as much as for its machines: it is read wherever it
- *       passes, for addresses, for lives to watch and for status. No machine has to help; no other
- *       message is read.
+ *       passes, for addresses, for lives to watch and for status. No machine has to help; but for
+ *       VOUCH no other message is read.
  *   (DRIVER-7) Fibers that run again in one turn are long work that has given way. What is for
  *       peers does not wait for its end: they work meanwhile.
  */
@@ -30,12 +32,13 @@
 
 #include "base/list.h"
 #include "server/driver/disk_files.h"
+#include "server/driver/lives.h"
 #include "server/driver/peers.h"
 #include "server/driver/store_ops.h"
 
 #define TURN_US 2000
 
-enum { MACHINES_MAX = 8, NODES_WATCHED = 256 };
+enum { MACHINES_MAX = 8 };
 
 struct driven {
     struct driver *driver;
@@ -55,8 +58,7 @@ struct letter {
 struct driver {
     struct driver_options options;
     struct peers *peers;
-    struct life_watcher *watcher; /* NULL: nobody asked for it */
-    uint32_t watched_incarnations[NODES_WATCHED];
+    struct lives *lives;
     struct driven machines[MACHINES_MAX];
     uint32_t machine_count;
     struct driver_guest guest;
@@ -65,6 +67,7 @@ struct driver {
     struct cluster_configuration *configuration;
     struct letter *letters, **letters_end;
     uint64_t now_us;
+    uint64_t pledged_count; /* VOUCHes that did not travel */
     const char *stop_reason;
 };
 
@@ -79,29 +82,6 @@ static void driver_post(struct driver *driver, const struct message *message) {
     letter->message = message;
     *driver->letters_end = letter;
     driver->letters_end = &letter->next;
-}
-
-/* A storage node of this host has its page beside its socket. */
-static void driver_watch_life(struct driver *driver, const struct configuration_node *node) {
-    char path[SOCKET_ADDRESS_BYTES_MAX + sizeof LIFE_SUFFIX];
-    static const char prefix[] = "unix:";
-    size_t size = node->address.size;
-    if (node->role != ROLE_STORAGE || !node->is_live || node->node >= NODES_WATCHED) return;
-    if (driver->watched_incarnations[node->node] == node->incarnation) return;
-    if (size < sizeof prefix || size >= SOCKET_ADDRESS_BYTES_MAX ||
-        memcmp(node->address.data, prefix, sizeof prefix - 1) != 0)
-        return;
-    driver->watched_incarnations[node->node] = node->incarnation;
-    size -= sizeof prefix - 1;
-    memcpy(path, node->address.data + sizeof prefix - 1, size);
-    memcpy(path + size, LIFE_SUFFIX, sizeof LIFE_SUFFIX);
-    life_watch(driver->watcher, path, (uint64_t)node->node << 32 | node->incarnation);
-}
-
-static void driver_watch_lives(struct driver *driver) {
-    if (driver->watcher == NULL) return;
-    for (uint32_t i = 0; i < driver->configuration->node_count; i++)
-        driver_watch_life(driver, &driver->configuration->nodes[i]);
 }
 
 static void driver_learn(struct driver *driver, const struct message *message) { /* DRIVER-6 */
@@ -119,13 +99,22 @@ static void driver_learn(struct driver *driver, const struct message *message) {
     driver->configuration_arena = arena;
     driver->configuration = configuration;
     peers_learn(driver->peers, configuration);
-    driver_watch_lives(driver);
+    lives_learn(driver->lives, configuration);
+}
+
+static void driver_answer_pledged(struct driver *driver, const struct message *vouch) {
+    struct message *answer = arena_alloc(&driver->turn_arena, sizeof *answer);
+    pledge_answer(vouch, answer);
+    driver_post(driver, answer);
+    driver->pledged_count++;
 }
 
 static void driver_send(struct driver *driver, const struct message *message) {
     driver_learn(driver, message);
     if (driver_find(driver, message->header.to_node) != NULL)
         driver_post(driver, message);
+    else if (message->header.kind == MESSAGE_VOUCH && lives_vouch(driver->lives, message))
+        driver_answer_pledged(driver, message); /* PLEDGE-3 */
     else
         peers_send(driver->peers, message);
 }
@@ -155,6 +144,10 @@ void driven_carry_out(struct driven *driven) {
         case EFFECT_STORE:
             CHECK(driven->ops != NULL);
             store_ops_submit(driven->ops, &effect->store_op);
+            continue;
+        case EFFECT_PLEDGE: /* PLEDGE-1: messages wait in buffers */
+            life_post(driven->driver->options.life, effect->pledge.shard,
+                      pledge_word(&effect->pledge));
             continue;
         case EFFECT_NOTE: driver_note(effect->note); continue;
         case EFFECT_STOP: driven->driver->stop_reason = effect->stop_reason; continue;
@@ -205,8 +198,8 @@ static void driver_on_peer(void *context, uint16_t node, uint32_t incarnation,
         driven_tell_peer(&driver->machines[i], &peer);
 }
 
-static void driver_on_dead(void *context, uint64_t tag) {
-    driver_on_peer(context, (uint16_t)(tag >> 32), (uint32_t)tag, PEER_DEAD);
+static void driver_on_dead(void *context, uint16_t node, uint32_t incarnation) {
+    driver_on_peer(context, node, incarnation, PEER_DEAD);
 }
 
 static void driven_on_disk_done(void *context, const struct disk_done *done) {
@@ -245,14 +238,14 @@ struct driver *driver_open(const struct driver_options *options) {
                                                        .deliver = driver_deliver,
                                                        .changed = driver_on_peer,
                                                        .describe = driver_describe_to});
-    if (options->watches_lives)
-        driver->watcher = life_watcher_open(options->loop, driver, driver_on_dead);
+    driver->lives = lives_open(&(struct lives_options){
+        options->loop, driver, options->watches_lives ? driver_on_dead : NULL});
     return driver;
 }
 
 void driver_close(struct driver *driver) {
     peers_close(driver->peers);
-    if (driver->watcher != NULL) life_watcher_close(driver->watcher);
+    lives_close(driver->lives);
     for (uint32_t i = 0; i < driver->machine_count; i++) {
         if (driver->machines[i].files != NULL) disk_files_close(driver->machines[i].files);
         if (driver->machines[i].ops != NULL) store_ops_close(driver->machines[i].ops);
@@ -457,6 +450,7 @@ void driver_describe(struct driver *driver, struct buffer *json) {
     struct peers_count peers = peers_connected(driver->peers);
     buffer_printf(json, "\"peers\":%u,\"peers_by_rings\":%u,\"busy_percent\":%u", peers.all,
                   peers.by_rings, loop_busy_percent(driver->options.loop));
+    buffer_printf(json, ",\"pledges_taken\":%lu", (unsigned long)driver->pledged_count);
     describe_configuration(driver->configuration, json);
     for (uint32_t i = 0; i < driver->machine_count; i++) {
         struct driven *driven = &driver->machines[i];

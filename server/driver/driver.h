@@ -11,9 +11,6 @@
 #include "wire/configuration.h"
 #include "wire/step.h"
 
-/* The life page of a node is at its socket's path with this behind it. */
-#define LIFE_SUFFIX ".alive"
-
 struct driver;
 struct driven;
 

@@ -105,8 +105,21 @@ void proof_answer(struct shard *shard, const struct message *answer, enum answer
     *effects_message(out, (enum message_kind)answer->header.kind) = *answer;
 }
 
+/* 0: none. */
+static uint32_t term_vouched(const struct shard *shard) {
+    return shard->role.state == SHARD_BACKUP ? shard->term : 0;
+}
+
+void proof_pledge(struct shard *shard, struct effects *out) {
+    uint32_t term = term_vouched(shard);
+    if (term == shard->pledged_term) return;
+    if (term == 0 && store_has_fault(shard->store, FAULT_KEEP_PLEDGE)) return;
+    shard->pledged_term = term;
+    effects_pledge(out, &(struct pledge){shard->id, shard->store->incarnation, term});
+}
+
 void proof_on_vouch(struct shard *shard, const struct message *message, struct effects *out) {
-    bool is_in_force = shard->role.state == SHARD_BACKUP && shard->term == message->header.term;
+    bool is_in_force = message->header.term != 0 && message->header.term == term_vouched(shard);
     if (is_in_force || store_has_fault(shard->store, FAULT_FALSE_WITNESS))
         shard_answer(shard, message, MESSAGE_VOUCHED, out)->vouched.round = message->vouch.round;
     else

@@ -29,6 +29,8 @@ void proof_answer(struct shard *shard, const struct message *answer, enum answer
                   struct effects *out);
 /* On a backup: a reader who fetches the proof himself asks (cluster/witness.h). */
 void proof_on_vouch(struct shard *shard, const struct message *message, struct effects *out);
+/* At the end of each step: the same for those who need not ask (wire/pledge.h). */
+void proof_pledge(struct shard *shard, struct effects *out);
 /* For a request to a primary whose answer needs proof. Where this node is that shard's only backup
  * it is the witness itself: nobody else could have taken over. */
 void proof_witness_own(const struct store_common *store, struct message *request);

@@ -1,5 +1,5 @@
 /* thread_life.c: a killed process is proved dead, a stopped one is not; each watcher hears of
- * it. */
+ * it. What it has posted stands while it is stopped, and ends with it. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +17,9 @@ static pid_t child_start(const char *path) {
     pid_t pid = fork();
     CHECK(pid >= 0);
     if (pid == 0) {
-        life_hold(path);
+        struct life *life = life_hold(path);
+        life_post(life, 7, 70);
+        life_post(life, LIFE_NOTICES_MAX, 1);
         CHECK(write(pipe_fds[1], "x", 1) == 1);
         for (;;) pause();
     }
@@ -38,13 +40,19 @@ int main(void) {
     life_watch(watcher, path, 1);
     life_watch(watcher, path, 10);
     life_watch(watcher, "/nowhere", 100);
+    const struct life *page = life_map(path);
+    CHECK(page != NULL && life_map("/nowhere") == NULL);
     kill(pid, SIGSTOP);
     loop_turn(loop, clock_monotonic_us() + 50000);
     CHECK(sum == 0);
+    CHECK(life_notice(page, 7) == 70);
+    CHECK(life_notice(page, 6) == 0 && life_notice(page, LIFE_NOTICES_MAX) == 0);
     uint64_t killed_us = clock_monotonic_us();
     kill(pid, SIGKILL);
     while (sum != 11) loop_turn(loop, UINT64_MAX);
     printf("dead after %lu us\n", (unsigned long)(clock_monotonic_us() - killed_us));
+    CHECK(life_notice(page, 7) == 0);
+    life_unmap(page);
     waitpid(pid, NULL, 0);
     life_watcher_close(watcher);
     loop_close(loop);

@@ -45,6 +45,18 @@ def has_rings(cluster):
     expect(links == {"meta1": 0, "store1": 2, "store2": 2, "sql1": 2}, links)
 
 
+def pledges_taken(cluster):
+    return next(node["detail"]["pledges_taken"] for node in cluster.status() if node["role"] == "sql")
+
+
+def wakes_no_witness(cluster, cursor):
+    before = pledges_taken(cluster)
+    for i in range(ACCOUNTS):
+        cursor.execute("SELECT money FROM account WHERE bank = 1 AND id = %s", (i,))
+    taken = pledges_taken(cluster) - before
+    expect(taken >= ACCOUNTS, f"{taken} pledges for {ACCOUNTS} reads")
+
+
 def is_spread(cluster, cursor):
     until = time.monotonic() + 60
     while max(backup_reads(cluster).values()) < 500:
@@ -74,6 +86,7 @@ def main():
         with open(queries, "w") as file:
             print(COUNT, file=file)
         cases.run("links to storage daemons are rings", has_rings, cluster)
+        cases.run("a backup of this host is a witness without being asked", wakes_no_witness, cluster, cursor)
         with subprocess.Popen([os.path.join(BUILD, "bench", "bench_replay"), f"127.0.0.1:{cluster.port}", "24", "1", "120", queries]) as load:
             cases.run("the backup reads, and every commit is seen at once and whole", is_spread, cluster, cursor)
             cases.run("reads that a stopped backup has go to the primary", goes_on_without_backup, cluster, cursor, load)
