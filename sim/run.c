@@ -284,6 +284,55 @@ static void wait_for_audit(struct run *run) {
     }
 }
 
+static void run_tell(const struct run *run, const struct trial_counts *trials,
+                     struct run_result *result_out) {
+    const struct history *history = town_history(run->town);
+    const struct depot_history *depot = town_depot_history(run->town);
+    const struct sim_counts *counts = sim_counts(run->sim);
+    *result_out =
+        (struct run_result){.found = history->found,
+                            .trace_hash = sim_trace_hash(run->sim),
+                            .virtual_us = sim_now(run->sim),
+                            .faults = run->faults + counts->breaks,
+                            .failovers = town_checker(run->town)->failovers,
+                            .copies = town_checker(run->town)->copies,
+                            .copy_parts = town_checker(run->town)->copy_parts,
+                            .backup_reads = town_checker(run->town)->backup_reads,
+                            .pieces_read = town_checker(run->town)->pieces_read,
+                            .commits_held = town_checker(run->town)->commits_held,
+                            .checkpoints = counts->checkpoints,
+                            .statements = history->statements,
+                            .errors = history->errors,
+                            .changes = history->changes,
+                            .comparisons = history->comparisons,
+                            .fulls = history->fulls,
+                            .stays = history->stays,
+                            .prizes = depot->prizes,
+                            .waves = depot->waves,
+                            .undone = depot->undone,
+                            .emptied = depot->emptied,
+                            .proofs = counts->proofs,
+                            .pledges = counts->pledges,
+                            .rots = counts->rots,
+                            .wipes = counts->wipes,
+                            .full_disks = counts->full_disks,
+                            .orphan_changes = counts->orphan_changes,
+                            .alone = trials->alone,
+                            .alone_undecided = trials->undecided,
+                            .empty = trials->empty,
+                            .hosts = run->hosts + trials->hosts,
+                            .hosts_lost = trials->hosts,
+                            .recoveries = counts->restarts - town_process_count(run->town),
+                            .commits = history->commits,
+                            .aborts = history->aborts,
+                            .unknowns = history->unknowns,
+                            .reads = history->reads,
+                            .snapshots = history->snapshots,
+                            .events = counts->events};
+    memcpy(result_out->copy_crashes, run->copy_crashes, sizeof run->copy_crashes);
+    snprintf(result_out->violation, sizeof result_out->violation, "%s", history->violation);
+}
+
 void run_seed(const struct run_options *options, struct run_result *result_out) {
     struct run run = {0};
     random_open(&run.random, options->seed ^ 0x5eed);
@@ -309,49 +358,6 @@ void run_seed(const struct run_options *options, struct run_result *result_out) 
     run_until(&run, sim_now(run.sim) + REST_US);
     town_check_rest(run.town);
     if (options->prints_events) town_print(run.town);
-    const struct history *history = town_history(run.town);
-    const struct depot_history *depot = town_depot_history(run.town);
-    const struct sim_counts *counts = sim_counts(run.sim);
-    *result_out = (struct run_result){.found = history->found,
-                                      .trace_hash = sim_trace_hash(run.sim),
-                                      .virtual_us = sim_now(run.sim),
-                                      .faults = run.faults + counts->breaks,
-                                      .failovers = town_checker(run.town)->failovers,
-                                      .copies = town_checker(run.town)->copies,
-                                      .copy_parts = town_checker(run.town)->copy_parts,
-                                      .backup_reads = town_checker(run.town)->backup_reads,
-                                      .pieces_read = town_checker(run.town)->pieces_read,
-                                      .commits_held = town_checker(run.town)->commits_held,
-                                      .checkpoints = counts->checkpoints,
-                                      .statements = history->statements,
-                                      .errors = history->errors,
-                                      .changes = history->changes,
-                                      .comparisons = history->comparisons,
-                                      .fulls = history->fulls,
-                                      .stays = history->stays,
-                                      .prizes = depot->prizes,
-                                      .waves = depot->waves,
-                                      .undone = depot->undone,
-                                      .emptied = depot->emptied,
-                                      .proofs = counts->proofs,
-                                      .pledges = counts->pledges,
-                                      .rots = counts->rots,
-                                      .wipes = counts->wipes,
-                                      .full_disks = counts->full_disks,
-                                      .orphan_changes = counts->orphan_changes,
-                                      .alone = trials.alone,
-                                      .alone_undecided = trials.undecided,
-                                      .empty = trials.empty,
-                                      .hosts = run.hosts + trials.hosts,
-                                      .hosts_lost = trials.hosts,
-                                      .recoveries = counts->restarts - town_process_count(run.town),
-                                      .commits = history->commits,
-                                      .aborts = history->aborts,
-                                      .unknowns = history->unknowns,
-                                      .reads = history->reads,
-                                      .snapshots = history->snapshots,
-                                      .events = counts->events};
-    memcpy(result_out->copy_crashes, run.copy_crashes, sizeof run.copy_crashes);
-    snprintf(result_out->violation, sizeof result_out->violation, "%s", history->violation);
+    run_tell(&run, &trials, result_out);
     town_close(run.town);
 }
