@@ -83,6 +83,18 @@ static inline void store_be32(uint8_t *p, uint32_t v) { store_le32(p, __builtin_
 static inline void store_be64(uint8_t *p, uint64_t v) { store_le64(p, __builtin_bswap64(v)); }
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "loads and stores assume little endian");
 
+/* The first 8 bytes as a number in memcmp order; zeros stand behind a shorter slice. */
+static inline uint64_t slice_head(struct slice slice) {
+    const uint8_t *at = slice.data;
+    size_t size = slice.size;
+    if (size >= 8) return load_be64(at);
+    if (size >= 4) /* loads that may overlap */
+        return (uint64_t)load_be32(at) << 32 | (uint64_t)load_be32(at + size - 4) << 8 * (8 - size);
+    if (size == 0) return 0;
+    return (uint64_t)at[0] << 56 | (uint64_t)at[size / 2] << (56 - size / 2 * 8) |
+           (uint64_t)at[size - 1] << 8 * (8 - size);
+}
+
 struct reader {
     const uint8_t *at, *end;
     bool failed; /* a read went past the end, or reader_fail was called */
@@ -182,6 +194,12 @@ static inline void writer_u64(struct writer *w, uint64_t v) {
 static inline void writer_bytes(struct writer *w, struct slice s) {
     uint8_t *p = writer_take(w, s.size);
     if (p != NULL && s.size > 0) memcpy(p, s.data, s.size);
+}
+/* There is room for varint_size bytes; returns their end. */
+static inline uint8_t *varint_write(uint8_t *at, uint64_t value) {
+    for (; value >= 0x80; value >>= 7) *at++ = (uint8_t)(value | 0x80);
+    *at = (uint8_t)value;
+    return at + 1;
 }
 void writer_varint(struct writer *writer, uint64_t value);
 void writer_slice(struct writer *writer, struct slice slice);

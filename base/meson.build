@@ -9,6 +9,7 @@ base_sources = files(
     'deadline.c',
     'fiber.c',
     'fiber_switch.S',
+    'head_sort.c',
     'lengthy.c',
     'machine.c',
     'map.c',

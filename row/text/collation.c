@@ -6,6 +6,7 @@
  * from it:
  *
  *   compare  skips the bytes that are equal (weights depend on no neighbour), then compares weights
+ *   head     is the first weights, 64 bits of them
  *   hash     hashes weights by the chunk
  *   key      writes weights, big endian, with an end that sorts below any weight
  *
@@ -18,8 +19,8 @@
  *       00; DUCET levels end with 0000, no weight being 0; PAD SPACE ends with space, END.
  *   (COLLATION-3) Ignorable characters (weight 0 at a level) yield nothing on it.
  *   (COLLATION-4) A language may give several characters side by side elements of their own. So
- *       where there is a tailoring nothing is skipped, and the key of a prefix ends before what
- *       could begin such a sequence.
+ *       where there is a tailoring what is skipped, and the key of a prefix, end before what could
+ *       begin such a sequence.
  *   (COLLATION-5) A cursor with an effort pays for each piece of the text before it reads it. When
  *       that is refused, the text ends there for it, and its caller's result is void.
  */
@@ -291,6 +292,27 @@ static int32_t pad_weight(const struct collation *collation) {
     return collation->order == COLLATION_ORDER_DUCET ? collation->ducet->ascii[' '] : ' ';
 }
 
+static uint32_t weight_bytes(const struct collation *collation) {
+    return collation->order == COLLATION_ORDER_GENERAL || collation->order == COLLATION_ORDER_DUCET
+               ? 2
+               : 1;
+}
+
+/* Whether the tables alone say what a character weighs, whatever stands beside it. */
+static bool is_plain_ducet(const struct collation *collation) {
+    return collation->order == COLLATION_ORDER_DUCET && collation->tailoring == NULL;
+}
+
+/* Eight bytes none of which is ignorable or begins something longer: all from 20 to 7e. Each byte
+ * is tested where it does not touch its neighbours: below 80 its top bit is free. */
+static bool are_plain_ascii(const uint8_t *at) {
+    const uint64_t tops = UINT64_C(0x8080808080808080), ones = UINT64_C(0x0101010101010101);
+    uint64_t bytes = load_le64(at);
+    if ((bytes & tops) != 0) return false;
+    uint64_t from_20 = bytes + ones * (0x80 - 0x20), from_7f = bytes + ones;
+    return (from_20 & ~from_7f & tops) == tops;
+}
+
 /* --- compare --- */
 
 /* `weight` and what follows it against endless spaces (COLLATION-1). */
@@ -344,33 +366,56 @@ static size_t back_to_character(struct slice text, size_t at) {
     return 0;
 }
 
-/* ASCII against ASCII, first level: 0 when the answer needs the cursors. */
-static int compare_ascii(const uint16_t *weights, struct slice a, struct slice b) {
-    size_t size = MIN(a.size, b.size);
-    for (size_t i = 0; i < size; i++) {
-        if ((a.data[i] | b.data[i]) >= 0x80) return 0;
-        int32_t v = weights[a.data[i]], w = weights[b.data[i]];
-        if (v == 0 || w == 0) return 0;
-        if (v != w) return v < w ? -1 : 1;
+/* COLLATION-4: back to behind so many characters that begin no sequence, that none reaches on. */
+static size_t back_to_settled(const struct tailoring *tailoring, struct slice text, size_t at) {
+    const size_t enough = ARRAY_COUNT(tailoring->entries->points) - 1, looks_max = 64;
+    for (size_t back = 1, calm = 0; back <= MIN(at, looks_max); back++) {
+        uint8_t byte = text.data[at - back];
+        calm = byte < 0x80 && !begins_tailored(tailoring, byte) ? calm + 1 : 0;
+        if (calm == enough) return at - back + enough;
     }
     return 0;
+}
+
+/* The first weight of a text; 0: it takes a cursor to tell. */
+static uint32_t first_weight(const struct collation *collation, struct slice text) {
+    uint32_t size;
+    if (text.size == 0) return 0;
+    const uint8_t *end = text.data + text.size;
+    if (collation->order == COLLATION_ORDER_GENERAL)
+        return general_weight(code_point_at(text.data, end, &size));
+    if (!is_plain_ducet(collation)) return 0;
+    uint32_t entry =
+        ducet_entry(collation->ducet, char_at(collation->charset, text.data, end, &size));
+    return entry < DUCET_EXPANSION ? element_weight(entry, 1) : 0;
+}
+
+/* Bytes at the front that are ASCII and weigh the same on the first level. */
+static size_t alike_size(const uint16_t *weights, struct slice a, struct slice b) {
+    size_t size = MIN(a.size, b.size), at = 0;
+    while (at < size && (a.data[at] | b.data[at]) < 0x80 &&
+           weights[a.data[at]] == weights[b.data[at]])
+        at++;
+    return at;
 }
 
 /* The first `same` bytes are equal. Not inline: its cursors would weigh on the short ways. */
 __attribute__((noinline)) static int compare_behind(const struct collation *collation,
                                                     struct slice a, struct slice b, size_t same,
                                                     struct effort *effort) {
-    if (collation->tailoring != NULL) same = 0; /* COLLATION-4 */
+    if (collation->tailoring != NULL) same = back_to_settled(collation->tailoring, a, same);
     if (charset_is_utf8(collation->charset)) same = back_to_character(a, same);
     a = slice_part(a, same, a.size);
     b = slice_part(b, same, b.size);
-    bool is_plain = collation->order == COLLATION_ORDER_DUCET && collation->tailoring == NULL;
-    if (is_plain && effort == NULL) {
-        int order = compare_ascii(collation->ducet->ascii, a, b);
-        if (order != 0) return order;
-    }
+    size_t alike =
+        is_plain_ducet(collation) && effort == NULL ? alike_size(collation->ducet->ascii, a, b) : 0;
+    const struct slice a_rest = slice_part(a, alike, a.size), b_rest = slice_part(b, alike, b.size);
+    if (collation->levels == 1 && a_rest.size + b_rest.size == 0) return 0;
+    uint32_t v = first_weight(collation, a_rest), w = first_weight(collation, b_rest);
+    if (v != 0 && w != 0 && v != w) return (v > w) - (v < w);
     for (uint32_t level = 1; level <= collation->levels; level++) {
-        int order = compare_level(collation, a, b, level, effort);
+        int order = level == 1 ? compare_level(collation, a_rest, b_rest, level, effort)
+                               : compare_level(collation, a, b, level, effort);
         if (order != 0) return order;
     }
     return 0;
@@ -383,8 +428,8 @@ int collation_compare(uint16_t id, struct slice a, struct slice b) {
     }
     size_t same = common_size(a, b);
     if (same == a.size && same == b.size) return 0;
-    bool is_plain = collation->order == COLLATION_ORDER_DUCET && collation->tailoring == NULL;
-    if (is_plain && same < a.size && same < b.size && (a.data[same] | b.data[same]) < 0x80) {
+    if (is_plain_ducet(collation) && same < a.size && same < b.size &&
+        (a.data[same] | b.data[same]) < 0x80) {
         /* Mostly the first byte that differs decides. */
         int v = collation->ducet->ascii[a.data[same]], w = collation->ducet->ascii[b.data[same]];
         if (v != 0 && w != 0 && v != w) return (v > w) - (v < w);
@@ -409,6 +454,22 @@ bool collation_equal(uint16_t id, struct slice a, struct slice b) {
     return collation_compare(id, a, b) == 0;
 }
 
+uint64_t collation_head(uint16_t id, struct slice text, struct effort *effort) {
+    const struct collation *collation = collation_known(id);
+    if (collation->order == COLLATION_ORDER_BYTES && !collation->pad_space) return slice_head(text);
+    const uint32_t bits = 8 * weight_bytes(collation);
+    const int32_t behind = MAX(pad_weight(collation), 0); /* COLLATION-1 */
+    struct cursor cursor;
+    cursor_open(&cursor, collation, text, 1);
+    cursor_charge(&cursor, effort);
+    uint64_t head = 0;
+    for (uint32_t filled = 0; filled < 64; filled += bits) {
+        int32_t weight = cursor_next(&cursor);
+        head = head << bits | (uint64_t)(weight == WEIGHT_END ? behind : weight);
+    }
+    return head;
+}
+
 /* --- hash --- */
 
 /* Of a longer text these weights of each level are hashed: equal texts have them in common, too,
@@ -421,13 +482,19 @@ struct slice_hash {
     uint16_t weights[HASH_CHUNK];
 };
 
-static void hash_weight(struct slice_hash *h, int32_t weight) {
-    if (h->left == 0) return;
-    h->left--;
-    h->weights[h->count++] = (uint16_t)weight;
+/* So many more weights were written. */
+static void hash_count(struct slice_hash *h, uint32_t count) {
+    h->left -= count;
+    h->count += count;
     if (h->count < HASH_CHUNK) return;
     h->hash = hash_bytes_seeded(slice_of(h->weights, sizeof(h->weights)), h->hash);
     h->count = 0;
+}
+
+static void hash_weight(struct slice_hash *h, int32_t weight) {
+    if (h->left == 0) return;
+    h->weights[h->count] = (uint16_t)weight;
+    hash_count(h, 1);
 }
 
 /* First level: the ASCII characters at the front up to one that may not count; returns how many
@@ -435,6 +502,13 @@ static void hash_weight(struct slice_hash *h, int32_t weight) {
 static size_t hash_ascii(struct slice_hash *h, const uint16_t *weights, struct slice text,
                          int32_t pad) {
     size_t at = 0;
+    CHECK(h->count == 0); /* so eights fill a chunk */
+    for (; pad == WEIGHT_END && at + 8 <= text.size && h->left >= 8 &&
+           are_plain_ascii(text.data + at);
+         at += 8) {
+        for (size_t i = 0; i < 8; i++) h->weights[h->count + i] = weights[text.data[at + i]];
+        hash_count(h, 8);
+    }
     for (; at < text.size && text.data[at] < 0x80 && h->left > 0; at++) {
         uint16_t weight = weights[text.data[at]];
         if (weight == pad) break;
@@ -448,8 +522,7 @@ static void hash_level(struct slice_hash *h, const struct collation *collation, 
     struct cursor cursor;
     int32_t pad = pad_weight(collation), weight;
     h->left = HASH_WEIGHTS_MAX;
-    bool is_simple =
-        level == 1 && collation->order == COLLATION_ORDER_DUCET && collation->tailoring == NULL;
+    bool is_simple = level == 1 && is_plain_ducet(collation);
     size_t ascii = is_simple ? hash_ascii(h, collation->ducet->ascii, text, pad) : 0;
     cursor_open(&cursor, collation, slice_part(text, ascii, text.size), level);
     uint64_t run = 0; /* spaces that count only when something follows */
@@ -506,18 +579,14 @@ static void key_put_run(struct buffer *out, uint32_t run, uint8_t side) {
 
 enum key_end { KEY_ENDS, KEY_GOES_ON };
 
-/* `waiter` gives way now and then; NULL: never. */
 static void key_of_padded(const struct collation *collation, struct slice text, enum key_end end,
-                          struct waiter *waiter, struct buffer *out) {
-    bool is_wide =
-        collation->order == COLLATION_ORDER_GENERAL || collation->order == COLLATION_ORDER_DUCET;
-    uint32_t bytes = is_wide ? 2 : 1;
+                          struct buffer *out) {
+    uint32_t bytes = weight_bytes(collation);
     int32_t pad = pad_weight(collation), weight;
     struct cursor cursor;
     cursor_open(&cursor, collation, text, 1);
-    uint32_t run = 0, count = 0;
+    uint32_t run = 0;
     while ((weight = cursor_next(&cursor)) != WEIGHT_END) {
-        if (++count % WEIGHTS_BYTES == 0) waiter_pass(waiter);
         if (weight == pad) {
             run++;
             continue;
@@ -545,16 +614,6 @@ static void key_of_bytes(struct slice text, enum key_end end, struct buffer *out
         at = until + (zero != NULL);
     }
     if (end == KEY_ENDS) buffer_append(out, slice_of("\0", 2));
-}
-
-/* Eight bytes none of which is ignorable or begins something longer: all from 20 to 7e. Each byte
- * is tested where it does not touch its neighbours: below 80 its top bit is free. */
-static bool are_plain_ascii(const uint8_t *at) {
-    const uint64_t tops = UINT64_C(0x8080808080808080), ones = UINT64_C(0x0101010101010101);
-    uint64_t bytes = load_le64(at);
-    if ((bytes & tops) != 0) return false;
-    uint64_t from_20 = bytes + ones * (0x80 - 0x20), from_7f = bytes + ones;
-    return (from_20 & ~from_7f & tops) == tops;
 }
 
 /* Their weights, 16 bytes. */
@@ -600,7 +659,7 @@ static void key_of_levels(const struct collation *collation, struct slice text, 
 static void key_of_text(uint16_t id, struct slice text, enum key_end end, struct buffer *out) {
     const struct collation *collation = collation_known(id);
     if (collation->pad_space) {
-        key_of_padded(collation, text, end, NULL, out);
+        key_of_padded(collation, text, end, out);
     } else if (collation->order == COLLATION_ORDER_BYTES) {
         key_of_bytes(text, end, out);
     } else {
@@ -629,8 +688,6 @@ bool collation_weights(struct weights_reader *reader, struct buffer *out) {
     const struct collation *collation = collation_known(reader->collation);
     if (collation->order == COLLATION_ORDER_BYTES && charset_unit(collation->charset) > 1)
         return code_point_weights(reader, collation->charset, out);
-    bool is_wide =
-        collation->order == COLLATION_ORDER_GENERAL || collation->order == COLLATION_ORDER_DUCET;
     struct slice rest = slice_part(reader->text, reader->at, reader->text.size);
     const uint8_t *enough = rest.data + MIN(rest.size, (size_t)WEIGHTS_BYTES);
     struct cursor cursor;
@@ -640,26 +697,12 @@ bool collation_weights(struct weights_reader *reader, struct buffer *out) {
         if (cursor.at >= enough) cursor.end = cursor.paid = cursor.at; /* what is pending comes */
         int32_t weight = cursor_next(&cursor);
         if (weight == WEIGHT_END) break;
-        key_put_weight(out, weight, is_wide ? 2 : 1);
+        key_put_weight(out, weight, weight_bytes(collation));
     }
     reader->at += (size_t)(cursor.at - rest.data);
     if (reader->at < reader->text.size) return true;
     reader->at = 0;
     return ++reader->level < collation->levels;
-}
-
-void collation_sort_key_paced(uint16_t id, struct slice text, struct waiter *waiter,
-                              struct buffer *out) {
-    const struct collation *collation = collation_known(id);
-    struct weights_reader reader = {.text = text, .collation = id};
-    if (text.size <= WEIGHTS_BYTES || collation->order == COLLATION_ORDER_BYTES) {
-        collation_sort_key(id, text, out);
-    } else if (collation->pad_space) {
-        key_of_padded(collation, text, KEY_ENDS, waiter, out);
-    } else {
-        while (collation_weights(&reader, out)) waiter_pass(waiter);
-        key_put_weight(out, 0, 2);
-    }
 }
 
 /* COLLATION-4: without the last characters that a sequence could begin with. */

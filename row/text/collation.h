@@ -163,6 +163,7 @@ const struct charset *collation_charset(uint16_t id);
 int collation_compare(uint16_t id, struct slice a, struct slice b);
 #define COLLATION_BYTES_SHORT 256 /* a shorter text is not worth counting (base/effort.h) */
 struct effort;
+struct waiter;
 /* The same for texts of any length, at the cost of what is read of them. The result says nothing
  * when the effort is over its limit afterwards. */
 int collation_compare_long(uint16_t id, struct slice a, struct slice b, struct effort *effort);
@@ -172,10 +173,9 @@ uint64_t collation_hash(uint16_t id, struct slice text, uint64_t seed);
 /* Appends a key whose memcmp order is the collation's order, also when more bytes follow both keys
  * (no key is a prefix of another). Equal strings have equal keys. */
 void collation_sort_key(uint16_t id, struct slice text, struct buffer *out);
-struct waiter;
-/* The same on a fiber that gives way while it makes the key of a long text; NULL: never. */
-void collation_sort_key_paced(uint16_t id, struct slice text, struct waiter *waiter,
-                              struct buffer *out);
+/* The first weights as a number that rises with the text, but not strictly (base/head_sort.h).
+ * `effort` may be NULL; it has no limit. */
+uint64_t collation_head(uint16_t id, struct slice text, struct effort *effort);
 /* The weights alone, as WEIGHT_STRING shows them; between two levels stands 0. Each call appends
  * those of some 256 KiB of text; false: they were the last. Begins with the first two fields. */
 struct weights_reader {

@@ -77,7 +77,7 @@ struct packed_row *row_pack(struct execution *execution, struct arena *arena,
         tail_write(execution->context->waiter, &values[i], tail);
         tail += tail_size(&values[i]);
     }
-    waiter_count(execution->context->waiter, size); /* also for what made its keys */
+    waiter_count(execution->context->waiter, size);
     return row;
 }
 

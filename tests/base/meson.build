@@ -10,6 +10,7 @@ base_tests = [
     'codec/digest',
     'fiber',
     'hash',
+    'head_sort',
     'lengthy',
     'limits',
     'list',

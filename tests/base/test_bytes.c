@@ -79,3 +79,12 @@ Test(bytes, numbers_are_stored_in_the_order_their_names_say) {
     store_le24(bytes, 0xabcdef);
     cr_assert_eq(load_le24(bytes), 0xabcdef);
 }
+
+Test(bytes, a_head_is_the_first_eight_bytes_with_zeros_behind_the_end) {
+    static const uint8_t bytes[] = {0x81, 2, 3, 4, 5, 6, 7, 8, 9};
+    for (size_t size = 0; size <= sizeof bytes; size++) {
+        uint8_t filled[sizeof bytes] = {0};
+        memcpy(filled, bytes, size);
+        cr_assert_eq(slice_head(slice_of(bytes, size)), load_be64(filled), "%zu", size);
+    }
+}

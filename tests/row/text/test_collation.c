@@ -131,7 +131,7 @@ static struct slice random_text(struct random *random, uint8_t charset, struct a
     return arena_copy(arena, slice_of(bytes, size));
 }
 
-Test(collation, keys_and_hashes_agree_with_compare, .timeout = 200) {
+Test(collation, keys_heads_and_hashes_agree_with_compare, .timeout = 200) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     struct random random;
@@ -151,6 +151,10 @@ Test(collation, keys_and_hashes_agree_with_compare, .timeout = 200) {
             struct slice x = key(ids[i], a, arena), y = key(ids[i], b, arena);
             cr_assert_eq(sign_of(slice_compare(x, y)), compared, "collation %u", ids[i]);
             cr_assert_eq(sign_of(collation_compare(ids[i], b, a)), -compared);
+            uint64_t a_head = collation_head(ids[i], a, NULL),
+                     b_head = collation_head(ids[i], b, NULL);
+            if (a_head != b_head)
+                cr_assert_eq(a_head < b_head ? -1 : 1, compared, "collation %u", ids[i]);
             if (compared == 0) {
                 cr_assert_eq(collation_hash(ids[i], a, 9), collation_hash(ids[i], b, 9));
             } else {
@@ -161,6 +165,40 @@ Test(collation, keys_and_hashes_agree_with_compare, .timeout = 200) {
         }
     }
     fixture_close(&fixture);
+}
+
+/* Of letters that languages join, and others: what is equal at the front may be skipped or not. */
+Test(collation, texts_that_differ_late_compare_as_their_keys_do, .timeout = 200) {
+    static const char letters[] = "cChHdzslnjyatgx1-1-1- ";
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    struct random random;
+    random_open(&random, 8);
+    for (size_t i = 0; i < ARRAY_COUNT(ids); i++) {
+        for (int round = 0; round < 5000; round++) {
+            char x[40], y[sizeof x];
+            for (size_t at = 0; at < sizeof x; at++)
+                x[at] = y[at] = letters[random_below(&random, sizeof letters - 1)];
+            y[random_below(&random, sizeof y)] = letters[random_below(&random, sizeof letters - 1)];
+            struct slice a = slice_of(x, sizeof x), b = slice_of(y, sizeof y);
+            int compared = sign_of(slice_compare(key(ids[i], a, arena), key(ids[i], b, arena)));
+            cr_assert_eq(sign_of(collation_compare(ids[i], a, b)), compared, "collation %u",
+                         ids[i]);
+            arena_reset(arena);
+        }
+    }
+    fixture_close(&fixture);
+}
+
+Test(collation, ascii_hashes_as_the_same_letters_with_an_accent_anywhere) {
+    char plain[300], marked[sizeof plain + 1];
+    memset(plain, 'a', sizeof plain);
+    for (size_t at = 0; at < sizeof plain; at++) {
+        memset(marked, 'A', sizeof marked);
+        memcpy(marked + at, "\u00e4", 2);
+        cr_assert_eq(collation_hash(255, slice_of(plain, sizeof plain), 1),
+                     collation_hash(255, slice_of(marked, sizeof marked), 1));
+    }
 }
 
 Test(collation, prefix_keys_start_the_keys_of_longer_texts) {
@@ -261,18 +299,6 @@ static struct slice long_text(struct arena *arena) {
     for (int i = 0; i < 60000; i++)
         buffer_append(&text, slice_of_text(i % 7 == 0 ? "  \u00c4\xff ch  zz" : "Some words, 1 "));
     return buffer_slice(&text);
-}
-
-Test(collation, the_key_of_a_long_text_is_the_same_when_it_is_made_in_pieces) {
-    struct fixture fixture;
-    struct arena *arena = fixture_open(&fixture);
-    struct slice text = long_text(arena);
-    for (size_t i = 0; i < ARRAY_COUNT(ids); i++) {
-        struct buffer paced = buffer_of(arena);
-        collation_sort_key_paced(ids[i], text, NULL, &paced);
-        cr_assert(slice_equal(buffer_slice(&paced), key(ids[i], text, arena)), "%u", ids[i]);
-    }
-    fixture_close(&fixture);
 }
 
 static struct slice repeated(const char *piece, size_t count, const char *end,

@@ -155,6 +155,23 @@ Test(exec_spill, few_distinct_rows_of_many_are_found_among_repeated_ones) {
     expect("SELECT DISTINCT k FROM t ORDER BY k LIMIT 3", "NULL\n0\n1");
 }
 
+/* SORTER-6: before the table is in use, as it begins, and beyond a piece. */
+Test(exec_spill, a_sort_keeps_the_first_of_equal_rows_however_many_there_are) {
+    static const int counts[] = {3, 255, 256, 257, 258, 9000};
+    open_table();
+    world->spill_files = NULL;
+    for (size_t i = 0; i < ARRAY_COUNT(counts); i++) {
+        const char *rows = arena_printf(
+            &world->arena,
+            "SELECT DISTINCT s FROM (SELECT CONCAT(IF(t.id %% 2 = u.id %% 2, 'name ', 'NAME '), "
+            "t.id DIV 2 * 5 + u.id) s FROM t, t u WHERE u.id <= 5 ORDER BY t.id, u.id LIMIT %d) x",
+            counts[i]);
+        expect(arena_printf(&world->arena, "%s ORDER BY s DESC", rows),
+               exec_world_run(world, arena_printf(&world->arena,
+                                                  "SELECT * FROM (%s) y ORDER BY s DESC", rows)));
+    }
+}
+
 Test(exec_spill, joins_give_the_same_rows) {
     open_table();
     expect_same("SELECT a.id, b.id FROM t a JOIN t b ON a.k = b.k WHERE a.id < 300 "

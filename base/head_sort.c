@@ -1,0 +1,72 @@
+/* head_sort.c: how is sorted with few branches that the processor cannot foresee?
+ *
+ * By merging, in two passes. The first looks at heads alone, and picks each item by arithmetic: on
+ * random keys a branch would be mispredicted every other time, which costs more than the rest of
+ * the step. The second sorts each stretch of equal heads by its things.
+ */
+#include "base/head_sort.h"
+
+#include <string.h>
+
+struct stretch {
+    const struct headed *at, *end;
+};
+
+static void append_rest(struct stretch left, struct stretch right, struct headed *to) {
+    while (left.at < left.end) *to++ = *left.at++;
+    while (right.at < right.end) *to++ = *right.at++;
+}
+
+static void merge_by_heads(struct stretch left, struct stretch right, struct headed *to) {
+    while (left.at < left.end && right.at < right.end) {
+        size_t is_right = right.at->head < left.at->head;
+        *to++ = left.at[(right.at - left.at) & -(ptrdiff_t)is_right];
+        right.at += is_right;
+        left.at += 1 - is_right;
+    }
+    append_rest(left, right, to);
+}
+
+static void merge_by_things(struct stretch left, struct stretch right, struct headed *to,
+                            const struct head_order *order) {
+    while (left.at < left.end && right.at < right.end) {
+        bool is_right = order->compare(right.at->thing, left.at->thing, order->of) < 0;
+        *to++ = is_right ? *right.at++ : *left.at++;
+    }
+    append_rest(left, right, to);
+}
+
+/* By things, or without an order by heads. */
+static void merge_sort(struct headed *items, struct headed *spare, size_t count,
+                       const struct head_order *order) {
+    struct headed *from = items, *to = spare;
+    for (size_t run = 1; run < count; run *= 2) {
+        for (size_t start = 0; start < count; start += 2 * run) {
+            const struct stretch left = {from + start, from + MIN(start + run, count)};
+            const struct stretch right = {left.end, from + MIN(start + 2 * run, count)};
+            if (order == NULL)
+                merge_by_heads(left, right, to + start);
+            else
+                merge_by_things(left, right, to + start, order);
+        }
+        struct headed *merged = to;
+        to = from;
+        from = merged;
+    }
+    if (from != items) memcpy(items, from, count * sizeof *items);
+}
+
+static bool heads_rise(const struct headed *items, size_t count) {
+    for (size_t i = 1; i < count; i++)
+        if (items[i].head < items[i - 1].head) return false;
+    return true;
+}
+
+void head_sort(struct headed *items, struct headed *spare, size_t count,
+               const struct head_order *order) {
+    if (!heads_rise(items, count)) merge_sort(items, spare, count, NULL);
+    for (size_t start = 0, end; start < count; start = end) {
+        for (end = start + 1; end < count && items[end].head == items[start].head;) end++;
+        if (end - start > 1) merge_sort(items + start, spare, end - start, order);
+    }
+}
