@@ -19,7 +19,7 @@ cc = meson.get_compiler('c')
 
 add_project_arguments(
     '-D_GNU_SOURCE',
-    '-fno-omit-frame-pointer',
+    '-fno-omit-frame-pointer', '-fno-plt',
     '-Wshadow', '-Wconversion', '-Wno-sign-conversion',
     '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wvla', '-Walloca',
     language: 'c')

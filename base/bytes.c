@@ -35,9 +35,7 @@ uint64_t reader_varint_slow(struct reader *reader) {
 
 void writer_varint(struct writer *writer, uint64_t value) {
     uint8_t *at = writer_take(writer, varint_size(value));
-    if (at == NULL) return;
-    for (; value >= 0x80; value >>= 7) *at++ = (uint8_t)(value | 0x80);
-    *at = (uint8_t)value;
+    if (at != NULL) varint_write(at, value);
 }
 
 void writer_slice(struct writer *writer, struct slice slice) {

@@ -28,6 +28,7 @@
 
 #define INPUT_BYTES_MIN  ((size_t)1024)
 #define OUTPUT_BYTES_MIN ((size_t)2048)
+#define OUTPUT_BYTES_FEW ((size_t)32768) /* up to here it grows in fewer steps */
 
 void input_open(struct input *input, struct chunk_source *source) {
     *input = (struct input){.source = source};
@@ -179,7 +180,7 @@ void output_grow(struct output *output, size_t more) {
         return;
     }
     size_t capacity = MAX(OUTPUT_BYTES_MIN, output->capacity);
-    while (capacity < needed) capacity *= 2;
+    while (capacity < needed) capacity *= capacity < OUTPUT_BYTES_FEW ? 4 : 2;
     uint8_t *data = output->source->take(output->source, capacity);
     output_rebase(output, data);
     if (output->data != NULL) output->source->give(output->source, output->data, output->capacity);

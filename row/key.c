@@ -83,12 +83,11 @@ struct key_layout *key_layout_of_partition(const struct table_definition *table,
 
 /* --- parts --- */
 
+/* There is room for 8 bytes, whatever the width. */
 static void put_integer(const struct row_column *column, uint64_t integer, uint8_t *at) {
     uint32_t width = column->width;
     if (row_read_is_signed(column->read)) integer ^= UINT64_C(1) << (8 * width - 1);
-    uint8_t bytes[8];
-    store_be64(bytes, integer << (64 - 8 * width));
-    memcpy(at, bytes, width);
+    store_be64(at, integer << (64 - 8 * width));
 }
 
 static void put_double(double number, uint8_t *at) {
@@ -114,7 +113,7 @@ static void put_large_decimal(const struct decimal *decimal, uint32_t width, uin
 
 static void put_fixed(const struct row_column *column, const struct value *value,
                       struct buffer *out) {
-    buffer_reserve(out, column->width);
+    buffer_reserve(out, MAX(column->width, (size_t)8));
     uint8_t *at = out->data + out->size;
     if (row_read_is_integer(column->read)) {
         put_integer(column, row_stored_integer(column, value), at);

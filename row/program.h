@@ -209,6 +209,8 @@ bool program_has_assignments(const struct program *program);
 bool program_has_groups(const struct program *program); /* group keys or aggregates */
 /* Collected rather than streamed: groups or an order. */
 bool program_is_collected(const struct program *program);
+/* All that it wants to know of rows is how many there are: program_count may take them unseen. */
+bool program_only_counts(const struct program *program);
 uint32_t program_param_count(const struct program *program);
 /* Of output rows; the input's layout when there are no outputs. */
 const struct row_layout *program_output_layout(const struct program *program);
@@ -267,6 +269,8 @@ MUST_USE enum status program_assign(struct program_run *run, struct slice row,
 
 /* Adds an accepted row to the groups, or to the top-n. */
 MUST_USE enum status program_collect(struct program_run *run, struct slice row);
+/* The same for so many rows at once, where program_only_counts. */
+void program_count(struct program_run *run, uint64_t row_count);
 /* The same for the only row of a run with groups, whatever the length of its keys. */
 MUST_USE enum status program_collect_alone(struct program_run *run, struct slice row);
 /* Adds a row that another run of the same program collected: partial aggregates are merged. The row

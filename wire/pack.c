@@ -10,9 +10,8 @@
 static void pack_slice(struct buffer *buffer, struct slice slice) {
     size_t size = varint_size(slice.size) + slice.size;
     buffer_reserve(buffer, size);
-    struct writer writer = writer_of(buffer->data + buffer->size, size);
-    writer_slice(&writer, slice);
-    CHECK(!writer.failed && writer.at == writer.end);
+    uint8_t *at = varint_write(buffer->data + buffer->size, slice.size);
+    if (slice.size > 0) memcpy(at, slice.data, slice.size);
     buffer->size += size;
 }
 

@@ -208,10 +208,7 @@ void statistics_on_answer(struct cluster *cluster, struct ask *ask) {
 
 /* Eight bytes of a key from a place on, as a number; zeros stand behind its end. */
 static uint64_t number_at(struct slice key, size_t at) {
-    uint64_t number = 0;
-    for (size_t i = at; i < MIN(key.size, at + 8); i++)
-        number |= (uint64_t)key.data[i] << 8 * (at + 7 - i);
-    return number;
+    return at < key.size ? slice_head(slice_part(key, at, key.size)) : 0;
 }
 
 /* 0 to 1: where `key` lies between two others, when what follows their common bytes is read as a

@@ -285,18 +285,19 @@ static uint64_t group_effort(struct program_run *run) {
 
 static enum status collect_group(struct program_run *run, struct slice row) {
     const struct program *program = run->program;
-    struct group *group = NULL;
+    struct group *group = program->group_count == 0 ? collected_of(run)->first : NULL;
     enum status status = program_run_section(run, SECTION_OUTPUT, row);
     if (status == STATUS_OK && program->collects_long_texts)
         status = program_spend(run, group_effort(run));
-    if (status == STATUS_OK) status = group_of_row(run, &group);
+    if (status == STATUS_OK && group == NULL) status = group_of_row(run, &group);
     for (uint32_t i = 0; i < program->aggregate_count && status == STATUS_OK; i++) {
         const struct program_aggregate *item = &program->aggregates[i];
-        struct value place = value_of_int(1);
-        const struct value *value = &place;
-        if (item->operand != OPERAND_NONE) {
-            value = program_operand_value(run, item->operand, &place);
+        if (item->function == AGGREGATE_COUNT_ROWS) {
+            group->accumulators[i].count++;
+            continue;
         }
+        struct value place;
+        const struct value *value = program_operand_value(run, item->operand, &place);
         if (value->kind == VALUE_NULL) continue;
         status = accumulate(run, item, &group->accumulators[i], value);
     }
@@ -497,6 +498,13 @@ enum status program_collect(struct program_run *run, struct slice row) {
     effort_add(&run->effort, effort_of_copy(output.size));
     keep_row(run, output, run->limit);
     return STATUS_OK;
+}
+
+void program_count(struct program_run *run, uint64_t row_count) {
+    struct group *all = collected_of(run)->first;
+    if (all == NULL) all = group_new(run, SLICE_EMPTY, hash_bytes(SLICE_EMPTY));
+    for (uint32_t i = 0; i < run->program->aggregate_count; i++)
+        all->accumulators[i].count += row_count;
 }
 
 enum status program_collect_alone(struct program_run *run, struct slice row) {

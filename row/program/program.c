@@ -321,6 +321,13 @@ bool program_has_groups(const struct program *program) {
 bool program_is_collected(const struct program *program) {
     return program_has_groups(program) || program->order != NULL;
 }
+bool program_only_counts(const struct program *program) {
+    for (uint32_t i = 0; i < program->aggregate_count; i++)
+        if (program->aggregates[i].function != AGGREGATE_COUNT_ROWS) return false;
+    const struct program_section_range *output = &program->sections[SECTION_OUTPUT];
+    return program->aggregate_count > 0 && program->group_count == 0 &&
+           program->filter == OPERAND_NONE && output->start == output->end;
+}
 uint32_t program_param_count(const struct program *program) { return program->param_count; }
 const struct row_layout *program_output_layout(const struct program *program) {
     return program->output;

@@ -7,8 +7,7 @@
  *   (ACCESS-POSITIONS-2) Bounds are converted to the column's type; what the conversion moved
  *       decides whether the bound is open (ACCESS-2).
  */
-#include <stdlib.h>
-
+#include "base/head_sort.h"
 #include "row/convert.h"
 #include "row/temporal.h"
 #include "sql/expr/full_text.h"
@@ -34,9 +33,8 @@ struct maker {
 
 static void maker_add(struct maker *maker, const struct access_position *position) {
     if (maker->count == maker->capacity) {
-        uint32_t capacity = MAX(4u, maker->capacity * 2);
-        struct access_position *larger =
-            arena_array(maker->arena, struct access_position, capacity);
+        uint32_t capacity = maker->capacity == 0 ? 1 : MAX(16u, maker->capacity * 2);
+        struct access_position *larger = arena_alloc(maker->arena, capacity * sizeof *larger);
         if (maker->count > 0) memcpy(larger, maker->positions, maker->count * sizeof *larger);
         maker->positions = larger;
         maker->capacity = capacity;
@@ -294,20 +292,35 @@ static enum status make_part(struct maker *maker, uint32_t part, uint32_t place)
 
 /* ---- sorting and packing ---- */
 
-static int position_order(const void *a, const void *b) {
+/* Shape fixed by struct head_order. */
+static int position_order(const void *a, const void *b, void *of) {
+    (void)of;
     const struct access_position *left = a, *right = b;
     return slice_compare(left->lower, right->lower);
+}
+
+/* Their things are the positions. */
+static const struct headed *positions_sorted(const struct maker *maker) {
+    const size_t count = maker->count;
+    struct headed *items = arena_alloc(maker->arena, 2 * count * sizeof *items);
+    for (size_t i = 0; i < count; i++)
+        items[i] = (struct headed){slice_head(maker->positions[i].lower), &maker->positions[i]};
+    head_sort(items, items + count, count, &(struct head_order){position_order, NULL});
+    return items;
 }
 
 /* ACCESS-3: sorted; a range that begins inside the one before is joined to it. */
 static void positions_join(struct maker *maker) {
     if (maker->count < 2) return;
-    qsort(maker->positions, maker->count, sizeof *maker->positions, position_order);
+    const struct headed *sorted = positions_sorted(maker);
+    maker->capacity = maker->count;
+    maker->positions = arena_alloc(maker->arena, maker->count * sizeof *maker->positions);
+    maker->positions[0] = *(const struct access_position *)sorted[0].thing;
     bool is_points = maker->kind == ACCESS_POINT;
     uint32_t kept = 0;
     for (uint32_t i = 1; i < maker->count; i++) {
         struct access_position *last = &maker->positions[kept];
-        const struct access_position *next = &maker->positions[i];
+        const struct access_position *next = sorted[i].thing;
         bool is_inside = is_points
                              ? slice_equal(last->lower, next->lower)
                              : last->has_no_upper || slice_compare(next->lower, last->upper) <= 0;

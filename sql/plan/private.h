@@ -22,7 +22,8 @@ struct planner {
     struct arena *arena, *sets; /* sets: of slots */
     uint32_t slot_words;
     uint32_t node_count, scan_count;
-    uint32_t paused_at; /* node_count when the fiber gave way last */
+    const struct plan_scan *last_scan; /* NULL: there is none yet */
+    uint32_t paused_at;                /* node_count when the fiber gave way last */
     uint32_t depth;
     struct cte_open *ctes;       /* recursive ones whose step is being planned */
     struct cte_planned *planned; /* the newest first */

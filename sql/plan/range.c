@@ -9,7 +9,9 @@
  * each combination of their sizes that was met: a size is a class, each a quarter of the one
  * before.
  *   (RANGE-1) Only ranges of tables above ROWS_SUPPOSED, and only where there was something to
- *       choose: a range of the primary key alone is read as it is, whatever its size.
+ *       choose: a range of the primary key alone is read as it is, whatever its size. So is, in a
+ *       statement of one table without LIMIT, a range that was chosen and decides all conditions:
+ *       no other way reads fewer rows, so at any size it costs a fifth more than the best at most.
  *   (RANGE-2) The pattern of a LIKE over long texts has a class, too: one that may take very many
  *       steps is tried in front, where others run meanwhile, not where the rows are.
  *   (RANGE-3) So has what the conditions leave of a table, where that decides whether an index is
@@ -120,13 +122,19 @@ void plan_weigh(const struct plan *plan, const struct plan_input *input,
 }
 
 /* RANGE-1 */
+static bool has_choice_by_size(const struct planner *planner) {
+    const struct access_ranges *ranges = &planner->ranges;
+    if (ranges->count != 1 || planner->scan_count > 1) return ranges->count > 0;
+    const struct plan_scan *scan = planner->last_scan;
+    bool is_enough = scan != NULL && scan->path == ranges->items[0] && planner->limit == NULL &&
+                     scan->pushed_count + scan->filter_count == 0;
+    return ranges->items[0]->index != 0 && !is_enough;
+}
+
 void plan_keep_ranges(struct planner *planner, struct plan *plan) {
     const struct access_ranges *ranges = &planner->ranges;
-    bool is_chosen =
-        ranges->count > 1 ||
-        (ranges->count == 1 && (planner->scan_count > 1 || ranges->items[0]->index != 0));
     struct slice classes;
-    plan->range_count = is_chosen ? ranges->count : 0;
+    plan->range_count = has_choice_by_size(planner) ? ranges->count : 0;
     plan->patterns = planner->patterns;
     plan->patterns.eval = NULL; /* that of an execution is asked */
     plan->limit = planner->limit;

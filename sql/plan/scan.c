@@ -199,10 +199,17 @@ struct bound_column *plan_slot_new(struct planner *planner, const struct bound_t
     return column;
 }
 
+/* Also COUNT(id): no row has to be looked into for it. */
+static bool counts_rows(const struct bound_aggregate *aggregate, const struct plan_scan *scan) {
+    if (aggregate_kind_of(aggregate) != AGGREGATE_KIND_COUNT) return false;
+    if (aggregate->arg_count == 0) return true;
+    const struct expr *arg = aggregate->args[0];
+    return arg->kind == EXPR_COLUMN && !scan->bound->base->layout->columns[arg->column].is_nullable;
+}
+
 static enum aggregate_function function_of(const struct bound_aggregate *aggregate) {
     switch (aggregate_kind_of(aggregate)) {
-    case AGGREGATE_KIND_COUNT:
-        return aggregate->arg_count == 0 ? AGGREGATE_COUNT_ROWS : AGGREGATE_COUNT;
+    case AGGREGATE_KIND_COUNT: return AGGREGATE_COUNT;
     case AGGREGATE_KIND_SUM:
     case AGGREGATE_KIND_AVG: return AGGREGATE_SUM;
     case AGGREGATE_KIND_MIN: return AGGREGATE_MIN;
@@ -236,8 +243,6 @@ static enum status add_partial(struct planner *planner, struct plan_scan *scan,
 
 static enum status operand_of(const struct bound_aggregate *aggregate, struct expr_program *program,
                               program_operand *out) {
-    *out = OPERAND_NONE;
-    if (aggregate->arg_count == 0) return STATUS_OK;
     const struct expr *arg = aggregate->args[0];
     if (arg->kind != EXPR_COLUMN) return expr_to_program(arg, program, out);
     *out = operand_column(arg->column);
@@ -247,9 +252,11 @@ static enum status operand_of(const struct bound_aggregate *aggregate, struct ex
 static enum status emit_aggregate(struct planner *planner, struct plan_scan *scan,
                                   const struct bound_aggregate *aggregate,
                                   struct expr_program *program, struct plan_partial *partial) {
-    enum aggregate_function function = function_of(aggregate);
-    program_operand operand;
-    enum status status = operand_of(aggregate, program, &operand);
+    enum aggregate_function function =
+        counts_rows(aggregate, scan) ? AGGREGATE_COUNT_ROWS : function_of(aggregate);
+    program_operand operand = OPERAND_NONE;
+    enum status status =
+        function == AGGREGATE_COUNT_ROWS ? STATUS_OK : operand_of(aggregate, program, &operand);
     if (status != STATUS_OK) return status;
     struct column_type type = partial_type(aggregate, function), count = column_type_bigint(0);
     program_add_aggregate(program->builder, function, operand, &type);
@@ -430,6 +437,7 @@ enum status plan_scan_with(struct planner *planner, const struct scan_want *want
     scan_columns(planner, scan);
     scan_split(planner, scan, want);
     planner->scan_count++;
+    planner->last_scan = scan;
     planner->has_choice |= path->kind != ACCESS_POINT || planner->scan_count > 1;
     *out = scan;
     enum status status = scan_program(planner, scan, NULL);

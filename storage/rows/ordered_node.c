@@ -18,10 +18,8 @@
 /* ---- keys in slots ---- */
 
 uint64_t ordered_head_of(struct slice key, uint8_t filler) {
-    if (key.size >= ORDERED_HEAD_BYTES) return load_be64(key.data);
-    uint64_t head = filler * UINT64_C(0x0101010101010101) >> 8 * key.size;
-    for (size_t i = 0; i < key.size; i++) head |= (uint64_t)key.data[i] << (56 - 8 * i);
-    return head;
+    uint64_t fillers = filler * UINT64_C(0x0101010101010101);
+    return slice_head(key) | (key.size >= ORDERED_HEAD_BYTES ? 0 : fillers >> 8 * key.size);
 }
 
 uint32_t ordered_tail_bytes(size_t key_size) {
@@ -67,11 +65,9 @@ struct ordered_point ordered_point_of(struct slice key, enum ordered_side side) 
     return point;
 }
 
-/* The heads do not decide. */
-static bool ordered_slot_is_left_by_tail(const struct memory *memory,
-                                         const struct ordered_node *node,
-                                         const struct ordered_slot *slot,
-                                         const struct ordered_point *point) {
+bool ordered_slot_is_left_by_tail(const struct memory *memory, const struct ordered_node *node,
+                                  const struct ordered_slot *slot,
+                                  const struct ordered_point *point) {
     size_t size = slot->key_size;
     if (size > ORDERED_HEAD_BYTES && point->key.size > ORDERED_HEAD_BYTES) {
         struct slice tail = ordered_slot_tail(memory, node, slot);
@@ -89,18 +85,23 @@ static bool ordered_slot_is_left_by_tail(const struct memory *memory,
     UNREACHABLE();
 }
 
-bool ordered_slot_is_left(const struct memory *memory, const struct ordered_node *node,
-                          const struct ordered_slot *slot, const struct ordered_point *point) {
-    if (slot->head < point->head_low) return true;
-    if (slot->head > point->head_high) return false;
-    return ordered_slot_is_left_by_tail(memory, node, slot, point);
+/* How many slots have a smaller head. Without a branch on the heads, which would be mispredicted
+ * every other time (Khuong and Morin, "Array layouts for comparison-based searching", 2017). */
+static uint32_t heads_below(const struct ordered_node *node, uint64_t head) {
+    uint32_t low = 0;
+    if (node->slot_count == 0) return 0;
+    for (uint32_t count = node->slot_count; count > 1; count -= count / 2)
+        low += count / 2 & -(uint32_t)(node->slots[low + count / 2 - 1].head < head);
+    return low + (node->slots[low].head < head);
 }
 
 /* How many slots are left of the point. */
 uint32_t ordered_node_search(const struct memory *memory, const struct ordered_node *node,
                              const struct ordered_point *point) {
-    uint32_t low = 0, high = node->slot_count;
-    CHECK(high <= ORDERED_ROOM_BYTES / ORDERED_SLOT_BYTES);
+    CHECK(node->slot_count <= ORDERED_ROOM_BYTES / ORDERED_SLOT_BYTES);
+    uint32_t low = heads_below(node, point->head_low), high = node->slot_count;
+    if (low == high || node->slots[low].head > point->head_high) return low;
+    if (low + 1 < high && node->slots[low + 1].head > point->head_high) high = low + 1;
     while (low < high) {
         uint32_t middle = (low + high) / 2;
         if (ordered_slot_is_left(memory, node, &node->slots[middle], point))

@@ -62,8 +62,18 @@ struct slice ordered_slot_tail(const struct memory *memory, const struct ordered
 /* The slot's key in `bytes`, which has room for ORDERED_KEY_BYTES_MAX. */
 struct slice ordered_slot_copy_key(const struct memory *memory, const struct ordered_node *node,
                                    const struct ordered_slot *slot, uint8_t *bytes);
-bool ordered_slot_is_left(const struct memory *memory, const struct ordered_node *node,
-                          const struct ordered_slot *slot, const struct ordered_point *point);
+/* Where the heads do not decide. */
+bool ordered_slot_is_left_by_tail(const struct memory *memory, const struct ordered_node *node,
+                                  const struct ordered_slot *slot,
+                                  const struct ordered_point *point);
+static inline bool ordered_slot_is_left(const struct memory *memory,
+                                        const struct ordered_node *node,
+                                        const struct ordered_slot *slot,
+                                        const struct ordered_point *point) {
+    if (slot->head < point->head_low) return true;
+    if (slot->head > point->head_high) return false;
+    return ordered_slot_is_left_by_tail(memory, node, slot, point);
+}
 /* How many slots are left of the point. */
 uint32_t ordered_node_search(const struct memory *memory, const struct ordered_node *node,
                              const struct ordered_point *point);

@@ -38,11 +38,6 @@ static const uint64_t position_low_mask = ((uint64_t)1 << POSITION_LOW_BITS) - 1
 
 /* ---- header bits ---- */
 
-uint64_t version_timestamp(const struct version *version) {
-    CHECK(!version_is_pending(version));
-    return version->low >> POSITION_LOW_BITS;
-}
-
 uint64_t version_position(const struct version *version) {
     CHECK(!version_is_pending(version));
     return (version->high & position_high_mask) << POSITION_LOW_BITS |

@@ -146,7 +146,10 @@ static inline bool version_is_deletion(const struct version *v) {
 }
 static inline uint32_t version_older(const struct version *v) { return (uint32_t)(v->high >> 28); }
 /* Of a committed version. */
-uint64_t version_timestamp(const struct version *version);
+static inline uint64_t version_timestamp(const struct version *version) {
+    CHECK(!version_is_pending(version));
+    return version->low >> (64 - TIMESTAMP_BITS);
+}
 uint64_t version_position(const struct version *version);
 /* Of a pending version. */
 uint32_t version_writer(const struct version *version);

@@ -261,6 +261,11 @@ static struct run_end read_stopped(struct run *run, struct position_scan *scan,
     return run_done();
 }
 
+static bool read_only_counts(const struct position_scan *scan) {
+    return scan->lock_mode == LOCK_NONE && !scan->is_inverted &&
+           (scan->flags & READ_ONE_OF_EACH) == 0 && program_only_counts(scan->program);
+}
+
 struct run_end participant_read(struct run *run) {
     CHECK(run->message->header.kind == MESSAGE_READ);
     const struct read *read = &run->message->read;
@@ -292,5 +297,6 @@ struct run_end participant_read(struct run *run) {
     if (read->flags & READ_PART) parts_view(scan.table, read->positions, &scan.view);
     rows.is_collected = scan.program != NULL && program_is_collected(scan.program);
     if (rows.is_collected) scan.row_limit = 0; /* a limit of groups is the program's own */
+    scan.only_counts = rows.is_collected && read_only_counts(&scan);
     return read_stopped(run, &scan, &rows, position_scan_run(&scan));
 }

@@ -315,6 +315,14 @@ static void scan_pass(struct position_scan *scan, const struct fragment_row *row
     scan->has_progress = true;
 }
 
+static enum scan_stop scan_count_rows(struct position_scan *scan,
+                                      const struct fragment_batch *batch) {
+    program_count(scan->program_run, batch->row_count);
+    scan->accepted += batch->row_count;
+    scan->has_progress |= batch->row_count > 0;
+    return SCAN_STOP_NONE;
+}
+
 static enum scan_stop scan_batch_rows(struct position_scan *scan,
                                       const struct fragment_batch *batch) {
     for (uint32_t i = 0; i < batch->row_count; i++) {
@@ -338,8 +346,6 @@ static enum scan_stop scan_batch_rows(struct position_scan *scan,
         }
         scan->has_progress = true;
     }
-    scan->entry.size = 0;
-    buffer_append(&scan->entry, batch->resume);
     return SCAN_STOP_NONE;
 }
 
@@ -374,9 +380,12 @@ static enum scan_stop scan_range_some(struct position_scan *scan, const struct p
     CHECK(batch.row_count <= batch.row_capacity);
     *left -= MIN(*left, batch.examined);
     scan->examined += batch.examined;
-    enum scan_stop stop = scan_batch_rows(scan, &batch);
+    enum scan_stop stop =
+        scan->only_counts ? scan_count_rows(scan, &batch) : scan_batch_rows(scan, &batch);
     if (stop != SCAN_STOP_NONE) return stop;
     *done_out = result == SCAN_END || scan->has_enough;
+    scan->entry.size = 0;
+    if (!*done_out) buffer_append(&scan->entry, batch.resume);
     if (result != SCAN_MUST_WAIT) scan->has_progress = true;
     return result == SCAN_MUST_WAIT && !*done_out ? scan_wait_outcome(scan, batch.writer)
                                                   : SCAN_STOP_NONE;

@@ -36,6 +36,7 @@ struct position_scan {
     struct program_run *program_run;
     const struct effort *effort; /* the run's */
     bool has_filter;
+    bool only_counts; /* rows of ranges go to program_count, not to `accept` */
 
     /* the work on an accepted row: READ gives, CHANGE writes; may stop. A row that the filter could
      * not judge comes, too: then `is_unjudged`. */

@@ -129,6 +129,35 @@ Test(plan_push, writes_of_the_own_transaction_count) {
                      "0|NULL");
 }
 
+Test(plan_push, rows_that_are_only_counted_are_those_that_would_be_read) {
+    static const char *const places[] = {"",
+                                         "WHERE a IS NULL",
+                                         "WHERE a IN (1, 3) OR a > 50",
+                                         "WHERE id BETWEEN 90 AND 2000",
+                                         "WHERE id IN (1, 20, -1)",
+                                         "WHERE id < 0"};
+    struct random random;
+    random_open(&random, 2);
+    fill(&random, 1000);
+    run("BEGIN");
+    run("UPDATE t SET a = 100 WHERE id < 10");
+    run("DELETE FROM t WHERE id MOD 9 = 0");
+    for (size_t i = 0; i < ARRAY_COUNT(places); i++) {
+        const char *counts = "COUNT(*), COUNT(e)";
+        for (int k = 0; k < 2; k++, counts = "COUNT(id), COUNT(b)") {
+            const char *pushed = exec_world_run(
+                world, arena_printf(&world->arena, "SELECT %s FROM t %s", counts, places[i]));
+            const char *read = exec_world_run(
+                world,
+                arena_printf(&world->arena, "SELECT %s FROM (SELECT * FROM t %s LIMIT 5000) x",
+                             counts, places[i]));
+            cr_assert_neq(strncmp(read, "error", 5), 0, "%s", read);
+            cr_expect_str_eq(pushed, read, "%s %s", counts, places[i]);
+        }
+    }
+    run("ROLLBACK");
+}
+
 static void expect_extra(const char *text, const char *part) {
     const char *answer = exec_world_run(world, arena_printf(&world->arena, "EXPLAIN %s", text));
     cr_expect(strstr(answer, part) != NULL, "%s: %s", text, answer);

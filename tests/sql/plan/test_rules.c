@@ -168,3 +168,10 @@ Test(plan_rules, what_a_skip_scan_leaves_decides_which_values_share_its_plan) {
     cr_expect(slice_equal(few, classes_of("SELECT COUNT(*) FROM many WHERE v > 691")));
     cr_expect(!slice_equal(few, classes_of("SELECT COUNT(*) FROM many WHERE v > 9")));
 }
+
+Test(plan_rules, a_range_that_decides_all_conditions_of_its_table_has_one_plan_for_all_sizes) {
+    cr_expect_eq(classes_of("SELECT n FROM half WHERE m_id BETWEEN 5 AND 9").size, 0);
+    /* The whole table is read for it: a small range must not get that plan. */
+    cr_expect_gt(classes_of("SELECT n FROM half WHERE m_id BETWEEN 0 AND 9000").size, 0);
+    cr_expect_gt(classes_of("SELECT n FROM half WHERE m_id BETWEEN 5 AND 9 AND n = 1").size, 0);
+}
