@@ -29,7 +29,7 @@
 #include "io/mailbox.h"
 
 enum { LIFE_THREADS_MAX = 32, WATCH_STACK_BYTES = 65536 };
-#define LIFE_MAGIC UINT64_C(0x7465737365726132)
+#define LIFE_MAGIC UINT64_C(0x7465737365726131)
 
 struct life {
     uint64_t magic;

@@ -457,6 +457,11 @@ bool collation_equal(uint16_t id, struct slice a, struct slice b) {
 uint64_t collation_head(uint16_t id, struct slice text, struct effort *effort) {
     const struct collation *collation = collation_known(id);
     if (collation->order == COLLATION_ORDER_BYTES && !collation->pad_space) return slice_head(text);
+    if (is_plain_ducet(collation) && text.size >= 8 && are_plain_ascii(text.data)) {
+        const uint16_t *weights = collation->ducet->ascii;
+        return (uint64_t)weights[text.data[0]] << 48 | (uint64_t)weights[text.data[1]] << 32 |
+               (uint64_t)weights[text.data[2]] << 16 | weights[text.data[3]];
+    }
     const uint32_t bits = 8 * weight_bytes(collation);
     const int32_t behind = MAX(pad_weight(collation), 0); /* COLLATION-1 */
     struct cursor cursor;

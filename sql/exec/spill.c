@@ -55,8 +55,9 @@ static void tail_write(struct waiter *waiter, const struct value *value, uint8_t
     bool is_decimal = value->kind == VALUE_DECIMAL;
     const void *from = is_decimal ? (const void *)value->decimal : value->bytes;
     size_t size = is_decimal ? sizeof(struct decimal) : value->size, room = round_up(size);
+    if (size == 0) return;
+    memset(tail + room - 16, 0, 16); /* what is rounded up may go to a file */
     lengthy_copy(waiter, tail, slice_of(from, size));
-    memset(tail + size, 0, room - size);
 }
 
 struct packed_row *row_pack(struct execution *execution, struct arena *arena,

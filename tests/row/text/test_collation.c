@@ -184,6 +184,11 @@ Test(collation, texts_that_differ_late_compare_as_their_keys_do, .timeout = 200)
             int compared = sign_of(slice_compare(key(ids[i], a, arena), key(ids[i], b, arena)));
             cr_assert_eq(sign_of(collation_compare(ids[i], a, b)), compared, "collation %u",
                          ids[i]);
+            uint64_t head = collation_head(ids[i], a, NULL);
+            cr_assert_eq(collation_head(ids[i], slice_of(x, 20), NULL), head);
+            if (collation_find(ids[i])->tailoring == NULL &&
+                collation_find(ids[i])->order == COLLATION_ORDER_DUCET)
+                cr_assert_eq(collation_head(ids[i], slice_of(x, 4), NULL), head);
             arena_reset(arena);
         }
     }
