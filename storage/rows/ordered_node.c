@@ -89,7 +89,8 @@ bool ordered_slot_is_left_by_tail(const struct memory *memory, const struct orde
  * every other time (Khuong and Morin, "Array layouts for comparison-based searching", 2017). */
 static uint32_t heads_below(const struct ordered_node *node, uint64_t head) {
     uint32_t low = 0;
-    if (node->slot_count == 0) return 0;
+    bool is_behind_all = node->slot_count == 0 || node->slots[node->slot_count - 1].head < head;
+    if (is_behind_all) return node->slot_count; /* rising keys, for which a branch is faster */
     for (uint32_t count = node->slot_count; count > 1; count -= count / 2)
         low += count / 2 & -(uint32_t)(node->slots[low + count / 2 - 1].head < head);
     return low + (node->slots[low].head < head);
