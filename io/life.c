@@ -9,6 +9,8 @@
  *   (LIFE-3) A restarted process makes a new file. Watches of the old one keep the old page mapped.
  *   (LIFE-4) Nobody waits for the poster's mutex, so its word names a thread exactly as long as the
  *       poster lives (futex(2), robust lists). A notice is read before that word.
+ *   (LIFE-5) The kernel marks nothing in a copy of the file, nor in one that has outlasted the
+ *       system. So the poster locks the file, and nobody begins to read one that is not locked.
  */
 #include "io/life.h"
 
@@ -74,7 +76,8 @@ struct life *life_hold(const char *path) {
     if (fd < 0 || posix_fallocate(fd, 0, sizeof(struct life)) != 0) die("cannot make %s", path);
     struct life *life = mmap(NULL, sizeof *life, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (life == MAP_FAILED) die("cannot map %s", path);
-    close(fd);
+    struct flock all = {.l_type = F_WRLCK};
+    (void)fcntl(fd, F_OFD_SETLK, &all); /* LIFE-5; `fd` stays open for it */
     life_make_mutexes(life);
     life_join(life);
     if (pthread_mutex_lock(&life->poster) != 0) die("cannot hold a robust mutex");
@@ -95,13 +98,22 @@ void life_post(struct life *life, uint32_t notice, uint64_t word) {
 
 /* ---- reading ---- */
 
+static bool file_is_locked(int fd) {
+    struct flock all = {.l_type = F_RDLCK};
+    return fcntl(fd, F_OFD_GETLK, &all) == 0 && all.l_type != F_UNLCK;
+}
+
+enum page_use { PAGE_TO_READ, PAGE_TO_WATCH };
+
 /* NULL: there is no such page. */
-static struct life *page_map(const char *path, int protection) {
+static struct life *page_map(const char *path, enum page_use use) {
+    int protection = use == PAGE_TO_READ ? PROT_READ : PROT_READ | PROT_WRITE;
     struct stat stat_buffer;
     int fd = open(path, O_RDWR | O_CLOEXEC);
     if (fd < 0) return NULL;
     struct life *life = MAP_FAILED;
-    if (fstat(fd, &stat_buffer) == 0 && stat_buffer.st_size >= (off_t)sizeof *life)
+    bool is_whole = fstat(fd, &stat_buffer) == 0 && stat_buffer.st_size >= (off_t)sizeof *life;
+    if (is_whole && (use == PAGE_TO_WATCH || file_is_locked(fd))) /* LIFE-5 */
         life = mmap(NULL, sizeof *life, protection, MAP_SHARED, fd, 0);
     close(fd);
     if (life == MAP_FAILED) return NULL;
@@ -110,7 +122,7 @@ static struct life *page_map(const char *path, int protection) {
     return NULL;
 }
 
-const struct life *life_map(const char *path) { return page_map(path, PROT_READ); }
+const struct life *life_map(const char *path) { return page_map(path, PAGE_TO_READ); }
 
 void life_unmap(const struct life *life) {
     if (life != NULL) munmap((void *)(uintptr_t)life, sizeof *life);
@@ -182,7 +194,7 @@ void life_watcher_close(struct life_watcher *watcher) {
 void life_watch(struct life_watcher *watcher, const char *path, uint64_t tag) {
     pthread_attr_t attributes;
     pthread_t thread;
-    struct life *life = page_map(path, PROT_READ | PROT_WRITE);
+    struct life *life = page_map(path, PAGE_TO_WATCH);
     if (life == NULL) return;
     struct watch *watch = calloc(1, sizeof *watch);
     if (watch == NULL) die("no memory for a watch");

@@ -28,7 +28,7 @@ void life_post(struct life *life, uint32_t notice, uint64_t word);
 
 /* ---- to read ---- */
 
-/* NULL: there is no such page. */
+/* NULL: there is no such page, or nobody holds it. */
 const struct life *life_map(const char *path);
 /* `life` may be NULL. */
 void life_unmap(const struct life *life);

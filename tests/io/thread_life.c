@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/limits.h"
 #include "io/io.h"
 
 static void on_dead(void *context, uint64_t tag) { *(uint64_t *)context += tag; }
@@ -29,6 +30,19 @@ static pid_t child_start(const char *path) {
     return pid;
 }
 
+/* As after a loss of power: the bytes of a page whose holder lived (LIFE-5). */
+static void copy_is_not_read(const char *path) {
+    char copy_path[80];
+    struct slice bytes;
+    snprintf(copy_path, sizeof copy_path, "%s.copy", path);
+    CHECK(file_read(path, MIB, &bytes) == STATUS_OK);
+    FILE *copy = fopen(copy_path, "w");
+    CHECK(copy != NULL && fwrite(bytes.data, bytes.size, 1, copy) == 1 && fclose(copy) == 0);
+    CHECK(life_map(copy_path) == NULL);
+    unlink(copy_path);
+    free((void *)(uintptr_t)bytes.data);
+}
+
 int main(void) {
     char directory[] = "/tmp/tessera-life-XXXXXX", path[64];
     uint64_t sum = 0;
@@ -42,6 +56,7 @@ int main(void) {
     life_watch(watcher, "/nowhere", 100);
     const struct life *page = life_map(path);
     CHECK(page != NULL && life_map("/nowhere") == NULL);
+    copy_is_not_read(path);
     kill(pid, SIGSTOP);
     loop_turn(loop, clock_monotonic_us() + 50000);
     CHECK(sum == 0);
