@@ -14,8 +14,8 @@
  *       that is a plain column keeps the column's slot, and so does a column that depends on the
  *       keys: it is an ANY_VALUE aggregate with that slot. So a subquery above the grouping reads
  *       outer columns as one below it does.
- *   (BOUND-4) An item that is a plain column (no TIMESTAMP) or slot has that slot; any other one of
- *       its own.
+ *   (BOUND-4) An item that is a plain column (no TIMESTAMP) or slot of its own block has that
+ *       slot; any other one of its own.
  *   (BOUND-5) Windows are above HAVING. Their keys and args that are more than a column are
  *       computed once a row, below all windows, into slots of their own: bound_select.window_items.
  *   - ORDER BY of a query reads items: each expr is an EXPR_SLOT of an item, visible or hidden, of

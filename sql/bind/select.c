@@ -67,6 +67,15 @@ uint8_t bind_item_coercibility(const struct bound_item *item) {
     return MIN(own, (uint8_t)COERCE_LITERAL);
 }
 
+/* Operators that keep rows write them back into the items' slots, with bytes of their own that
+ * are gone when they end: the block around would be left with those. */
+static bool is_of_outer_block(const struct binder *binder, uint32_t slot) {
+    const struct bound_query *query = binder->scope == NULL ? NULL : binder->scope->query;
+    for (uint32_t i = 0; query != NULL && i < query->outer_slot_count; i++)
+        if (query->outer_slots[i] == slot) return true;
+    return false;
+}
+
 /* Type and slot of an item whose expr is final (BOUND-4). */
 void bind_finish_item(struct binder *binder, struct bound_item *item) {
     const struct expr *expr = item->expr;
@@ -74,7 +83,8 @@ void bind_finish_item(struct binder *binder, struct bound_item *item) {
                    (expr->kind == EXPR_COLUMN && expr->type.kind != COLUMN_TIMESTAMP);
     item->type = expr->type;
     item->is_nullable = (expr->flags & EXPR_NULLABLE) != 0;
-    item->slot = is_slot ? expr->slot : bind_new_slot(binder);
+    item->slot =
+        is_slot && !is_of_outer_block(binder, expr->slot) ? expr->slot : bind_new_slot(binder);
     if (expr->kind == EXPR_COLUMN) item_origin(item);
 }
 
