@@ -306,7 +306,8 @@ static void on_configuration(struct cluster *cluster, const struct message *mess
 /* A push is missing, or was overtaken: meta answers a report of version 0 with the whole
  * dictionary. */
 static void cluster_ask_for_whole(struct cluster *cluster) {
-    if (cluster->incarnation == 0 || !cluster_sees_meta(cluster)) return;
+    cluster->is_whole_to_ask = cluster->incarnation == 0 || !cluster_sees_meta(cluster);
+    if (cluster->is_whole_to_ask) return;
     struct message *message = cluster_message(cluster, MESSAGE_LEARNED, cluster->options.meta_node);
     message->learned =
         (struct learned){cluster->options.node, 0, schemas_in_use(&cluster->schemas)};
@@ -316,7 +317,7 @@ static void on_dictionary(struct cluster *cluster, const struct dictionary *dict
     enum status status = schemas_take(&cluster->schemas, dictionary);
     if (status == STATUS_END) return;
     cluster->schemas.reported_version = 0; /* each push is answered */
-    if (status == STATUS_OLD_SCHEMA)
+    if (status == STATUS_OLD_SCHEMA || cluster->is_whole_to_ask)
         cluster_ask_for_whole(cluster);
     else
         cluster_report_schema(cluster);

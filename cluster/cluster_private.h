@@ -23,7 +23,8 @@ struct cluster {
     uint32_t incarnation; /* 0: not registered */
     uint64_t nonce;       /* of the registration */
     uint64_t register_at_us, retry_at_us;
-    uint64_t shown; /* largest timestamp that any answer showed (T4) */
+    bool is_whole_to_ask; /* a push of the dictionary was of no use before meta could be told */
+    uint64_t shown;       /* largest timestamp that any answer showed (T4) */
     struct route route;
     struct asks asks;
     struct witnesses witnesses;

@@ -84,6 +84,47 @@ Test(ddl, a_daemon_that_missed_a_push_gets_the_whole_dictionary) {
     realm_close(realm);
 }
 
+struct late {
+    const struct message *messages[16];
+    uint32_t count;
+    struct arena arena;
+};
+
+/* All that meta says to the second SQL daemon, but for changes of the dictionary. */
+static bool make_late(struct realm *realm, const struct message *message) {
+    struct late *late = realm->drops_argument;
+    const struct message_header *header = &message->header;
+    if (header->from_node != NODE_META_FIRST || header->to_node != NODE_SQL_FIRST + 1) return false;
+    if (header->kind == MESSAGE_DICTIONARY && message->dictionary.from_version != 0) return false;
+    CHECK(late->count < ARRAY_COUNT(late->messages));
+    late->messages[late->count++] = message_copy(&late->arena, message);
+    return true;
+}
+
+/* Simulator seed 8553: it could not ask for the whole yet, and then took the older one for all. */
+Test(ddl, a_push_that_overtakes_the_registration_is_made_up_for) {
+    struct realm *realm = realm_open(&wide);
+    struct realm_node *second = realm_node(realm, NODE_SQL_FIRST + 1);
+    struct late late = {0};
+    arena_open(&late.arena, &realm->chunks.source, 0);
+    realm_kill(realm, second->node);
+    realm->drops_argument = &late;
+    realm->drops = make_late;
+    realm_start(realm, second->node);
+    realm_run_for(realm, 5000);
+    realm_spawn(realm, NODE_SQL_FIRST, create_database, (void *)(uintptr_t) "one");
+    realm_run_for(realm, 5000);
+    realm->drops = NULL;
+    for (uint32_t i = 0; i < late.count; i++) {
+        const struct event event = {
+            .now_us = realm->now_us, .kind = EVENT_MESSAGE, .message = late.messages[i]};
+        cluster_step(second->cluster, &event, &second->effects);
+    }
+    realm_run_fibers(realm, 3000000);
+    arena_close(&late.arena);
+    realm_close(realm);
+}
+
 static enum status ddl_simple(struct realm_fiber *fiber, enum ddl_kind kind, const char *name,
                               const char *new_name) {
     struct slice old = slice_of_text(name);
