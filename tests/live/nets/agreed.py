@@ -24,6 +24,12 @@ def literal(value):
     return "NULL" if value is None else repr(value)
 
 
+def reads_what_it_sets(change):
+    """SQLite judges and computes a row by those that it has changed already; the standard by those before."""
+    verb, table = change.text().split()[:2]
+    return verb == "UPDATE" and f"{table} AS " in change.text()
+
+
 class Pair:
     """The same tables in both."""
 
@@ -44,6 +50,8 @@ class Pair:
     def answers(self, node):
         """(theirs, SQLite's); both None when the statement is not for both."""
         is_change = node.kind == "change"
+        if is_change and reads_what_it_sets(node):
+            return None, None
         self.lite.execute("BEGIN")
         self.cursor.execute("BEGIN")
         try:
