@@ -580,32 +580,34 @@ static bool project_bytes(const struct row_layout *layout, const struct row_part
     const size_t fixed = ROW_HEADER_BYTES + null_bytes(projected->null_count);
     const size_t ends = fixed + projected->fixed_bytes;
     const size_t variable = ends + 2 * (size_t)projected->variable_count;
-    if (count == 0 || parts->wide) return false;
-    const size_t variable_max = parts->variable == parts->ends ? 0 : load_le16(parts->variable - 2);
-    buffer_reserve(out, variable + variable_max);
-    uint8_t *data = out->data + out->size, *nulls = data + ROW_HEADER_BYTES;
-    size_t end = 0;
-    store_le16(data, (uint16_t)count);
-    for (size_t i = 0; i < count; i++) {
+    size_t size = 0;
+    for (uint32_t i = 0; i < count; i++) {
         if (columns[i] >= parts->count) return false;
+        const struct row_column *from = &layout->columns[columns[i]];
+        if (row_read_is_variable(from->read))
+            size += variable_bytes(parts, from->variable_before).size;
+    }
+    if (count == 0 || size > ROW_NARROW_BYTES_MAX) return false;
+    if (null_bit(&layout->columns[columns[count - 1]], parts->nulls)) return false;
+    buffer_reserve(out, variable + size);
+    uint8_t *data = out->data + out->size, *nulls = data + ROW_HEADER_BYTES;
+    out->size += variable + size;
+    store_le16(data, (uint16_t)count);
+    for (size_t i = 0, end = 0; i < count; i++) {
         const struct row_column *from = &layout->columns[columns[i]], *to = &projected->columns[i];
         if (to->is_nullable && to->null_before % 8 == 0) nulls[to->null_before / 8] = 0;
-        if (null_bit(from, parts->nulls)) {
-            if (i + 1 == count) return false;
+        if (null_bit(from, parts->nulls))
             nulls[to->null_before / 8] |= (uint8_t)(1u << to->null_before % 8);
-        }
-        if (!row_read_is_variable(from->read)) {
+        if (row_read_is_variable(from->read)) {
+            struct slice bytes = variable_bytes(parts, from->variable_before);
+            copy_short(data + variable + end, bytes.data, bytes.size);
+            end += bytes.size;
+            put_end(data + ends, to->variable_before, end, 2);
+        } else {
             copy_short(data + fixed + to->fixed_before, parts->fixed + from->fixed_before,
                        from->width);
-            continue;
         }
-        struct slice bytes = variable_bytes(parts, from->variable_before);
-        if (bytes.size > variable_max - end) return false; /* some are wanted twice */
-        put_end(data + ends, to->variable_before, end + bytes.size, 2);
-        copy_short(data + variable + end, bytes.data, bytes.size);
-        end += bytes.size;
     }
-    out->size += variable + end;
     return true;
 }
 
