@@ -27,6 +27,7 @@ row_sources = files(
     'text/charset_codes.c',
     'text/collation.c',
     'text/collation_codes.c',
+    'text/collation_elements.c',
     'text/collation_list.c',
     'text/like.c',
     'text/search.c',

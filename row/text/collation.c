@@ -33,6 +33,7 @@
 #define WEIGHT_END (-1)
 enum { RUN_LESS = 1, RUN_END = 2, RUN_GREATER = 3 };
 #define RUN_COUNT_LONG 255 /* then the count follows in four bytes */
+#define ALIKE_BYTES    256
 #define HASH_CHUNK     128
 #define WEIGHTS_BYTES  262144 /* of a text, at once */
 
@@ -44,142 +45,6 @@ static const struct collation *collation_known(uint16_t id) {
 
 const struct charset *collation_charset(uint16_t id) {
     return charset_find(collation_known(id)->charset);
-}
-
-/* --- collation elements --- */
-
-#define HANGUL_FIRST   0xac00u
-#define HANGUL_LAST    0xd7a3u
-#define HANGUL_VOWELS  21u
-#define HANGUL_FINALS  28u
-#define JAMO_LEADING   0x1100u
-#define JAMO_VOWEL     0x1161u
-#define JAMO_FINAL     0x11a7u
-#define ELEMENT_COMMON (0x20u << 5 | 0x2u) /* secondary and tertiary of ordinary characters */
-
-static bool is_core_han(uint32_t c) {
-    if (c >= 0x4e00 && c <= 0x9ffc) return true;
-    return c >= 0xfa0e && c <= 0xfa29 && ducet_entry(&ducet_13, c) == DUCET_NONE;
-}
-static bool is_other_han(uint32_t c) {
-    return (c >= 0x3400 && c <= 0x4dbf) || (c >= 0x20000 && c <= 0x2a6dd) ||
-           (c >= 0x2a700 && c <= 0x2b734) || (c >= 0x2b740 && c <= 0x2b81d) ||
-           (c >= 0x2b820 && c <= 0x2cea1) || (c >= 0x2ceb0 && c <= 0x2ebe0) ||
-           (c >= 0x30000 && c <= 0x3134a);
-}
-
-/* The two implicit weights of a code point without an entry (UTS 10, section 10.1). */
-static uint32_t implicit_elements(uint32_t c, uint32_t *made) {
-    uint32_t first = 0xfbc0 + (c >> 15), second = (c & 0x7fff) | 0x8000;
-    if (is_core_han(c)) {
-        first = 0xfb40 + (c >> 15);
-    } else if (is_other_han(c)) {
-        first = 0xfb80 + (c >> 15);
-    } else if ((c >= 0x17000 && c <= 0x18aff) || (c >= 0x18d00 && c <= 0x18d8f)) {
-        first = 0xfb00; /* Tangut */
-        second = (c - 0x17000) | 0x8000;
-    } else if (c >= 0x1b170 && c <= 0x1b2ff) {
-        first = 0xfb01; /* Nushu */
-        second = (c - 0x1b170) | 0x8000;
-    } else if (c >= 0x18b00 && c <= 0x18cff) {
-        first = 0xfb02; /* Khitan */
-        second = (c - 0x18b00) | 0x8000;
-    }
-    made[0] = first << 14 | ELEMENT_COMMON;
-    made[1] = second << 14; /* ignorable below the first level */
-    return 2;
-}
-
-/* The same in versions 4 and 5, as MySQL has them: Hangul is no exception, and version 4 ends with
- * the BMP. */
-static uint32_t old_implicit_elements(const struct ducet *ducet, uint32_t c, uint32_t *made) {
-    bool is_core = c >= 0x4e00 && c <= 0x9fa5, is_other = c >= 0x3400 && c <= 0x4db5;
-    uint32_t base = is_core ? 0xfb40 : is_other ? 0xfb80 : 0xfbc0;
-    bool is_beyond = ducet->version == 4 && c > 0xffff;
-    made[0] = (is_beyond ? 0xfffd : base + (c >> 15)) << 14;
-    made[1] = ((c & 0x7fff) | 0x8000) << 14;
-    return is_beyond ? 1 : 2;
-}
-
-static uint32_t ducet_elements(const struct ducet *ducet, uint32_t code_point, uint32_t *made,
-                               const uint32_t **elements_out) {
-    uint32_t entry = ducet_entry(ducet, code_point);
-    *elements_out = made;
-    if (entry < DUCET_EXPANSION) {
-        made[0] = entry;
-        return 1;
-    }
-    if (entry != DUCET_NONE) {
-        *elements_out = &ducet->expansions[(entry - DUCET_EXPANSION) >> 6];
-        return entry & (DUCET_ELEMENT_COUNT_MAX - 1);
-    }
-    if (ducet->version != 13) return old_implicit_elements(ducet, code_point, made);
-    if (code_point < HANGUL_FIRST || code_point > HANGUL_LAST) {
-        return implicit_elements(code_point, made);
-    }
-    uint32_t syllable = code_point - HANGUL_FIRST, final = syllable % HANGUL_FINALS;
-    made[0] = ducet_entry(ducet, JAMO_LEADING + syllable / (HANGUL_VOWELS * HANGUL_FINALS));
-    made[1] = ducet_entry(ducet, JAMO_VOWEL + syllable / HANGUL_FINALS % HANGUL_VOWELS);
-    made[2] = ducet_entry(ducet, JAMO_FINAL + final);
-    return final == 0 ? 2 : 3;
-}
-
-/* --- what a language orders otherwise --- */
-
-static bool begins_tailored(const struct tailoring *tailoring, uint8_t ascii) {
-    return (tailoring->ascii[ascii / 64] >> ascii % 64 & 1) != 0;
-}
-
-/* The first entry that begins with the code point; the count: none. */
-static uint32_t tailored_first(const struct tailoring *tailoring, uint32_t code_point) {
-    uint32_t low = 0, high = tailoring->count;
-    while (low < high) {
-        uint32_t middle = (low + high) / 2;
-        if (tailoring->entries[middle].points[0] < code_point)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    bool is_there = low < tailoring->count && tailoring->entries[low].points[0] == code_point;
-    return is_there ? low : tailoring->count;
-}
-
-/* Do the entry's other characters stand at `at`? Then *behind_out is behind them. */
-static bool tailored_follows(const struct tailored *entry, uint8_t charset, const uint8_t *at,
-                             const uint8_t *end, const uint8_t **behind_out) {
-    for (uint32_t i = 1; i < ARRAY_COUNT(entry->points) && entry->points[i] != 0; i++) {
-        uint32_t size;
-        if (at == end || char_at(charset, at, end, &size) != entry->points[i]) return false;
-        at += size;
-    }
-    *behind_out = at;
-    return true;
-}
-
-/* The elements of the longest sequence that begins with the code point and goes on at *at, which
- * moves behind it; 0: the language has nothing to say. */
-static uint32_t tailored_find(const struct collation *collation, uint32_t code_point,
-                              const uint8_t **at, const uint8_t *end,
-                              const uint32_t **elements_out) {
-    const struct tailoring *tailoring = collation->tailoring;
-    if (code_point < 0x80 && !begins_tailored(tailoring, (uint8_t)code_point)) return 0;
-    for (uint32_t i = tailored_first(tailoring, code_point);
-         i < tailoring->count && tailoring->entries[i].points[0] == code_point; i++) {
-        const struct tailored *entry = &tailoring->entries[i];
-        if (!tailored_follows(entry, collation->charset, *at, end, at)) continue;
-        *elements_out = &tailored_elements[entry->elements >> 6];
-        return entry->elements & 63;
-    }
-    return 0;
-}
-
-uint32_t char_elements(const struct collation *collation, uint32_t code_point, uint32_t *made,
-                       const uint32_t **elements_out) {
-    const uint8_t *nothing = NULL;
-    uint32_t count = 0;
-    if (collation->tailoring != NULL)
-        count = tailored_find(collation, code_point, &nothing, NULL, elements_out);
-    return count > 0 ? count : ducet_elements(collation->ducet, code_point, made, elements_out);
 }
 
 /* --- weights --- */
@@ -366,12 +231,23 @@ static size_t back_to_character(struct slice text, size_t at) {
     return 0;
 }
 
-/* COLLATION-4: back to behind so many characters that begin no sequence, that none reaches on. */
-static size_t back_to_settled(const struct tailoring *tailoring, struct slice text, size_t at) {
-    const size_t enough = ARRAY_COUNT(tailoring->entries->points) - 1, looks_max = 64;
+/* An ASCII character that begins no sequence of several, with those that follow it here. */
+static bool stands_alone(const struct collation *collation, struct slice text, size_t at) {
+    const uint8_t *next = text.data + at + 1, *behind = next;
+    const uint32_t *elements;
+    if (text.data[at] >= 0x80) return false;
+    tailored_find(collation, text.data[at], &behind, text.data + text.size, &elements);
+    return behind == next;
+}
+
+/* COLLATION-4: back to behind so many characters that stand alone, that no sequence reaches on. */
+static size_t back_to_settled(const struct collation *collation, struct slice a, struct slice b,
+                              size_t at) {
+    const size_t enough = ARRAY_COUNT(collation->tailoring->entries->points) - 1, looks_max = 64;
     for (size_t back = 1, calm = 0; back <= MIN(at, looks_max); back++) {
-        uint8_t byte = text.data[at - back];
-        calm = byte < 0x80 && !begins_tailored(tailoring, byte) ? calm + 1 : 0;
+        calm = stands_alone(collation, a, at - back) && stands_alone(collation, b, at - back)
+                   ? calm + 1
+                   : 0;
         if (calm == enough) return at - back + enough;
     }
     return 0;
@@ -385,30 +261,43 @@ static uint32_t first_weight(const struct collation *collation, struct slice tex
     if (collation->order == COLLATION_ORDER_GENERAL)
         return general_weight(code_point_at(text.data, end, &size));
     if (!is_plain_ducet(collation)) return 0;
-    uint32_t entry =
-        ducet_entry(collation->ducet, char_at(collation->charset, text.data, end, &size));
-    return entry < DUCET_EXPANSION ? element_weight(entry, 1) : 0;
+    return ducet_first_weight(collation->ducet, char_at(collation->charset, text.data, end, &size));
 }
 
 /* Bytes at the front that are ASCII and weigh the same on the first level. */
 static size_t alike_size(const uint16_t *weights, struct slice a, struct slice b) {
     size_t size = MIN(a.size, b.size), at = 0;
     while (at < size && (a.data[at] | b.data[at]) < 0x80 &&
-           weights[a.data[at]] == weights[b.data[at]])
-        at++;
+           weights[a.data[at]] == weights[b.data[at]]) {
+        bool are_eight_equal = at + 8 <= size && load_le64(a.data + at) == load_le64(b.data + at) &&
+                               are_plain_ascii(a.data + at);
+        at += are_eight_equal ? 8 : 1;
+    }
     return at;
+}
+
+/* The same, paid for piece by piece (COLLATION-5). */
+static size_t alike_size_paid(const uint16_t *weights, struct slice a, struct slice b,
+                              struct effort *effort) {
+    size_t alike = 0, more;
+    do {
+        more = alike_size(weights, slice_part(a, alike, ALIKE_BYTES),
+                          slice_part(b, alike, ALIKE_BYTES));
+        alike += more;
+    } while ((effort == NULL || effort_spend(effort, 2 * more)) && more == ALIKE_BYTES);
+    return alike;
 }
 
 /* The first `same` bytes are equal. Not inline: its cursors would weigh on the short ways. */
 __attribute__((noinline)) static int compare_behind(const struct collation *collation,
                                                     struct slice a, struct slice b, size_t same,
                                                     struct effort *effort) {
-    if (collation->tailoring != NULL) same = back_to_settled(collation->tailoring, a, same);
+    if (collation->tailoring != NULL) same = back_to_settled(collation, a, b, same);
     if (charset_is_utf8(collation->charset)) same = back_to_character(a, same);
     a = slice_part(a, same, a.size);
     b = slice_part(b, same, b.size);
     size_t alike =
-        is_plain_ducet(collation) && effort == NULL ? alike_size(collation->ducet->ascii, a, b) : 0;
+        is_plain_ducet(collation) ? alike_size_paid(collation->ducet->ascii, a, b, effort) : 0;
     const struct slice a_rest = slice_part(a, alike, a.size), b_rest = slice_part(b, alike, b.size);
     if (collation->levels == 1 && a_rest.size + b_rest.size == 0) return 0;
     uint32_t v = first_weight(collation, a_rest), w = first_weight(collation, b_rest);

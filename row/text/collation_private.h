@@ -59,9 +59,31 @@ static inline uint32_t element_weight(uint32_t element, uint32_t level) {
 static inline uint32_t ducet_entry(const struct ducet *ducet, uint32_t code_point) {
     return ducet->pages[ducet->index[code_point >> 8]][code_point & 0xff];
 }
+/* The character's first weight, where the table has it at hand; else 0. */
+static inline uint32_t ducet_first_weight(const struct ducet *ducet, uint32_t code_point) {
+    uint32_t entry = ducet_entry(ducet, code_point);
+    if (entry == DUCET_NONE) return 0;
+    if (entry >= DUCET_EXPANSION) entry = ducet->expansions[(entry - DUCET_EXPANSION) >> 6];
+    return element_weight(entry, 1);
+}
+
+/* --- elements (collation_elements.c) --- */
+
 /* All elements of a code point alone: into `made` (4 places) or in a table; their count. */
 uint32_t char_elements(const struct collation *collation, uint32_t code_point, uint32_t *made,
                        const uint32_t **elements_out);
+/* The same, whatever a language says. */
+uint32_t ducet_elements(const struct ducet *ducet, uint32_t code_point, uint32_t *made,
+                        const uint32_t **elements_out);
+static inline bool begins_tailored(const struct tailoring *tailoring, uint8_t ascii) {
+    return (tailoring->ascii[ascii / 64] >> ascii % 64 & 1) != 0;
+}
+/* The first entry that begins with the code point; the count: none. */
+uint32_t tailored_first(const struct tailoring *tailoring, uint32_t code_point);
+/* The elements of the longest sequence that begins with the code point and goes on at *at, which
+ * moves behind it; 0: the language has nothing to say. */
+uint32_t tailored_find(const struct collation *collation, uint32_t code_point, const uint8_t **at,
+                       const uint8_t *end, const uint32_t **elements_out);
 
 static inline uint32_t general_weight(uint32_t code_point) {
     if (code_point > 0xffff) return 0xfffd;

@@ -36,18 +36,11 @@ static inline struct like_char like_char_at(const struct like *like, const uint8
     return c;
 }
 
-/* The character's first weight, where the table has it at hand; else 0. */
-static inline uint32_t first_weight(const struct ducet *ducet, uint32_t code_point) {
-    uint32_t entry = ducet_entry(ducet, code_point);
-    if (entry == DUCET_NONE) return 0;
-    if (entry >= DUCET_EXPANSION) entry = ducet->expansions[(entry - DUCET_EXPANSION) >> 6];
-    return element_weight(entry, 1);
-}
-
 /* Most characters that differ do so there. */
 static inline bool differ_at_once(const struct collation *collation, uint32_t a, uint32_t b) {
     if (collation->tailoring != NULL) return false;
-    uint32_t v = first_weight(collation->ducet, a), w = first_weight(collation->ducet, b);
+    uint32_t v = ducet_first_weight(collation->ducet, a),
+             w = ducet_first_weight(collation->ducet, b);
     return v != w && v != 0 && w != 0;
 }
 

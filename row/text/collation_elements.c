@@ -1,0 +1,132 @@
+/* collation_elements.c: which collation elements has a character (UTS 10)?
+ *
+ * Those of the table; or computed ones, for Hangul syllables and for what the table lacks; or those
+ * that a language gives to it, alone or with the characters behind it (COLLATION-4).
+ */
+#include "row/text/collation_private.h"
+
+#define HANGUL_FIRST   0xac00u
+#define HANGUL_LAST    0xd7a3u
+#define HANGUL_VOWELS  21u
+#define HANGUL_FINALS  28u
+#define JAMO_LEADING   0x1100u
+#define JAMO_VOWEL     0x1161u
+#define JAMO_FINAL     0x11a7u
+#define ELEMENT_COMMON (0x20u << 5 | 0x2u) /* secondary and tertiary of ordinary characters */
+
+static bool is_core_han(uint32_t c) {
+    if (c >= 0x4e00 && c <= 0x9ffc) return true;
+    return c >= 0xfa0e && c <= 0xfa29 && ducet_entry(&ducet_13, c) == DUCET_NONE;
+}
+static bool is_other_han(uint32_t c) {
+    return (c >= 0x3400 && c <= 0x4dbf) || (c >= 0x20000 && c <= 0x2a6dd) ||
+           (c >= 0x2a700 && c <= 0x2b734) || (c >= 0x2b740 && c <= 0x2b81d) ||
+           (c >= 0x2b820 && c <= 0x2cea1) || (c >= 0x2ceb0 && c <= 0x2ebe0) ||
+           (c >= 0x30000 && c <= 0x3134a);
+}
+
+/* The two implicit weights of a code point without an entry (UTS 10, section 10.1). */
+static uint32_t implicit_elements(uint32_t c, uint32_t *made) {
+    uint32_t first = 0xfbc0 + (c >> 15), second = (c & 0x7fff) | 0x8000;
+    if (is_core_han(c)) {
+        first = 0xfb40 + (c >> 15);
+    } else if (is_other_han(c)) {
+        first = 0xfb80 + (c >> 15);
+    } else if ((c >= 0x17000 && c <= 0x18aff) || (c >= 0x18d00 && c <= 0x18d8f)) {
+        first = 0xfb00; /* Tangut */
+        second = (c - 0x17000) | 0x8000;
+    } else if (c >= 0x1b170 && c <= 0x1b2ff) {
+        first = 0xfb01; /* Nushu */
+        second = (c - 0x1b170) | 0x8000;
+    } else if (c >= 0x18b00 && c <= 0x18cff) {
+        first = 0xfb02; /* Khitan */
+        second = (c - 0x18b00) | 0x8000;
+    }
+    made[0] = first << 14 | ELEMENT_COMMON;
+    made[1] = second << 14; /* ignorable below the first level */
+    return 2;
+}
+
+/* The same in versions 4 and 5, as MySQL has them: Hangul is no exception, and version 4 ends with
+ * the BMP. */
+static uint32_t old_implicit_elements(const struct ducet *ducet, uint32_t c, uint32_t *made) {
+    bool is_core = c >= 0x4e00 && c <= 0x9fa5, is_other = c >= 0x3400 && c <= 0x4db5;
+    uint32_t base = is_core ? 0xfb40 : is_other ? 0xfb80 : 0xfbc0;
+    bool is_beyond = ducet->version == 4 && c > 0xffff;
+    made[0] = (is_beyond ? 0xfffd : base + (c >> 15)) << 14;
+    made[1] = ((c & 0x7fff) | 0x8000) << 14;
+    return is_beyond ? 1 : 2;
+}
+
+uint32_t ducet_elements(const struct ducet *ducet, uint32_t code_point, uint32_t *made,
+                        const uint32_t **elements_out) {
+    uint32_t entry = ducet_entry(ducet, code_point);
+    *elements_out = made;
+    if (entry < DUCET_EXPANSION) {
+        made[0] = entry;
+        return 1;
+    }
+    if (entry != DUCET_NONE) {
+        *elements_out = &ducet->expansions[(entry - DUCET_EXPANSION) >> 6];
+        return entry & (DUCET_ELEMENT_COUNT_MAX - 1);
+    }
+    if (ducet->version != 13) return old_implicit_elements(ducet, code_point, made);
+    if (code_point < HANGUL_FIRST || code_point > HANGUL_LAST) {
+        return implicit_elements(code_point, made);
+    }
+    uint32_t syllable = code_point - HANGUL_FIRST, final = syllable % HANGUL_FINALS;
+    made[0] = ducet_entry(ducet, JAMO_LEADING + syllable / (HANGUL_VOWELS * HANGUL_FINALS));
+    made[1] = ducet_entry(ducet, JAMO_VOWEL + syllable / HANGUL_FINALS % HANGUL_VOWELS);
+    made[2] = ducet_entry(ducet, JAMO_FINAL + final);
+    return final == 0 ? 2 : 3;
+}
+
+/* --- what a language orders otherwise --- */
+
+uint32_t tailored_first(const struct tailoring *tailoring, uint32_t code_point) {
+    uint32_t low = 0, high = tailoring->count;
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        if (tailoring->entries[middle].points[0] < code_point)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    bool is_there = low < tailoring->count && tailoring->entries[low].points[0] == code_point;
+    return is_there ? low : tailoring->count;
+}
+
+/* Do the entry's other characters stand at `at`? Then *behind_out is behind them. */
+static bool tailored_follows(const struct tailored *entry, uint8_t charset, const uint8_t *at,
+                             const uint8_t *end, const uint8_t **behind_out) {
+    for (uint32_t i = 1; i < ARRAY_COUNT(entry->points) && entry->points[i] != 0; i++) {
+        uint32_t size;
+        if (at == end || char_at(charset, at, end, &size) != entry->points[i]) return false;
+        at += size;
+    }
+    *behind_out = at;
+    return true;
+}
+
+uint32_t tailored_find(const struct collation *collation, uint32_t code_point, const uint8_t **at,
+                       const uint8_t *end, const uint32_t **elements_out) {
+    const struct tailoring *tailoring = collation->tailoring;
+    if (code_point < 0x80 && !begins_tailored(tailoring, (uint8_t)code_point)) return 0;
+    for (uint32_t i = tailored_first(tailoring, code_point);
+         i < tailoring->count && tailoring->entries[i].points[0] == code_point; i++) {
+        const struct tailored *entry = &tailoring->entries[i];
+        if (!tailored_follows(entry, collation->charset, *at, end, at)) continue;
+        *elements_out = &tailored_elements[entry->elements >> 6];
+        return entry->elements & 63;
+    }
+    return 0;
+}
+
+uint32_t char_elements(const struct collation *collation, uint32_t code_point, uint32_t *made,
+                       const uint32_t **elements_out) {
+    const uint8_t *nothing = NULL;
+    uint32_t count = 0;
+    if (collation->tailoring != NULL)
+        count = tailored_find(collation, code_point, &nothing, NULL, elements_out);
+    return count > 0 ? count : ducet_elements(collation->ducet, code_point, made, elements_out);
+}
