@@ -215,8 +215,7 @@ void cluster_on_ask_ended(struct cluster *cluster, struct ask *ask) {
 }
 
 static void on_answer(struct cluster *cluster, const struct message *message) {
-    if (message->header.kind ==
-        MESSAGE_VOUCHED) { /* perhaps not of the node itself, but of its pledge */
+    if (message->header.kind == MESSAGE_VOUCHED) { /* a pledge does not say who is busy */
         witness_on_vouched(cluster, message);
         return;
     }

@@ -239,7 +239,7 @@ struct driver *driver_open(const struct driver_options *options) {
                                                        .changed = driver_on_peer,
                                                        .describe = driver_describe_to});
     driver->lives = lives_open(&(struct lives_options){
-        options->loop, driver, options->watches_lives ? driver_on_dead : NULL});
+        options->loop, options->role, driver, options->watches_lives ? driver_on_dead : NULL});
     return driver;
 }
 

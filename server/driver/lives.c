@@ -58,7 +58,8 @@ static void lives_meet(struct lives *lives, const struct configuration_node *nod
     char path[PATH_BYTES_MAX];
     if (known->incarnation == node->incarnation || !page_path(node->address, path)) return;
     life_unmap(known->page);
-    *known = (struct known_life){node->incarnation, life_map(path)};
+    *known = (struct known_life){node->incarnation,
+                                 lives->options.role == ROLE_SQL ? life_map(path) : NULL};
     if (lives->watcher != NULL)
         life_watch(lives->watcher, path, (uint64_t)node->node << 32 | node->incarnation);
 }

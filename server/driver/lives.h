@@ -15,6 +15,7 @@ struct lives;
 
 struct lives_options {
     struct loop *loop;
+    uint8_t role; /* of this process: only SQL daemons ask for witnesses */
     void *context;
     /* Called in the loop, once for each life that ends. NULL: nobody wants proofs of death. */
     void (*on_dead)(void *context, uint16_t node, uint32_t incarnation);
