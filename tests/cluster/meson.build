@@ -5,6 +5,7 @@ cluster_tests = [
     'cluster',
     'constraint',
     'ddl',
+    'dictionary',
     'exchange',
     'fellow',
     'local',

@@ -24,10 +24,11 @@ def literal(value):
     return "NULL" if value is None else repr(value)
 
 
-def reads_what_it_sets(change):
-    """SQLite judges and computes a row by those that it has changed already; the standard by those before."""
-    verb, table = change.text().split()[:2]
-    return verb == "UPDATE" and f"{table} AS " in change.text()
+def for_sqlite(node):
+    """In an UPDATE SQLite would read the rows that it has changed already. It gets a copy, for the standard reads those before."""
+    text = node.text(SQLITE)
+    verb, table = text.split()[:2]
+    return text.replace(f"{table} AS ", f"{table}_before AS ") if verb == "UPDATE" else text
 
 
 class Pair:
@@ -44,18 +45,17 @@ class Pair:
                 insert = f"INSERT INTO {name} VALUES " + ", ".join(f"({', '.join(map(literal, row))})" for row in rows)
                 self.lite.execute(insert)
                 self.statements.append(insert)
+            self.lite.execute(f"CREATE TABLE {name}_before AS SELECT * FROM {name}")
         for statement in self.statements:
             cursor.execute(statement)
 
     def answers(self, node):
         """(theirs, SQLite's); both None when the statement is not for both."""
         is_change = node.kind == "change"
-        if is_change and reads_what_it_sets(node):
-            return None, None
         self.lite.execute("BEGIN")
         self.cursor.execute("BEGIN")
         try:
-            expected = plain(self.lite.execute(node.text(SQLITE)).fetchall())
+            expected = plain(self.lite.execute(for_sqlite(node)).fetchall())
             got = ask(self.cursor, node.text(MYSQL))
             if got in REFUSED:
                 return None, None

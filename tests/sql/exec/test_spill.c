@@ -166,9 +166,10 @@ Test(exec_spill, a_sort_keeps_the_first_of_equal_rows_however_many_there_are) {
             "SELECT DISTINCT s FROM (SELECT CONCAT(IF(t.id %% 2 = u.id %% 2, 'name ', 'NAME '), "
             "t.id DIV 2 * 5 + u.id) s FROM t, t u WHERE u.id <= 5 ORDER BY t.id, u.id LIMIT %d) x",
             counts[i]);
-        expect(arena_printf(&world->arena, "%s ORDER BY s DESC", rows),
-               exec_world_run(world, arena_printf(&world->arena,
-                                                  "SELECT * FROM (%s) y ORDER BY s DESC", rows)));
+        const char *hashed = exec_world_run(
+            world, arena_printf(&world->arena, "SELECT * FROM (%s) y ORDER BY s DESC", rows));
+        cr_assert_eq(strncasecmp(hashed, "name ", 5), 0, "%.100s", hashed);
+        expect(arena_printf(&world->arena, "%s ORDER BY s DESC", rows), hashed);
     }
 }
 
