@@ -402,6 +402,11 @@ bool cluster_incarnation_is_over(const struct cluster *cluster, uint32_t incarna
     return configuration != NULL && configuration_has_ended(configuration, incarnation);
 }
 
+uint32_t cluster_batch_rows(const struct cluster *cluster, uint32_t usual_rows) {
+    uint32_t rows = cluster->options.batch_rows;
+    return rows == 0 ? usual_rows : MIN(rows, usual_rows);
+}
+
 void cluster_describe(const struct cluster *cluster, struct buffer *json) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
     buffer_printf(json,

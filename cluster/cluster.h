@@ -36,6 +36,9 @@ struct cluster_options {
     uint64_t seed;
     /* For tests: longer rows become stubs, with parts so long. 0: as row/stub.h has it. */
     uint32_t row_bytes_max, part_bytes;
+    /* For tests: batches of writes, of look-ups and of answered rows hold about this many rows, so
+     * that small tables take the code paths of large ones. 0 keeps the usual sizes. */
+    uint32_t batch_rows;
 };
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,
                              struct effects *out);
@@ -53,6 +56,8 @@ MUST_USE enum status cluster_wait_ready(struct cluster *cluster, struct waiter *
  * `deadline_us`: OK, CANCELLED. */
 MUST_USE enum status cluster_wait_change(struct cluster *cluster, struct waiter *waiter,
                                          uint64_t deadline_us);
+/* Returns the number of rows in a batch that usually holds `usual_rows` (see batch_rows above). */
+uint32_t cluster_batch_rows(const struct cluster *cluster, uint32_t usual_rows);
 void cluster_describe(const struct cluster *cluster, struct buffer *json);
 /* NULL before the first one; borrowed until the next step. */
 const struct cluster_configuration *cluster_configuration(const struct cluster *cluster);

@@ -39,6 +39,7 @@
 #include "cluster/refusal.h"
 
 #define ANSWER_BYTES_MAX 65536
+#define SHORT_ROW_BYTES  16  /* converts a batch size in rows to the size of an answer */
 #define PARTS_AT_ONCE    256 /* SCAN-8 */
 
 /* ---- life ---- */
@@ -163,7 +164,8 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->flags =
         (uint8_t)(spec->flags | part->replica_flag | (part->has_keys ? READ_WITH_KEYS : 0));
     read->position_kind = (uint8_t)spec->position_kind;
-    read->byte_limit = ANSWER_BYTES_MAX;
+    read->byte_limit =
+        SHORT_ROW_BYTES * cluster_batch_rows(txn->cluster, ANSWER_BYTES_MAX / SHORT_ROW_BYTES);
     read->positions = arena_copy(arena, part->positions);
     read->resume = arena_copy(arena, part->resume);
     if (scan->keeps_program) {

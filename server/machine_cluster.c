@@ -24,6 +24,7 @@ struct cluster *machines_open_cluster(struct daemon *daemon, const char *node_na
         .node_host = daemon_host(daemon),
         .registration_nonce = entropy_u64(),
         .source = &daemon->heap.source,
+        .batch_rows = (uint32_t)daemon->options.batch_rows,
         .seed = entropy_u64(),
     };
     struct cluster *cluster =

@@ -37,6 +37,7 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
         .memory_bytes = memory_bytes,
         .memory_spare_bytes = spare_bytes,
         .source = &daemon->heap.source,
+        .step_rows = (uint32_t)daemon->options.batch_rows,
         .seed = entropy_u64(),
     };
     struct store *store = store_open(&store_options, clock_monotonic_us(), driven_effects(driven));

@@ -51,9 +51,10 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     struct store *store = arena_new(&arena, struct store);
     store->common.options = *options;
     if (options->step_effort == 0) store->common.options.step_effort = STEP_EFFORT_MAX;
+    if (options->step_rows == 0) store->common.options.step_rows = STEP_ROWS_MAX;
     store->common.store_arena = arena;
     store->common.now_us = now_us;
-    store->common.step_rows = STEP_ROWS_MAX;
+    store->common.step_rows = store->common.options.step_rows;
     store->common.options.node_name = arena_copy(&store->common.store_arena, options->node_name);
     store->common.options.node_address =
         arena_copy(&store->common.store_arena, options->node_address);
@@ -134,7 +135,7 @@ struct shard *store_shard_take(struct store *store, uint16_t id) {
     for (; at > 0 && store->shards[at - 1]->id > id; at--)
         store->shards[at] = store->shards[at - 1];
     store->shards[at] = shard;
-    store->common.step_rows = STEP_ROWS_MAX / store->shard_count;
+    store->common.step_rows = MAX(1u, store->common.options.step_rows / store->shard_count);
     return shard;
 }
 

@@ -71,6 +71,12 @@ void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
          .value = &options->processors,
          .what = "LIST",
          .help = "for this node's loop alone, like 3,67; its other threads run anywhere"},
+        {.name = "batch-rows",
+         .kind = SETTING_NUMBER,
+         .value = &options->batch_rows,
+         .greatest = STEP_ROWS_MAX,
+         .what = "NUMBER",
+         .help = "for tests: rows in a batch and in a step of a shard; 0 keeps the usual sizes"},
     };
     memcpy(rows_out, rows, sizeof rows);
 }

@@ -20,6 +20,7 @@ struct daemon_options {
     char *processors;  /* for this node's loop; NULL: any */
     uint64_t node;
     uint64_t memory_bytes;
+    uint64_t batch_rows; /* for tests; 0 keeps the usual sizes of batches and steps */
 };
 
 struct daemon {
@@ -32,7 +33,7 @@ struct daemon {
     bool is_ready;
 };
 
-#define DAEMON_SETTING_COUNT 9
+#define DAEMON_SETTING_COUNT 10
 /* The rows of the options' table that all daemons have. */
 void daemon_settings(struct daemon_options *options, struct setting *rows_out);
 

@@ -17,7 +17,7 @@
 #include "server/process/daemon.h"
 #include "server/process/process.h"
 
-enum { SOCKET_PATH_MAX = 96, PLAN_SETTING_COUNT = 12, PORTS_TEXT_MAX = PLAN_SQL_MAX * 6 + 1 };
+enum { SOCKET_PATH_MAX = 96, PLAN_SETTING_COUNT = 13, PORTS_TEXT_MAX = PLAN_SQL_MAX * 6 + 1 };
 
 struct node_list {
     struct plan_node *nodes;
@@ -124,6 +124,10 @@ static void plan_settings(struct plan *plan, char **ports,
          .least = 1,
          .greatest = PLAN_SQL_MAX},
         {.name = "hosts", .kind = SETTING_NUMBER, .value = &plan->hosts, .greatest = NODES_MAX},
+        {.name = "batch-rows",
+         .kind = SETTING_NUMBER,
+         .value = &plan->batch_rows,
+         .greatest = STEP_ROWS_MAX},
         {.name = "embedded", .kind = SETTING_FLAG, .value = &plan->is_embedded},
         {.name = "bind", .kind = SETTING_FLAG, .value = &plan->is_bound},
         {.name = "durability",
@@ -187,6 +191,11 @@ enum status plan_write(const struct plan *plan) {
              (unsigned long)plan->hosts, plan->is_embedded ? "on" : "off",
              plan->is_bound ? "on" : "off", plan->durability == 0 ? "sync" : "replicated",
              (unsigned long)plan->memory_bytes, (unsigned long)plan->port, ports);
+    if (plan->batch_rows != 0) {
+        size_t size = strlen(text);
+        snprintf(text + size, sizeof text - size, "batch-rows = %lu\n",
+                 (unsigned long)plan->batch_rows);
+    }
     plan_path(plan, NULL, "cluster.conf", path);
     return file_write(path, slice_of_text(text));
 }

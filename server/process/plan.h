@@ -19,6 +19,7 @@ struct plan {
     bool is_embedded;
     bool is_bound;                /* each daemon to a core, where there are enough (layout.h) */
     uint64_t hosts;               /* that this machine pretends to be, for tests; 0, 1: one */
+    uint64_t batch_rows;          /* for tests; 0 keeps the usual sizes of batches and steps */
     uint64_t port;                /* for the clients of all SQL nodes; 0: there is one node */
     uint64_t ports[PLAN_SQL_MAX]; /* of single SQL nodes */
 };

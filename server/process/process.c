@@ -119,6 +119,8 @@ static void arguments_of(const struct plan *plan, const struct plan_node *node,
     argument_add(arguments, "--secret-file=%s", path);
     plan_socket(plan, node, "peer.sock", path);
     argument_add(arguments, "--listen=unix:%s", path);
+    if (plan->batch_rows != 0)
+        argument_add(arguments, "--batch-rows=%lu", (unsigned long)plan->batch_rows);
     if (node->role == ROLE_META) arguments_of_meta(plan, arguments);
     if (node->role == ROLE_SQL) arguments_of_sql(plan, node, arguments);
     if (node->role != ROLE_META) arguments_of_layout(plan, node, arguments);

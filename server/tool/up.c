@@ -35,7 +35,7 @@ static const char usage[] =
 
 #define UP_LOCK "up.lock"
 
-enum { OWN_SETTING_COUNT = 3, COUNT_SETTING_COUNT = 6, PLAN_SETTING_COUNT = 4 };
+enum { OWN_SETTING_COUNT = 3, COUNT_SETTING_COUNT = 6, PLAN_SETTING_COUNT = 5 };
 enum { PORT_DEFAULT = 3306 };
 enum { UP_SETTING_COUNT = OWN_SETTING_COUNT + COUNT_SETTING_COUNT + PLAN_SETTING_COUNT };
 
@@ -45,7 +45,7 @@ struct up {
     uint64_t port;
     bool is_in_background, is_new, is_directory_new;
     bool gave_port, gave_storage, gave_replicas, gave_shards, gave_sql, gave_embedded,
-        gave_durability, gave_memory, gave_hosts, gave_bind;
+        gave_durability, gave_memory, gave_hosts, gave_bind, gave_batch_rows;
     int port_fds[PLAN_SQL_MAX], shared_port_fd;
     struct plan_node nodes[PLAN_NODES_MAX];
     enum start_need needs[PLAN_NODES_MAX];
@@ -157,6 +157,14 @@ static void up_plan_settings(struct up *up, struct setting rows_out[PLAN_SETTING
          .value = &plan->is_bound,
          .help = "each daemon to a core (on 8 cores and more, if no number of daemons is given)",
          .was_given = &up->gave_bind},
+        {.name = "batch-rows",
+         .kind = SETTING_NUMBER,
+         .value = &plan->batch_rows,
+         .least = 1,
+         .greatest = STEP_ROWS_MAX,
+         .what = "N",
+         .help = "for tests: work in batches and steps of N rows, as if small tables were large",
+         .was_given = &up->gave_batch_rows},
     };
     memcpy(rows_out, rows, sizeof rows);
 }
@@ -229,6 +237,7 @@ static int up_compare(const struct up *up, const struct plan *kept) {
         (up->gave_shards && plan->shards != kept->shards) ||
         (up->gave_sql && plan->sql != kept->sql) ||
         (up->gave_hosts && plan->hosts != MAX(kept->hosts, (uint64_t)1)) ||
+        (up->gave_batch_rows && plan->batch_rows != kept->batch_rows) ||
         (up->gave_embedded && plan->is_embedded != kept->is_embedded) ||
         (up->gave_durability && plan->durability != kept->durability)) {
         fprintf(stderr,

@@ -53,8 +53,12 @@ static bool has_key_lists(const struct table *table) {
     return false;
 }
 
+static uint32_t batch_rows_max(const struct dml_batch *batch) {
+    return cluster_batch_rows(batch->execution->context->cluster, BATCH_ROWS_MAX);
+}
+
 bool dml_batch_is_full(const struct dml_batch *batch) {
-    if (batch->count >= BATCH_ROWS_MAX || batch->bytes >= BATCH_BYTES_MAX) return true;
+    if (batch->count >= batch_rows_max(batch) || batch->bytes >= BATCH_BYTES_MAX) return true;
     return batch->bytes >= BATCH_LISTS_BYTES_MAX && has_key_lists(batch->table);
 }
 
@@ -259,7 +263,7 @@ static uint32_t portion(const struct dml_batch *batch, uint32_t at, uint32_t mos
 }
 
 enum status dml_batch_send(struct dml_batch *batch, enum write_extent extent) {
-    uint32_t most = batch->is_one_change ? batch->count : BATCH_ROWS_MAX;
+    uint32_t most = batch->is_one_change ? batch->count : batch_rows_max(batch);
     uint32_t at = 0, piece = most, clean = 0;
     bool was_refused = false;
     struct exec_copy *copy = batch->execution->context->copy;

@@ -21,9 +21,12 @@
 /* ---- outer rows ---- */
 
 void asking_open(struct asking *asking, struct execution *execution, const struct plan_node *node) {
-    *asking = (struct asking){.arena = exec_arena_open(execution),
-                              .waiter = execution->context->waiter,
-                              .size = node->is_hasty ? ASKING_FIRST : ASKING_MAX};
+    uint32_t size_max = cluster_batch_rows(execution->context->cluster, ASKING_MAX);
+    *asking =
+        (struct asking){.arena = exec_arena_open(execution),
+                        .waiter = execution->context->waiter,
+                        .size = node->is_hasty ? MIN(size_max, (uint32_t)ASKING_FIRST) : size_max,
+                        .size_max = size_max};
     slot_image_open(&asking->left, execution->arena, node->input);
 }
 

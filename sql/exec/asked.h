@@ -20,6 +20,7 @@ struct asking {
     struct row_store rows;
     struct slot_image left; /* ASKED-1 */
     uint32_t size;          /* of the next batch */
+    uint32_t size_max;
     size_t found_bytes_max; /* of the rows that answered_take copies for one */
     bool is_input_done;
 };

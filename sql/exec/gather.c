@@ -114,7 +114,7 @@ static uint32_t next_size(const struct gatherer *gatherer) {
     uint32_t size = gatherer->asking.size;
     for (uint32_t i = 0; i < gatherer->scan_count; i++)
         if (!gatherer->scans[i].found.is_whole) return MAX(size / 4, 1u);
-    return MIN(size * 2, (uint32_t)ASKING_MAX);
+    return MIN(size * 2, gatherer->asking.size_max);
 }
 
 enum status gatherer_next(struct gatherer *gatherer, struct execution *execution,

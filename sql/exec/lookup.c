@@ -88,7 +88,7 @@ static enum status ask_batch(struct lookup_stage *self, struct execution *execut
     if (status != STATUS_OK) return status;
     batch->is_ordered = self->outer_count < ORDERED_OUTERS_MAX;
     self->outer_count += asking->rows.count;
-    asking->size = access_is_batched(plan->path) ? MIN(asking->size * 2, ASKING_MAX) : 1;
+    asking->size = access_is_batched(plan->path) ? MIN(asking->size * 2, asking->size_max) : 1;
     if (batch->asked.wanted_count == 0) return STATUS_OK;
     struct access_positions positions;
     access_pack(&batch->asked.positions, asking->arena, &positions);
@@ -103,7 +103,7 @@ static enum status ask_batch(struct lookup_stage *self, struct execution *execut
 /* (LOOKUP-5) Not behind a batch that its bytes have ended: that would double the memory. */
 static bool may_ask_ahead(const struct lookup_stage *self, const struct execution *execution) {
     const struct plan_node *node = self->stage.node;
-    return self->batch.asking.rows.count == ASKING_MAX &&
+    return self->batch.asking.rows.count == self->batch.asking.size_max &&
            exec_may_read_ahead(execution, node, node->inner->scan->bound);
 }
 

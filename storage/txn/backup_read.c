@@ -123,7 +123,7 @@ void backup_read_on_request(struct shard *shard, const struct message *message,
     if (read->lock_mode != LOCK_NONE || read->txn_number != 0 || read->snapshot > TIMESTAMP_MAX) {
         shard_refuse(shard, message, STATUS_INVALID, out);
     } else if (read_is_covered(shard, message)) {
-        shard->participants->work_left = STEP_ROWS_MAX;
+        shard->participants->work_left = shard->store->options.step_rows;
         read_run(shard, message, out);
     } else if (!read_wait(shard, message)) {
         shard_refuse(shard, message, STATUS_BUSY, out);

@@ -340,7 +340,7 @@ static void run_request(struct shard *shard, const struct message *message, stru
 void participant_on_request(struct shard *shard, const struct message *message,
                             struct effects *out) {
     CHECK(shard_leads(shard));
-    shard->participants->work_left = STEP_ROWS_MAX;
+    shard->participants->work_left = shard->store->options.step_rows;
     run_request(shard, message, NULL, out);
     shard->participants->is_tired = shard->participants->work_left == 0;
 }
