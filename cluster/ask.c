@@ -78,6 +78,7 @@ static enum message_kind answer_of(enum message_kind kind) {
     case MESSAGE_SEQUENCE: return MESSAGE_DRAWN;
     case MESSAGE_BRANCHES: return MESSAGE_BRANCH_LIST;
     case MESSAGE_STATISTICS: return MESSAGE_COUNTED;
+    case MESSAGE_LOCK_WAITS: return MESSAGE_LOCK_WAIT_LIST;
     case MESSAGE_DDL: return MESSAGE_DDL_DONE;
     case MESSAGE_CONSULT: return MESSAGE_CONSULTED;
     }
@@ -177,6 +178,10 @@ static void ask_keep(struct ask *ask, const struct message *message) {
         ask->answer.branch_list.list =
             arena == NULL ? none : arena_copy(arena, message->branch_list.list);
         return;
+    case MESSAGE_LOCK_WAIT_LIST:
+        ask->answer.lock_wait_list.list =
+            arena == NULL ? none : arena_copy(arena, message->lock_wait_list.list);
+        return;
     case MESSAGE_CONSULTED:
         ask->answer.consulted.text =
             arena == NULL ? none : arena_copy(arena, message->consulted.text);
@@ -193,12 +198,16 @@ static bool ask_settle(struct asks *asks, struct ask *ask) {
     return true;
 }
 
+struct ask *ask_find(const struct asks *asks, uint64_t id) {
+    uint32_t slot = (uint32_t)id & (SLOT_COUNT_MAX - 1);
+    struct ask *ask = slot < asks->slot_count ? asks->slots[slot] : NULL;
+    return ask != NULL && ask->id == id ? ask : NULL;
+}
+
 struct ask *ask_on_answer(struct cluster *cluster, const struct message *message) {
     struct asks *asks = &cluster->asks;
-    uint32_t slot = (uint32_t)message->header.request_id & (SLOT_COUNT_MAX - 1);
-    if (slot >= asks->slot_count) return NULL;
-    struct ask *ask = asks->slots[slot];
-    if (ask == NULL || ask->id != message->header.request_id) return NULL;
+    struct ask *ask = ask_find(asks, message->header.request_id);
+    if (ask == NULL) return NULL;
     uint8_t kind = message->header.kind;
     if (kind != ask->answer_kind && kind != MESSAGE_DONE) return NULL;
     ask_keep(ask, message);
@@ -245,6 +254,19 @@ enum status ask_wait(struct cluster *cluster, struct ask *ask) {
         }
     }
     return ask->state == ASK_ANSWERED ? STATUS_OK : STATUS_UNAVAILABLE;
+}
+
+enum status asks_wait(const struct ask *asks, uint32_t count, struct waiter *waiter,
+                      uint32_t timeout_ms) {
+    uint64_t deadline_before = waiter->deadline_us;
+    uint64_t until_us = waiter->now_us + (uint64_t)timeout_ms * 1000;
+    enum wait_result result = WAIT_WOKEN;
+    waiter->deadline_us = MIN(deadline_before, until_us);
+    for (uint32_t i = 0; i < count; i++)
+        while (asks[i].state == ASK_SENT && result == WAIT_WOKEN && waiter->now_us < until_us)
+            result = waiter_wait(waiter, WAIT_CLUSTER);
+    waiter->deadline_us = deadline_before;
+    return result == WAIT_CANCELLED ? STATUS_CANCELLED : STATUS_OK;
 }
 
 enum status ask_status(const struct ask *ask) {

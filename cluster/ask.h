@@ -67,6 +67,8 @@ struct message *ask_fellow(struct cluster *cluster, struct ask *ask, enum messag
 /* Answers to it are ignored from now on. */
 void ask_forget(struct cluster *cluster, struct ask *ask);
 
+/* Returns the unanswered request with this id, or NULL. */
+struct ask *ask_find(const struct asks *asks, uint64_t id);
 /* The ask that this message answers, with the answer in it; NULL when it is no answer to
  * anything, or witnesses are still missing. */
 struct ask *ask_on_answer(struct cluster *cluster, const struct message *message);
@@ -82,6 +84,10 @@ struct ask *ask_next_outdated(struct cluster *cluster, uint32_t *cursor);
 
 /* (fiber) OK: answered. UNAVAILABLE: lost. CANCELLED: and forgotten. */
 MUST_USE enum status ask_wait(struct cluster *cluster, struct ask *ask);
+/* (fiber) Waits until all of these requests of one fiber are answered or lost, but no longer than
+ * timeout_ms. Returns OK or CANCELLED. The caller forgets the requests afterwards. */
+MUST_USE enum status asks_wait(const struct ask *asks, uint32_t count, struct waiter *waiter,
+                               uint32_t timeout_ms);
 /* What the answer's status field says. */
 MUST_USE enum status ask_status(const struct ask *ask);
 

@@ -528,4 +528,22 @@ struct consultation *cluster_next_consultation(struct cluster *cluster, struct w
 void cluster_answer(struct cluster *cluster, struct consultation *consultation, enum status status,
                     struct slice text);
 
+/* ---- statements that wait for locks, for the process list ---- */
+
+enum lock_wait {
+    LOCK_WAIT_NONE,
+    LOCK_WAIT_RELEASE, /* a holder of the lock is committing or rolling back */
+    LOCK_WAIT_HOLDER,  /* the lock belongs to transactions that are still open */
+};
+/* (fiber) Asks all shards for the requests that wait for a lock. The list is in `arena`, and is
+ * valid on every SQL daemon. A shard that does not answer soon is left out. OK, CANCELLED. */
+MUST_USE enum status cluster_lock_waits(struct cluster *cluster, struct waiter *waiter,
+                                        struct arena *arena, struct slice *list_out);
+/* The part of such a list that concerns this daemon's fibers. It is valid until the next step. */
+struct lock_waiters;
+struct lock_waiters *lock_waiters_open(struct cluster *cluster, struct slice list,
+                                       struct arena *arena);
+void lock_waiters_close(struct lock_waiters *waiters);
+enum lock_wait lock_waiters_find(const struct lock_waiters *waiters, const struct waiter *waiter);
+
 #endif

@@ -56,30 +56,12 @@ static void round_send(struct round *round, const struct consult_spec *spec, str
     }
 }
 
-static bool round_is_open(const struct round *round) {
-    for (uint32_t i = 0; i < round->count; i++)
-        if (round->asks[i].state == ASK_SENT) return true;
-    return false;
-}
-
-/* Until all have answered or are lost. */
-static enum status round_wait(struct round *round, struct waiter *waiter, uint32_t timeout_ms) {
-    uint64_t deadline_before = waiter->deadline_us;
-    uint64_t until_us = waiter->now_us + (uint64_t)timeout_ms * 1000;
-    enum wait_result result = WAIT_WOKEN;
-    waiter->deadline_us = MIN(deadline_before, until_us);
-    while (round_is_open(round) && result == WAIT_WOKEN && waiter->now_us < until_us)
-        result = waiter_wait(waiter, WAIT_CLUSTER);
-    waiter->deadline_us = deadline_before;
-    return result == WAIT_CANCELLED ? STATUS_CANCELLED : STATUS_OK;
-}
-
 enum status cluster_consult(struct cluster *cluster, struct waiter *waiter,
                             const struct consult_spec *spec, struct arena *arena,
                             struct consult_answers *answers_out) {
     struct round round = {.cluster = cluster};
     round_send(&round, spec, waiter, arena);
-    enum status status = round_wait(&round, waiter, spec->timeout_ms);
+    enum status status = asks_wait(round.asks, round.count, waiter, spec->timeout_ms);
     *answers_out =
         (struct consult_answers){.items = arena_array(arena, struct consult_answer, round.count)};
     for (uint32_t i = 0; i < round.count; i++) {

@@ -14,6 +14,7 @@ cluster_sources = files(
     'local.c',
     'local_index.c',
     'local_scan.c',
+    'lock_wait.c',
     'mark.c',
     'named_lock.c',
     'overflow.c',

@@ -17,6 +17,7 @@
 #include "storage/txn/chain.h"
 #include "storage/txn/coordinator.h"
 #include "storage/txn/run.h"
+#include "storage/txn/wait_list.h"
 #include "storage/txn/wait_report.h"
 
 static uint32_t shard_transaction_count(const struct shard *shard) {
@@ -173,6 +174,7 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_FETCH:
     case MESSAGE_FENCE: system_on_message(shard, message, out); return;
     case MESSAGE_COVER: backup_read_on_cover(shard, message, out); return;
+    case MESSAGE_LOCK_WAITS: wait_list_on_request(shard, message, out); return;
     case MESSAGE_MARK: shard_on_mark(shard, message, out); return;
     case MESSAGE_STATISTICS: shard_on_statistics(shard, message, out); return;
     case MESSAGE_SCHEMA: shard_on_schema(shard, message, out); return;
@@ -223,6 +225,7 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_VOUCH: proof_on_vouch(shard, message, out); return;
     case MESSAGE_COVERED: backup_read_on_covered(shard, message); return;
     case MESSAGE_READ: shard_on_read(shard, message, out); return;
+    case MESSAGE_LOCK_WAITS:
     case MESSAGE_COVER:
     case MESSAGE_WRITE:
     case MESSAGE_CHANGE:

@@ -49,6 +49,8 @@
     M(25, BRANCHES, branches, BRANCHES_FIELDS)                                                     \
     M(26, BRANCH_LIST, branch_list, BRANCH_LIST_FIELDS)                                            \
     M(27, DECIDE, decide, DECIDE_FIELDS)                                                           \
+    M(36, LOCK_WAITS, lock_waits, LOCK_WAITS_FIELDS)                                               \
+    M(37, LOCK_WAIT_LIST, lock_wait_list, LOCK_WAIT_LIST_FIELDS)                                   \
     M(40, INQUIRE, inquire, INQUIRE_FIELDS)                                                        \
     M(41, INQUIRED, inquired, INQUIRED_FIELDS)                                                     \
     M(42, EDGES, edges, EDGES_FIELDS)                                                              \
@@ -107,9 +109,9 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
     F(u32, from_incarnation)                                                                       \
     F(u32, to_incarnation)                                                                         \
     F(u32, term)                                                                                   \
-    F(u32, config_version) F(u32, map_version) F(u32, schema_version) F(u64, request_id)           \
-        F(u64, shown) F(u64, fence) F(u8, is_witnessed) F(u8, busy_percent) F(u16, spare)          \
-            F(u32, reserved)
+    F(u32, config_version)                                                                         \
+    F(u32, map_version) F(u32, schema_version) F(u64, request_id) F(u64, shown) F(u64, fence)      \
+        F(u8, is_witnessed) F(u8, busy_percent) F(u16, spare) F(u32, reserved)
 MESSAGE_STRUCT(message_header, HEADER_FIELDS)
 
 #define MESSAGE_HEADER_BYTES 64

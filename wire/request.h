@@ -218,6 +218,13 @@ enum outcome_state {
  * decided; timestamp 0: it is rolled back. NOT_FOUND. BUSY: somebody decides it now. */
 #define DECIDE_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u8, is_commit)
 
+/* LOCK_WAITS: SQL daemon -> primary, for the process list. The answer, LOCK_WAIT_LIST, names at
+ * most count_max requests that wait for a row or range lock. Each entry is the u16 node that sent
+ * the request, its u64 request id, and a u8 that is 1 when a holder of the lock is already
+ * committing or rolling back. A refusal is a DONE. */
+#define LOCK_WAITS_FIELDS(F)     F(u32, count_max)
+#define LOCK_WAIT_LIST_FIELDS(F) F(bytes, list)
+
 /* SNAPSHOT: SQL daemon -> system shard, `count` fibers wait for it; GIVEN answers once, confirmed
  * (T1, T9, T10). */
 #define SNAPSHOT_FIELDS(F) F(u32, incarnation) F(u32, count)
@@ -287,6 +294,8 @@ MESSAGE_STRUCT(outcome, OUTCOME_FIELDS)
 MESSAGE_STRUCT(branch, BRANCH_FIELDS)
 MESSAGE_STRUCT(branches, BRANCHES_FIELDS)
 MESSAGE_STRUCT(branch_list, BRANCH_LIST_FIELDS)
+MESSAGE_STRUCT(lock_waits, LOCK_WAITS_FIELDS)
+MESSAGE_STRUCT(lock_wait_list, LOCK_WAIT_LIST_FIELDS)
 MESSAGE_STRUCT(decide, DECIDE_FIELDS)
 MESSAGE_STRUCT(snapshot, SNAPSHOT_FIELDS)
 MESSAGE_STRUCT(given, GIVEN_FIELDS)

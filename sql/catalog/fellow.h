@@ -9,7 +9,7 @@
 
 /* Texts are values, one after the other (row/value.h). */
 enum fellow_topic {
-    FELLOW_CONNECTIONS = 1, /* info_server.c: who looks -> a row of PROCESSLIST each */
+    FELLOW_CONNECTIONS = 1, /* info_server.c: viewer, lock waits -> rows of PROCESSLIST */
     FELLOW_KILL,            /* fellow.c: which, how, by whom -> the status alone */
     FELLOW_COUNTERS,        /* info_state.c: nothing -> the numbers of SHOW STATUS, in its order */
     FELLOW_SETTING,         /* fellow.c: a global variable and its new value -> nothing */

@@ -110,11 +110,20 @@ static struct value text_or_null(struct slice text) {
     return text.size == 0 ? value_null() : value_of_string(text, COLLATION_UTF8MB3_GENERAL_CI);
 }
 
-static void connection_encode(const struct session *session, size_t info_bytes_max,
-                              struct buffer *out) {
+static const char *state_name(const struct session *session, const struct lock_waiters *waiters) {
+    if (session->command->kind == COMMAND_SLEEPS) return "";
+    switch (lock_waiters_find(waiters, session->waiter)) {
+    case LOCK_WAIT_NONE: return "executing";
+    case LOCK_WAIT_RELEASE: return "Waiting for row lock release";
+    case LOCK_WAIT_HOLDER: return "Waiting for row lock";
+    }
+    UNREACHABLE();
+}
+
+static void connection_encode(const struct session *session, const char *state,
+                              size_t info_bytes_max, struct buffer *out) {
     uint64_t since_us = session->command->since_wall_us;
     struct slice info = session->command->text;
-    bool is_asleep = session->command->kind == COMMAND_SLEEPS;
     const struct value values[CONNECTION_VALUES] = {
         value_of_uint(session->id),
         value_of_string(session->identity->user, COLLATION_UTF8MB3_GENERAL_CI),
@@ -122,13 +131,15 @@ static void connection_encode(const struct session *session, size_t info_bytes_m
         text_or_null(session_database(session)),
         text_or_null(slice_of_text(command_name(session))),
         value_of_int((int64_t)(session->server->wall_us - since_us) / 1000000),
-        value_of_string(slice_of_text(is_asleep ? "" : "executing"), COLLATION_UTF8MB3_GENERAL_CI),
+        value_of_string(slice_of_text(state), COLLATION_UTF8MB3_GENERAL_CI),
         text_or_null(slice_part(info, 0, MIN(info.size, info_bytes_max)))};
     for (size_t i = 0; i < CONNECTION_VALUES; i++) value_encode(&values[i], out);
 }
 
 static void connections_encode(const struct sql_server *server, const struct viewer *viewer,
-                               size_t info_bytes_max, struct buffer *out) {
+                               struct slice lock_waits, size_t info_bytes_max, struct buffer *out) {
+    struct lock_waiters *waiters =
+        lock_waiters_open(server->options.cluster, lock_waits, out->arena);
     LIST_EACH(link, &server->sessions) {
         const struct session *session = CONTAINER_OF(link, struct session, link);
         const struct account_name *account = &session->identity->account;
@@ -136,8 +147,9 @@ static void connections_encode(const struct sql_server *server, const struct vie
                       slice_equal(account->host, viewer->account.host);
         if (!viewer->sees_all && !is_own) continue;
         size_t room = buffer_slice(out).size < TEXTS_BYTES_MAX ? info_bytes_max : 0;
-        connection_encode(session, room, out);
+        connection_encode(session, state_name(session, waiters), room, out);
     }
+    lock_waiters_close(waiters);
 }
 
 void viewer_encode(const struct viewer *viewer, struct buffer *out) {
@@ -154,7 +166,8 @@ void connections_answer(const struct sql_server *server, struct reader *question
     if (question->failed) return;
     const struct viewer viewer = {{fellow_text(&values[0]), fellow_text(&values[1])},
                                   values[2].u != 0};
-    connections_encode(server, &viewer, INFO_BYTES_MAX, out);
+    struct slice lock_waits = reader_take(question, reader_left(question));
+    connections_encode(server, &viewer, lock_waits, INFO_BYTES_MAX, out);
 }
 
 static enum status emit_connections(struct info_row *row, struct slice text) {
@@ -177,9 +190,14 @@ enum status info_processlist(struct info_row *row) {
                                   (privilege_global(self) & PRIVILEGE(PROCESS)) != 0};
     struct buffer own = buffer_of(row->arena), question = buffer_of(row->arena);
     struct consult_answers answers;
-    connections_encode(self->server, &viewer, SIZE_MAX, &own);
+    struct slice lock_waits;
+    enum status status =
+        cluster_lock_waits(session_cluster(self), self->waiter, row->arena, &lock_waits);
+    if (status != STATUS_OK) return status;
+    connections_encode(self->server, &viewer, lock_waits, SIZE_MAX, &own);
     viewer_encode(&viewer, &question);
-    enum status status = fellows_ask(self, FELLOW_CONNECTIONS, buffer_slice(&question), &answers);
+    buffer_append(&question, lock_waits);
+    status = fellows_ask(self, FELLOW_CONNECTIONS, buffer_slice(&question), &answers);
     if (status == STATUS_OK) status = emit_connections(row, buffer_slice(&own));
     for (uint32_t i = 0; i < answers.count && status == STATUS_OK; i++)
         status = emit_connections(row, answers.items[i].text);

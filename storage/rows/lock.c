@@ -539,6 +539,14 @@ uint32_t lock_blockers(const struct lock_table *table, struct lock_name name, ui
     return blockers_add(table, lock->waiting_first, owner, owners_out, count);
 }
 
+uint32_t lock_awaited_holders(const struct lock_table *table, uint32_t waiter,
+                              uint32_t *owners_out) {
+    uint32_t claim = owner_at(table, waiter)->waiting;
+    if (claim == MEMORY_NONE) return 0;
+    const struct lock *lock = lock_at(table, claim_at(table, claim)->lock);
+    return blockers_add(table, lock->granted_first, waiter, owners_out, 0);
+}
+
 /* ---- release ---- */
 
 static void release_held(struct lock_table *table, uint32_t held) {

@@ -77,6 +77,9 @@ enum lock_mode lock_held(const struct lock_table *table, struct lock_name name, 
 #define LOCK_BLOCKERS_MAX 16
 uint32_t lock_blockers(const struct lock_table *table, struct lock_name name, uint32_t owner,
                        uint32_t *owners_out);
+/* The same for the other holders of the lock that `waiter` waits for, without its queue. */
+uint32_t lock_awaited_holders(const struct lock_table *table, uint32_t waiter,
+                              uint32_t *owners_out);
 /* The owner has written the row: what says so says that it holds the lock. NOT_FOUND is no error:
  * nothing is noted. */
 void lock_note_written(struct lock_table *table, struct lock_name name, uint32_t owner);

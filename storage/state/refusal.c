@@ -16,6 +16,7 @@ uint8_t refusal_kind_of(const struct message *request) {
     case MESSAGE_SCHEMA:
     case MESSAGE_BRANCH:
     case MESSAGE_DECIDE:
+    case MESSAGE_LOCK_WAITS:
     case MESSAGE_NAMED_LOCK: return MESSAGE_DONE;
     case MESSAGE_BRANCHES: return MESSAGE_BRANCH_LIST;
     case MESSAGE_ASK_OUTCOME: return MESSAGE_OUTCOME;

@@ -13,5 +13,6 @@ sources = files(
     'participant_scan.c',
     'participant_write.c',
     'transaction.c',
+    'wait_list.c',
     'wait_report.c',
 )

@@ -1,0 +1,94 @@
+/* lock_wait.c: finds the statements that wait for a row lock, for SHOW PROCESSLIST.
+ *
+ * A SQL daemon sees only that a request is unanswered. The shard knows whether the request waits
+ * for a lock, so the session that builds the process list collects the ids of such requests from
+ * all shards and passes them to every SQL daemon. Each daemon then compares them with its own
+ * unanswered requests. A statement counts as waiting only when all of its requests wait, because
+ * until then it can still make progress.
+ */
+#include "base/map.h"
+#include "cluster/cluster_private.h"
+
+#define ANSWER_TIMEOUT_MS 250    /* the process list must work while a storage node hangs */
+#define WAITS_MAX         262144 /* of all shards together; an entry has 11 bytes */
+
+enum status cluster_lock_waits(struct cluster *cluster, struct waiter *waiter, struct arena *arena,
+                               struct slice *list_out) {
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    uint32_t count = configuration == NULL ? 0 : configuration->shard_count;
+    struct ask *asks = arena_array(arena, struct ask, count);
+    for (uint32_t i = 0; i < count; i++) {
+        asks[i] = (struct ask){.owner = ASK_OF_FIBER, .waiter = waiter, .arena = arena};
+        struct message *message =
+            ask_shard(cluster, &asks[i], MESSAGE_LOCK_WAITS, cluster->route.shards[i].shard);
+        message->lock_waits.count_max = WAITS_MAX / count;
+    }
+    enum status status = asks_wait(asks, count, waiter, ANSWER_TIMEOUT_MS);
+    struct buffer list = buffer_of(arena);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct message *answer = &asks[i].answer;
+        if (asks[i].state == ASK_ANSWERED && answer->header.kind == MESSAGE_LOCK_WAIT_LIST)
+            buffer_append(&list, answer->lock_wait_list.list);
+        ask_forget(cluster, &asks[i]);
+    }
+    *list_out = buffer_slice(&list);
+    return status;
+}
+
+/* The requests of one fiber. */
+struct fiber_requests {
+    uint32_t unanswered_count, waiting_count;
+    bool awaits_release;
+};
+
+struct lock_waiters {
+    struct map by_waiter; /* address of a waiter -> struct fiber_requests; never walked */
+};
+
+static struct fiber_requests *requests_of(const struct lock_waiters *waiters,
+                                          const struct waiter *waiter) {
+    return map_find(&waiters->by_waiter, (uintptr_t)waiter);
+}
+
+static void waiters_add_list(struct lock_waiters *waiters, const struct cluster *cluster,
+                             struct slice list, struct arena *arena) {
+    struct reader reader = reader_of(list);
+    while (reader_left(&reader) > 0) {
+        uint16_t node = reader_u16(&reader);
+        const struct ask *ask = ask_find(&cluster->asks, reader_u64(&reader));
+        bool is_release = reader_u8(&reader) != 0;
+        if (reader.failed) return;
+        if (node != cluster->options.node || ask == NULL || ask->owner != ASK_OF_FIBER) continue;
+        struct fiber_requests *requests = requests_of(waiters, ask->waiter);
+        if (requests == NULL) {
+            requests = arena_new(arena, struct fiber_requests);
+            map_put(&waiters->by_waiter, (uintptr_t)ask->waiter, requests);
+        }
+        requests->waiting_count++;
+        requests->awaits_release |= is_release;
+    }
+}
+
+struct lock_waiters *lock_waiters_open(struct cluster *cluster, struct slice list,
+                                       struct arena *arena) {
+    struct lock_waiters *waiters = arena_new(arena, struct lock_waiters);
+    map_open(&waiters->by_waiter, cluster->options.source);
+    waiters_add_list(waiters, cluster, list, arena);
+    for (uint32_t slot = 0; slot < cluster->asks.slot_count; slot++) {
+        const struct ask *ask = cluster->asks.slots[slot];
+        if (ask == NULL || ask->owner != ASK_OF_FIBER) continue;
+        struct fiber_requests *requests = requests_of(waiters, ask->waiter);
+        if (requests != NULL) requests->unanswered_count++;
+    }
+    return waiters;
+}
+
+void lock_waiters_close(struct lock_waiters *waiters) { map_close(&waiters->by_waiter); }
+
+enum lock_wait lock_waiters_find(const struct lock_waiters *waiters, const struct waiter *waiter) {
+    const struct fiber_requests *requests = requests_of(waiters, waiter);
+    if (requests == NULL || requests->waiting_count < requests->unanswered_count)
+        return LOCK_WAIT_NONE;
+    if (waiter->reason != WAIT_CLUSTER) return LOCK_WAIT_NONE; /* it works on earlier answers */
+    return requests->awaits_release ? LOCK_WAIT_RELEASE : LOCK_WAIT_HOLDER;
+}

@@ -1,0 +1,53 @@
+/* wait_list.c: a shard's list of the requests that wait for a lock.
+ *
+ * SHOW PROCESSLIST asks for the list (cluster/lock_wait.c). The shard builds it on demand from its
+ * open transactions, so a lock wait costs nothing extra until an administrator looks. The answer
+ * needs no leadership check, because no decision depends on it.
+ */
+#include "storage/txn/wait_list.h"
+
+#include "storage/txn/branch.h"
+#include "storage/txn/run.h"
+#include "wire/pack.h"
+
+/* Whether the transaction will release its locks without a further statement from a client. */
+static bool is_releasing(const struct transaction *txn) {
+    if (txn == NULL) return true;
+    if (txn->machine.state == TXN_PREPARED) return !transaction_is_branch(txn);
+    return txn->machine.state != TXN_ACTIVE;
+}
+
+static bool awaits_release(const struct shard *shard, const struct transaction *waiter) {
+    uint32_t holders[LOCK_BLOCKERS_MAX];
+    uint32_t count = lock_awaited_holders(shard->locks, waiter->slot, holders);
+    for (uint32_t i = 0; i < MIN(count, (uint32_t)LOCK_BLOCKERS_MAX); i++)
+        if (is_releasing(shard->participants->by_slot[holders[i]])) return true;
+    return count == 0; /* the lock is granted, and the request is about to run */
+}
+
+static void entry_append(struct buffer *list, const struct request *request, uint8_t is_release) {
+    pack_u16(list, request->message->header.from_node);
+    pack_u64(list, request->message->header.request_id);
+    buffer_append_byte(list, is_release);
+}
+
+void wait_list_on_request(struct shard *shard, const struct message *message, struct effects *out) {
+    struct buffer list = buffer_of(out->arena);
+    uint32_t left = MIN(message->lock_waits.count_max, (uint32_t)TXN_COUNT_MAX);
+    LIST_EACH(link, &shard->participants->transactions) {
+        const struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
+        if (left == 0) break;
+        if (txn->suspended == NULL || txn->suspended->wait != REQUEST_LOCK) continue;
+        uint8_t is_release = awaits_release(shard, txn);
+        entry_append(&list, txn->suspended, is_release);
+        left--;
+        /* Later requests of the transaction queue behind the one that waits (PARTICIPANT-2). */
+        LIST_EACH(queued, &txn->queued) {
+            if (left == 0) break;
+            entry_append(&list, CONTAINER_OF(queued, struct request, link), is_release);
+            left--;
+        }
+    }
+    struct message *answer = shard_answer(shard, message, MESSAGE_LOCK_WAIT_LIST, out);
+    answer->lock_wait_list.list = buffer_slice(&list);
+}
