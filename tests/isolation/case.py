@@ -1,0 +1,158 @@
+"""Test cases, the traces of playing them, and the text format of both.
+
+A case is a schema, its first rows, and one interleaving of the statements of a few connections:
+
+    case 17
+    level REPEATABLE READ
+    schema CREATE TABLE t (id INT PRIMARY KEY, v INT)
+    rows INSERT INTO t VALUES (10, 1)
+    A: BEGIN
+    A: UPDATE t SET v = 2 WHERE id = 10
+    B: DELETE FROM t WHERE id = 10
+    A: COMMIT
+
+Lines that begin with '#' are comments. Each connection runs one transaction, or autocommit statements.
+"""
+import dataclasses
+import re
+
+DEADLOCK = "error 1213"
+CONTROL = re.compile(r"(BEGIN|START TRANSACTION|COMMIT|ROLLBACK$|XA )")
+ENDING = re.compile(r"(COMMIT|ROLLBACK$|XA COMMIT|XA ROLLBACK)")
+
+
+@dataclasses.dataclass(frozen=True)
+class Step:
+    """One round trip. It may hold several statements, of which the last one gives the outcome."""
+    connection: str
+    sql: str
+
+    @property
+    def statement(self):
+        return self.sql.rsplit("; ", 1)[-1]
+
+    @property
+    def is_control(self):
+        return CONTROL.match(self.sql) is not None
+
+    @property
+    def is_ending(self):
+        return ENDING.match(self.sql) is not None
+
+    @property
+    def is_ddl(self):
+        return self.sql.startswith(("ALTER", "TRUNCATE", "RENAME", "CREATE", "DROP"))
+
+    @property
+    def is_plain_read(self):
+        return self.statement.startswith("SELECT") and not re.search(r" FOR (UPDATE|SHARE)", self.statement)
+
+
+@dataclasses.dataclass(frozen=True)
+class Case:
+    name: str
+    level: str
+    schema: tuple
+    rows: tuple
+    steps: tuple
+
+    @property
+    def tables(self):
+        return [match[1] for sql in self.schema if (match := re.match(r"CREATE TABLE (\w+)", sql))]
+
+    @property
+    def locks_ranges(self):
+        return self.level in ("REPEATABLE READ", "SERIALIZABLE")
+
+    def is_autocommit(self, connection):
+        return not any(step.connection == connection and step.is_control for step in self.steps)
+
+    def without_steps(self, numbers):
+        return dataclasses.replace(self, steps=tuple(step for i, step in enumerate(self.steps) if i not in numbers))
+
+    def text(self):
+        return "\n".join([f"case {self.name}", f"level {self.level}", *(f"schema {sql}" for sql in self.schema),
+                          *(f"rows {sql}" for sql in self.rows), *(f"{step.connection}: {step.sql}" for step in self.steps)])
+
+
+@dataclasses.dataclass(frozen=True)
+class Wait:
+    """A lock wait on MySQL, in the terms of performance_schema.data_locks. A metadata lock has the mode METADATA."""
+    step: int
+    table: str
+    index: str
+    mode: str
+    record: str
+    holder: str
+    holder_mode: str
+
+
+@dataclasses.dataclass
+class Event:
+    """The player sent `step`, and the steps in `outcomes` finished before all others were blocked."""
+    step: int
+    outcomes: dict = dataclasses.field(default_factory=dict)
+    waits: list = dataclasses.field(default_factory=list, compare=False)
+
+
+@dataclasses.dataclass
+class Trace:
+    events: list = dataclasses.field(default_factory=list)
+    final_rows: dict = dataclasses.field(default_factory=dict)
+
+    @property
+    def outcomes(self):
+        return {step: outcome for event in self.events for step, outcome in event.outcomes.items()}
+
+    def blocked_after(self, event_count):
+        """Returns the steps that are unfinished after that many events."""
+        events = self.events[:event_count]
+        return {event.step for event in events} - {step for event in events for step in event.outcomes}
+
+    def text(self):
+        """The form that parse() reads, after the text of the case."""
+        lines = []
+        for event in self.events:
+            lines.append("|".join([f"sent {event.step}", *(f"{step}={outcome}" for step, outcome in event.outcomes.items())]))
+            lines += ["wait " + "|".join(map(str, dataclasses.astuple(wait))) for wait in event.waits]
+        return "\n".join(lines + [f"final {table} {rows}" for table, rows in self.final_rows.items()])
+
+    def story(self, case):
+        """The form for people: each statement with its outcome, in the order of events."""
+        lines = []
+        for event in self.events:
+            step = case.steps[event.step]
+            lines.append(f"{step.connection}: {step.sql}  => {event.outcomes.get(event.step, 'BLOCKS')}")
+            lines += [f"    {case.steps[number].connection} resumes => {outcome}"
+                      for number, outcome in event.outcomes.items() if number != event.step]
+            lines += [f"    {case.steps[wait.step].connection} wants {wait.mode} on {wait.table}.{wait.index} ({wait.record}); "
+                      f"{wait.holder} has {wait.holder_mode}" for wait in event.waits]
+        return lines + [f"final {table}: {rows}" for table, rows in self.final_rows.items()]
+
+
+def parse_trace(lines):
+    trace = Trace()
+    for word, rest in lines:
+        if word == "sent":
+            step, *outcomes = rest.split("|")
+            pairs = (outcome.split("=", 1) for outcome in outcomes)
+            trace.events.append(Event(int(step), {int(number): outcome for number, outcome in pairs}))
+        elif word == "wait":
+            step, *fields = rest.split("|")
+            trace.events[-1].waits.append(Wait(int(step), *fields))
+        elif word == "final":
+            table, rows = rest.split(" ", 1)
+            trace.final_rows[table] = rows
+    return trace
+
+
+def parse(text):
+    """Yields (case, trace) for each case in the text. The trace is empty unless one was recorded."""
+    for block in re.split(r"^(?=case )", text, flags=re.MULTILINE)[1:]:
+        lines = [line.split(" ", 1) for line in block.splitlines() if line.strip() and not line.startswith("#")]
+
+        def values(keyword):
+            return tuple(rest for word, rest in lines if word == keyword)
+
+        steps = tuple(Step(word[:-1], rest) for word, rest in lines if word.endswith(":"))
+        yield Case(values("case")[0], values("level")[0], values("schema"), values("rows"), steps), parse_trace(lines)

@@ -1,0 +1,69 @@
+"""The comparison: decides whether Tessera's trace of a case is acceptable, given MySQL's."""
+import dataclasses
+
+from case import Case, Trace
+from player import play
+from rules import Divergence, rule_for
+from serial import serial_mismatch
+
+MYSQL_TRIES = 3
+
+
+@dataclasses.dataclass
+class Verdict:
+    case: Case
+    mysql: Trace
+    tessera: Trace
+    fault: str = ""  # the kind of difference; empty if the trace is acceptable
+    detail: str = ""
+    rule: str = ""  # the deliberate difference that was met
+    step: int = -1  # the statement that met it
+
+    def report(self):
+        """A file with this text can be replayed, because everything except the case is a comment."""
+        lines = [f"DIFFERENCE: {self.fault}" if self.fault else f"accepted: {self.rule or 'equal'}", *filter(None, [self.detail]),
+                 "MySQL:", *("    " + line for line in self.mysql.story(self.case)),
+                 "Tessera:", *("    " + line for line in self.tessera.story(self.case))]
+        return self.case.text() + "\n" + "".join(f"# {line}\n" for line in lines)
+
+
+def judge(reference, case, mysql, tessera):
+    """`reference` is the server that replays a history serially: MySQL, or Tessera itself when there is no MySQL."""
+    verdict = Verdict(case, mysql, tessera)
+    if "stuck" in tessera.outcomes.values():
+        return dataclasses.replace(verdict, fault="a statement never ends")
+    at = next((i for i, (ours, theirs) in enumerate(zip(tessera.events, mysql.events)) if ours != theirs), None)
+    if at is None:
+        return verdict if tessera.final_rows == mysql.final_rows else dataclasses.replace(verdict, fault="other final rows")
+    divergence = Divergence(case, mysql, tessera, at)
+    rule = rule_for(divergence)
+    if rule is None:
+        step = case.steps[mysql.events[at].step]
+        return dataclasses.replace(verdict, fault=divergence.kind, detail=f"at {step.connection}: {step.sql}")
+    if mismatch := serial_mismatch(reference, case, tessera):
+        return dataclasses.replace(verdict, fault="not serializable", detail=f"after {rule}: {mismatch}")
+    statements = [number for number in divergence.steps if not case.steps[number].is_control]
+    return dataclasses.replace(verdict, rule=rule, step=max(statements, default=-1))
+
+
+def compare(mysql_server, tessera_server, case):
+    """Plays the case on both servers. MySQL is not quite deterministic, because its purge thread and the statements that
+    a commit wakes run concurrently. So Tessera's trace is a fault only if it fits none of several plays on MySQL."""
+    mysql = play(mysql_server, case)
+    tessera = play(tessera_server, case, mysql)
+    verdict = judge(mysql_server, case, mysql, tessera)
+    for _ in range(MYSQL_TRIES - 1):
+        if verdict.fault and (again := play(mysql_server, case)) != mysql:
+            verdict = judge(mysql_server, case, again, tessera)
+    return verdict
+
+
+def compare_all(mysql_server, tessera_server, case):
+    """Yields the verdict on the case. If a rule excused a statement, the later ones were not compared step by step, so
+    the case is played again without that statement, and so on."""
+    while True:
+        verdict = compare(mysql_server, tessera_server, case)
+        yield verdict
+        if verdict.step < 0:
+            return
+        case = dataclasses.replace(case.without_steps({verdict.step}), name=case.name + "'")

@@ -1,0 +1,295 @@
+"""The generator: turns a seed into a case.
+
+Every schema has a parent table t, a child table c, and a table log that statements and triggers only append to. Keys,
+foreign key actions, triggers, partitions and AUTO_INCREMENT vary. Consecutive seeds share a schema, because creating
+tables costs more than playing a case.
+
+Each case draws its statements from a few kinds only, and aims most of them at two hot rows. This is swarm testing
+(Groce et al., ISSTA 2012): three upserts of one key are common that way, and rare in a uniform mix.
+
+The locks that InnoDB takes depend on the plan, and on tiny tables its optimizer prefers full scans. So every statement
+names its index and its join order, and reads a column that no secondary index covers.
+"""
+import random
+
+from case import Case, Step
+
+SEEDS_PER_SCHEMA = 16
+GENERATED_ID_FIRST = 1000000  # AUTO_INCREMENT values start here, so that the player can recognise them
+LEVELS = {"REPEATABLE READ": 5, "READ COMMITTED": 3, "SERIALIZABLE": 2, "READ UNCOMMITTED": 1}
+FILLER_ROWS = {0: 85, 40: 14, 16000: 1}  # further rows of t; the last is more than 1,000 for each of eight shards
+COLUMNS = {"t": "id, u, k, v", "c": "id, t_id, v"}
+TRIGGERS = (
+    "BEFORE INSERT ON c FOR EACH ROW SET NEW.v = NEW.v + COALESCE((SELECT v FROM t WHERE id = NEW.t_id), 0)",
+    "AFTER UPDATE ON c FOR EACH ROW UPDATE t SET v = v + 1 WHERE id = NEW.t_id",
+    "AFTER UPDATE ON t FOR EACH ROW INSERT INTO log (id, v) VALUES (NEW.id, NEW.v)",
+    "BEFORE DELETE ON t FOR EACH ROW INSERT INTO log (id, v) SELECT id, v FROM c FORCE INDEX (t_id) WHERE t_id = OLD.id",
+)
+DDL = (
+    "ALTER TABLE t MODIFY v BIGINT NOT NULL",
+    "ALTER TABLE c MODIFY v BIGINT NOT NULL",
+    "ALTER TABLE t ADD COLUMN extra INT",
+    "ALTER TABLE c ADD INDEX extra (v)",
+    "TRUNCATE TABLE c",
+    "RENAME TABLE log TO renamed, renamed TO log",
+)
+
+
+def weighted(chance, weights):
+    return chance.choices(list(weights), list(weights.values()))[0]
+
+
+class Schema:
+    def __init__(self, chance):
+        self.is_partitioned = chance.random() < 0.15  # MySQL allows no foreign key then, and no unique key without id
+        self.has_unique = not self.is_partitioned and chance.random() < 0.75
+        self.has_counter = chance.random() < 0.35
+        parent = f"id INT PRIMARY KEY{' AUTO_INCREMENT' * self.has_counter}, u INT, k INT, v INT NOT NULL, KEY k (k)"
+        parent += ", UNIQUE KEY u (u)" * self.has_unique
+        options = f" AUTO_INCREMENT = {GENERATED_ID_FIRST}" * self.has_counter
+        if self.is_partitioned:
+            options += " PARTITION BY RANGE (id) (PARTITION p0 VALUES LESS THAN (33), PARTITION p1 VALUES LESS THAN MAXVALUE)"
+        child = "id INT PRIMARY KEY, t_id INT, v INT NOT NULL, KEY t_id (t_id)"
+        if not self.is_partitioned and chance.random() < 0.5:
+            on_delete, on_update = chance.choices(("CASCADE", "RESTRICT", "SET NULL"), (2, 1, 1), k=2)
+            child += f", FOREIGN KEY (t_id) REFERENCES t (id) ON DELETE {on_delete} ON UPDATE {on_update}"
+        triggers = chance.sample(TRIGGERS, chance.choice((0, 0, 0, 1, 1, 2)))
+        self.statements = (
+            f"CREATE TABLE t ({parent}){options}",
+            f"CREATE TABLE c ({child})",
+            f"CREATE TABLE log (n INT PRIMARY KEY AUTO_INCREMENT, id INT, v INT) AUTO_INCREMENT = {GENERATED_ID_FIRST}",
+            *(f"CREATE TRIGGER trigger{i} {text}" for i, text in enumerate(triggers)))
+
+
+def values(rows):
+    return ", ".join("(" + ", ".join(map(str, row)) + ")" for row in rows)
+
+
+def filler(count):
+    numbers = "WITH RECURSIVE s (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM s WHERE n < {})"
+    if count <= 1000:
+        return f"INSERT INTO t (id, v) {numbers.format(count - 1)} SELECT 1000 + n, 0 FROM s"
+    return (f"INSERT INTO t (id, v) {numbers.format(999)} "
+            f"SELECT 1000 + 1000 * a.n + b.n, 0 FROM s a, s b WHERE a.n < {count // 1000}")
+
+
+class Statements:
+    """Makes the statements of one case. Keys that exist at first are multiples of 10; others end in 5."""
+
+    def __init__(self, chance, schema):
+        self.chance, self.schema = chance, schema
+        self.keys = [10 * i for i in range(1, chance.randint(3, 9) + 1)]
+        self.hot = chance.sample(self.keys, 2)
+        self.absent_share = chance.choice((0, 0.1, 0.4))
+
+    def first_rows(self):
+        chance = self.chance
+        unique = chance.sample(self.keys, len(self.keys))
+        parents = [(key, u, chance.choice(self.keys), chance.randrange(10)) for key, u in zip(self.keys, unique)]
+        children = [(key, chance.choice(self.keys + self.hot), chance.randrange(10)) for key in self.keys[:5]]
+        return [f"INSERT INTO t VALUES {values(parents)}", f"INSERT INTO c VALUES {values(children)}"]
+
+    def key(self, absent_share=None):
+        key = self.chance.choice(self.hot if self.chance.random() < 0.6 else self.keys)
+        return key + 5 * (self.chance.random() < (self.absent_share if absent_share is None else absent_share))
+
+    def some_keys(self, absent_share=None):
+        return sorted({self.key(absent_share) for _ in range(self.chance.randint(2, 5))})
+
+    def number(self):
+        return self.chance.randint(1, 9)
+
+    def table(self):
+        return self.chance.choice("tttc")
+
+    def access(self, table, alias=""):
+        """Returns an index, its column, and a condition that this index serves."""
+        chance = self.chance
+        columns = ["id", "id", "t_id"] if table == "c" else ["id", "id", "id", "k"] + ["u"] * self.schema.has_unique
+        column, low = chance.choice(columns), self.key()
+        condition = weighted(chance, {
+            f"= {low}": 5,
+            f"IN ({', '.join(map(str, self.some_keys()))})": 2,
+            f"BETWEEN {low - chance.choice((0, 7, 10))} AND {low + chance.choice((7, 10, 20, 30))}": 3,
+            f"{chance.choice(('<', '<=', '>', '>='))} {low}": 1,
+            "> 0": 1})
+        condition = f"{alias}{column} {condition}"
+        if chance.random() < 0.25:
+            condition += f" AND {alias}v {chance.choice(('<', '>'))} {self.number()}"
+        return "PRIMARY" if column == "id" else column, column, condition
+
+    def source(self, table):
+        index, _, condition = self.access(table)
+        return f"{table} FORCE INDEX ({index}) WHERE {condition}"
+
+    def order(self, column):
+        direction = " DESC" * (self.chance.random() < 0.25)
+        return f" ORDER BY {column}{direction}" + f", id{direction}" * (column not in ("id", "u"))
+
+    def limit(self):
+        return f" LIMIT {self.chance.randint(1, 3)}"
+
+    def lock(self):
+        return self.chance.choice((" FOR UPDATE", " FOR UPDATE", " FOR SHARE"))
+
+    def new_row(self, table, key):
+        if table == "c":
+            return key, self.key(), self.number()
+        return "NULL" if self.schema.has_counter and self.chance.random() < 0.4 else key, self.key(0.7), self.key(), self.number()
+
+    def new_rows(self, table, absent_share):
+        keys = [self.key(absent_share)] if self.chance.random() < 0.6 else self.some_keys(absent_share)
+        return f"INTO {table} ({COLUMNS[table]}) VALUES {values(self.new_row(table, key) for key in keys)}"
+
+    def join(self):
+        outer, inner, index, on = self.chance.choice((("c", "t", "PRIMARY", "t.id = c.t_id"), ("t", "c", "t_id", "c.t_id = t.id")))
+        outer_index, _, condition = self.access(outer, f"{outer}.")
+        return f"{outer} FORCE INDEX ({outer_index}) STRAIGHT_JOIN {inner} FORCE INDEX ({index}) ON {on}", condition
+
+    # ---- the kinds of statements ----
+
+    def plain_read(self):
+        table = self.table()
+        return f"SELECT {COLUMNS[table]} FROM {self.source(table)}"
+
+    def locking_read(self):
+        table = self.table()
+        index, column, condition = self.access(table)
+        order = self.order(column) if self.chance.random() < 0.5 else ""
+        return f"SELECT {COLUMNS[table]} FROM {table} FORCE INDEX ({index}) WHERE {condition}{order}{self.lock()}"
+
+    def queue_read(self):
+        index, column = self.chance.choice((("PRIMARY", "id"), ("k", "k")))
+        condition = f"{column} > {self.chance.choice((0, 0, self.key()))}" + self.chance.choice(("", f" AND v > {self.number() // 2}"))
+        policy = self.chance.choice(("", "", " SKIP LOCKED", " SKIP LOCKED", " NOWAIT"))
+        return (f"SELECT {COLUMNS['t']} FROM t FORCE INDEX ({index}) WHERE {condition}"
+                f"{self.order(column)}{self.limit()}{self.lock()}{policy}")
+
+    def locking_join(self):
+        tables, condition = self.join()
+        return f"SELECT t.id, t.v, c.id, c.v FROM {tables} WHERE {condition}{self.lock()}"
+
+    def point_update(self):
+        return f"UPDATE {self.table()} SET v = v + {self.number()} WHERE id = {self.key(0)}"
+
+    def update(self):
+        table = self.table()
+        index, column, condition = self.access(table)
+        tail = self.order(column) + self.limit() if self.chance.random() < 0.2 else ""
+        return f"UPDATE {table} FORCE INDEX ({index}) SET v = v * 2 + {self.number()} WHERE {condition}{tail}"
+
+    def key_update(self):
+        table, column = self.chance.choice((("t", "id"), ("t", "u"), ("t", "k"), ("c", "t_id")))
+        return f"UPDATE {table} SET {column} = {self.key(0.1 if table == 'c' else 0.7)} WHERE id = {self.key()}"
+
+    def sorted_batch(self):
+        keys = ", ".join(map(str, self.some_keys(0)))
+        return f"UPDATE t FORCE INDEX (PRIMARY) SET v = v + {self.number()} WHERE id IN ({keys}) ORDER BY id"
+
+    def delete(self):
+        table = self.table()
+        index, column, condition = self.access(table)
+        tail = self.order(column) + self.limit() if self.chance.random() < 0.3 else ""
+        return f"DELETE /*+ INDEX({table} `{index}`) */ FROM {table} WHERE {condition}{tail}"
+
+    def insert(self):
+        return f"INSERT {'IGNORE ' * (self.chance.random() < 0.2)}{self.new_rows(self.table(), 0.85)}"
+
+    def upsert(self):
+        return f"INSERT {self.new_rows(self.table(), 0.3)} ON DUPLICATE KEY UPDATE v = v + {self.number()}"
+
+    def unique_upsert(self):
+        key = "NULL" if self.schema.has_counter else self.chance.randrange(101, 999)
+        return (f"INSERT INTO t ({COLUMNS['t']}) VALUES ({key}, {self.key()}, {self.key()}, 0) "
+                f"ON DUPLICATE KEY UPDATE v = v + {self.number()}")
+
+    def replace(self):
+        return f"REPLACE {self.new_rows(self.table(), 0.4)}"
+
+    def insert_select(self):
+        return self.chance.choice((
+            f"INSERT INTO log (id, v) SELECT id, v FROM {self.source(self.table())}",
+            f"INSERT INTO log (id, v) SELECT COUNT(*), SUM(v) FROM {self.source(self.table())}",
+            f"INSERT INTO c ({COLUMNS['c']}) SELECT id + {self.number()}, id, v FROM {self.source('t')}",
+            f"REPLACE INTO c ({COLUMNS['c']}) SELECT id, id, v FROM {self.source('t')}"))
+
+    def guarded_insert(self):
+        parent = self.key(0)
+        return (f"INSERT INTO c ({COLUMNS['c']}) SELECT {self.key(1)}, {parent}, {self.number()} FROM DUAL WHERE "
+                f"(SELECT COALESCE(SUM(v), 0) FROM c FORCE INDEX (t_id) WHERE t_id = {parent}) < {2 * self.number()}")
+
+    def joined_update(self):
+        tables, condition = self.join()
+        return f"UPDATE {tables} SET {self.chance.choice(('c.v = c.v + t.v', 't.v = t.v + 1'))} WHERE {condition}"
+
+    def joined_delete(self):
+        tables, condition = self.join()
+        return f"DELETE c FROM {tables} WHERE {condition} AND t.v > {self.number() // 2}"
+
+    def subquery_write(self):
+        index, _, condition = self.access("c")
+        parent = "(SELECT v FROM t WHERE t.id = c.t_id)"
+        return self.chance.choice((
+            f"UPDATE c FORCE INDEX ({index}) SET v = v + COALESCE({parent}, 0) WHERE {condition}",
+            f"DELETE /*+ INDEX(c `{index}`) */ FROM c WHERE {condition} AND {parent} > {self.number() // 2}",
+            f"UPDATE t SET v = (SELECT COALESCE(SUM(v), 0) FROM {self.source('c')}) WHERE id = {self.key(0)}",
+            f"INSERT INTO log (id, v) VALUES (0, (SELECT v FROM t WHERE id = {self.key()}))"))
+
+    KINDS = (plain_read, locking_read, queue_read, locking_join, point_update, update, key_update, sorted_batch, delete, insert,
+             upsert, unique_upsert, replace, insert_select, guarded_insert, joined_update, joined_delete, subquery_write)
+
+    # ---- transactions ----
+
+    def undone_part(self, kinds):
+        """The statement after the rollback shares its packet, so that it reaches the shards while they still undo."""
+        write = self.chance.choice((f"UPDATE t FORCE INDEX (PRIMARY) SET v = v + {self.number()} WHERE id > 0",
+                                    self.chance.choice(kinds)(self)))
+        after = self.chance.choice((Statements.plain_read, Statements.insert_select, self.chance.choice(kinds)))(self)
+        return ["SAVEPOINT s", write, f"ROLLBACK TO SAVEPOINT s; {after}"]
+
+    def transaction(self, connection, kinds, savepoint_share):
+        chance = self.chance
+        body = [chance.choice(kinds)(self) for _ in range(chance.randint(1, 4))]
+        form = weighted(chance, {"BEGIN": 12, "START TRANSACTION WITH CONSISTENT SNAPSHOT": 1, "XA": 2, "autocommit": 3})
+        if form == "autocommit":
+            return body[:2]
+        if chance.random() < savepoint_share:
+            at = chance.randint(0, len(body))
+            body[at:at] = self.undone_part(kinds)
+        ending = "COMMIT" if chance.random() < 0.8 else "ROLLBACK"
+        if form != "XA":
+            return [form, *body, ending]
+        xid = f"'xid{connection}'"
+        body.insert(0, "INSERT INTO log (id, v) VALUES (0, 0)")  # MySQL ends a branch that wrote nothing at XA PREPARE
+        if ending == "COMMIT" and chance.random() < 0.25:
+            return [f"XA START {xid}", *body, f"XA END {xid}", f"XA COMMIT {xid} ONE PHASE"]
+        return [f"XA START {xid}", *body, f"XA END {xid}", f"XA PREPARE {xid}", f"XA {ending} {xid}"]
+
+
+def interleave(chance, scripts):
+    """Keeps the order within each script. Endings tend to come late, so that transactions overlap."""
+    steps = []
+    while scripts:
+        weights = {name: 1 if Step(name, script[0]).is_ending else 4 for name, script in scripts.items()}
+        name = weighted(chance, weights)
+        steps.append(Step(name, scripts[name].pop(0)))
+        if not scripts[name]:
+            del scripts[name]
+    return tuple(steps)
+
+
+def generate(seed, filler_rows_max):
+    schema = Schema(random.Random(f"schema {seed // SEEDS_PER_SCHEMA}"))
+    chance = random.Random(seed)
+    statements = Statements(chance, schema)
+    rows = statements.first_rows()
+    filler_rows = weighted(chance, FILLER_ROWS)
+    if filler_rows:
+        rows.append(filler(min(filler_rows, filler_rows_max)))
+    kinds = chance.sample(Statements.KINDS, chance.choice((1, 2, 2, 3, 4, 6)))
+    kinds += chance.sample((Statements.point_update, Statements.plain_read), chance.randint(0, 2))
+    savepoint_share = 0.7 if filler_rows else 0.05
+    scripts = {name: statements.transaction(name, kinds, savepoint_share) for name in "ABCD"[:chance.choice((2, 2, 3, 3, 4))]}
+    if len(scripts) < 4 and chance.random() < 0.04:
+        scripts["D"] = [chance.choice(DDL), statements.point_update()]
+    return Case(str(seed), weighted(chance, LEVELS), schema.statements, tuple(rows), interleave(chance, scripts))

@@ -1,0 +1,82 @@
+"""Starts the servers of a run: a private MySQL 8.4, and Tessera in several deployments."""
+import contextlib
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+
+from client import Connection
+from servers import MySQL, Tessera
+
+sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "live", "lib"))
+import live  # noqa: E402
+
+MYSQL_PACKAGE = "mysql-server=8.4.2"
+MYSQL_CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "tessera", "mysql-8.4.2")
+NO_MYSQL = f"""This test compares Tessera with MySQL 8.4, and found no MySQL. Do one of the following:
+  - install micromamba, and the test fetches {MYSQL_PACKAGE} from conda-forge into {MYSQL_CACHE};
+  - set MYSQL_DIRECTORY to an installation of MySQL 8.4, which has bin/mysqld;
+  - set MYSQL_PORT to a MySQL 8.4 on 127.0.0.1 where root has no password."""
+
+SHARDED = ("--storage", "4", "--shards", "4", "--sql", "2", "--durability", "replicated")
+DEPLOYMENTS = {
+    "sharded": SHARDED,
+    "small-batches": (*SHARDED, "--batch-rows", "2"),
+    "embedded": ("--embedded", "--durability", "replicated"),
+}
+
+
+def mysql_directory():
+    if directory := os.environ.get("MYSQL_DIRECTORY"):
+        return directory
+    if not os.path.exists(os.path.join(MYSQL_CACHE, "bin", "mysqld")):
+        if shutil.which("micromamba") is None:
+            sys.exit(NO_MYSQL)
+        live.output_of(["micromamba", "create", "--yes", "--prefix", MYSQL_CACHE, "--channel", "conda-forge", MYSQL_PACKAGE], timeout=500)
+    return MYSQL_CACHE
+
+
+def accepts_logins(port):
+    with contextlib.suppress(OSError):
+        Connection(port).close()
+        return True
+    return False
+
+
+@contextlib.contextmanager
+def private_mysql():
+    """Yields the port. The settings only make commits and DDL cheap; the binary log stays on, as it is by default."""
+    program, port = os.path.join(mysql_directory(), "bin", "mysqld"), live.free_port(1)
+    with tempfile.TemporaryDirectory(prefix="tessera-mysql-") as directory:
+        command = [program, "--no-defaults", f"--datadir={directory}/data", "--innodb-flush-method=nosync",
+                   *(["--user=root"] if os.getuid() == 0 else [])]
+        live.output_of([*command, "--initialize-insecure"])
+        server = subprocess.Popen(
+            [*command, f"--port={port}", "--bind-address=127.0.0.1", f"--socket={directory}/socket", "--mysqlx=0", "--sync-binlog=0",
+             "--innodb-flush-log-at-trx-commit=0", "--innodb-file-per-table=0", "--innodb-stats-persistent=0",
+             "--innodb-log-writer-threads=0"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        try:
+            live.expect(live.wait_until(lambda: accepts_logins(port), 120), f"{program} did not start")
+            yield port
+        finally:
+            server.kill()
+            server.wait()
+
+
+@contextlib.contextmanager
+def mysql(port):
+    port = port or int(os.environ.get("MYSQL_PORT", 0))
+    with contextlib.nullcontext(port) if port else private_mysql() as port, contextlib.closing(MySQL([port])) as server:
+        yield server
+
+
+@contextlib.contextmanager
+def tessera(deployment):
+    """`deployment` is a name in DEPLOYMENTS, or the ports of a running cluster's SQL daemons, with commas."""
+    with contextlib.ExitStack() as stack:
+        if deployment in DEPLOYMENTS:
+            ports = stack.enter_context(live.Cluster(*DEPLOYMENTS[deployment])).sql_ports()
+        else:
+            ports = [int(port) for port in deployment.split(",")]
+        yield stack.enter_context(contextlib.closing(Tessera(ports)))

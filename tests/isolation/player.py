@@ -1,0 +1,122 @@
+"""The player: runs the interleaving of a case on one server and returns the trace.
+
+The player sends one step, and then waits until every running statement has finished or is blocked. It learns that
+from the server's lock state (servers.py). Steps of a blocked connection are put off until the connection is free.
+After a deadlock the player rolls the victim back and drops its remaining steps, as an application would.
+
+Time matters in three places, and MySQL's trace tells the player how long it is worth waiting in each:
+- Tessera finds a deadlock between shards, and spreads an XA decision, in the background. So a statement that is blocked
+  there although it finished on MySQL gets GRACE_SECONDS more.
+- Tessera does not show what DDL waits for. While DDL runs, a silent statement counts as blocked after a time-out.
+- A case that makes no progress for STUCK_SECONDS ends with the outcome "stuck".
+"""
+import contextlib
+import select
+import time
+
+from case import DEADLOCK, Event, Trace
+from client import SqlError
+from servers import rows_text
+
+POLL_SECONDS_FIRST, POLL_SECONDS_MAX = 0.002, 0.03
+GRACE_SECONDS = 0.4
+EXPECTED_SILENCE_SECONDS, UNEXPECTED_SILENCE_SECONDS = 0.15, 1.5
+STUCK_SECONDS = 20
+
+
+def outcome_of(step, answer):
+    if isinstance(answer, SqlError):
+        return f"error {answer.number}"
+    return f"ok {answer}" if isinstance(answer, int) else rows_text(answer, " ORDER BY " in step.statement)
+
+
+class Player:
+    def __init__(self, server, case, expected):
+        self.server, self.case, self.expected = server, case, expected
+        self.trace = Trace()
+        self.unsent = list(range(len(case.steps)))
+        self.running = {}  # connection -> step
+
+    def play(self):
+        self.server.prepare(self.case)
+        while self.unsent or self.running:
+            number = next((i for i in self.unsent if self.case.steps[i].connection not in self.running), None)
+            if number is not None:
+                self.send(number)
+            elif not self.collect(STUCK_SECONDS):
+                return self.give_up()
+            if not self.settle():
+                return self.give_up()
+        self.trace.final_rows = self.server.final_rows(self.case)
+        return self.trace
+
+    def send(self, number):
+        step = self.case.steps[number]
+        self.unsent.remove(number)
+        self.running[step.connection] = number
+        self.trace.events.append(Event(number))
+        self.server.connections[step.connection].send(self.server.localised(step.sql))
+
+    def collect(self, seconds):
+        """Reads what arrives within that time. Returns whether anything did."""
+        connections = {self.server.connections[name]: name for name in self.running}
+        ready = select.select(list(connections), [], [], seconds)[0]
+        for connection in ready:
+            if (answer := connection.receive()) is None:
+                continue
+            number = self.running.pop(connections[connection])
+            outcome = self.trace.events[-1].outcomes[number] = outcome_of(self.case.steps[number], answer)
+            if outcome == DEADLOCK:
+                self.abandon(connections[connection])
+        return bool(ready)
+
+    def abandon(self, name):
+        rest = [i for i in self.unsent if self.case.steps[i].connection == name]
+        self.unsent = [i for i in self.unsent if i not in rest]
+        is_xa = any(self.case.steps[i].sql.startswith("XA ") for i in rest)
+        for sql in (f"XA END 'xid{name}'", f"XA ROLLBACK 'xid{name}'") if is_xa else ("ROLLBACK",):
+            with contextlib.suppress(SqlError):
+                self.server.connections[name].query(self.server.localised(sql))
+
+    def expectation(self):
+        """Returns whether MySQL had all running steps blocked at this point, or None once the traces have parted."""
+        count = len(self.trace.events)
+        if self.expected is None or self.expected.events[:count - 1] != self.trace.events[:-1]:
+            return None
+        return set(self.running.values()) <= self.expected.blocked_after(count)
+
+    def settle(self):
+        """Waits until all running statements are blocked. Returns False if one of them neither ends nor blocks."""
+        since, delay = time.monotonic(), POLL_SECONDS_FIRST
+        while self.running:
+            is_expected = self.expectation()
+            if self.collect(POLL_SECONDS_MAX if is_expected is False else delay):
+                since, delay = time.monotonic(), POLL_SECONDS_FIRST
+                continue
+            waits = self.waits(is_expected, time.monotonic() - since)
+            if waits is not None and not self.collect(0):
+                known = [wait for event in self.trace.events for wait in event.waits]
+                self.trace.events[-1].waits += [wait for wait in waits if wait not in known]
+                return True
+            if time.monotonic() - since > STUCK_SECONDS:
+                return False
+            delay = min(2 * delay, POLL_SECONDS_MAX)
+        return True
+
+    def waits(self, is_expected, silent_seconds):
+        has_ddl = any(self.case.steps[number].is_ddl for number in self.running.values())
+        if not self.server.reports_row_waits or (has_ddl and not self.server.reports_metadata_waits):
+            return [] if silent_seconds > (EXPECTED_SILENCE_SECONDS if is_expected else UNEXPECTED_SILENCE_SECONDS) else None
+        if is_expected is False and silent_seconds < GRACE_SECONDS:
+            return None
+        return self.server.waits(self.running, has_ddl)
+
+    def give_up(self):
+        self.trace.events[-1].outcomes.update({number: "stuck" for number in self.running.values()})
+        self.server.disconnect()
+        self.server.connect()
+        return self.trace
+
+
+def play(server, case, expected=None):
+    return Player(server, case, expected).play()

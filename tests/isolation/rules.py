@@ -1,0 +1,140 @@
+"""The deliberate differences from MySQL. Each rule has a line with its name in docs/MYSQL.md.
+
+A rule looks at the first event in which the two traces differ, and at the lock waits that MySQL has shown until then.
+It excuses only that event. The rest of the history must still pass the checks in compare.py.
+"""
+import dataclasses
+import re
+
+from case import DEADLOCK, Case, Trace
+
+
+@dataclasses.dataclass
+class Divergence:
+    """The first event in which two traces differ."""
+    case: Case
+    mysql: Trace
+    tessera: Trace
+    at: int
+
+    def __post_init__(self):
+        self.expected, self.actual = self.mysql.events[self.at].outcomes, self.tessera.events[self.at].outcomes
+        self.early = self.actual.keys() - self.expected.keys()  # finished on Tessera, blocked on MySQL
+        self.late = self.expected.keys() - self.actual.keys()
+        self.wrong = {step for step in self.expected.keys() & self.actual.keys() if self.expected[step] != self.actual[step]}
+
+    @property
+    def steps(self):
+        return self.early | self.late | self.wrong
+
+    @property
+    def waits(self):
+        """MySQL's waits of the statements that were running during the event."""
+        running = self.mysql.blocked_after(self.at) | {self.mysql.events[self.at].step}
+        return [wait for event in self.mysql.events[:self.at + 1] for wait in event.waits if wait.step in running]
+
+    def sent_by(self, connection):
+        steps = (self.case.steps[event.step] for event in self.mysql.events[:self.at + 1])
+        return [step for step in steps if step.connection == connection]
+
+    @property
+    def kind(self):
+        if DEADLOCK in self.actual.values() and DEADLOCK not in self.expected.values():
+            return "deadlock only on Tessera"
+        if DEADLOCK in self.expected.values() and DEADLOCK not in self.actual.values():
+            return "deadlock only on MySQL"
+        return "other outcome" if self.wrong else "blocks only on MySQL" if self.early else "blocks only on Tessera"
+
+
+# ---- what a statement's condition covers ----
+
+COLUMNS = {"t": ("id", "u", "k", "v"), "c": ("id", "t_id", "v")}
+RANGE = re.compile(r"WHERE (?:\w\.)?(id|u|k|t_id) (BETWEEN|<=|<|>=|>|=|IN) \(?(\d+)(?: AND (\d+))?")
+
+
+def values_of(case, wait, column):
+    """Returns the values that the locked record may have in the column: the one in its key, or else the row's first
+    value and every number that a later statement could have put there."""
+    key = wait.record.split(", ")
+    if column in ("id", wait.index):
+        text = key[-1 if column == "id" else 0]
+        return [int(text)] if text.isdigit() else []
+    rows = " ".join(sql for sql in case.rows if sql.startswith(f"INSERT INTO {wait.table} VALUES"))
+    texts = " ".join([rows, *(step.sql for step in case.steps if step.sql.count(f"INTO {wait.table} "))])
+    place = COLUMNS[wait.table].index(column)
+    values = [row.split(", ")[place] for row in re.findall(rf"\(((?:{key[-1]}|NULL), [\d, ]+)\)", texts)]
+    values += re.findall(rf"SET {column} = (\d+)", " ".join(step.sql for step in case.steps))
+    return [int(value) for value in values]
+
+
+def reaches_past_range(case, step, wait):
+    """InnoDB finds the end of a range by locking the first record outside it. Only an ascending scan of the primary key
+    is spared that."""
+    for column, operator, first, second in RANGE.findall(step.statement):
+        if column not in COLUMNS.get(wait.table, ()):
+            continue
+        values, is_descending = values_of(case, wait, column), " DESC" in step.statement
+        if is_descending and operator not in ("<", "<="):
+            if any(value < int(first) + (operator in (">", "IN")) * (1000 if operator == "IN" else 1) for value in values):
+                return True
+        elif column != "id" and operator in ("BETWEEN", "<", "<="):
+            if any(value > int(second or first) - (operator == "<") for value in values):
+                return True
+    return False
+
+
+# ---- the rules ----
+
+def no_gap_locks(divergence):
+    """MySQL makes an insert wait for a lock on the whole gap. If the key lies in a range that was really read, and Tessera
+    lets it in, the serial replay shows the phantom."""
+    return divergence.case.locks_ranges and any("INSERT_INTENTION" in wait.mode for wait in divergence.waits)
+
+
+def no_next_key_locks(divergence):
+    case = divergence.case
+    return any(reaches_past_range(case, step, wait) for wait in divergence.waits if wait.mode != "METADATA"
+               for step in [case.steps[wait.step], *divergence.sent_by(wait.holder)])
+
+
+def deadlock_victim(divergence):
+    later = [outcome for event in divergence.tessera.events[divergence.at:] for outcome in event.outcomes.values()]
+    return DEADLOCK in divergence.expected.values() and DEADLOCK in later
+
+
+def fewer_deadlocks(divergence):
+    """InnoDB breaks the cycle before its last wait can be seen, so nothing tells which of its further locks closed it."""
+    return divergence.kind == "deadlock only on MySQL"
+
+
+def ddl_and_readers(divergence):
+    """DDL need not wait for plain readers, and later statements need not queue behind it. It must wait for writers."""
+    case, outcomes = divergence.case, divergence.tessera.outcomes
+    waits = [wait for wait in divergence.waits if wait.mode == "METADATA"]
+    for wait in waits:
+        if wait.step in divergence.early and case.steps[wait.step].is_ddl and wait.holder_mode == "SHARED_WRITE":
+            steps = [(i, step) for i, step in enumerate(case.steps) if step in divergence.sent_by(wait.holder)]
+            writes = [i for i, step in steps if re.match(rf"(UPDATE|INSERT INTO|REPLACE INTO) {wait.table} (SET|\()", step.sql)]
+            has_ended = any(step.is_ending or outcomes.get(i) == DEADLOCK for i, step in steps)
+            if not has_ended and any(re.fullmatch(r"ok [1-9]\d*", outcomes.get(i, "")) for i in writes):
+                return False
+    return bool(waits)
+
+
+def wake_order(divergence):
+    """Statements that one commit wakes race with each other, on MySQL too. Waiters for one exclusive lock do not."""
+    blocked = divergence.mysql.blocked_after(divergence.at)
+    waits = [wait for wait in divergence.waits if wait.step in blocked]
+    is_one_queue = len({(wait.table, wait.index, wait.record) for wait in waits}) == 1 and all(wait.mode[0] == "X" for wait in waits)
+    return len(blocked) > 1 and not is_one_queue and divergence.steps <= blocked
+
+
+RULES = {"deadlock-victim": deadlock_victim, "fewer-deadlocks": fewer_deadlocks, "no-gap-locks": no_gap_locks,
+         "no-next-key-locks": no_next_key_locks, "ddl-and-readers": ddl_and_readers, "wake-order": wake_order}
+
+
+def rule_for(divergence):
+    """Returns the name of the rule that excuses the divergence, or None. No rule excuses a deadlock that MySQL lacks."""
+    if divergence.kind == "deadlock only on Tessera":
+        return None
+    return next((name for name, applies in RULES.items() if applies(divergence)), None)

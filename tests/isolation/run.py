@@ -1,0 +1,85 @@
+#!/usr/bin/env python3
+"""Plays concurrent transactions on MySQL 8.4 and on Tessera, and reports the differences. See README.md in this folder."""
+import argparse
+import collections
+import itertools
+import sys
+import time
+
+import launch
+from case import parse
+from client import SqlError
+from compare import compare, compare_all
+from generate import FILLER_ROWS, generate
+from shrink import shrink
+
+SMALL_BATCH_FILLER_ROWS = 60  # thousands of rows would take thousands of round trips
+
+
+def arguments():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seconds", type=float, default=60, help="length of the run, shared among the deployments (60)")
+    parser.add_argument("--seed", type=int, default=int(time.time()) * 1000, help="first seed (from the clock)")
+    parser.add_argument("--count", type=int, help="play this many seeds on each deployment, however long that takes")
+    parser.add_argument("--replay", metavar="FILE", help="play the cases in this file instead of generated ones")
+    parser.add_argument("--only", metavar="TEXT", help="skip the cases whose text does not contain this")
+    parser.add_argument("--tessera", action="append", metavar="DEPLOYMENT",
+                        help=f"{', '.join(launch.DEPLOYMENTS)} (all three), or PORT,PORT of running SQL daemons; may be repeated")
+    parser.add_argument("--mysql-port", type=int, help="a running MySQL 8.4 (a private one is started)")
+    parser.add_argument("--differences", type=int, default=3, help="leave a deployment after this many (3)")
+    parser.add_argument("--no-shrink", action="store_true", help="print differences as they were found")
+    parser.add_argument("--verbose", action="store_true", help="also print the cases that pass")
+    return parser.parse_args()
+
+
+def cases_for(options, deployment, first_seed, seconds):
+    if options.replay:
+        with open(options.replay) as file:
+            yield from (case for case, _ in parse(file.read()))
+        return
+    deadline = time.monotonic() + seconds
+    for seed in itertools.islice(itertools.count(first_seed), options.count):
+        if options.count is None and time.monotonic() > deadline:
+            return
+        yield generate(seed, SMALL_BATCH_FILLER_ROWS if deployment == "small-batches" else max(FILLER_ROWS))
+
+
+def run_deployment(options, mysql, tessera, cases):
+    """Returns how many cases were equal, met each rule, and failed."""
+    def verdict_of(case):
+        try:
+            return compare(mysql, tessera, case)
+        except SqlError:  # the shrinker has removed a row that another one refers to
+            return None
+
+    tally = collections.Counter()
+    for case in cases:
+        if options.only and options.only not in case.text():
+            continue
+        for verdict in compare_all(mysql, tessera, case):
+            tally["failed" if verdict.fault else verdict.rule or "equal"] += 1
+            if verdict.fault or options.verbose:
+                print((verdict if options.no_shrink or not verdict.fault else shrink(verdict, verdict_of)).report(), flush=True)
+        if tally["failed"] >= options.differences:
+            break
+    return tally
+
+
+def main():
+    options = arguments()
+    deployments, total, seed = options.tessera or list(launch.DEPLOYMENTS), collections.Counter(), options.seed
+    with launch.mysql(options.mysql_port) as mysql:
+        for deployment in deployments:
+            with launch.tessera(deployment) as tessera:
+                if not tessera.reports_row_waits:
+                    print("# This Tessera does not show lock waits, so time-outs decide which statements are blocked.")
+                tally = run_deployment(options, mysql, tessera, cases_for(options, deployment, seed, options.seconds / len(deployments)))
+            print(f"# {deployment}, from seed {seed}: " + ", ".join(f"{count} {name}" for name, count in tally.most_common()), flush=True)
+            total += tally
+            seed += 0 if options.count else tally.total()
+    print(f"{total.total() - total['failed']} passed, {total['failed']} failed")
+    sys.exit(1 if total["failed"] else 0)
+
+
+if __name__ == "__main__":
+    main()

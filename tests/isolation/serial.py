@@ -1,0 +1,69 @@
+"""The check that remains when a deliberate difference has made the two servers' histories part.
+
+Under REPEATABLE READ and SERIALIZABLE, statements that write or lock follow strict two-phase locking. Their outcomes and
+the final rows must therefore be those of running the transactions one after the other, in the order in which they ended
+(Bernstein, Hadzilacos and Goodman, "Concurrency Control and Recovery in Database Systems", 3.3). This module replays
+Tessera's history in that order on a reference server. A lost update, a phantom, or a stale value that was written shows
+as a mismatch.
+"""
+import dataclasses
+import itertools
+
+from case import DEADLOCK, Step
+from player import play
+
+ORDERS_MAX = 12
+LEFT_NO_TRACE = ("error 3572", "error 1412")  # ER_LOCK_NOWAIT, ER_TABLE_DEF_CHANGED
+
+
+def transactions_by_event(case, trace):
+    """Yields, for each event, the transactions that ended in it, each as a list of steps. Deadlock victims are left out."""
+    for event in trace.events:
+        ended = []
+        for number, outcome in event.outcomes.items():
+            step = case.steps[number]
+            if outcome != DEADLOCK and case.is_autocommit(step.connection):
+                ended.append([number])
+            elif step.is_ending:
+                ended.append([i for i, other in enumerate(case.steps) if other.connection == step.connection])
+        yield ended
+
+
+def is_ordered_by_locks(case, number):
+    step = case.steps[number]
+    if step.is_plain_read:
+        return case.level == "SERIALIZABLE" and not case.is_autocommit(step.connection)
+    return "SKIP LOCKED" not in step.statement
+
+
+def mismatch_in_order(reference, case, trace, numbers):
+    outcomes = trace.outcomes
+    steps = []
+    for number in numbers:
+        step = case.steps[number]
+        if outcomes[number] in LEFT_NO_TRACE:
+            step = Step(step.connection, step.sql.removesuffix(step.statement) + "DO 0")
+        steps.append(step)
+    serial = play(reference, dataclasses.replace(case, steps=tuple(steps)))
+    for place, number in enumerate(numbers):
+        expected, step = serial.outcomes[place], case.steps[number]
+        if steps[place] == step and is_ordered_by_locks(case, number) and expected != outcomes[number]:
+            return f"{step.connection}: {step.sql} gave {outcomes[number]}, but gives {expected} in commit order"
+    if serial.final_rows != trace.final_rows:
+        return f"commit order ends with the rows {serial.final_rows}"
+    return None
+
+
+def serial_mismatch(reference, case, trace):
+    """Returns None if the history is serializable in commit order. Transactions that ended in the same event may have
+    ended in any order."""
+    if not case.locks_ranges:
+        return None
+    first = None
+    orders = itertools.product(*(itertools.permutations(ended) for ended in transactions_by_event(case, trace)))
+    for order in itertools.islice(orders, ORDERS_MAX):
+        mismatch = mismatch_in_order(reference, case, trace, [number for ended in order for steps in ended for number in steps])
+        if mismatch is None:
+            return None
+        first = first or mismatch
+    return first
