@@ -30,11 +30,22 @@ static void txn_note_statement(struct transaction *txn, const struct txn_request
         (struct txn_statement){request->statement_number, request->request_number};
 }
 
+/* The index of the first noted statement with this number or a higher one. */
+static uint32_t txn_statement_search(const struct transaction *txn, uint32_t statement_number) {
+    uint32_t low = 0, high = txn->statement_count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (txn->statements[middle].statement_number < statement_number)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 uint32_t txn_statement_first(const struct transaction *txn, uint32_t statement_number) {
-    for (uint32_t i = 0; i < txn->statement_count; i++)
-        if (txn->statements[i].statement_number >= statement_number)
-            return txn->statements[i].first_request;
-    return UINT32_MAX;
+    uint32_t index = txn_statement_search(txn, statement_number);
+    return index < txn->statement_count ? txn->statements[index].first_request : UINT32_MAX;
 }
 
 static enum status txn_begin(struct run *run, struct writer_id id) {
@@ -117,19 +128,22 @@ void participant_on_freed(struct shard *shard) {
     request_make_ready(&participants->requests, CONTAINER_OF(link, struct request, link));
 }
 
-/* Whether all who are in the way of the lock are decided, or about to be: a lock that ends by
- * itself is none to who asked for one that is free. Their client may have had his OK already
- * (X3). */
-static bool txn_lock_is_ending(const struct shard *shard, const struct lock_request *request) {
+/* Returns how long a NOWAIT or SKIP LOCKED request waits all the same. If all transactions in its
+ * way are decided or about to be, their clients may have had their OK already (X3), and to them the
+ * lock is free. A transaction that is only being stamped or undone ends by this shard's own work,
+ * however large it is, so the request waits for it as long as for any lock. */
+static uint64_t txn_lock_ending_us(const struct shard *shard, const struct lock_request *request) {
     uint32_t owners[LOCK_BLOCKERS_MAX];
     uint32_t count = lock_blockers(shard->locks, request->name, request->owner, owners);
-    if (count > LOCK_BLOCKERS_MAX) return false;
+    uint64_t wait_us = request->deadline_us - request->now_us;
+    if (count > LOCK_BLOCKERS_MAX) return 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct transaction *txn = shard->participants->by_slot[owners[i]];
-        if (txn == NULL || txn->machine.state < TXN_COMMITTING) return false;
-        if (txn->machine.state == TXN_PREPARED && transaction_is_branch(txn)) return false;
+        if (txn == NULL || txn->machine.state < TXN_COMMITTING) return 0;
+        if (txn->machine.state == TXN_PREPARED && transaction_is_branch(txn)) return 0;
+        if (txn->machine.state != TXN_STAMPING) wait_us = LOCK_ENDING_US;
     }
-    return true;
+    return wait_us;
 }
 
 static uint64_t patience_us(uint32_t lock_wait_ms) {
@@ -160,10 +174,11 @@ enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock) {
     };
     enum lock_outcome outcome = lock_acquire(shard->locks, &request);
     bool is_impatient = run->request != NULL && run->request->is_last_try;
-    if (outcome != LOCK_REFUSED || is_impatient || !txn_lock_is_ending(shard, &request))
-        return outcome;
+    if (outcome != LOCK_REFUSED || is_impatient) return outcome;
+    uint64_t wait_us = txn_lock_ending_us(shard, &request);
+    if (wait_us == 0) return outcome;
     request.policy = WAIT_TIMEOUT;
-    request.deadline_us = shard->store->now_us + LOCK_ENDING_US;
+    request.deadline_us = shard->store->now_us + wait_us;
     return lock_acquire(shard->locks, &request);
 }
 
@@ -181,59 +196,95 @@ void participant_answer_done(struct run *run, struct writer_id id, enum status s
 
 /* ---- rolling back a statement ---- */
 
-/* A ROLL_BACK comes when its statement is over: a request of it that still waits is a killed
- * statement's. */
-static void roll_back_end_waits(struct run *run, uint32_t request_number) {
+/* Returns the number of a locking or writing request, and 0 for any other message. */
+static uint32_t message_request_number(const struct message *message) {
+    switch (message->header.kind) {
+    case MESSAGE_READ:
+        return message->read.lock_mode == LOCK_NONE ? 0 : message->read.request_number;
+    case MESSAGE_WRITE: return message->write.request_number;
+    case MESSAGE_CHANGE: return message->change.request_number;
+    case MESSAGE_BRANCH: return message->branch.request_number;
+    default: return 0;
+    }
+}
+
+/* Counts the requests that have arrived without a gap, including those that have not run yet. */
+static uint32_t txn_arrived_count(const struct transaction *txn) {
+    uint32_t count = txn->request_count;
+    if (txn->suspended == NULL) return count;
+    count += message_request_number(txn->suspended->message) == count + 1;
+    LIST_EACH(link, &txn->queued) {
+        const struct request *request = CONTAINER_OF(link, struct request, link);
+        count += message_request_number(request->message) == count + 1;
+    }
+    return count;
+}
+
+/* An earlier ROLL_BACK still owes its answer, and a plain read may belong to an outer statement
+ * that goes on. */
+static bool request_survives_roll_back(const struct request *request) {
+    const struct message *message = request->message;
+    if (message->header.kind == MESSAGE_READ) return message->read.lock_mode == LOCK_NONE;
+    return message->header.kind == MESSAGE_ROLL_BACK;
+}
+
+/* A ROLL_BACK is sent when its statement is over, so a locking or writing request that still waits
+ * belongs to a killed statement. */
+static void roll_back_end_waits(struct run *run) {
     struct transaction *txn = run->txn;
-    CHECK(txn->suspended != NULL);
-    if (request_number <= txn->request_count) return;
-    txn_refuse_requests(run->shard, txn, STATUS_CANCELLED, run->out);
-    txn->request_count = request_number - 1; /* with those that waited behind it */
+    struct request_queue *requests = &run->shard->participants->requests;
+    if (!request_survives_roll_back(txn->suspended))
+        txn_refuse_suspended(run->shard, txn, STATUS_CANCELLED, run->out);
+    LIST_EACH(link, &txn->queued) {
+        struct request *request = CONTAINER_OF(link, struct request, link);
+        if (request_survives_roll_back(request)) continue;
+        shard_refuse(run->shard, request->message, STATUS_CANCELLED, run->out);
+        request_give(requests, request);
+    }
+    txn_run_queued(run->shard, txn);
 }
 
-static bool txn_is_rolling_back(const struct transaction *txn) {
-    return txn->suspended != NULL && txn->suspended->message->header.kind == MESSAGE_ROLL_BACK;
-}
-
-/* Counts it (X2). */
+/* Counts the request (X2) and adds its statements to the undo (PARTICIPANT-5). */
 static enum status roll_back_enter(struct run *run) {
     const struct roll_back *roll_back = &run->message->roll_back;
     struct transaction *txn = run->txn;
-    if (txn == NULL) return STATUS_ABORTED;
-    if (txn->machine.state != TXN_ACTIVE) return STATUS_WRONG_ORDER;
-    if (txn->suspended != NULL) roll_back_end_waits(run, roll_back->request_number);
-    if (roll_back->request_number != txn->request_count + 1) return STATUS_WRONG_ORDER;
-    txn->request_count++;
+    if (roll_back->request_number != txn_arrived_count(txn) + 1) return STATUS_WRONG_ORDER;
+    if (txn->suspended != NULL) roll_back_end_waits(run);
+    txn->request_count = roll_back->request_number;
+    uint32_t kept = txn_statement_search(txn, roll_back->statement_number);
+    if (kept == txn->statement_count) return STATUS_OK;
+    txn->undo_from = txn->statements[kept].first_request; /* lower than that of a running undo */
+    txn->statement_count = kept;
     return STATUS_OK;
 }
 
-/* Some of the work; false: there is more. */
-static bool roll_back_some(struct shard *shard, struct transaction *txn,
-                           uint32_t statement_number) {
-    uint32_t first = txn_statement_first(txn, statement_number);
+/* Undoes as many writes as the step has work left for. Returns true when the undo is complete. */
+static bool roll_back_some(struct shard *shard, struct transaction *txn) {
+    if (txn->undo_from == 0) return true;
     uint32_t *left = &shard->participants->work_left;
     const struct writer_slot *writer = writer_at(shard->writers, txn->slot);
     uint64_t before = writer->write_count;
-    if (first == UINT32_MAX) return true;
-    bool is_done = fragment_undo(shard->fragments, txn->slot, first, MAX(*left, 1u));
+    bool is_done = fragment_undo(shard->fragments, txn->slot, txn->undo_from, MAX(*left, 1u));
     *left -= (uint32_t)MIN(*left, before - writer->write_count);
-    if (!is_done) return false;
-    while (txn->statement_count > 0 &&
-           txn->statements[txn->statement_count - 1].statement_number >= statement_number)
-        txn->statement_count--;
-    return true;
+    if (is_done) txn->undo_from = 0;
+    return is_done;
 }
 
 static struct run_end on_roll_back(struct run *run) {
     CHECK(run->txn == NULL);
     const struct roll_back *roll_back = &run->message->roll_back;
     struct writer_id id = {roll_back->incarnation, roll_back->txn_number};
-    run->txn = participant_find(run->shard, id);
-    bool is_begun = run->request != NULL && run->request->writer_slot != WRITER_NONE;
-    if (!is_begun && run->txn != NULL && txn_is_rolling_back(run->txn))
-        return (struct run_end){RUN_WAIT_TRANSACTION, run->txn->slot};
-    enum status status = is_begun ? STATUS_OK : roll_back_enter(run);
-    if (status == STATUS_OK && !roll_back_some(run->shard, run->txn, roll_back->statement_number))
+    struct transaction *txn = run->txn = participant_find(run->shard, id);
+    enum status status = STATUS_OK;
+    if (txn == NULL)
+        status = STATUS_ABORTED;
+    else if (txn->machine.state != TXN_ACTIVE)
+        status = STATUS_WRONG_ORDER;
+    else if (run->request == NULL)
+        status = roll_back_enter(run);
+    if (status == STATUS_OK && txn->suspended != NULL)
+        return (struct run_end){RUN_WAIT_TRANSACTION, txn->slot};
+    if (status == STATUS_OK && !roll_back_some(run->shard, txn))
         return (struct run_end){RUN_AGAIN, WRITER_NONE};
     participant_answer_done(run, id, status, 0);
     return run_done();
@@ -327,12 +378,11 @@ static void run_request(struct shard *shard, const struct message *message, stru
     struct transaction *txn = request_transaction(shard, slot);
     if (txn != NULL && txn->suspended == request) txn->suspended = NULL;
     struct run_end end = run_dispatch(&run);
-    if (end.result != RUN_DONE) {
+    if (end.result != RUN_DONE)
         run_suspend(&run, &end);
-        return;
-    }
-    if (request == NULL) return;
-    request_give(&shard->participants->requests, request);
+    else if (request != NULL)
+        request_give(&shard->participants->requests, request);
+    /* A plain read that now waits for an outcome does not hold up its transaction's queue. */
     txn = request_transaction(shard, slot); /* it may have ended */
     if (txn != NULL) txn_run_queued(shard, txn);
 }

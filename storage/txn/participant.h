@@ -11,7 +11,6 @@
  *       refused (X2). A plain read is not counted: it names the count that it wants to find.
  *   (PARTICIPANT-2) One request of a transaction runs at a time; later ones wait behind it, also
  *       while it is ready and has not run: `queued` has something only behind one in `suspended`.
- *       A ROLL_BACK of much is one that runs for several steps.
  *   (PARTICIPANT-3) A request that meets a lock or a prepared row after it has found something
  *       answers what it found, with `more`; only one that found nothing yet waits. So nothing half
  *       done waits, save what must be one step (T8, COMMIT_AFTER): that undoes itself and runs
@@ -21,6 +20,9 @@
  *   (PARTICIPANT-4) The statement number of a pending version is the number of the request that
  *       wrote it, so that a refused request undoes itself alone; txn->statements says which request
  *       began which statement (X9).
+ *   (PARTICIPANT-5) A large undo takes several steps, and the SQL daemon does not wait for it. So
+ *       every later request of the transaction, plain reads included, waits until it is complete.
+ *       A ROLL_BACK is counted when it arrives and extends an undo that is under way.
  */
 #ifndef STORAGE_TXN_PARTICIPANT_H
 #define STORAGE_TXN_PARTICIPANT_H
@@ -59,6 +61,7 @@ struct transaction {
     uint32_t slot;       /* writer and lock owner; WRITER_NONE: only its record is here */
     uint16_t daemon_node;
     uint32_t request_count;           /* PARTICIPANT-1 */
+    uint32_t undo_from; /* the first request whose writes are being undone; 0: no undo is running */
     struct txn_statement *statements; /* (PARTICIPANT-4), rising */
     uint32_t statement_count, statement_capacity;
     struct txn_statement statements_inline[4];

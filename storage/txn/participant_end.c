@@ -101,16 +101,19 @@ void txn_note_outcome(struct shard *shard, const struct transaction *txn, enum o
         shard->store->stop_reason = "the table of outcomes is full";
 }
 
-void txn_refuse_requests(struct shard *shard, struct transaction *txn, enum status status,
-                         struct effects *out) {
+void txn_refuse_suspended(struct shard *shard, struct transaction *txn, enum status status,
+                          struct effects *out) {
+    struct request *request = txn->suspended;
+    txn->suspended = NULL;
+    lock_cancel(shard->locks, txn->slot);
+    shard_refuse(shard, request->message, status, out);
+    request_give(&shard->participants->requests, request);
+}
+
+static void txn_refuse_requests(struct shard *shard, struct transaction *txn, enum status status,
+                                struct effects *out) {
     struct request_queue *requests = &shard->participants->requests;
-    if (txn->suspended != NULL) {
-        struct request *request = txn->suspended;
-        txn->suspended = NULL;
-        lock_cancel(shard->locks, txn->slot);
-        shard_refuse(shard, request->message, status, out);
-        request_give(requests, request);
-    }
+    if (txn->suspended != NULL) txn_refuse_suspended(shard, txn, status, out);
     LIST_EACH(link, &txn->queued) {
         struct request *request = CONTAINER_OF(link, struct request, link);
         shard_refuse(shard, request->message, STATUS_ABORTED, out);

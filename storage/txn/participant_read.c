@@ -49,6 +49,27 @@ static enum status read_check_snapshot(const struct shard *shard, uint64_t snaps
     return STATUS_SNAPSHOT_ENDED;
 }
 
+/* Lets a plain read see its transaction's writes. Returns END if the read has to wait for an undo
+ * (PARTICIPANT-5) or for requests that were sent before it and have not run yet (PARTICIPANT-2). */
+static enum status read_view_own(const struct run *run, struct version_view *view_out) {
+    const struct read *read = &run->message->read;
+    struct writer_id id = {read->incarnation, read->txn_number};
+    const struct transaction *txn = participant_find(run->shard, id);
+    if (txn == NULL) return read->request_number == 0 ? STATUS_OK : STATUS_ABORTED;
+    if (txn->machine.state != TXN_ACTIVE) return STATUS_WRONG_ORDER;
+    view_out->writer = txn->slot;
+    if (txn->undo_from != 0) return STATUS_END;
+    bool is_part = (read->flags & READ_PART) != 0; /* others of its scan may still wait */
+    if (read->position_kind == POSITION_RANGES || is_part)
+        view_out->statement_below = txn_statement_first(txn, read->statement_number);
+    if (is_part || read->request_number == txn->request_count) return STATUS_OK;
+    if (read->request_number > txn->request_count)
+        return txn->suspended != NULL ? STATUS_END : STATUS_WRONG_ORDER;
+    /* Later requests may have run while this one waited. It must not see their writes. */
+    view_out->statement_below = MIN(view_out->statement_below, read->request_number + 1);
+    return run->request != NULL ? STATUS_OK : STATUS_WRONG_ORDER;
+}
+
 /* What a plain read sees. */
 static enum status read_view_plain(struct run *run, struct version_view *view_out) {
     CHECK(run->message->read.lock_mode == LOCK_NONE);
@@ -56,18 +77,8 @@ static enum status read_view_plain(struct run *run, struct version_view *view_ou
     struct shard *shard = run->shard;
     *view_out = version_view_newest();
     if (read->txn_number != 0) {
-        struct writer_id id = {read->incarnation, read->txn_number};
-        const struct transaction *txn = participant_find(shard, id);
-        uint32_t held = txn == NULL ? 0 : txn->request_count;
-        bool is_part = (read->flags & READ_PART) != 0; /* others of its scan may still wait */
-        bool is_in_order = held == read->request_number || (is_part && txn != NULL);
-        if (!is_in_order) return txn == NULL ? STATUS_ABORTED : STATUS_WRONG_ORDER;
-        if (txn != NULL) {
-            if (txn->machine.state != TXN_ACTIVE) return STATUS_WRONG_ORDER;
-            view_out->writer = txn->slot;
-            if (read->position_kind == POSITION_RANGES || is_part)
-                view_out->statement_below = txn_statement_first(txn, read->statement_number);
-        }
+        enum status own = read_view_own(run, view_out);
+        if (own != STATUS_OK) return own;
     }
     if (read->snapshot == 0) return STATUS_OK;
     enum status status = read_check_snapshot(shard, read->snapshot);
@@ -85,12 +96,12 @@ static enum status read_view(struct run *run, struct version_view *view_out) {
     struct txn_request request = {
         {read->incarnation, read->txn_number}, read->request_number, read->statement_number};
     enum status status = txn_enter(run, &request);
-    if (status != STATUS_OK) return status;
+    if (status != STATUS_OK && status != STATUS_END) return status;
     *view_out = version_view_newest();
     view_out->writer = run->txn->slot;
     if (read->position_kind == POSITION_RANGES)
         view_out->statement_below = txn_statement_first(run->txn, read->statement_number);
-    return STATUS_OK;
+    return status;
 }
 
 /* READ_WITH_KEYS: u16 size and bytes of the row's key in the index, so that shards' rows can be
@@ -227,7 +238,6 @@ static void read_give(struct run *run, struct position_scan *scan, struct read_a
  * (X9). */
 static struct run_end read_failed(struct run *run, enum status status, uint32_t detail) {
     CHECK(status != STATUS_OK);
-    if (status == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, run->txn->slot};
     read_refuse(run, status, detail);
     if (status == STATUS_DEADLOCK) participant_end(run->shard, run->txn, STATUS_DEADLOCK, run->out);
     return run_done();
@@ -285,6 +295,7 @@ struct run_end participant_read(struct run *run) {
                                .is_with_keys = (read->flags & READ_WITH_KEYS) != 0};
     scan.context = &rows;
     enum status status = read_view(run, &scan.view);
+    if (status == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, scan.view.writer};
     if (status == STATUS_OK)
         status = schema_use(&run->shard->schema, read->table_id,
                             run->message->header.schema_version, &scan.table);

@@ -92,9 +92,9 @@ static inline uint32_t txn_stamp_share(const struct shard *shard) {
 }
 /* None of its requests waits or runs: the next one that queued runs (PARTICIPANT-2). */
 void txn_run_queued(struct shard *shard, struct transaction *txn);
-/* Requests of the transaction that wait, answered with a refusal. */
-void txn_refuse_requests(struct shard *shard, struct transaction *txn, enum status status,
-                         struct effects *out);
+/* Refuses txn->suspended, which must be there, and cancels its wait for a lock. */
+void txn_refuse_suspended(struct shard *shard, struct transaction *txn, enum status status,
+                          struct effects *out);
 /* A lock on a row for this transaction, as the request says. */
 struct txn_lock {
     struct lock_name name;
