@@ -289,6 +289,19 @@ enum status transaction_span_end(struct session *session, const struct transacti
     return status;
 }
 
+void transaction_begin_reading(struct session *session) {
+    struct transaction *transaction = transaction_of(session);
+    transaction->next_isolation = AST_REPEATABLE_READ;
+    transaction_open(session, TXN_EXPLICIT, AST_READ_ONLY);
+    transaction->is_explicit = 1;
+}
+
+void transaction_end_reading(struct session *session) {
+    struct transaction *transaction = transaction_of(session);
+    if (transaction->txn != NULL) txn_rollback(transaction->txn, &transaction->floor);
+    transaction_forget(session);
+}
+
 void transaction_note_sent_rows(struct session *session) {
     struct transaction *transaction = transaction_of(session);
     transaction->has_sent_rows = transaction->is_explicit;

@@ -93,6 +93,11 @@ void transaction_end_branch(struct session *session);
 /* 1399 with the phase. */
 MUST_USE enum status transaction_refuse_phase(struct session *session);
 
+/* The queries between these two calls read one snapshot and lock nothing, whatever the session's
+ * isolation level is. No transaction may be open at the first call. */
+void transaction_begin_reading(struct session *session);
+void transaction_end_reading(struct session *session);
+
 /* Several statements that are one to the client: all of them are undone when one fails. */
 struct transaction_span {
     uint8_t is_own; /* the transaction ends with it */

@@ -11,6 +11,7 @@
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
 #include "sql/query/table_lock.h"
+#include "sql/query/transaction.h"
 #include "sql/session/plan_cache.h"
 #include "sql/statement/statement.h"
 
@@ -147,12 +148,13 @@ static const struct table_definition *names_copy(struct arena *arena,
 }
 
 /* Every fragment is read through the primary key and through each index: all must hold as many
- * rows. */
+ * rows. They are read at one snapshot, because other sessions may be writing. */
 static enum status check_table(struct session *session, const struct table *table,
                                const char **damage_out) {
     const struct table_definition *definition =
         names_copy(session->frame->arena, table->definition);
     uint64_t rows = 0, found = 0;
+    transaction_begin_reading(session);
     enum status status = count_rows(session, definition, 0, &rows);
     for (uint32_t i = 1; i < definition->index_count && status == STATUS_OK; i++) {
         status = count_rows(session, definition, i, &found);
@@ -162,6 +164,7 @@ static enum status check_table(struct session *session, const struct table *tabl
                              arena_text(session->frame->arena, definition->indexes[i].name),
                              (unsigned long long)found, (unsigned long long)rows);
     }
+    transaction_end_reading(session);
     return status;
 }
 
