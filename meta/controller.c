@@ -237,6 +237,7 @@ static enum status registration_decide(struct decision *decision,
         return STATUS_OK;
     }
     if (node == NULL && draft->node_count == META_NODES_STORED_MAX) return STATUS_FULL;
+    if (draft->incarnation_last == UINT32_MAX) return STATUS_FULL;
     if (node == NULL) node = draft_add_node(decision, request->node);
     if (node->role == ROLE_SQL && node->incarnation != 0)
         decision_end_incarnation(decision, node->incarnation);

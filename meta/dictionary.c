@@ -164,6 +164,14 @@ static struct matter *queue_first(const struct changes *changes) {
     return NULL;
 }
 
+/* Versions and table ids have 32 bits and are never used twice. Changes are refused while enough of
+ * both are left for the largest change that may still be under way. */
+static bool numbers_are_used_up(const struct decision *decision, const struct ddl *ddl) {
+    const uint32_t end = UINT32_MAX - (1u << 24);
+    return decision->dictionary_version >= end ||
+           (decision->next_table_id >= end && kind_is_job(ddl->ddl_kind));
+}
+
 /* Whether the next request put anything into the decision. */
 static bool queue_decide(struct controller *controller, struct decision *decision) {
     struct matter *matter = queue_first(&controller->changes);
@@ -172,7 +180,9 @@ static bool queue_decide(struct controller *controller, struct decision *decisio
     const struct ddl *ddl = &matter->message->ddl;
     uint32_t refused = 0;
     uint32_t pairs_before = decision->by_key.count;
-    enum status status = ddl_decide(decision, matter->message, &refused);
+    enum status status = numbers_are_used_up(decision, ddl)
+                             ? STATUS_FULL
+                             : ddl_decide(decision, matter->message, &refused);
     matter->done = (struct ddl_done){
         .status = (uint8_t)status, .nonce = ddl->nonce, .version = decision->dictionary_version};
     if (status != STATUS_OK) {

@@ -74,6 +74,15 @@ static enum status truncate_begin(struct decision *decision, const struct messag
     return STATUS_OK;
 }
 
+/* Requests name an index by 16 bits. Rebuilding the table numbers its indexes from 1 again. */
+static bool index_ids_suffice(const struct meta_table *table,
+                              const struct table_definition *target) {
+    uint32_t id = table->next_index_id;
+    for (uint32_t i = 1; i < target->index_count; i++)
+        if (target->indexes[i].id == 0 && id++ > UINT16_MAX) return false;
+    return true;
+}
+
 static enum status alter_begin(struct decision *decision, const struct message *request) {
     const struct ddl *ddl = &request->ddl;
     const struct meta_table *table =
@@ -91,6 +100,7 @@ static enum status alter_begin(struct decision *decision, const struct message *
     enum status status = alter_check(now, target);
     if (status == STATUS_OK && !stored_may_change(now, target)) status = STATUS_UNSUPPORTED;
     if (status != STATUS_OK) return status;
+    if (!index_ids_suffice(table, target)) return STATUS_FULL;
     struct job job = job_open(request);
     job.table_id = table->id;
     job.next_index_id = job.first_index_id = table->next_index_id;

@@ -177,9 +177,9 @@ enum status session_prepare(struct session *session, struct slice text, struct r
         if (status != STATUS_OK) prepared_close(session, prepared);
     }
     if (status == STATUS_OK) {
-        prepared->id = ++session->prepared->id_last;
-        void *before = map_put(&session->prepared->by_id, prepared->id, prepared);
-        CHECK(before == NULL);
+        do prepared->id = ++session->prepared->id_last; /* 32 bits, so it wraps around */
+        while (prepared->id == 0 || map_find(&session->prepared->by_id, prepared->id) != NULL);
+        map_put(&session->prepared->by_id, prepared->id, prepared);
         describe_out->statement_id = prepared->id;
         describe_out->warning_count = (uint16_t)session->frame->diagnostics->warning_count;
     } else {
