@@ -49,7 +49,9 @@ static void ask_take_slot(struct asks *asks, struct ask *ask) {
     uint32_t slot = asks->free_slots[--asks->free_count];
     CHECK(asks->slots[slot] == NULL);
     asks->slots[slot] = ask;
-    ask->id = ++asks->sequence << SLOT_BITS | slot;
+    /* The count wraps around. It skips 0, because id 0 means that no answer is wanted. */
+    if (++asks->sequence << SLOT_BITS == 0) asks->sequence = 1;
+    ask->id = asks->sequence << SLOT_BITS | slot;
     ask->witness_link = (struct list_link){0};
     ask->answer.header.kind = 0;
 }

@@ -130,9 +130,24 @@ static enum status decided_status(const struct ask *ask, enum branch_decision de
     return is_committed ? STATUS_NOT_FOUND : STATUS_OK;
 }
 
+/* A branch commits above every snapshot that was given before XA COMMIT arrived (T4). Taking a
+ * snapshot now raises `shown` above them, and DECIDE carries `shown` in its header. */
+static enum status branch_raise_floor(struct cluster *cluster, struct waiter *waiter) {
+    const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ};
+    struct txn *txn = txn_open(cluster, waiter, &options);
+    enum status status = txn_take_snapshot(txn);
+    uint64_t floor;
+    txn_rollback(txn, &floor);
+    return status;
+}
+
 enum status cluster_branch_decide(struct cluster *cluster, struct waiter *waiter,
                                   const struct prepared_branch *branch,
                                   enum branch_decision decision) {
+    if (decision == BRANCH_COMMIT) {
+        enum status raised = branch_raise_floor(cluster, waiter);
+        if (raised != STATUS_OK) return raised;
+    }
     uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
     for (;;) {
         struct ask ask = {.owner = ASK_OF_FIBER, .waiter = waiter};

@@ -72,7 +72,7 @@ static enum status part_send(struct table_change *change, struct change_part *pa
         .txn_number = txn->mark.number,
         .request_number = entry->request_count,
         .statement_number = change->statement,
-        .floor = txn->floor,
+        .weight = txn_weight(txn),
         .table_id = scan_table_id(spec->table, part->partition),
         .index_id = scan_index_id(spec->table, spec->index),
         .change_kind = (uint8_t)spec->kind,
@@ -105,6 +105,7 @@ static enum status change_fail(struct table_change *change, const struct change_
 static void change_count_rows(struct table_change *change, struct change_result rows) {
     change->result.matched += rows.matched;
     change->result.changed += rows.changed;
+    change->txn->rows_written += rows.changed;
 }
 
 /* OK: go on (it may have to be sent again). END: the commit is certain. */

@@ -59,7 +59,6 @@ static struct ending *ending_open(struct txn *txn, enum ending_state first,
     struct arena arena = ending->ending_arena;
     *ending = (struct ending){.cluster = cluster,
                               .incarnation = txn->incarnation,
-                              .floor = txn->floor,
                               .shard_count = txn->shard_count,
                               .result = result,
                               .ending_arena = arena};
@@ -151,7 +150,6 @@ static void shard_ask_prepare(struct ending_shard *shard) {
         .incarnation = ending->incarnation,
         .txn_number = ending->mark.number,
         .request_count = shard->request_count,
-        .floor = ending->floor,
         .first_shard = ending->first_shard,
         .participants = is_first ? ending_participants(ending) : SLICE_EMPTY,
         .branch = arena_copy(ending->cluster->out->arena, ending->branch),
@@ -176,8 +174,8 @@ static void shard_ask_end(struct ending_shard *shard, uint64_t timestamp) {
 static void shard_ask_commit(struct ending_shard *shard) {
     struct ending *ending = shard->ending;
     struct message *message = ask_shard(ending->cluster, &shard->ask, MESSAGE_COMMIT, shard->shard);
-    message->commit = (struct commit){ending->incarnation, ending->mark.number,
-                                      shard->request_count, ending->floor};
+    message->commit =
+        (struct commit){ending->incarnation, ending->mark.number, shard->request_count};
 }
 
 static void shard_ask_outcome(struct ending_shard *shard) {

@@ -57,7 +57,7 @@ struct ending {
     struct cluster *cluster;
     struct mark_link mark;
     uint32_t incarnation;
-    uint64_t floor, timestamp;
+    uint64_t timestamp;
     uint16_t first_shard;
     bool has_written;
     struct slice branch;             /* in ending_arena; empty: it is none */

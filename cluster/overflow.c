@@ -43,7 +43,6 @@ static void part_ask(const struct overflow *overflow, struct slice points, struc
         .request_number = entry == NULL ? 0 : entry->request_count,
         .statement_number = part->statement_below, /* OVERFLOW-1 */
         .snapshot = spec->lock_mode == LOCK_NONE ? txn->snapshot : 0,
-        .floor = txn->floor,
         .table_id = scan_table_id(spec->table, part->partition),
         .lock_wait_ms = txn->options.lock_wait_ms,
         .flags = READ_PART,

@@ -155,7 +155,7 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->request_number = entry == NULL ? 0 : entry->request_count;
     read->statement_number = scan->statement;
     read->snapshot = scan_is_locking(scan) || scan->is_newest ? 0 : txn->snapshot;
-    read->floor = txn->floor;
+    read->weight = entry == NULL ? 0 : txn_weight(txn);
     read->table_id = scan_table_id(spec->table, part->partition);
     read->index_id = scan_index_id(spec->table, spec->index);
     read->lock_mode = (uint8_t)spec->lock_mode;

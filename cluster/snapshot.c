@@ -49,7 +49,7 @@ static void snapshot_send(struct cluster *cluster) {
     }
     if (count == 0) return;
     struct message *message = ask_shard(cluster, &snapshots->ask, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
-    message->snapshot = (struct snapshot){cluster->incarnation, count};
+    message->snapshot = (struct snapshot){cluster->incarnation, count, ++snapshots->sequence};
     witness_call(cluster, &snapshots->ask, message);
     list_append(&snapshots->asked, &snapshots->waiting);
     snapshots->unsent = snapshots->ask.state == ASK_SENT ? message : NULL;
@@ -79,8 +79,6 @@ static void ticket_give(struct cluster *cluster, struct ticket *ticket, const st
     struct txn *txn = ticket->txn;
     list_remove(&ticket->link);
     ticket->state = TICKET_GIVEN;
-    txn->floor = MAX(txn->floor, given->snapshot);
-    if (ticket->use == TICKET_FOR_FLOOR) return;
     CHECK(txn->snapshot == 0);
     txn->snapshot = given->snapshot;
     txn->fence = given->fence;
@@ -161,7 +159,7 @@ static void snapshot_report(struct cluster *cluster) {
     struct message *message = ask_shard(cluster, &snapshots->report, MESSAGE_LIVE, SHARD_SYSTEM);
     message->live =
         (struct live){cluster->incarnation, is_asking ? snapshots->last_given + 1 : LIVE_IS_ALL,
-                      buffer_slice(&packed)};
+                      buffer_slice(&packed), ++snapshots->sequence};
     snapshots->reported_term = system->term;
     snapshots->reported_below = snapshots->last_given + 1;
     snapshots->reported_id = is_asking ? 0 : snapshots->ask.id;

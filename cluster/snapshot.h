@@ -22,12 +22,9 @@
 struct txn;
 
 enum ticket_state { TICKET_IDLE, TICKET_WAITING, TICKET_ASKED, TICKET_GIVEN };
-/* What a ticket's value is for. */
-enum ticket_use { TICKET_FOR_FLOOR, TICKET_FOR_SNAPSHOT };
 struct ticket {
     struct list_link link; /* WAITING or ASKED */
     enum ticket_state state;
-    enum ticket_use use;
     struct txn *txn;
 };
 
@@ -38,6 +35,7 @@ struct snapshots {
     struct list live;       /* transactions with a snapshot, rising */
     uint64_t retry_at_us;   /* nothing is asked before: the last ask was refused */
     uint64_t last_given;
+    uint64_t sequence;      /* of the last SNAPSHOT or LIVE */
     uint32_t reported_term; /* of the system shard */
     uint64_t reported_below, reported_count, reported_first;
     uint64_t reported_id;  /* of the last ask, if no answer to it can come any more; 0 */
@@ -46,7 +44,7 @@ struct snapshots {
 };
 
 void snapshots_open(struct snapshots *snapshots);
-/* Its value comes: for a snapshot also the transaction's fiber is woken. */
+/* The transaction's fiber is woken when its snapshot has come. */
 void snapshot_request(struct cluster *cluster, struct ticket *ticket);
 void snapshot_cancel(struct ticket *ticket);
 void snapshot_on_answer(struct cluster *cluster);

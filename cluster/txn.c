@@ -23,6 +23,10 @@
 #define DOUBT_TIMEOUT_US 10000000 /* then the connection is closed (X7) */
 #define TXN_NAME_US      1000000  /* a new incarnation is there after some milliseconds */
 
+/* Statements and requests have 32-bit numbers. A transaction that gets this far, for instance in a
+ * stored procedure's endless loop, is rolled back. The numbers above it have special meanings. */
+#define TXN_NUMBER_END (UINT32_MAX - 2)
+
 /* ---- opening and freeing ---- */
 
 static struct txn *txn_new(struct cluster *cluster) {
@@ -116,16 +120,13 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
     if (txn->incarnation != cluster->incarnation && txn->shard_count == 0)
         txn->incarnation = cluster->incarnation;
     bool is_lost = entry != NULL && entry->term != route->term; /* X1 */
-    if (is_lost || txn->incarnation != cluster->incarnation) {
+    bool is_too_long = entry != NULL && entry->request_count >= TXN_NUMBER_END;
+    if (is_lost || is_too_long || txn->incarnation != cluster->incarnation) {
         txn_abandon(txn);
         return STATUS_ABORTED;
     }
     if (entry == NULL) entry = txn_shard_add(txn, shard, route->term);
     if (txn->mark.number == 0) mark_begin(cluster, &txn->mark);
-    if (!txn_is_autocommit(txn) && txn->floor == 0 && txn->ticket.state == TICKET_IDLE) {
-        txn->ticket.use = TICKET_FOR_FLOOR; /* T4 */
-        snapshot_request(cluster, &txn->ticket);
-    }
     entry->request_count++;
     *out = entry;
     return STATUS_OK;
@@ -151,8 +152,6 @@ uint64_t txn_read_bytes(const struct txn *txn) { return txn->read_bytes; }
 enum status txn_need_snapshot(struct txn *txn) {
     struct cluster *cluster = txn->cluster;
     if (txn->snapshot != 0) return STATUS_OK;
-    snapshot_cancel(&txn->ticket); /* one for the floor may be older than this statement */
-    txn->ticket.use = TICKET_FOR_SNAPSHOT;
     txn->snapshot_schema = cluster->schemas.newest == NULL ? 0 : cluster->schemas.newest->version;
     snapshot_request(cluster, &txn->ticket);
     uint64_t deadline_before = txn->waiter->deadline_us;
@@ -174,8 +173,14 @@ enum status txn_take_snapshot(struct txn *txn) { return txn_need_snapshot(txn); 
 
 /* ---- statements ---- */
 
+static uint32_t txn_next_number(struct txn *txn) {
+    if (txn->statement < TXN_NUMBER_END) return ++txn->statement;
+    txn_abandon(txn);
+    return txn->statement;
+}
+
 void txn_begin_statement(struct txn *txn) {
-    txn->statement_first = ++txn->statement;
+    txn->statement_first = txn_next_number(txn);
     txn->has_batch = false;
     txn->error = (struct txn_error){0};
     txn_end_statement(txn);
@@ -187,7 +192,7 @@ void txn_end_statement(struct txn *txn) {
 
 struct txn_outer txn_enter_statement(struct txn *txn) {
     const struct txn_outer outer = {txn->statement_first};
-    txn->statement_first = ++txn->statement;
+    txn->statement_first = txn_next_number(txn);
     txn->has_batch = false;
     txn->error = (struct txn_error){0};
     return outer;
@@ -206,7 +211,7 @@ void txn_set_lock_wait(struct txn *txn, uint32_t lock_wait_ms) {
 uint32_t txn_next_batch(struct txn *txn) {
     bool is_first = !txn->has_batch;
     txn->has_batch = true;
-    return is_first ? txn->statement_first : ++txn->statement;
+    return is_first ? txn->statement_first : txn_next_number(txn);
 }
 
 /* Answers are not waited for: the next request to the shard comes behind it, and a lost one shows
@@ -218,6 +223,10 @@ void txn_undo_from(struct txn *txn, uint32_t statement) {
         struct txn_shard *entry = &txn->shards[i];
         bool has_to = entry->has_written && entry->write_statement >= statement;
         if (!has_to && !entry->is_waiting) continue;
+        if (entry->request_count >= TXN_NUMBER_END) {
+            txn_abandon(txn);
+            return;
+        }
         entry->is_waiting = false;
         entry->request_count++;
         const struct route_shard *route = route_shard_find(&txn->cluster->route, entry->shard);

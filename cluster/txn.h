@@ -43,7 +43,7 @@ struct txn {
     struct mark_link mark; /* TXN-2 */
     uint64_t snapshot, fence;
     uint32_t snapshot_schema; /* newest dictionary version when the snapshot was asked for */
-    uint64_t floor;           /* a C asked for since it began; 0: none (T4) */
+    uint64_t rows_written;    /* in all shards, for txn_weight */
     struct ticket ticket;
     uint32_t statement, statement_first; /* TXN-3 */
     bool has_batch;                      /* of this statement: the first has its number */
@@ -66,6 +66,14 @@ MUST_USE enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn
 /* The same for a write of this batch, which txn_undo_from may have to undo there. */
 MUST_USE enum status txn_shard_write(struct txn *txn, uint16_t shard, uint32_t statement,
                                      struct txn_shard **out);
+/* Returns the weight by which a deadlock's victim is chosen (X10). As in InnoDB it counts the rows
+ * that the transaction has written, and holding locks at all counts as one more. */
+static inline uint32_t txn_weight(const struct txn *txn) {
+    bool holds_locks = false;
+    for (uint32_t i = 0; i < txn->shard_count && !holds_locks; i++)
+        holds_locks = txn->shards[i].is_answered;
+    return (uint32_t)MIN(txn->rows_written + holds_locks, (uint64_t)INT32_MAX);
+}
 /* Takes S unless it has one: (fiber). */
 MUST_USE enum status txn_need_snapshot(struct txn *txn);
 /* A request was refused or lost. OK: repeat it, a new configuration may be there. Else the status

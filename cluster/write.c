@@ -360,7 +360,7 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
         .txn_number = txn->mark.number,
         .request_number = entry->request_count,
         .statement_number = batch->statement,
-        .floor = txn->floor,
+        .weight = txn_weight(txn),
         .table_id = group->target->table_id,
         .lock_wait_ms = txn->options.lock_wait_ms,
         .commit_mode = batch->is_commit ? COMMIT_AFTER : COMMIT_NO,
@@ -535,5 +535,6 @@ enum status txn_write(struct txn *txn, const struct write_spec *spec, struct are
     uint64_t since_us = 0;
     do status = batch_try(&batch, &since_us);
     while (status == STATUS_END);
+    if (status == STATUS_OK) txn->rows_written += spec->count;
     return status;
 }

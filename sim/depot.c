@@ -189,11 +189,16 @@ static bool crowd_look(struct depot_client *client, struct answer *answer, int64
     return false;
 }
 
-/* Half an undo: the second change of all rows goes, the first stays. */
-static bool crowd_undo_half(struct answer *answer) {
-    return say(answer, "SAVEPOINT half") &&
-           say(answer, "UPDATE crowd SET wave = wave + 1000, pad = REPEAT('z', 20)") &&
-           say(answer, "ROLLBACK TO half");
+/* Undoes a second and perhaps a third change of all rows, and keeps the first. The read that
+ * follows at once must not see any row of the undone waves. */
+static bool crowd_undo_half(struct depot_client *client, struct answer *answer) {
+    static const char change[] = "UPDATE crowd SET wave = wave + 1000, pad = REPEAT('z', 20)";
+    int64_t wave;
+    bool is_whole = say(answer, "SAVEPOINT half") && say(answer, change);
+    if (is_whole && random_chance(&client->talker.random, 0.3))
+        is_whole =
+            say(answer, "SAVEPOINT more") && say(answer, change) && say(answer, "ROLLBACK TO more");
+    return is_whole && say(answer, "ROLLBACK TO half") && crowd_look(client, answer, &wave);
 }
 
 /* DEPOT-6 */
@@ -203,7 +208,7 @@ static void crowd_move(struct depot_client *client) {
     int64_t wave;
     if (!client->has_crowd && (!crowd_look(client, &answer, &wave) || !client->has_crowd)) return;
     bool is_whole = say(&answer, "BEGIN") && say(&answer, "UPDATE crowd SET wave = wave + 1");
-    if (is_whole && random_chance(random, 0.3)) is_whole = crowd_undo_half(&answer);
+    if (is_whole && random_chance(random, 0.3)) is_whole = crowd_undo_half(client, &answer);
     if (!is_whole || random_chance(random, 0.3)) {
         client->history->undone += is_whole;
         give_up(&answer);

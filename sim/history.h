@@ -13,6 +13,8 @@
  *       stale read).
  *   (HISTORY-4) At the end a counter has between acked and attempted increments, and exactly acked
  *       if no outcome is unknown.
+ *   (HISTORY-5) A snapshot shows at most as many increments of a counter as had asked for their
+ *       commit when the snapshot was given.
  * Only the first violation counts: what comes behind it may be its doing.
  */
 #ifndef SIM_HISTORY_H
@@ -39,6 +41,7 @@ enum fate {
     F(GHOST, "ghost")        /* what is absent for sure is there */                                \
     F(STALE, "stale")        /* a read is behind what was acknowledged before it */                \
     F(SNAPSHOT, "snapshot")  /* one is not whole, or not the same twice */                         \
+    F(FUTURE, "future")      /* a snapshot shows a commit that was asked for after it */           \
     F(TWICE, "twice")        /* what may be there once is there twice */                           \
     F(COUNT, "count")        /* somebody was told a number that is not true */                     \
     F(INDEX, "index")        /* an index and its table differ */                                   \

@@ -39,6 +39,7 @@ static const struct {
     [FAULT_READ_UNCOVERED] = {"read-uncovered", FOUND_STALE},
     [FAULT_PASS_PREPARES] = {"pass-prepares", FOUND_SNAPSHOT},
     [FAULT_KEEP_PLEDGE] = {"keep-pledge", FOUND_STALE},
+    [FAULT_OLD_FLOOR] = {"old-floor", FOUND_FUTURE},
 };
 
 struct totals {

@@ -2,7 +2,7 @@
  *
  * Each client goes round: wait until its daemon serves, pick an action by chance, do it in a
  * transaction over cluster.h, write into the history what it was told. The facts that are checked
- * are HISTORY-1 to HISTORY-4.
+ * are HISTORY-1 to HISTORY-5.
  *   (WORKLOAD-1) Before a request that may commit is sent, the history says TRYING; only a clear
  *       answer moves it on. So whatever dies in between, the history never claims more than a real
  *       client could know.
@@ -189,6 +189,14 @@ static struct total act_scan(struct act *act, enum sim_table table, row_visitor 
 
 /* ---- actions ---- */
 
+static void rest(struct workload_client *client, uint64_t us) {
+    uint64_t until = client->waiter.now_us + us;
+    while (client->waiter.now_us < until) {
+        client->waiter.deadline_us = until;
+        if (waiter_wait(&client->waiter, WAIT_DEADLINE) == WAIT_CANCELLED) return;
+    }
+}
+
 static const struct txn_options autocommit = {.isolation = ISOLATION_REPEATABLE_READ,
                                               .kind = TXN_AUTOCOMMIT};
 static const struct txn_options repeatable = {.isolation = ISOLATION_REPEATABLE_READ};
@@ -253,15 +261,15 @@ static void increment(struct workload_client *client) {
     if (!act_open(&act, client, &repeatable)) return;
     struct found_row have = act_read(&act, COUNTER, id, LOCK_EXCLUSIVE, SCAN_PART);
     if (act.status == STATUS_OK && have.row.size == 0) act.status = STATUS_NOT_FOUND;
+    struct row_write write = {ROW_UPDATE, row_of(&act, COUNTER, id, have.value + 1), have.row};
+    act_write(&act, COUNTER, &write, 1, WRITE_PART);
     if (act.status != STATUS_OK) {
         act_close(&act);
         return;
     }
-    struct row_write write = {ROW_UPDATE, row_of(&act, COUNTER, id, have.value + 1), have.row};
     struct history_counter *counter = &history->counters[id];
     counter->attempted++; /* WORKLOAD-1 */
     counter->unknown++;
-    act_write(&act, COUNTER, &write, 1, WRITE_PART);
     enum fate fate = act_close(&act);
     if (fate == FATE_UNKNOWN) return;
     counter->unknown--;
@@ -291,6 +299,27 @@ static void read_counter_of(struct workload_client *client, int64_t id,
 static void read_counter(struct workload_client *client) {
     int64_t id = (int64_t)random_below(&client->random, HISTORY_COUNTERS);
     read_counter_of(client, id, random_chance(&client->random, 0.7) ? &autocommit : &repeatable);
+}
+
+/* HISTORY-5. The client rests before it reads, so that no shard has heard of its snapshot when
+ * other clients commit. */
+static void read_counters_late(struct workload_client *client) {
+    struct history *history = client->options.history;
+    struct act act;
+    if (!act_open(&act, client, &repeatable)) return;
+    act.status = txn_take_snapshot(act.txn);
+    uint64_t most[HISTORY_COUNTERS];
+    for (uint32_t id = 0; id < HISTORY_COUNTERS; id++) most[id] = history->counters[id].attempted;
+    rest(client, random_below(&client->random, PAUSE_US_MAX));
+    for (uint32_t id = 0; id < HISTORY_COUNTERS; id++) {
+        struct found_row have = act_read(&act, COUNTER, id, LOCK_NONE, SCAN_PART);
+        if (act.status != STATUS_OK || (uint64_t)have.value <= most[id]) continue;
+        history_violation(history, FOUND_FUTURE,
+                          "counter %u is %ld in a snapshot from before commit %lu was asked for",
+                          id, (long)have.value, (unsigned long)most[id] + 1);
+    }
+    history->snapshots += act.status == STATUS_OK;
+    act_close(&act);
 }
 
 /* Nothing else, so that a client whose daemon sees few shards goes on for as long as the counter's
@@ -503,18 +532,11 @@ static void audit(struct workload_client *client) {
 
 /* ---- the client ---- */
 
-static void rest(struct workload_client *client, uint64_t us) {
-    uint64_t until = client->waiter.now_us + us;
-    while (client->waiter.now_us < until) {
-        client->waiter.deadline_us = until;
-        if (waiter_wait(&client->waiter, WAIT_DEADLINE) == WAIT_CANCELLED) return;
-    }
-}
-
 static void act_by_chance(struct workload_client *client) {
     static void (*const actions[])(struct workload_client * client) = {
-        insert_ledger, insert_ledger, insert_ledger, transfer,    transfer,    increment,
-        increment,     read_counter,  read_counter,  read_ledger, read_ledger, sum_accounts,
+        insert_ledger, insert_ledger, insert_ledger,      transfer,     transfer,
+        increment,     increment,     read_counter,       read_counter, read_ledger,
+        read_ledger,   sum_accounts,  read_counters_late,
     };
     actions[random_below(&client->random, ARRAY_COUNT(actions))](client);
 }

@@ -119,8 +119,7 @@ static void verify_neighbours(const struct version *newer, const struct version 
         CHECK(version_writer(newer) == version_writer(older));
         CHECK(version_statement(newer) > version_statement(older));
     } else if (!version_is_pending(newer)) {
-        CHECK(version_position(newer) > version_position(older));
-        CHECK(version_timestamp(newer) >= version_timestamp(older));
+        CHECK(version_precedes(older, version_timestamp(newer), version_position(newer)));
     }
 }
 

@@ -217,17 +217,20 @@ static void items_append_table(struct shard_items *scan, struct buffer *items) {
 
 static void items_append_batch(struct shard_items *scan, const struct fragment_batch *batch,
                                struct buffer *items) {
+    uint64_t position_max = MAX(scan->shard->log.applied, scan->shard->log.reach);
     for (uint32_t i = 0; i < batch->row_count; i++) {
         const struct fragment_row *row = &batch->rows[i];
+        /* A very old row gets a later position than its own (VERSION-5). That is harmless, because
+         * the row has not changed since. */
+        uint64_t position = version_widen(row->position, POSITION_MASK, position_max);
+        CHECK(position <= position_max); /* R3, (STATE-LOG-3) */
         struct item item = {.kind = ITEM_ROW,
                             .row = {.table_id = scan->table_id,
-                                    .term = shard_log_term(scan->shard, row->position),
-                                    .position = row->position,
+                                    .term = shard_log_term(scan->shard, position),
+                                    .position = position,
                                     .timestamp = row->timestamp,
                                     .key = row->key,
                                     .row = row->row}};
-        const struct shard_log *log = &scan->shard->log;
-        CHECK(row->position <= MAX(log->applied, log->reach)); /* R3, (STATE-LOG-3) */
         item_append(items, &item);
     }
 }

@@ -34,6 +34,7 @@ enum planted_fault {
     FAULT_READ_UNCOVERED,    /* a backup reads what it has, without asking its primary (T11) */
     FAULT_PASS_PREPARES,     /* a backup reads past undecided prepares (T11) */
     FAULT_KEEP_PLEDGE,       /* a backup that takes over leaves its pledge standing (T10) */
+    FAULT_OLD_FLOOR,         /* a commit takes no new value of the counter as its floor (T4) */
     FAULT_COUNT
 };
 

@@ -2,7 +2,7 @@
  *
  * INQUIRE/INQUIRED finish an orphan (X4); EDGES and VICTIM find deadlocks across shards (X10);
  * HORIZON publishes which old versions nobody reads any more (V1); FENCE takes a fresh C and raises
- * F (T9); FETCH takes a C for requests that brought no floor (T4).
+ * F (T9); FETCH takes a C as the floor of commits (T4).
  */
 #ifndef WIRE_COMMIT_H
 #define WIRE_COMMIT_H
@@ -20,11 +20,12 @@
     F(u32, incarnation)                                                                            \
     F(u64, txn_number) F(u16, answering_shard) F(u8, state) F(u64, timestamp) F(bytes, participants)
 
-/* EDGES: shard -> system shard: who waits for whom, packed: u64 wait id, u32 + u64 waiter, u32 +
- * u64 holder. The list replaces the shard's earlier one. VICTIM: system shard -> shard: end this
- * waiter if it still waits with this wait id. */
-#define EDGES_FIELDS(F)  F(u16, from_shard) F(u32, edge_count) F(bytes, edges)
-#define VICTIM_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u64, wait_id)
+/* EDGES: shard -> system shard: the lock waits of one group of the shard's transaction slots. The
+ * list replaces the group's earlier one. now_us is the sender's clock, which the waits' ages refer
+ * to. VICTIM: system shard -> shard -> shard: the edges of a cycle that are still to be confirmed.
+ * storage/system/wait_edges.h has both formats. */
+#define EDGES_FIELDS(F)  F(u16, from_shard) F(u32, group) F(u64, now_us) F(bytes, waits)
+#define VICTIM_FIELDS(F) F(bytes, cycle)
 
 /* HORIZON: system shard -> shards: no snapshot below `complete_below` lives but those listed
  * (packed u64). */

@@ -17,7 +17,7 @@
 #include "wire/replicate.h"
 #include "wire/request.h"
 
-#define WIRE_VERSION 2
+#define WIRE_VERSION 3
 
 /* (number, NAME, struct and member name, FIELDS). Numbers are for ever; 62 and 63 were used
  * once. */

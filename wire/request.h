@@ -15,9 +15,10 @@
  * something) and answers `more` with `resume`; the asker goes on from there with its next request.
  * What must be one step is not cut: a newest READ without a transaction that does not fit one step
  * is refused with TOO_LARGE (repeat it at a snapshot, T8). WRITE and CHANGE with COMMIT_AFTER
- * commit only in the answer whose `more` is 0, so a CHANGE that may be long has a txn_number. floor
- * 0 in WRITE, CHANGE, COMMIT and PREPARE: no C was asked for, the shard fetches one (T4);
- * header.shown is a floor in any case. participants of PREPARE go to the first shard only.
+ * commit only in the answer whose `more` is 0, so a CHANGE that may be long has a txn_number.
+ * header.shown is a lower bound of a commit's timestamp (T4). participants of PREPARE go to the
+ * first shard only. `weight` tells how much work the transaction has done in all shards; the
+ * lightest transaction of a deadlock is its victim (X10).
  *
  * Packed lists inside `bytes` fields are read and written by wire/pack.h:
  *   points   per key:   varint size, key bytes (row/key.h: memcmp form of all key parts)
@@ -70,7 +71,7 @@ enum read_flags {
     F(u32, request_number)                                                                         \
     F(u32, statement_number)                                                                       \
     F(u64, snapshot)                                                                               \
-    F(u64, floor)                                                                                  \
+    F(u32, weight)                                                                                 \
     F(u32, table_id)                                                                               \
     F(u16, index_id)                                                                               \
     F(u8, lock_mode)                                                                               \
@@ -116,7 +117,7 @@ enum commit_mode {
     F(u64, txn_number)                                                                             \
     F(u32, request_number)                                                                         \
     F(u32, statement_number)                                                                       \
-    F(u64, floor)                                                                                  \
+    F(u32, weight)                                                                                 \
     F(u32, table_id)                                                                               \
     F(u8, wait_policy) F(u32, lock_wait_ms) F(u8, commit_mode) F(u32, op_count) F(bytes, ops)
 
@@ -135,7 +136,7 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
     F(u64, txn_number)                                                                             \
     F(u32, request_number)                                                                         \
     F(u32, statement_number)                                                                       \
-    F(u64, floor)                                                                                  \
+    F(u32, weight)                                                                                 \
     F(u32, table_id)                                                                               \
     F(u16, index_id)                                                                               \
     F(u8, change_kind)                                                                             \
@@ -163,7 +164,7 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
 /* COMMIT: one-shard commit, or, for a transaction that wrote nowhere, the check that term and locks
  * hold (X6). request_count: how many requests the shard must hold of it (X2). Answer: DONE with
  * timestamp. */
-#define COMMIT_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u32, request_count) F(u64, floor)
+#define COMMIT_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u32, request_count)
 
 /* PREPARE: part of a commit over several shards (X3). first_shard decides where the participants
  * are listed; participants (u16 shard ids, packed little endian, rising) is filled for the first
@@ -173,7 +174,7 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
     F(u32, request_count)                                                                          \
-    F(u64, floor) F(u16, first_shard) F(bytes, participants) F(bytes, branch)
+    F(u16, first_shard) F(bytes, participants) F(bytes, branch)
 #define PREPARED_FIELDS(F) F(u8, status) F(u64, txn_number) F(u64, timestamp)
 
 /* COMPLETE: the outcome for a prepared participant. timestamp 0: aborted. Answer: DONE, from a
@@ -226,8 +227,9 @@ enum outcome_state {
 #define LOCK_WAIT_LIST_FIELDS(F) F(bytes, list)
 
 /* SNAPSHOT: SQL daemon -> system shard, `count` fibers wait for it; GIVEN answers once, confirmed
- * (T1, T9, T10). */
-#define SNAPSHOT_FIELDS(F) F(u32, incarnation) F(u32, count)
+ * (T1, T9, T10). `sequence` rises with each SNAPSHOT and LIVE of a daemon, so that the system shard
+ * recognizes late ones. The request id cannot serve for that, because it wraps around. */
+#define SNAPSHOT_FIELDS(F) F(u32, incarnation) F(u32, count) F(u64, sequence)
 #define GIVEN_FIELDS(F)    F(u8, status) F(u64, snapshot) F(u64, fence)
 
 /* SEQUENCE: draw `count` values of an AUTO_INCREMENT counter from the system shard, or raise it to
@@ -238,8 +240,9 @@ enum outcome_state {
 /* LIVE: SQL daemon -> system shard: the snapshots that it still reads at (packed u64, rising),
  * complete (V1) below that value, or, when it waits for no answer to a SNAPSHOT, LIVE_IS_ALL: what
  * it was given before and is not in the list, it will never read at. Answer: DONE. */
-#define LIVE_IS_ALL    UINT64_MAX
-#define LIVE_FIELDS(F) F(u32, incarnation) F(u64, complete_below) F(bytes, snapshots)
+#define LIVE_IS_ALL UINT64_MAX
+#define LIVE_FIELDS(F)                                                                             \
+    F(u32, incarnation) F(u64, complete_below) F(bytes, snapshots) F(u64, sequence)
 
 /* MARK: SQL daemon -> every shard: transactions below `mark` and not in exceptions (packed u64,
  * rising) are known and acknowledged everywhere (X5). No answer. */

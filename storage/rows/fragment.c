@@ -486,7 +486,6 @@ static void apply_chain(struct fragment *fragment, const struct write_parts *par
     }
     if (parts->older != MEMORY_NONE) {
         const struct version *older = version_at(memory, parts->older);
-        CHECK(version_position(older) < image->position);
         fragment->owner->garbage.bytes += version_bytes(older);
     }
     fragment->row_count += (uint64_t)(int64_t)(row_live(fragment, parts->row) - live);
@@ -496,7 +495,7 @@ static void apply_chain(struct fragment *fragment, const struct write_parts *par
 
 enum status fragment_apply(struct fragment *fragment, const struct fragment_image *image) {
     CHECK(fragment->state == FRAGMENT_OPEN);
-    CHECK(image->timestamp <= TIMESTAMP_MAX && image->position <= POSITION_MAX);
+    CHECK(image->timestamp <= TIMESTAMP_MAX);
     struct memory *memory = fragment_memory(fragment);
     struct write_parts parts = {.need = MEMORY_APPLY};
     uint32_t above = MEMORY_NONE;
@@ -504,8 +503,9 @@ enum status fragment_apply(struct fragment *fragment, const struct fragment_imag
     parts.is_new_row = parts.row == MEMORY_NONE;
     if (!parts.is_new_row) {
         parts.older = row_committed(fragment, parts.row, &above);
-        bool is_known = parts.older != MEMORY_NONE &&
-                        version_position(version_at(memory, parts.older)) >= image->position;
+        bool is_known =
+            parts.older != MEMORY_NONE &&
+            !version_precedes(version_at(memory, parts.older), image->timestamp, image->position);
         if (is_known) return STATUS_OK; /* D4 */
     }
     size_t size = image->is_delete ? 0 : image->row.size;

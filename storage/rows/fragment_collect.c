@@ -29,6 +29,13 @@ static struct garbage_entry *entry_at(const struct fragments *fragments, uint32_
     return memory_at(fragments->memory, entry);
 }
 
+static void entry_set_timestamp(struct garbage *garbage, struct garbage_entry *entry,
+                                uint64_t timestamp) {
+    garbage->timestamp_max = MAX(garbage->timestamp_max, timestamp);
+    entry->is_parked = false;
+    entry->timestamp_low = timestamp & GARBAGE_TIMESTAMP_MASK;
+}
+
 /* ---- queues ---- */
 
 static void queue_push(struct fragments *fragments, struct garbage_queue *queue, uint32_t entry) {
@@ -79,9 +86,8 @@ void garbage_note(struct fragment *fragment, uint32_t row, uint64_t timestamp, u
     }
     row_set_flag(anchor, ROW_QUEUED);
     *entry_at(fragments, entry) =
-        (struct garbage_entry){.row = row,
-                               .fragment_slot = fragment->slot & (FRAGMENTS_MAX - 1),
-                               .timestamp = timestamp & TIMESTAMP_MAX};
+        (struct garbage_entry){.row = row, .fragment_slot = fragment->slot & (FRAGMENTS_MAX - 1)};
+    entry_set_timestamp(&fragments->garbage, entry_at(fragments, entry), timestamp);
     queue_push(fragments, &fragments->garbage.queue, entry);
     fragments->garbage.entry_count++;
     fragment->garbage_count++;
@@ -268,10 +274,10 @@ static void entry_requeue(struct fragments *fragments, struct fragment *fragment
     }
     row_set_flag(anchor, flag);
     if (leftover->waits_for_horizon) {
-        entry->timestamp = leftover->timestamp & TIMESTAMP_MAX;
+        entry_set_timestamp(&fragments->garbage, entry, leftover->timestamp);
         queue_push(fragments, &fragments->garbage.queue, handle);
     } else {
-        entry->timestamp = 0; /* when it comes back, X is no obstacle */
+        entry->is_parked = true; /* when it comes back, X is no obstacle */
         struct garbage_parked *parked = parked_find(fragments, leftover->snapshot);
         queue_push(fragments, &parked->queue, handle);
         parked->count++;
@@ -291,7 +297,7 @@ static uint32_t collect_entry(struct fragments *fragments, uint32_t handle,
     }
     uint32_t row = entry->row;
     struct row_anchor *anchor = row_at(fragments->memory, row);
-    uint32_t flag = entry->timestamp == 0 ? ROW_PARKED : ROW_QUEUED;
+    uint32_t flag = entry->is_parked ? ROW_PARKED : ROW_QUEUED;
     CHECK((anchor->inline_units & flag) != 0); /* FRAGMENT-COLLECT-1 */
     row_clear_flag(anchor, flag);
     struct leftover leftover = collect_row(fragment, row, horizon);
@@ -329,7 +335,10 @@ bool fragments_is_freeing(const struct fragments *fragments) {
 
 bool fragments_can_collect(const struct fragments *fragments, uint64_t complete_below) {
     uint32_t first = fragments->garbage.queue.first;
-    return first != MEMORY_NONE && entry_at(fragments, first)->timestamp <= complete_below;
+    if (first == MEMORY_NONE) return false;
+    const struct garbage_entry *entry = entry_at(fragments, first);
+    return entry->is_parked || version_widen(entry->timestamp_low, GARBAGE_TIMESTAMP_MASK,
+                                             fragments->garbage.timestamp_max) <= complete_below;
 }
 
 uint64_t fragments_held_bytes(const struct fragments *fragments) {
@@ -347,8 +356,7 @@ bool fragment_collect(struct fragments *fragments, const struct fragment_horizon
     (void)fragments_step_end(fragments, budget);
     if (fragments->garbage.entry_count == 0) return true;
     unpark(fragments, horizon);
-    while (queue->first != MEMORY_NONE) {
-        if (entry_at(fragments, queue->first)->timestamp > horizon->complete_below) return true;
+    while (fragments_can_collect(fragments, horizon->complete_below)) {
         if (budget == 0) return false;
         uint32_t work = collect_entry(fragments, queue_pop(fragments, queue), horizon);
         budget -= MIN(budget, work);

@@ -118,7 +118,7 @@ static void commit_entry(struct fragments *fragments, uint32_t writer,
         return;
     }
     const struct version *below = version_at(fragments->memory, older);
-    CHECK(version_position(below) <= slot->position);
+    CHECK(version_timestamp(below) <= slot->timestamp); /* VERSION-1 */
     CHECK(entry->garbage != MEMORY_NONE);
     fragments->garbage.bytes += version_bytes(below);
     garbage_note(fragment, entry->row, slot->timestamp, entry->garbage);

@@ -56,10 +56,12 @@ struct garbage_entry {
     uint32_t next;
     uint32_t row;
     uint64_t fragment_slot : 18;
-    /* of what supersedes: nothing to do before X has passed it; 0: the entry waits, or has waited,
-     * for a snapshot to end */
-    uint64_t timestamp : 46;
+    uint64_t is_parked : 1; /* the entry waits, or has waited, for a snapshot to end */
+    /* Otherwise there is nothing to do until X has passed the superseding version. These are the
+     * low bits of its timestamp; garbage.timestamp_max supplies the others. */
+    uint64_t timestamp_low : 45;
 };
+#define GARBAGE_TIMESTAMP_MASK (((uint64_t)1 << 45) - 1)
 static_assert(FRAGMENTS_MAX == 1u << 18, "a slot fits its field");
 static_assert(sizeof(struct garbage_entry) == MEMORY_UNIT_BYTES, "the smallest cell");
 
@@ -75,7 +77,8 @@ struct garbage {
     struct garbage_queue queue;
     struct garbage_parked parked[GARBAGE_PARKED_MAX];
     uint64_t entry_count, parked_count;
-    uint64_t bytes; /* of superseded versions */
+    uint64_t bytes;         /* of superseded versions */
+    uint64_t timestamp_max; /* the largest that an entry was given */
 };
 
 /* ---- fragments ---- */

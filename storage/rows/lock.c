@@ -115,7 +115,7 @@ struct lock_table *lock_table_open(struct arena *arena, struct memory *memory,
                                  .grant_first = OWNER_NONE,
                                  .grant_last = OWNER_NONE};
     table->owners = arena_array(arena, struct lock_owner, owner_count);
-    table->stack = arena_array(arena, uint32_t, owner_count);
+    table->reached = arena_array(arena, uint32_t, owner_count);
     deadline_open(&table->deadlines, arena->source);
     table->buckets.count = BUCKETS_FIRST; /* in the arena: a shard opens when memory is full, too */
     table->buckets.array = arena_array(arena, uint32_t, BUCKETS_FIRST);
@@ -280,16 +280,20 @@ static void granted_remove(struct lock_table *table, uint32_t claim) {
     memory_give(table->memory, claim, sizeof(struct lock_claim));
 }
 
-/* What the owner has of it: a cell with a holding; MEMORY_NONE. */
+/* Returns the cell with the owner's holding of the lock, or MEMORY_NONE. The cell is in the lock's
+ * list and in the owner's. Walking both at once costs only the shorter one, which matters for a row
+ * that thousands share. */
 static uint32_t granted_find(const struct lock_table *table, uint32_t lock, uint32_t owner) {
     const struct lock *here = lock_at(table, lock);
     if (here->holding.is_lone) return here->holding.owner == owner ? lock : MEMORY_NONE;
-    uint32_t at = here->granted_first;
-    while (at != MEMORY_NONE && claim_at(table, at)->holding.owner != owner) {
-        CHECK(claim_at(table, at)->lock == lock);
+    uint32_t at = here->granted_first, own = owner_at(table, owner)->first;
+    while (at != MEMORY_NONE && own != MEMORY_NONE) {
+        if (claim_at(table, at)->holding.owner == owner) return at;
+        if (!holding_at(table, own)->is_lone && claim_at(table, own)->lock == lock) return own;
         at = claim_at(table, at)->next;
+        own = holding_at(table, own)->next;
     }
-    return at;
+    return MEMORY_NONE;
 }
 
 /* ---- the queue of a lock ---- */
@@ -355,6 +359,7 @@ static void wait_begin(struct lock_table *table, uint32_t claim,
     owner->wait_id = ++table->wait_id_last;
     owner->since_us = wanted->now_us;
     owner->cookie = wanted->cookie;
+    owner->weight = wanted->weight;
     table->waiting_count++;
     deadline_arm(&table->deadlines, &owner->deadline, wanted->deadline_us);
 }
@@ -432,7 +437,6 @@ static enum lock_outcome acquire_wait(struct lock_table *table, uint32_t lock, u
     uint32_t claim;
     if (wanted->policy != WAIT_TIMEOUT) return LOCK_REFUSED;
     CHECK(wanted->deadline_us >= wanted->now_us);
-    if (wait_graph_has_cycle(table, lock, wanted->owner)) return LOCK_DEADLOCK; /* LOCK-4 */
     if (claim_make(table, lock, wanted, &claim) != STATUS_OK) return LOCK_FULL;
     claim_at(table, claim)->upgrades = upgrades;
     wait_begin(table, claim, wanted);
@@ -643,11 +647,10 @@ bool lock_expire_next(struct lock_table *table, uint64_t now_us, struct lock_end
     return true;
 }
 
-bool lock_is_waiting(const struct lock_table *table, uint32_t number, uint64_t *wait_id_out) {
-    const struct lock_owner *owner = owner_at(table, number);
-    *wait_id_out = owner->wait_id;
-    CHECK(owner->waiting == MEMORY_NONE || owner->wait_id > 0);
-    return owner->waiting != MEMORY_NONE;
+bool lock_waits_for(const struct lock_table *table, uint32_t waiter, uint32_t holder) {
+    uint32_t waiting = owner_at(table, waiter)->waiting;
+    if (waiting == MEMORY_NONE || waiter == holder) return false;
+    return granted_find(table, claim_at(table, waiting)->lock, holder) != MEMORY_NONE;
 }
 
 uint64_t lock_count_of(const struct lock_table *table, uint32_t number) {

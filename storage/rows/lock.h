@@ -10,10 +10,9 @@
  *       granted ones. Only an upgrade (its owner holds S, wants X) goes before those that hold
  *       nothing.
  *   (LOCK-3) An owner waits for at most one lock.
- *   (LOCK-4) A wait that would close a cycle inside this shard is refused (DEADLOCK): the victim is
- *       the requester, because it has to be told anyway and no waiting one must be found and ended.
- *       Cycles over several shards are found by the detector in the system shard from the edges of
- *       lock_edges (X10).
+ *   (LOCK-4) Queueing a request looks for no deadlock, because the caller may give the wait up at
+ *       once. The shard calls lock_find_victim when the request is really suspended. The detector
+ *       in the system shard finds cycles over several shards from lock_wait_of (X10).
  *   - Grants are queued in the order in which they happen; the shard takes them with
  *     lock_grant_next and resumes the requests. Nothing depends on addresses.
  *   - Locks stay when a statement is undone, as in InnoDB.
@@ -33,11 +32,10 @@ struct lock_name {
 };
 
 enum lock_outcome {
-    LOCK_GRANTED,  /* now, or the owner already held it in this mode or a stronger one */
-    LOCK_QUEUED,   /* lock_grant_next, lock_expire_next or lock_cancel will end it */
-    LOCK_REFUSED,  /* NOWAIT or SKIP LOCKED, and somebody is in the way */
-    LOCK_DEADLOCK, /* LOCK-4 */
-    LOCK_FULL,     /* no memory for another lock */
+    LOCK_GRANTED, /* now, or the owner already held it in this mode or a stronger one */
+    LOCK_QUEUED,  /* lock_grant_next, lock_expire_next or lock_cancel will end it */
+    LOCK_REFUSED, /* NOWAIT or SKIP LOCKED, and somebody is in the way */
+    LOCK_FULL,    /* no memory for another lock */
 };
 
 struct lock_request {
@@ -49,6 +47,7 @@ struct lock_request {
     uint64_t deadline_us;  /* WAIT_TIMEOUT: when it gives up */
     uint64_t cookie;       /* comes back with the grant or the time-out */
     enum memory_need need; /* SHRINK at least */
+    uint32_t weight;       /* of the owner's transaction, should it wait in a deadlock */
 };
 
 /* A wait that ended. */
@@ -112,26 +111,35 @@ uint64_t lock_deadline_next(const struct lock_table *table);
 /* Ends one wait whose deadline is at or before now, earliest first; false: none. */
 bool lock_expire_next(struct lock_table *table, uint64_t now_us, struct lock_ended *expired_out);
 
-/* Whether the owner waits, and the id of that wait: a shard confirms an edge before it ends the
- * victim (X10). */
-bool lock_is_waiting(const struct lock_table *table, uint32_t owner, uint64_t *wait_id_out);
 /* Locks held and waited for by the owner, and its ranges. */
 uint64_t lock_count_of(const struct lock_table *table, uint32_t owner);
 /* Locks with a holder or a waiter, over all owners. */
 uint64_t lock_count(const struct lock_table *table);
 uint32_t lock_wait_count(const struct lock_table *table);
 
-/* ---- for the detector in the system shard (X10) ---- */
+/* ---- deadlocks (X10) ---- */
 
-struct lock_edge {
-    uint32_t waiter, holder; /* writer slots; holder: a holder or a predecessor in the queue */
-    uint64_t wait_id;        /* of the waiter's wait: never used twice by a shard's lock table */
+#define LOCK_NO_VICTIM UINT32_MAX
+/* Looks for a cycle of waits through `owner`, which must be waiting. Returns the owner whose wait
+ * is to be ended, or LOCK_NO_VICTIM. Further cycles may remain after that wait has ended. */
+uint32_t lock_find_victim(struct lock_table *table, uint32_t owner);
+/* The number of holders that lock_find_victim has looked at since the table was opened. */
+uint64_t lock_visit_count(const struct lock_table *table);
+
+struct lock_waiting {
+    uint64_t wait_id; /* never used twice by a lock table */
+    uint64_t since_us;
+    uint32_t weight;
+    uint32_t queue; /* waits with the same number wait for the same holders (WAIT-GRAPH-1) */
+    bool is_first;  /* true for exactly one wait of each queue */
 };
-/* Edges of waits that began at or before `since_us`, by rising waiter, from waiter `*waiter_from`
- * on; at most `edge_max`. *waiter_from is where to go on; it is owner_count at the end. A waiter's
- * edges are never split over two calls unless it alone has more than edge_max: then the first
- * edge_max are given. */
-uint32_t lock_edges(const struct lock_table *table, uint64_t since_us, uint32_t *waiter_from,
-                    struct lock_edge *edges, uint32_t edge_max);
+/* Returns false if the owner does not wait. */
+bool lock_wait_of(const struct lock_table *table, uint32_t owner, struct lock_waiting *wait_out);
+/* Walks the other holders of the lock that `waiter` waits for; returns false at the end. *cursor
+ * starts at 0 and is valid until the table changes. */
+bool lock_holder_next(const struct lock_table *table, uint32_t waiter, uint32_t *cursor,
+                      uint32_t *holder_out);
+/* Whether `waiter` waits for a lock that `holder` holds. */
+bool lock_waits_for(const struct lock_table *table, uint32_t waiter, uint32_t holder);
 
 #endif

@@ -53,7 +53,10 @@ struct lock_owner {
     uint32_t first;   /* newest holding: a granted claim or a lone lock */
     uint32_t count;   /* holdings */
     uint32_t waiting; /* MEMORY_NONE: it does not wait */
-    uint32_t mark;    /* of the last search of the wait graph that met it */
+    uint32_t weight;  /* of the request that waits */
+    /* wait_graph.c: the last search that reached this owner, and the waiter that it came from */
+    uint32_t mark, reached_from;
+    uint32_t lock_mark; /* the last search that looked at the lock whose first waiter this is */
     uint64_t wait_id;
     uint64_t since_us; /* of the wait */
     uint64_t cookie;
@@ -83,7 +86,8 @@ struct lock_table {
     uint32_t grant_first, grant_last;
     uint64_t wait_id_last;
     uint32_t mark_last;
-    uint32_t *stack; /* of wait_graph.c: owner_count entries */
+    uint32_t *reached; /* of wait_graph.c: owner_count entries */
+    uint64_t visit_count;
     struct deadline_heap deadlines;
     uint32_t range_sets[RANGE_LISTS]; /* range_lock.c, by table; MEMORY_NONE: no range is there */
     uint64_t gate_last;
@@ -106,8 +110,5 @@ static inline struct lock_owner *owner_at(const struct lock_table *table, uint32
 
 /* Releases up to *budget of the owner's ranges, and takes them off it; true when none is left. */
 bool range_release(struct lock_table *table, uint32_t owner, uint32_t *budget);
-
-/* Whether a wait of `owner` for this lock would wait, over others, for itself. */
-bool wait_graph_has_cycle(struct lock_table *table, uint32_t lock, uint32_t owner);
 
 #endif

@@ -12,8 +12,8 @@
  * place inside is free again, and fragment_collect moves the newest version back into it. So a row
  * that nobody reads in the past is one cell.
  *
- * Header bits:  committed  low = timestamp 46 | position's low 18
- *                          high = flags 4 | older 32 | position's high 28
+ * Header bits:  committed  low = timestamp 56 | position's low 8
+ *                          high = flags 4 | older 32 | position's next 28
  *               pending    low = writer 32 | statement 32
  *                          high = flags 4 | older 32 | 0
  *
@@ -28,9 +28,9 @@
 
 enum {
     POSITION_LOW_BITS = 64 - TIMESTAMP_BITS,
-    POSITION_HIGH_BITS = 46 - POSITION_LOW_BITS,
+    POSITION_HIGH_BITS = POSITION_BITS - POSITION_LOW_BITS,
 };
-static_assert(POSITION_HIGH_BITS == VERSION_OLDER_SHIFT, "128 bits: 46 + 46 + 32 + 4");
+static_assert(POSITION_HIGH_BITS == VERSION_OLDER_SHIFT, "128 bits: 56 + 36 + 32 + 4");
 static_assert(WRITER_CHUNK_BYTES <= 1024, "a chunk is a cell of that class");
 
 static const uint64_t position_high_mask = ((uint64_t)1 << POSITION_HIGH_BITS) - 1;
@@ -42,6 +42,12 @@ uint64_t version_position(const struct version *version) {
     CHECK(!version_is_pending(version));
     return (version->high & position_high_mask) << POSITION_LOW_BITS |
            (version->low & position_low_mask);
+}
+
+bool version_precedes(const struct version *version, uint64_t timestamp, uint64_t position) {
+    if (version_timestamp(version) != timestamp) return version_timestamp(version) < timestamp;
+    uint64_t distance = (position - version_position(version)) & POSITION_MASK;
+    return distance != 0 && distance <= POSITION_MASK / 2;
 }
 
 uint32_t version_writer(const struct version *version) {
@@ -56,7 +62,7 @@ uint32_t version_statement(const struct version *version) {
 
 void version_set_committed(struct version *version, uint64_t timestamp, uint64_t position) {
     CHECK(timestamp <= TIMESTAMP_MAX);
-    CHECK(position <= POSITION_MAX);
+    position &= POSITION_MASK;
     version->low = timestamp << POSITION_LOW_BITS | (position & position_low_mask);
     version->high &= ~position_high_mask & ~((uint64_t)VERSION_PENDING << VERSION_FLAGS_SHIFT);
     version->high |= position >> POSITION_LOW_BITS;
@@ -140,7 +146,7 @@ enum version_found version_find(const struct writers *writers, uint32_t newest,
         case PENDING_AWAITED: read_out->writer = slot; return VERSION_MUST_WAIT;
         case PENDING_SEEN:
             read_out->timestamp = writer->timestamp;
-            read_out->position = writer->position;
+            read_out->position = writer->position & POSITION_MASK;
             return version_found_of(version, read_out);
         }
     }
@@ -201,7 +207,6 @@ void writer_decide_commit(struct writers *writers, uint32_t slot, uint64_t times
     struct writer_slot *writer = writer_at(writers, slot);
     CHECK(writer->state == WRITER_ACTIVE || writer->state == WRITER_PREPARED);
     CHECK(timestamp >= writer->timestamp && timestamp <= TIMESTAMP_MAX); /* T3: the maximum */
-    CHECK(position <= POSITION_MAX);
     writer->timestamp = timestamp;
     writer->position = position;
     writer->state = WRITER_COMMITTED;

@@ -14,16 +14,24 @@
  *       ACTIVE and ABORTED are passed over; PREPARED is waited for when its timestamp is at or
  *       below the snapshot, or when there is no snapshot (T7, T8); COMMITTED counts as committed at
  *       the writer's timestamp.
+ *   (VERSION-5) A version keeps only the low bits of its log position. They are needed only to
+ *       order versions with the same timestamp, and those are close to each other in the log
+ *       (CLOCK-1), so they are compared by serial number arithmetic (RFC 1982).
  */
 #ifndef STORAGE_ROWS_VERSION_H
 #define STORAGE_ROWS_VERSION_H
 
 #include "storage/rows/memory.h"
 
-#define TIMESTAMP_BITS 46
-#define TIMESTAMP_MAX                                                                              \
-    (((uint64_t)1 << TIMESTAMP_BITS) - 1)      /* timestamps are values of the counter C */
-#define POSITION_MAX (((uint64_t)1 << 46) - 1) /* log positions */
+#define TIMESTAMP_BITS 56
+#define TIMESTAMP_MAX  (((uint64_t)1 << TIMESTAMP_BITS) - 1) /* timestamps are values of C */
+#define POSITION_BITS  36 /* of a log position, as a version keeps it (VERSION-5) */
+#define POSITION_MASK  (((uint64_t)1 << POSITION_BITS) - 1)
+
+/* Returns the largest number up to `limit` whose bits within `mask` are `low`. */
+static inline uint64_t version_widen(uint64_t low, uint64_t mask, uint64_t limit) {
+    return limit - ((limit - low) & mask);
+}
 
 #define WRITER_NONE UINT32_MAX /* no slot */
 
@@ -114,7 +122,7 @@ enum version_flags {
 };
 
 /* 128 bits of header; bits by flags:
- *   committed: timestamp 46 | position 46 | older 32 | flags 4
+ *   committed: timestamp 56 | position 36 | older 32 | flags 4
  *   pending:   writer 32, statement 32    | older 32 | flags 4 */
 struct version {
     uint64_t low, high;
@@ -150,7 +158,10 @@ static inline uint64_t version_timestamp(const struct version *version) {
     CHECK(!version_is_pending(version));
     return version->low >> (64 - TIMESTAMP_BITS);
 }
+/* Returns the low POSITION_BITS of its log position. */
 uint64_t version_position(const struct version *version);
+/* Whether it was committed before the commit with this timestamp and log position (VERSION-5). */
+bool version_precedes(const struct version *version, uint64_t timestamp, uint64_t position);
 /* Of a pending version. */
 uint32_t version_writer(const struct version *version);
 uint32_t version_statement(const struct version *version);
@@ -209,7 +220,7 @@ enum version_found {
 struct version_read {
     const struct version
         *version; /* VISIBLE; also the deletion of ABSENT, NULL when there is none */
-    uint64_t timestamp, position; /* of it; 0 when it is the reader's own pending one */
+    uint64_t timestamp, position; /* of it (VERSION-5); 0 when it is the reader's own pending one */
     uint32_t writer;              /* MUST_WAIT: the slot to wait for */
 };
 

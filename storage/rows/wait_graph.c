@@ -1,147 +1,135 @@
-/* wait_graph.c: who waits for whom, to find deadlocks inside a shard and to tell of them outside.
- *
- * An owner waits for one lock at most, and there for the holders and for those before it in the
- * queue. Those before it wait for the same holders, and for nothing else. So whatever a waiter
- * waits for, directly or over others, it reaches by going from lock to holders and from holder to
- * the lock that it waits for:
+/* wait_graph.c: the wait-for graph of one shard: the search for local deadlocks, and the waits that
+ * the shard reports to the detector in the system shard.
  *
  *   requester -> lock -> holder -> lock that it waits for -> holder -> ... -> requester?
  *
- *   - A wait never begins if it closes a cycle, so there is none before, and a cycle found now goes
- *     over the requester; ending it ends the cycle.
- *   (WAIT-GRAPH-1) A search looks at VISITS_MAX holders at most. Beyond that it says "cycle": the
- *       requester gets a retriable error where a wait might have been right, and the shard stays
- *       responsive.
- *   (WAIT-GRAPH-2) Edges for the cross-shard detector: to the nearest predecessor in the queue that
- *       is not compatible, or, without one, to the holders that are not compatible. All that a
- *       waiter waits for is reachable over such edges, and a long queue gives one edge a waiter.
+ *   (WAIT-GRAPH-1) The first waiter of a lock conflicts with its holders (LOCK-5), and the others
+ *       wait for the first. So every waiter waits for every other holder, and the graph needs no
+ *       edges between waiters. Its size is the number of waiters plus the number of holders. An
+ *       upgrade does not wait for its own S lock, so it counts as a queue of its own.
+ *   (WAIT-GRAPH-2) A search is breadth-first, looks at each lock once, and gives up after
+ *       VISITS_MAX holders. The detector in the system shard then finds the cycle, if there is one.
+ *
+ * The victim is chosen as in InnoDB: the lightest transaction of the cycle, and among equally light
+ * ones the one that began to wait last.
  */
 #include "storage/rows/lock_private.h"
 
-enum { VISITS_MAX = 65536 };
-
-/* ---- the local check ---- */
-
-struct search {
-    uint32_t depth; /* owners on the stack, waiting ones whose lock is to be looked at */
-    uint32_t visits;
-    uint32_t mark;
+enum {
+    VISITS_MAX = 16384,
+    /* InnoDB weighs lock structures, and one of them covers the locked rows of a whole page. */
+    LOCKS_PER_WEIGHT = 128,
 };
 
-/* Looks at the holders of one lock; true when the requester is among them. */
-static bool search_holders(struct lock_table *table, uint32_t lock, uint32_t requester,
-                           struct search *search) {
-    uint32_t at = lock_at(table, lock)->granted_first;
-    for (; at != MEMORY_NONE; at = claim_at(table, at)->next) {
-        uint32_t number = claim_at(table, at)->holding.owner;
-        if (number == requester) return true;
-        if (++search->visits > VISITS_MAX) return true; /* WAIT-GRAPH-1 */
-        struct lock_owner *owner = owner_at(table, number);
-        if (owner->mark == search->mark || owner->waiting == MEMORY_NONE) continue;
-        owner->mark = search->mark;
-        CHECK(search->depth < table->owner_count);
-        table->stack[search->depth++] = number;
-    }
-    return false;
+static const struct lock_claim *waiting_claim(const struct lock_table *table, uint32_t waiter) {
+    uint32_t claim = owner_at(table, waiter)->waiting;
+    CHECK(claim != MEMORY_NONE);
+    return claim_at(table, claim);
 }
+
+static uint32_t first_waiter(const struct lock_table *table, uint32_t lock) {
+    return claim_at(table, lock_at(table, lock)->waiting_first)->holding.owner;
+}
+
+static uint32_t owner_weight(const struct lock_owner *owner) {
+    return owner->weight + owner->count / LOCKS_PER_WEIGHT;
+}
+
+bool lock_wait_of(const struct lock_table *table, uint32_t number, struct lock_waiting *wait_out) {
+    const struct lock_owner *owner = owner_at(table, number);
+    if (owner->waiting == MEMORY_NONE) return false;
+    const struct lock_claim *claim = claim_at(table, owner->waiting);
+    *wait_out = (struct lock_waiting){
+        .wait_id = owner->wait_id,
+        .since_us = owner->since_us,
+        .weight = owner_weight(owner),
+        .queue = claim->upgrades != MEMORY_NONE ? owner->waiting : claim->lock,
+        /* Upgrades stand before all other waiters (LOCK-2). */
+        .is_first = claim->previous == MEMORY_NONE ||
+                    claim_at(table, claim->previous)->upgrades != MEMORY_NONE,
+    };
+    return true;
+}
+
+bool lock_holder_next(const struct lock_table *table, uint32_t waiter, uint32_t *cursor,
+                      uint32_t *holder_out) {
+    do {
+        *cursor = *cursor == MEMORY_NONE
+                      ? lock_at(table, waiting_claim(table, waiter)->lock)->granted_first
+                      : claim_at(table, *cursor)->next;
+        if (*cursor == MEMORY_NONE) return false;
+        *holder_out = claim_at(table, *cursor)->holding.owner;
+    } while (*holder_out == waiter);
+    return true;
+}
+
+/* ---- the local search ---- */
 
 static uint32_t mark_next(struct lock_table *table) {
     if (table->mark_last == UINT32_MAX) {
-        for (uint32_t i = 0; i < table->owner_count; i++) table->owners[i].mark = 0;
+        for (uint32_t i = 0; i < table->owner_count; i++)
+            table->owners[i].mark = table->owners[i].lock_mark = 0;
         table->mark_last = 0;
     }
-    CHECK(table->mark_last < UINT32_MAX);
     return ++table->mark_last;
 }
 
-bool wait_graph_has_cycle(struct lock_table *table, uint32_t lock, uint32_t requester) {
-    struct search search = {.mark = mark_next(table)};
-    CHECK(owner_at(table, requester)->waiting == MEMORY_NONE);
-    /* at the first lock the requester may be a holder itself: it upgrades */
-    uint32_t at = lock_at(table, lock)->granted_first;
-    for (; at != MEMORY_NONE; at = claim_at(table, at)->next) {
-        uint32_t number = claim_at(table, at)->holding.owner;
-        struct lock_owner *owner = owner_at(table, number);
-        if (number == requester || owner->waiting == MEMORY_NONE) continue;
-        owner->mark = search.mark;
-        table->stack[search.depth++] = number;
+/* Returns false if this search has looked at the holders of the waiter's lock before. */
+static bool search_enter_lock(struct lock_table *table, uint32_t waiter, uint32_t mark) {
+    const struct lock_claim *claim = waiting_claim(table, waiter);
+    if (claim->upgrades != MEMORY_NONE) return true; /* WAIT-GRAPH-1 */
+    struct lock_owner *first = owner_at(table, first_waiter(table, claim->lock));
+    if (first->lock_mark == mark) return false;
+    first->lock_mark = mark;
+    return true;
+}
+
+/* Returns the waiter that closes a cycle by waiting for the requester, or OWNER_NONE. reached_from
+ * leads from that waiter back to the requester. */
+static uint32_t search_cycle(struct lock_table *table, uint32_t requester) {
+    uint32_t mark = mark_next(table), reached_count = 0;
+    uint64_t visit_end = table->visit_count + VISITS_MAX;
+    table->reached[reached_count++] = requester;
+    for (uint32_t i = 0; i < reached_count; i++) {
+        uint32_t waiter = table->reached[i], cursor = MEMORY_NONE, holder;
+        if (!search_enter_lock(table, waiter, mark)) continue;
+        while (lock_holder_next(table, waiter, &cursor, &holder)) {
+            if (holder == requester) return waiter;
+            if (++table->visit_count == visit_end) return OWNER_NONE; /* WAIT-GRAPH-2 */
+            struct lock_owner *owner = owner_at(table, holder);
+            if (owner->waiting == MEMORY_NONE || owner->mark == mark) continue;
+            owner->mark = mark;
+            owner->reached_from = waiter;
+            table->reached[reached_count++] = holder;
+        }
     }
-    while (search.depth > 0) {
-        const struct lock_owner *owner = owner_at(table, table->stack[--search.depth]);
-        CHECK(owner->waiting != MEMORY_NONE);
-        uint32_t next = claim_at(table, owner->waiting)->lock;
-        if (search_holders(table, next, requester, &search)) return true;
-    }
-    return false;
+    return OWNER_NONE;
 }
 
-/* ---- edges for the detector (WAIT-GRAPH-2) ---- */
-
-static bool modes_conflict(uint32_t a, uint32_t b) {
-    CHECK(a != LOCK_NONE && b != LOCK_NONE);
-    return a == LOCK_EXCLUSIVE || b == LOCK_EXCLUSIVE;
+static uint32_t better_victim(const struct lock_table *table, uint32_t first, uint32_t second) {
+    const struct lock_owner *a = owner_at(table, first), *b = owner_at(table, second);
+    if (owner_weight(a) != owner_weight(b))
+        return owner_weight(a) < owner_weight(b) ? first : second;
+    return a->wait_id > b->wait_id ? first : second;
 }
 
-static const struct lock_claim *conflicting_predecessor(const struct lock_table *table,
-                                                        const struct lock_claim *waiting) {
-    uint32_t at = waiting->previous;
-    CHECK(waiting->holding.mode != LOCK_NONE);
-    for (; at != MEMORY_NONE; at = claim_at(table, at)->previous)
-        if (modes_conflict(claim_at(table, at)->holding.mode, waiting->holding.mode))
-            return claim_at(table, at);
-    return NULL;
+/* An S request waits for S holders only because of the X request at the head of the queue, so that
+ * one is a member of the cycle too. */
+static uint32_t victim_of_wait(const struct lock_table *table, uint32_t waiter) {
+    const struct lock_claim *claim = waiting_claim(table, waiter);
+    const struct lock_claim *holder = claim_at(table, lock_at(table, claim->lock)->granted_first);
+    if (claim->holding.mode != LOCK_SHARED || holder->holding.mode != LOCK_SHARED) return waiter;
+    return better_victim(table, waiter, first_waiter(table, claim->lock));
 }
 
-struct edge_list {
-    struct lock_edge *edges;
-    uint32_t count, max;
-    uint32_t wanted; /* edges that this waiter has, whether they fitted or not */
-};
-
-static void edge_add(struct edge_list *list, uint32_t waiter, uint32_t holder, uint64_t wait_id) {
-    CHECK(waiter != holder);
-    CHECK(list->count <= list->max);
-    list->wanted++;
-    if (list->count < list->max)
-        list->edges[list->count++] = (struct lock_edge){waiter, holder, wait_id};
+uint32_t lock_find_victim(struct lock_table *table, uint32_t requester) {
+    if (owner_at(table, requester)->count == 0) return LOCK_NO_VICTIM; /* nobody waits for it */
+    uint32_t member = search_cycle(table, requester);
+    if (member == OWNER_NONE) return LOCK_NO_VICTIM;
+    uint32_t victim = victim_of_wait(table, requester);
+    for (; member != requester; member = owner_at(table, member)->reached_from)
+        victim = better_victim(table, victim, victim_of_wait(table, member));
+    return victim;
 }
 
-static void waiter_edges(const struct lock_table *table, uint32_t number, struct edge_list *list) {
-    const struct lock_owner *owner = owner_at(table, number);
-    const struct lock_claim *waiting = claim_at(table, owner->waiting);
-    CHECK(waiting->holding.owner == number);
-    list->wanted = 0;
-    const struct lock_claim *before = conflicting_predecessor(table, waiting);
-    if (before != NULL) {
-        edge_add(list, number, before->holding.owner, owner->wait_id);
-        return;
-    }
-    uint32_t at = lock_at(table, waiting->lock)->granted_first;
-    for (; at != MEMORY_NONE; at = claim_at(table, at)->next) {
-        const struct lock_claim *holder = claim_at(table, at);
-        if (holder->holding.owner == number ||
-            !modes_conflict(holder->holding.mode, waiting->holding.mode))
-            continue;
-        edge_add(list, number, holder->holding.owner, owner->wait_id);
-    }
-}
-
-uint32_t lock_edges(const struct lock_table *table, uint64_t since_us, uint32_t *waiter_from,
-                    struct lock_edge *edges, uint32_t edge_max) {
-    CHECK(edge_max > 0);
-    struct edge_list list = {.edges = edges, .max = edge_max};
-    for (; *waiter_from < table->owner_count && table->waiting_count > 0; (*waiter_from)++) {
-        const struct lock_owner *owner = owner_at(table, *waiter_from);
-        if (owner->waiting == MEMORY_NONE || owner->since_us > since_us) continue;
-        uint32_t count = list.count;
-        waiter_edges(table, *waiter_from, &list);
-        bool fits = list.wanted <= edge_max - count;
-        if (fits) continue;
-        if (count > 0) return count; /* it comes first next time */
-        (*waiter_from)++;
-        return list.count;
-    }
-    *waiter_from = table->owner_count;
-    CHECK(list.count <= edge_max);
-    return list.count;
-}
+uint64_t lock_visit_count(const struct lock_table *table) { return table->visit_count; }

@@ -10,10 +10,6 @@ uint16_t store_primary_of(const struct store_common *store, uint16_t shard) {
     return entry == NULL ? 0 : entry->primary;
 }
 
-bool store_has_other_shards(const struct store_common *store) {
-    return store->configuration != NULL && store->configuration->shard_count > 1;
-}
-
 uint64_t store_checkpoint_count(const struct store_common *store) {
     return checkpoint_published_count(store->checkpoint);
 }

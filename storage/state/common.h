@@ -46,8 +46,6 @@ static inline bool store_has_fault(const struct store_common *store, enum plante
 }
 /* Node of a shard's primary by the configuration known; 0: none. */
 uint16_t store_primary_of(const struct store_common *store, uint16_t shard);
-/* Whether the cluster has shards beside this store's only one. */
-bool store_has_other_shards(const struct store_common *store);
 /* Checkpoints published so far; the count from which on one that begins now is among them. */
 uint64_t store_checkpoint_count(const struct store_common *store);
 uint64_t store_checkpoint_next(const struct store_common *store);

@@ -5,10 +5,17 @@
  *
  * The next range is asked for when half of one is left, so nobody waits for the log in normal
  * times.
+ *
+ *   (CLOCK-1) C rises at least once in FLOORS_PER_TICK floors, even if no snapshot is taken. So
+ *       commits with the same timestamp are close to each other in their shard's log (VERSION-5).
+ *   (CLOCK-2) No snapshot is given from COUNTER_END on, which takes 2,000 years at a million
+ *       snapshots a second. The values above it are enough for all take-overs and floors.
  */
 #include "storage/system/private.h"
 
 #define COUNTER_RANGE   ((uint64_t)1 << 20)
+#define COUNTER_END     (TIMESTAMP_MAX - TIMESTAMP_MAX / 16)
+#define FLOORS_PER_TICK 65536
 #define CLOCK_WAITS_MAX 65536
 
 /* A request for time that waits for a range of C. */
@@ -58,6 +65,28 @@ static void clock_reserve(struct shard *shard, struct effects *out) {
     shard_wait_for_log(shard, &clock->waiter, WAITER_COUNTER);
 }
 
+static bool clock_has_range(const struct system_clock *clock) {
+    return clock->is_serving && clock->counter + 1 < clock->reserved_below;
+}
+
+static void clock_reserve_ahead(struct shard *shard, struct effects *out) {
+    const struct system_clock *clock = &shard->system->clock;
+    if (clock->is_serving && clock->counter + COUNTER_RANGE / 2 > clock->reserved_below)
+        clock_reserve(shard, out);
+}
+
+uint64_t clock_floor(struct shard *shard, struct effects *out) {
+    struct system_clock *clock = &shard->system->clock;
+    CHECK(clock->is_serving);
+    if (++clock->floor_count < FLOORS_PER_TICK) return clock->counter;
+    clock_reserve_ahead(shard, out);
+    if (!clock_has_range(clock)) return clock->counter;
+    clock->floor_count = 0;
+    clock->counter++; /* CLOCK-1 */
+    horizon_on_time(shard);
+    return clock->counter;
+}
+
 void clock_take_over(struct shard *shard, struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
     CHECK(!clock->is_serving);
@@ -84,6 +113,10 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
     struct system_clock *clock = &shard->system->clock;
     CHECK(clock->is_serving);
     if (horizon_is_forgotten(shard, message)) return;
+    if (clock->counter >= COUNTER_END) { /* CLOCK-2 */
+        shard_refuse(shard, message, STATUS_OUT_OF_RANGE, out);
+        return;
+    }
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_GIVEN, &answer);
     uint64_t snapshot = clock->counter++; /* T1 */
@@ -106,14 +139,10 @@ static void clock_on_fence(struct shard *shard, const struct message *message,
     answer.header.shard = is_fence ? message->fence.from_shard : message->fetch.from_shard;
     answer.header.term = 0; /* of another shard */
     /* A fence's C becomes M, so it is raised like for a snapshot; a floor may equal C. */
-    uint64_t counter = is_fence ? clock->counter++ : clock->counter;
+    uint64_t counter = is_fence ? clock->counter++ : clock_floor(shard, out);
     answer.fenced = (struct fenced){STATUS_OK, counter, clock_fence(shard)};
     times_hear_fence(&shard->times, clock_fence(shard));
     proof_answer(shard, &answer, ANSWER_PROVEN, out);
-}
-
-static bool clock_has_range(const struct system_clock *clock) {
-    return clock->is_serving && clock->counter + 1 < clock->reserved_below;
 }
 
 static void clock_give(struct shard *shard, const struct message *message, struct effects *out) {
@@ -128,8 +157,7 @@ static void clock_give(struct shard *shard, const struct message *message, struc
 void clock_on_ask(struct shard *shard, const struct message *message, struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
     bool has_range = clock_has_range(clock);
-    if (clock->is_serving && clock->counter + COUNTER_RANGE / 2 > clock->reserved_below)
-        clock_reserve(shard, out);
+    clock_reserve_ahead(shard, out);
     if (has_range) {
         clock_give(shard, message, out);
         return;

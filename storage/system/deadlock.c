@@ -1,116 +1,314 @@
-/* system/deadlock.c: deadlocks over shards (X10, SYSTEM-SHARD-5).
+/* system/deadlock.c: the central detector of deadlocks that span shards (X10, SYSTEM-SHARD-5).
  *
- *   shard: waits older than 20 ms -> EDGES, its whole list, while there are any
- *   here:  all lists together are a graph of transactions; from each new waiter the paths are
- *          followed; one that comes back to its begin is a cycle: VICTIM to the shard where the
- *          youngest of it waits
+ * Shards send their lock waits in groups (EDGES), and the detector keeps each group's last list.
+ * When a list has come, a pass builds the wait-for graph and searches it depth-first:
  *
- * Lists age: an edge may be gone when the victim is told, so the shard compares the wait id; a
- * cycle that was not one then does not cost a transaction that is not waiting any more.
+ *   idle -> building -> searching -> idle          transaction -> queue -> holding transaction
+ *
+ *   (DEADLOCK-1) A pass is linear in the number of waits and holders, because a lock's queue is one
+ *       node (WAIT-GRAPH-1) and a finished node is never entered again. It takes as many steps as
+ *       it needs, each of about STEP_ROWS_MAX items.
+ *   (DEADLOCK-2) The lists are from different moments, so a cycle may be a phantom. The detector
+ *       therefore sends it through the shards (VICTIM), and each confirms its own edges. An edge
+ *       that is reported before the pass and confirmed after it, with the same wait id, existed all
+ *       the time in between. So the whole cycle existed when the pass found it. This is the
+ *       two-phase detection of Ho and Ramamoorthy (IEEE TSE 8(6), 1982).
+ *   (DEADLOCK-3) Shards repeat their lists, so a lost message or a new system primary only delays
+ *       the detection. A list that is not repeated is dropped.
+ *
+ * The victim is chosen as in InnoDB: the lightest transaction of the cycle, and among equally light
+ * ones the one that began to wait last. Clocks influence only that choice.
  */
+#include "base/hash.h"
 #include "storage/system/private.h"
+#include "storage/system/wait_edges.h"
 
-#define DEADLOCK_DEPTH_MAX 256
+#define GROUPS_MAX      65536
+#define LIST_BYTES_MAX  ((size_t)16 * MIB) /* of all groups; further waits end by their time-out */
+#define CYCLE_BYTES_MAX MIB                /* 30,000 transactions */
+#define LIST_LIFE_US    (5 * WAIT_EDGES_REFRESH_US)
+#define REST_US         5000 /* between two passes */
+
+enum { PASS_IDLE, PASS_BUILDING, PASS_SEARCHING };
+
+static const struct machine_state states[] = {
+    [PASS_IDLE] = {"idle", TO(PASS_BUILDING)},
+    [PASS_BUILDING] = {"building", TO(PASS_SEARCHING)},
+    [PASS_SEARCHING] = {"searching", TO(PASS_IDLE)},
+};
+
+struct wait_group {
+    struct list_link link;
+    uint64_t key;
+    uint16_t shard;
+    uint64_t sent_us, received_us; /* by the shard's clock, and by ours */
+    uint8_t *list;
+    size_t list_bytes;
+};
+
+enum node_state { NODE_NEW, NODE_ON_PATH, NODE_FINISHED };
+
+struct graph_node {
+    struct graph_arc *arcs;       /* not yet finished; on the path, the first is the one taken */
+    struct graph_node *parent;    /* its predecessor on the path */
+    struct graph_node *next_root; /* of a queue; every cycle passes through one */
+    struct writer_id name;        /* of a transaction */
+    enum node_state state;
+    bool is_queue;
+};
+
+struct graph_arc {
+    struct graph_arc *next;
+    struct graph_node *to;
+    /* The rest describes a wait, so it is set only on an arc from a transaction. */
+    uint64_t wait_id;
+    int64_t since_us; /* by our clock */
+    uint32_t weight;
+    uint16_t shard;
+};
+
+/* ---- the shards' lists ---- */
+
+void deadlock_open(struct system_shard *system) {
+    struct system_deadlock *deadlock = &system->deadlock;
+    *deadlock = (struct system_deadlock){.due_us = UINT64_MAX};
+    pool_open(&deadlock->pool, system->source, sizeof(struct wait_group), GROUPS_MAX);
+    map_open(&deadlock->by_group, system->source);
+    list_open(&deadlock->groups);
+    machine_open(&deadlock->pass, states, PASS_IDLE);
+    arena_open(&deadlock->graph_arena, system->source, 0);
+    map_open(&deadlock->nodes, system->source);
+}
+
+static void group_drop_list(struct system_shard *system, struct wait_group *group) {
+    system->source->give(system->source, group->list, group->list_bytes);
+    system->deadlock.list_bytes -= group->list_bytes;
+}
+
+static void group_remove(struct system_shard *system, struct wait_group *group) {
+    struct system_deadlock *deadlock = &system->deadlock;
+    if (deadlock->next_group == &group->link)
+        deadlock->next_group = list_next(&deadlock->groups, &group->link);
+    group_drop_list(system, group);
+    map_remove(&deadlock->by_group, group->key);
+    list_remove(&group->link);
+    pool_give(&deadlock->pool, group);
+}
 
 void deadlock_close(struct system_shard *system) {
-    if (system->deadlock.edges == NULL) return;
-    system->source->give(system->source, system->deadlock.edges,
-                         SYSTEM_EDGES_MAX * sizeof(struct wait_edge));
-    system->deadlock.edges = NULL;
-}
-
-void deadlock_reset(struct system_shard *system) { system->deadlock.edge_count = 0; }
-
-static bool id_equal(struct writer_id a, struct writer_id b) {
-    return a.incarnation == b.incarnation && a.txn_number == b.txn_number;
-}
-
-/* Follows holders of holders, depth first; true: `begin` waits for itself. path_out[]: edges of the
- * cycle. */
-static bool deadlock_follow(const struct system_deadlock *deadlock, struct writer_id begin,
-                            uint32_t *path, uint32_t *path_count_out) {
-    uint32_t depth = 0, next[DEADLOCK_DEPTH_MAX] = {0};
-    struct writer_id at[DEADLOCK_DEPTH_MAX];
-    uint32_t work = 0;
-    at[0] = begin;
-    while (work++ < SYSTEM_EDGES_MAX) {
-        uint32_t i = next[depth];
-        while (i < deadlock->edge_count && !id_equal(deadlock->edges[i].waiter, at[depth])) i++;
-        if (i >= deadlock->edge_count) {
-            if (depth == 0) return false;
-            depth--;
-            continue;
-        }
-        next[depth] = i + 1;
-        path[depth] = i;
-        if (id_equal(deadlock->edges[i].holder, begin)) {
-            *path_count_out = depth + 1;
-            return true;
-        }
-        if (depth + 1 == DEADLOCK_DEPTH_MAX) continue;
-        depth++;
-        at[depth] = deadlock->edges[i].holder;
-        next[depth] = 0;
+    struct system_deadlock *deadlock = &system->deadlock;
+    LIST_EACH(link, &deadlock->groups) {
+        group_remove(system, CONTAINER_OF(link, struct wait_group, link));
     }
-    return false;
+    map_close(&deadlock->nodes);
+    arena_close(&deadlock->graph_arena);
+    map_close(&deadlock->by_group);
+    pool_close(&deadlock->pool);
 }
 
-static void deadlock_end(struct shard *shard, struct system_deadlock *deadlock,
-                         const uint32_t *path, uint32_t path_count, struct effects *out) {
-    uint32_t victim = path[0];
-    for (uint32_t i = 1; i < path_count; i++)
-        if (deadlock->edges[path[i]].waiter.txn_number > deadlock->edges[victim].waiter.txn_number)
-            victim = path[i];
-    struct wait_edge edge = deadlock->edges[victim];
-    uint16_t node = store_primary_of(shard->store, edge.shard);
-    if (node != 0) {
-        struct message *message = shard_message(shard, MESSAGE_VICTIM, node, edge.shard, out);
-        message->victim =
-            (struct victim){edge.waiter.incarnation, edge.waiter.txn_number, edge.wait_id};
+void deadlock_reset(struct system_shard *system) {
+    deadlock_close(system);
+    deadlock_open(system);
+}
+
+/* Returns the group without a list, or NULL if there are too many. A known group keeps its place,
+ * so that a pass comes to it once however often it changes. */
+static struct wait_group *group_take(struct system_shard *system, uint64_t key) {
+    struct system_deadlock *deadlock = &system->deadlock;
+    struct wait_group *group = map_find(&deadlock->by_group, key);
+    if (group != NULL) {
+        group_drop_list(system, group);
+        return group;
     }
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < deadlock->edge_count; i++)
-        if (!id_equal(deadlock->edges[i].waiter, edge.waiter))
-            deadlock->edges[kept++] = deadlock->edges[i];
-    CHECK(kept < deadlock->edge_count);
-    deadlock->edge_count = kept;
+    group = pool_take(&deadlock->pool);
+    if (group == NULL) return NULL;
+    group->key = key;
+    map_put(&deadlock->by_group, key, group);
+    list_push_last(&deadlock->groups, &group->link);
+    return group;
 }
 
-static void deadlock_replace(struct system_deadlock *deadlock, const struct edges *edges) {
-    CHECK(deadlock->edges != NULL);
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < deadlock->edge_count; i++)
-        if (deadlock->edges[i].shard != edges->from_shard)
-            deadlock->edges[kept++] = deadlock->edges[i];
-    struct reader reader = reader_of(edges->edges);
-    for (uint32_t i = 0; i < edges->edge_count && kept < SYSTEM_EDGES_MAX; i++) {
-        struct wait_edge edge = {.shard = edges->from_shard};
-        edge.wait_id = reader_u64(&reader);
-        edge.waiter.incarnation = reader_u32(&reader);
-        edge.waiter.txn_number = reader_u64(&reader);
-        edge.holder.incarnation = reader_u32(&reader);
-        edge.holder.txn_number = reader_u64(&reader);
-        if (reader.failed) break;
-        deadlock->edges[kept++] = edge;
+void deadlock_on_edges(struct shard *shard, const struct message *message) {
+    struct system_shard *system = shard->system;
+    struct system_deadlock *deadlock = &system->deadlock;
+    const struct edges *edges = &message->edges;
+    uint64_t key = (uint64_t)edges->from_shard << 32 | edges->group;
+    deadlock->has_news = true;
+    if (deadlock->pass.state == PASS_IDLE)
+        deadlock->due_us = MAX(shard->store->now_us, deadlock->rest_until_us);
+    if (edges->waits.size == 0 || deadlock->list_bytes + edges->waits.size > LIST_BYTES_MAX) {
+        struct wait_group *known = map_find(&deadlock->by_group, key);
+        if (known != NULL) group_remove(system, known);
+        return;
     }
-    deadlock->edge_count = kept;
+    struct wait_group *group = group_take(system, key);
+    if (group == NULL) return;
+    group->shard = edges->from_shard;
+    group->sent_us = edges->now_us;
+    group->received_us = shard->store->now_us;
+    group->list_bytes = edges->waits.size;
+    group->list = system->source->take(system->source, group->list_bytes);
+    memcpy(group->list, edges->waits.data, group->list_bytes);
+    deadlock->list_bytes += group->list_bytes;
 }
 
-void deadlock_on_edges(struct shard *shard, const struct message *message, struct effects *out) {
-    CHECK(shard->system != NULL);
+/* ---- building the graph ---- */
+
+static struct graph_node *node_of(struct system_deadlock *deadlock, uint64_t key) {
+    struct graph_node *node = map_find(&deadlock->nodes, key);
+    if (node != NULL) return node;
+    node = arena_new(&deadlock->graph_arena, struct graph_node);
+    map_put(&deadlock->nodes, key, node);
+    return node;
+}
+
+/* Two names with the same hash can only make a phantom (DEADLOCK-2). Keys of transactions are odd
+ * and keys of queues are even, so the two kinds of node alternate on every path. */
+static struct graph_node *node_of_transaction(struct system_deadlock *deadlock,
+                                              struct writer_id name) {
+    struct graph_node *node = node_of(deadlock, hash_pair(name.incarnation, name.txn_number) | 1);
+    node->name = name;
+    return node;
+}
+
+static struct graph_node *node_of_queue(struct system_deadlock *deadlock, uint16_t shard,
+                                        uint32_t queue) {
+    struct graph_node *node = node_of(deadlock, ((uint64_t)shard << 32 | queue) << 1);
+    if (node->is_queue) return node;
+    node->is_queue = true;
+    node->next_root = deadlock->roots;
+    deadlock->roots = node;
+    return node;
+}
+
+static struct graph_arc *arc_add(struct system_deadlock *deadlock, struct graph_node *from,
+                                 struct graph_node *to) {
+    struct graph_arc *arc = arena_new(&deadlock->graph_arena, struct graph_arc);
+    *arc = (struct graph_arc){.next = from->arcs, .to = to};
+    from->arcs = arc;
+    deadlock->work_count++;
+    return arc;
+}
+
+static void build_group(struct system_deadlock *deadlock, const struct wait_group *group) {
+    struct reader list = reader_of(slice_of(group->list, group->list_bytes));
+    struct listed_wait wait;
+    while (wait_edges_take_wait(&list, &wait)) {
+        struct graph_node *queue = node_of_queue(deadlock, group->shard, wait.queue);
+        struct graph_arc *arc =
+            arc_add(deadlock, node_of_transaction(deadlock, wait.waiter), queue);
+        arc->wait_id = wait.wait_id;
+        arc->since_us = (int64_t)(group->received_us - (group->sent_us - wait.since_us));
+        arc->weight = wait.weight;
+        arc->shard = group->shard;
+        for (uint32_t i = 0; i < wait.holder_count; i++)
+            arc_add(deadlock, queue, node_of_transaction(deadlock, wait_edges_take_name(&list)));
+    }
+}
+
+static void build_next(struct shard *shard) {
     struct system_deadlock *deadlock = &shard->system->deadlock;
-    struct chunk_source *source = shard->system->source;
-    if (deadlock->edges == NULL)
-        deadlock->edges = source->take(source, SYSTEM_EDGES_MAX * sizeof(struct wait_edge));
-    deadlock_replace(deadlock, &message->edges);
-    uint32_t path[DEADLOCK_DEPTH_MAX], path_count = 0;
-    for (uint32_t i = 0; i < deadlock->edge_count;) {
-        if (deadlock->edges[i].shard == message->edges.from_shard &&
-            deadlock_follow(deadlock, deadlock->edges[i].waiter, path, &path_count)) {
-            deadlock_end(shard, deadlock, path, path_count, out);
-            i = 0; /* the list has moved */
-            continue;
+    if (deadlock->next_group == NULL) {
+        machine_move(&deadlock->pass, PASS_SEARCHING);
+        return;
+    }
+    struct wait_group *group = CONTAINER_OF(deadlock->next_group, struct wait_group, link);
+    deadlock->next_group = list_next(&deadlock->groups, &group->link);
+    if (shard->store->now_us > group->received_us + LIST_LIFE_US)
+        group_remove(shard->system, group); /* DEADLOCK-3 */
+    else
+        build_group(deadlock, group);
+}
+
+/* ---- searching it ---- */
+
+static bool is_better_victim(const struct graph_node *node, const struct graph_node *other) {
+    const struct graph_arc *wait = node->arcs, *other_wait = other->arcs;
+    if (wait->weight != other_wait->weight) return wait->weight < other_wait->weight;
+    if (wait->since_us != other_wait->since_us) return wait->since_us > other_wait->since_us;
+    return node->name.txn_number > other->name.txn_number;
+}
+
+/* Of a transaction on the cycle: the next one. */
+static struct graph_node *cycle_next(const struct graph_node *node) {
+    return node->arcs->to->arcs->to;
+}
+
+static void cycle_send(struct shard *shard, const struct graph_node *victim, struct effects *out) {
+    struct buffer cycle = buffer_of(out->arena);
+    const struct graph_node *node = victim;
+    do {
+        const struct cycle_edge edge = {node->arcs->shard, node->arcs->wait_id, node->name,
+                                        cycle_next(node)->name};
+        wait_edges_put_edge(&cycle, &edge);
+        if (cycle.size > CYCLE_BYTES_MAX) return;
+        node = cycle_next(node);
+    } while (node != victim);
+    wait_edges_send_cycle(shard, buffer_slice(&cycle), out);
+}
+
+/* The path has come back to `entry`. The search goes on as if the victim were gone. The nodes after
+ * the victim leave the path unfinished, because they may be on other cycles. */
+static void cycle_break(struct shard *shard, struct graph_node *entry, struct effects *out) {
+    struct system_deadlock *deadlock = &shard->system->deadlock;
+    struct graph_node *first = entry->is_queue ? entry->arcs->to : entry, *victim = first;
+    for (struct graph_node *node = cycle_next(first); node != first; node = cycle_next(node)) {
+        if (is_better_victim(node, victim)) victim = node;
+        deadlock->work_count++;
+    }
+    cycle_send(shard, victim, out);
+    for (; deadlock->path != victim; deadlock->path = deadlock->path->parent)
+        deadlock->path->state = NODE_NEW;
+    victim->arcs = NULL;
+}
+
+static void path_push(struct system_deadlock *deadlock, struct graph_node *node) {
+    node->state = NODE_ON_PATH;
+    node->parent = deadlock->path;
+    deadlock->path = node;
+}
+
+static void pass_end(struct system_deadlock *deadlock, uint64_t now_us) {
+    machine_move(&deadlock->pass, PASS_IDLE);
+    map_close(&deadlock->nodes);
+    arena_reset(&deadlock->graph_arena);
+    deadlock->rest_until_us = now_us + REST_US;
+    deadlock->due_us = deadlock->has_news ? deadlock->rest_until_us : UINT64_MAX;
+}
+
+static void search_next(struct shard *shard, struct effects *out) {
+    struct system_deadlock *deadlock = &shard->system->deadlock;
+    struct graph_node *node = deadlock->path, *root = deadlock->roots;
+    if (node == NULL && root == NULL) {
+        pass_end(deadlock, shard->store->now_us);
+    } else if (node == NULL) {
+        deadlock->roots = root->next_root;
+        if (root->state == NODE_NEW) path_push(deadlock, root);
+    } else if (node->arcs == NULL) {
+        node->state = NODE_FINISHED;
+        deadlock->path = node->parent;
+    } else {
+        switch (node->arcs->to->state) {
+        case NODE_NEW: path_push(deadlock, node->arcs->to); break;
+        case NODE_ON_PATH: cycle_break(shard, node->arcs->to, out); break;
+        case NODE_FINISHED: node->arcs = node->arcs->next; break;
         }
-        i++;
+    }
+}
+
+void deadlock_on_deadline(struct shard *shard, struct effects *out) {
+    struct system_deadlock *deadlock = &shard->system->deadlock;
+    if (deadlock->pass.state == PASS_IDLE) {
+        machine_move(&deadlock->pass, PASS_BUILDING);
+        deadlock->has_news = false;
+        deadlock->next_group = list_first(&deadlock->groups);
+    }
+    uint64_t work_end = deadlock->work_count + STEP_ROWS_MAX; /* then the deadline stays due */
+    for (; deadlock->pass.state != PASS_IDLE && deadlock->work_count < work_end;
+         deadlock->work_count++) {
+        if (deadlock->pass.state == PASS_BUILDING)
+            build_next(shard);
+        else
+            search_next(shard, out);
     }
 }

@@ -54,7 +54,7 @@ static void daemon_remove(struct system_shard *system, uint32_t index) {
 bool horizon_is_forgotten(const struct shard *shard, const struct message *message) {
     const struct system_daemon *daemon =
         daemon_find(&shard->system->horizon, message->snapshot.incarnation);
-    return daemon != NULL && message->header.request_id < daemon->settled_id;
+    return daemon != NULL && message->snapshot.sequence < daemon->settled_id;
 }
 
 void horizon_note_given(struct shard *shard, const struct message *message, uint64_t snapshot) {
@@ -65,7 +65,7 @@ void horizon_note_given(struct shard *shard, const struct message *message, uint
     if (daemon == NULL) return; /* more daemons than there can be: X stays where it is */
     CHECK(snapshot > daemon->given_max || daemon->given_max == 0);
     daemon->given_max = snapshot;
-    daemon->given_id = MAX(daemon->given_id, message->header.request_id);
+    daemon->given_id = MAX(daemon->given_id, message->snapshot.sequence);
 }
 
 static void horizon_want(struct shard *shard) {
@@ -95,7 +95,7 @@ void horizon_on_live(struct shard *shard, const struct message *message, struct 
     if (daemon == NULL)
         daemon = daemon_add(&system->horizon, message->header.from_node, live->incarnation);
     if (daemon == NULL) return;
-    uint64_t id = message->header.request_id;
+    uint64_t id = live->sequence;
     bool is_all = live->complete_below == LIVE_IS_ALL;
     if (id < daemon->report_id || (is_all && id < daemon->given_id)) return; /* late */
     if (daemon->snapshots == NULL)

@@ -5,4 +5,5 @@ sources = files(
     'named_lock.c',
     'sequence.c',
     'system_shard.c',
+    'wait_edges.c',
 )

@@ -12,7 +12,6 @@
 
 #define SYSTEM_DAEMONS_MAX   SQL_NODES_MAX
 #define SYSTEM_SNAPSHOTS_MAX 4096 /* live ones of a daemon */
-#define SYSTEM_EDGES_MAX     16384
 #define NAMED_LOCKS_MAX      65536
 
 /* A SQL daemon as V1 sees it. */
@@ -38,15 +37,20 @@ struct system_horizon {
     bool knows_daemons;       /* a configuration was seen in this term */
 };
 
-struct wait_edge {
-    uint64_t wait_id;
-    struct writer_id waiter, holder;
-    uint16_t shard;
-};
-
 struct system_deadlock {
-    struct wait_edge *edges; /* SYSTEM_EDGES_MAX, taken at the first list */
-    uint32_t edge_count;
+    struct pool pool;
+    struct map by_group; /* shard and group -> struct wait_group */
+    struct list groups;
+    size_t list_bytes; /* of all groups */
+    uint64_t due_us;   /* of the next step; UINT64_MAX: there is nothing to do */
+    uint64_t rest_until_us;
+    bool has_news;       /* a list has come since the pass began */
+    struct machine pass; /* the rest belongs to the pass that is under way */
+    struct list_link *next_group;
+    struct arena graph_arena;
+    struct map nodes;
+    struct graph_node *roots, *path;
+    uint64_t work_count; /* waits, holders and arcs looked at, ever */
 };
 
 struct named_lock_entry {
@@ -80,6 +84,7 @@ struct system_clock {
     uint64_t reserved_below; /* confirmed */
     uint64_t reserve_asked;  /* of the last record appended */
     uint64_t fence_count;
+    uint32_t floor_count; /* floors given since one last raised C (CLOCK-1) */
     struct log_waiter waiter;
     struct pool waits;
     struct list waiting; /* requests for time */
@@ -111,6 +116,8 @@ void clock_take_over(struct shard *shard, struct effects *out);
 void clock_step_down(struct shard *shard, struct effects *out);
 /* SNAPSHOT, FETCH, FENCE. */
 void clock_on_ask(struct shard *shard, const struct message *message, struct effects *out);
+/* Returns C as the floor of commits (T4). */
+uint64_t clock_floor(struct shard *shard, struct effects *out);
 /* The first range of this primary is confirmed: C and F are above everything earlier. */
 void clock_begin(struct shard *shard);
 void clock_serve_waiting(struct shard *shard, struct effects *out);
@@ -146,9 +153,12 @@ void horizon_close(struct system_shard *system);
 void horizon_reset(struct system_shard *system);
 
 /* deadlock.c */
-void deadlock_on_edges(struct shard *shard, const struct message *message, struct effects *out);
-void deadlock_reset(struct system_shard *system);
+void deadlock_open(struct system_shard *system);
 void deadlock_close(struct system_shard *system);
+void deadlock_reset(struct system_shard *system);
+void deadlock_on_edges(struct shard *shard, const struct message *message);
+/* Does one step of the search for cycles. */
+void deadlock_on_deadline(struct shard *shard, struct effects *out);
 
 /* named_lock.c */
 void named_locks_open(struct named_locks *named, struct chunk_source *source);

@@ -11,6 +11,7 @@ struct system_shard *system_shard_open(struct shard *shard) {
     CHECK(shard->id == SHARD_SYSTEM);
     clock_open(&system->clock, source);
     sequence_open(&system->sequences, source);
+    deadlock_open(system);
     named_locks_open(&system->named, source);
     return system;
 }
@@ -55,10 +56,7 @@ void system_forget(struct shard *shard) {
 
 /* ---- roles ---- */
 
-uint64_t system_counter(const struct shard *shard) {
-    CHECK(shard->system != NULL && shard->system->clock.is_serving);
-    return shard->system->clock.counter;
-}
+uint64_t system_floor(struct shard *shard, struct effects *out) { return clock_floor(shard, out); }
 
 bool system_is_serving(const struct shard *shard) { return shard->system->clock.is_serving; }
 
@@ -105,7 +103,7 @@ void system_on_message(struct shard *shard, const struct message *message, struc
     case MESSAGE_FENCE: clock_on_ask(shard, message, out); return;
     case MESSAGE_SEQUENCE: sequence_on_draw(shard, message, out); return;
     case MESSAGE_LIVE: horizon_on_live(shard, message, out); return;
-    case MESSAGE_EDGES: deadlock_on_edges(shard, message, out); return;
+    case MESSAGE_EDGES: deadlock_on_edges(shard, message); return;
     case MESSAGE_NAMED_LOCK: named_lock_on_ask(shard, message, out); return;
     }
     UNREACHABLE();
@@ -133,11 +131,12 @@ void system_on_daemon_gone(struct shard *shard, uint32_t incarnation, struct eff
 void system_on_deadline(struct shard *shard, struct effects *out) {
     if (shard->system == NULL || !system_is_serving(shard)) return;
     named_lock_on_deadline(shard, out);
+    if (shard->store->now_us >= shard->system->deadlock.due_us) deadlock_on_deadline(shard, out);
     if (shard->store->now_us >= shard->system->horizon.publish_us) horizon_publish(shard, out);
 }
 
 uint64_t system_deadline(const struct shard *shard) {
     if (shard->system == NULL || !system_is_serving(shard)) return UINT64_MAX;
-    return MIN(shard->system->horizon.publish_us,
+    return MIN(MIN(shard->system->horizon.publish_us, shard->system->deadlock.due_us),
                deadline_earliest_us(&shard->system->named.deadlines));
 }

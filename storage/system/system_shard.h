@@ -10,8 +10,8 @@
  *       twice, some are never given.
  *   (SYSTEM-SHARD-4) X of the horizon is published only after every live SQL daemon has reported to
  *       this primary; what was given to a daemon and is not covered by its report bounds it (V1).
- *   (SYSTEM-SHARD-5) The graph of waits is the sum of the shards' last lists; a cycle's youngest
- *       waiter is the victim, and its shard confirms that it still waits with that wait id (X10).
+ *   (SYSTEM-SHARD-5) The graph of waits is the sum of the shards' last lists; a cycle's lightest
+ *       waiter is the victim, and it is ended after the shards have confirmed every edge (X10).
  *   (SYSTEM-SHARD-6) Named locks die with their daemon, and with this primary.
  */
 #ifndef STORAGE_SYSTEM_SYSTEM_SHARD_H
@@ -48,6 +48,6 @@ void system_on_daemon_gone(struct shard *shard, uint32_t incarnation, struct eff
 void system_on_deadline(struct shard *shard, struct effects *out);
 uint64_t system_deadline(const struct shard *shard);
 /* C now, as the floor of a commit in the system shard itself (T4). */
-uint64_t system_counter(const struct shard *shard);
+uint64_t system_floor(struct shard *shard, struct effects *out);
 
 #endif

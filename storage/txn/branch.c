@@ -35,7 +35,6 @@ static enum status enter_status(enum lock_outcome outcome) {
     case LOCK_GRANTED:
     case LOCK_QUEUED: return STATUS_OK;
     case LOCK_REFUSED: return STATUS_LOCK_NOWAIT;
-    case LOCK_DEADLOCK: return STATUS_DEADLOCK;
     case LOCK_FULL: return STATUS_FULL;
     }
     UNREACHABLE();
@@ -59,7 +58,6 @@ struct run_end branch_on_enter(struct run *run) {
         status = enter_status(outcome);
     }
     participant_answer_done(run, request.id, status, 0);
-    if (status == STATUS_DEADLOCK) participant_end(run->shard, run->txn, STATUS_DEADLOCK, run->out);
     return run_done();
 }
 
@@ -125,6 +123,7 @@ void branch_on_decide(struct shard *shard, const struct message *message, struct
     }
     txn->reply = message->header;
     txn->reply_kind = MESSAGE_DONE;
+    txn->floor = MAX(txn->floor, message->header.shown); /* T4 */
     if (decide->is_commit == 0) {
         coordinator_decide(shard, txn, 0, out);
     } else if (txn->branch_state == BRANCH_WHOLE) {

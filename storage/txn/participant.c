@@ -16,6 +16,7 @@
 
 #define LOCK_ENDING_US                                                                             \
     500000 /* NOWAIT waits for the end of a decided transaction; an orphan takes longer */
+#define VICTIMS_AT_ONCE 4
 
 /* ---- requests of a transaction ---- */
 
@@ -150,6 +151,15 @@ static uint64_t patience_us(uint32_t lock_wait_ms) {
     return (uint64_t)(lock_wait_ms == 0 ? TXN_LOCK_WAIT_MS : lock_wait_ms) * 1000;
 }
 
+static uint32_t message_weight(const struct message *message) {
+    switch (message->header.kind) {
+    case MESSAGE_READ: return message->read.weight;
+    case MESSAGE_WRITE: return message->write.weight;
+    case MESSAGE_CHANGE: return message->change.weight;
+    default: return 0;
+    }
+}
+
 /* How long the request waits for others. */
 static uint64_t run_patience_us(const struct message *message) {
     switch (message->header.kind) {
@@ -171,6 +181,7 @@ enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock) {
         .now_us = shard->store->now_us,
         .deadline_us = shard->store->now_us + patience_us(lock->wait_ms),
         .cookie = run->txn->slot,
+        .weight = message_weight(run->message),
     };
     enum lock_outcome outcome = lock_acquire(shard->locks, &request);
     bool is_impatient = run->request != NULL && run->request->is_last_try;
@@ -308,6 +319,19 @@ static struct run_end run_dispatch(struct run *run) {
     UNREACHABLE();
 }
 
+/* Ends the victims of the cycles that the transaction's new wait has closed in this shard (LOCK-4).
+ * If there are more than a few, the detector in the system shard finds the others. */
+static void txn_break_deadlocks(struct shard *shard, const struct transaction *txn,
+                                struct effects *out) {
+    uint32_t slot = txn->slot; /* `txn` is freed if it is the victim */
+    struct lock_waiting wait;
+    for (uint32_t i = 0; i < VICTIMS_AT_ONCE && lock_wait_of(shard->locks, slot, &wait); i++) {
+        uint32_t victim = lock_find_victim(shard->locks, slot);
+        if (victim == LOCK_NO_VICTIM) return;
+        participant_end(shard, shard->participants->by_slot[victim], STATUS_DEADLOCK, out);
+    }
+}
+
 /* It waits: from now on as a copy in the queue of what it waits for (REQUEST-QUEUE-1). */
 static void run_suspend(struct run *run, const struct run_end *end) {
     struct participants *participants = run->shard->participants;
@@ -328,6 +352,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
     case RUN_WAIT_LOCK:
         request->wait = REQUEST_LOCK;
         wait_report_want(run->shard);
+        txn_break_deadlocks(run->shard, run->txn, run->out);
         return;
     case RUN_WAIT_OUTCOME:
         other = participants->by_slot[end->waits_for];

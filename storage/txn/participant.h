@@ -60,7 +60,7 @@ struct transaction {
     struct writer_id id; /* number 0: autocommit in one request, found by nobody */
     uint32_t slot;       /* writer and lock owner; WRITER_NONE: only its record is here */
     uint16_t daemon_node;
-    uint32_t request_count;           /* PARTICIPANT-1 */
+    uint32_t request_count; /* PARTICIPANT-1 */
     uint32_t undo_from; /* the first request whose writes are being undone; 0: no undo is running */
     struct txn_statement *statements; /* (PARTICIPANT-4), rising */
     uint32_t statement_count, statement_capacity;
@@ -107,8 +107,13 @@ enum branch_state { BRANCH_OPEN, BRANCH_WHOLE, BRANCH_DECIDED };
 
 /* What the detector of deadlocks hears of this shard (wait_report.h). */
 struct wait_report {
-    uint64_t at_us; /* the next one; UINT64_MAX: nobody waits for a lock */
-    bool was_sent;  /* the last one had something in it */
+    uint64_t at_us;         /* of the next step; UINT64_MAX: no transaction waits for a lock */
+    uint64_t refresh_at_us; /* the first round from then on sends unchanged lists again */
+    uint32_t refresh_count;
+    bool is_refresh;     /* the round that is under way does so */
+    uint32_t group;      /* where the round goes on */
+    uint32_t sent_count; /* groups whose last list was not empty */
+    uint64_t *hashes;    /* of each group's last list; 0: it was empty */
 };
 
 struct participants {

@@ -155,8 +155,7 @@ void txn_void_chain(struct shard *shard, struct transaction *txn, struct effects
 uint64_t txn_draw_timestamp(struct shard *shard, const struct transaction *txn) {
     uint64_t timestamp = MAX(MAX(shard->times.snapshot_max + 1, shard->times.decided_max),
                              MAX(txn->floor, (uint64_t)1));
-    CHECK(timestamp > shard->times.snapshot_max && timestamp <= TIMESTAMP_MAX);
-    return timestamp;
+    return MIN(timestamp, TIMESTAMP_MAX); /* only a damaged message gets this far (CLOCK-2) */
 }
 
 static enum log_waiter_kind txn_append(struct shard *shard, struct transaction *txn,
@@ -255,15 +254,24 @@ void participant_log_waiting(struct shard *shard, struct effects *out) {
     }
 }
 
-/* Floor and record of a commit or prepare (T4). */
-static void txn_log_with_floor(struct shard *shard, struct transaction *txn, uint64_t floor,
-                               struct effects *out) {
+/* One participant's floor is enough, because the commit is at the maximum (T3). The system shard
+ * has the counter at hand, so the first shard fetches it only if that shard takes no part. */
+static bool txn_must_fetch_floor(const struct shard *shard, const struct transaction *txn) {
+    if (!txn->is_for_prepare) return true;
+    struct slice shards = txn->participant_list;
+    bool has_system = shards.size > 0 && load_le16(shards.data) == SHARD_SYSTEM; /* they rise */
+    return txn->first_shard == shard->id && !has_system;
+}
+
+/* Logs a commit or prepare with a value of the counter that is read after it was asked for (T4). */
+static void txn_log_with_floor(struct shard *shard, struct transaction *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_ACTIVE);
-    txn->floor = MAX(floor, txn->reply.shown);
-    if (floor != 0 || (txn->is_for_prepare && txn->first_shard != shard->id)) {
+    txn->floor = txn->reply.shown;
+    bool is_skipped = store_has_fault(shard->store, FAULT_OLD_FLOOR);
+    if (shard->system != NULL) {
+        if (!is_skipped) txn->floor = MAX(txn->floor, system_floor(shard, out));
         txn_log(shard, txn, out);
-    } else if (shard->system != NULL) {
-        txn->floor = MAX(txn->floor, system_counter(shard));
+    } else if (is_skipped || !txn_must_fetch_floor(shard, txn)) {
         txn_log(shard, txn, out);
     } else {
         machine_move(&txn->machine, TXN_FLOOR);
@@ -275,7 +283,6 @@ static void txn_log_with_floor(struct shard *shard, struct transaction *txn, uin
 void participant_on_floor(struct shard *shard, const struct message *message, struct effects *out) {
     struct participants *participants = shard->participants;
     CHECK(message->header.kind == MESSAGE_FENCED);
-    if (participants->floor_asked_us == 0) return;
     if (message->header.request_id != participants->floor_ask_id) return;
     participants->floor_asked_us = 0;
     LIST_EACH(link, &participants->floor_asked) {
@@ -314,7 +321,7 @@ void participant_on_round(struct shard *shard, struct effects *out) {
         txn_on_proven(shard, CONTAINER_OF(waiter, struct transaction, proof), out);
 }
 
-void participant_commit(struct run *run, uint64_t floor) {
+void participant_commit(struct run *run) {
     struct transaction *txn = run->txn;
     CHECK(txn->machine.state == TXN_ACTIVE);
     txn->reply = run->message->header;
@@ -322,7 +329,7 @@ void participant_commit(struct run *run, uint64_t floor) {
     if (writer_at(run->shard->writers, txn->slot)->write_count == 0)
         txn_prove(run->shard, txn, run->out);
     else
-        txn_log_with_floor(run->shard, txn, floor, run->out);
+        txn_log_with_floor(run->shard, txn, run->out);
 }
 
 /* Of a transaction that is not open here, or over: what its COMMIT or PREPARE is told. */
@@ -355,7 +362,7 @@ struct run_end participant_on_commit(struct run *run) {
         return run_done();
     }
     run->txn->reply_kind = MESSAGE_DONE;
-    participant_commit(run, commit->floor);
+    participant_commit(run);
     return run_done();
 }
 
@@ -396,7 +403,7 @@ struct run_end participant_on_prepare(struct run *run) {
     txn->first_shard = prepare->first_shard;
     txn->participant_list = arena_copy(&txn->transaction_arena, prepare->participants);
     txn->branch = arena_copy(&txn->transaction_arena, prepare->branch);
-    txn_log_with_floor(run->shard, txn, prepare->floor, run->out);
+    txn_log_with_floor(run->shard, txn, run->out);
     return run_done();
 }
 
@@ -431,7 +438,8 @@ struct run_end participant_on_complete(struct run *run) {
         participant_answer_done(run, id, STATUS_WRONG_ORDER, 0);
         return run_done();
     }
-    if (is_prepared && complete->timestamp != 0 && complete->timestamp < txn->timestamp) {
+    bool is_too_low = complete->timestamp != 0 && complete->timestamp < txn->timestamp;
+    if (is_prepared && (is_too_low || complete->timestamp > TIMESTAMP_MAX)) {
         participant_answer_done(run, id, STATUS_INVALID, 0);
         return run_done();
     }

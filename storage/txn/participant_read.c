@@ -234,12 +234,9 @@ static void read_give(struct run *run, struct position_scan *scan, struct read_a
     proof_answer(run->shard, &answer, read_proof(run), run->out);
 }
 
-/* A failed locking request: a deadlock ends the transaction, anything else only the statement
- * (X9). */
+/* Only the statement fails (X9). */
 static struct run_end read_failed(struct run *run, enum status status, uint32_t detail) {
-    CHECK(status != STATUS_OK);
     read_refuse(run, status, detail);
-    if (status == STATUS_DEADLOCK) participant_end(run->shard, run->txn, STATUS_DEADLOCK, run->out);
     return run_done();
 }
 

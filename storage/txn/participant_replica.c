@@ -21,8 +21,9 @@
 #include "storage/txn/coordinator.h"
 #include "storage/txn/run.h"
 
-#define FLOOR_RETRY_US 100000
-#define MEMORY_WAIT_US 1000000
+#define FLOOR_RETRY_US    20000
+#define MEMORY_WAIT_US    1000000
+#define TIME_OUTS_AT_ONCE 128
 
 /* ---- by the log ---- */
 
@@ -201,8 +202,7 @@ static enum status restore_lock(struct shard *shard, const struct transaction *t
     case LOCK_GRANTED: return STATUS_OK;
     case LOCK_FULL: return STATUS_FULL;
     case LOCK_QUEUED:
-    case LOCK_REFUSED:
-    case LOCK_DEADLOCK: return STATUS_CORRUPT; /* two held it: no log of ours says so */
+    case LOCK_REFUSED: return STATUS_CORRUPT; /* two held it: no log of ours says so */
     }
     UNREACHABLE();
 }
@@ -342,10 +342,19 @@ void participant_on_daemon_gone(struct shard *shard, uint32_t incarnation, struc
     }
 }
 
+/* Every waiting transaction is among the exceptions, which rise, so they are searched by halves. */
 static bool mark_passes(const struct mark *mark, uint64_t txn_number) {
     if (txn_number == 0 || txn_number >= mark->mark) return false;
-    for (size_t i = 0; i + 8 <= mark->exceptions.size; i += 8)
-        if (load_le64(mark->exceptions.data + i) == txn_number) return false;
+    size_t low = 0, high = mark->exceptions.size / 8;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        uint64_t exception = load_le64(mark->exceptions.data + 8 * middle);
+        if (exception == txn_number) return false;
+        if (exception < txn_number)
+            low = middle + 1;
+        else
+            high = middle;
+    }
     return true;
 }
 
@@ -399,7 +408,8 @@ static void participant_time_out(struct shard *shard, struct request *request,
 static void participant_expire_locks(struct shard *shard, struct effects *out) {
     struct participants *participants = shard->participants;
     struct lock_ended ended;
-    while (lock_expire_next(shard->locks, shard->store->now_us, &ended)) {
+    for (uint32_t i = 0; i < TIME_OUTS_AT_ONCE; i++) { /* the deadline stays due for the rest */
+        if (!lock_expire_next(shard->locks, shard->store->now_us, &ended)) return;
         struct transaction *txn = participants->by_slot[ended.owner];
         CHECK(txn != NULL);
         store_want_turn_end(shard->store); /* those behind it may pass */
@@ -469,12 +479,15 @@ uint64_t participant_deadline(const struct shard *shard) {
 void participant_turn_end(struct shard *shard, struct effects *out) {
     struct participants *participants = shard->participants;
     if (participants->floor_asked_us != 0) return; /* one at a time: the rest waits for the next */
-    list_append(&participants->floor_asked, &participants->floor_next);
-    if (list_is_empty(&participants->floor_asked)) return;
+    /* A repeated FETCH keeps its id and its batch, so that a slow answer to the first counts. */
+    if (list_is_empty(&participants->floor_asked)) {
+        if (list_is_empty(&participants->floor_next)) return;
+        list_append(&participants->floor_asked, &participants->floor_next);
+        participants->floor_ask_id += 2; /* even; odd ones are fences, see shard_on_fenced */
+    }
     CHECK(shard->id != SHARD_SYSTEM);
     uint16_t node = store_primary_of(shard->store, SHARD_SYSTEM);
     participants->floor_asked_us = MAX(shard->store->now_us, (uint64_t)1);
-    participants->floor_ask_id += 2; /* even; odd ones are fences, see shard_on_fenced */
     if (node == 0) return;
     struct message *fetch = shard_message(shard, MESSAGE_FETCH, node, SHARD_SYSTEM, out);
     fetch->header.request_id = participants->floor_ask_id;

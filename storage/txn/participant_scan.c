@@ -156,7 +156,6 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
         if (scan->wait_policy != WAIT_SKIP_LOCKED) return scan_fail(scan, STATUS_LOCK_NOWAIT);
         *skip_out = true;
         return SCAN_STOP_NONE;
-    case LOCK_DEADLOCK: return scan_fail(scan, STATUS_DEADLOCK);
     case LOCK_FULL: return scan_fail(scan, STATUS_FULL);
     }
     UNREACHABLE();
@@ -182,8 +181,7 @@ static enum scan_stop scan_lock_key(struct position_scan *scan, const struct loc
                                     const struct fragment_key *key, bool *skip_out) {
     struct txn_lock lock = {*name, scan->lock_mode, scan->wait_policy, scan->lock_wait_ms};
     enum lock_outcome outcome = txn_lock(scan->run, &lock);
-    bool would_wait = outcome == LOCK_QUEUED || outcome == LOCK_DEADLOCK;
-    if (!would_wait || !scan_passes_held(scan, key))
+    if (outcome != LOCK_QUEUED || !scan_passes_held(scan, key))
         return position_scan_locked(scan, outcome, skip_out);
     (void)lock_cancel(scan->run->shard->locks, scan->run->txn->slot);
     *skip_out = true;

@@ -34,7 +34,7 @@ static void answer_written(struct run *run, const struct written *written) {
     proof_answer(run->shard, &answer, ANSWER_NOW, run->out);
 }
 
-/* Refused: the statement fails (X9), a deadlock takes the transaction along. */
+/* Refused: the statement fails (X9). */
 static struct run_end write_failed(struct run *run, enum status status, uint32_t detail) {
     CHECK(status != STATUS_OK);
     if (status == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, run->txn->slot};
@@ -42,10 +42,6 @@ static struct run_end write_failed(struct run *run, enum status status, uint32_t
         return (struct run_end){RUN_WAIT_MEMORY, WRITER_NONE};
     struct written written = {.status = (uint8_t)status, .error_detail = detail};
     answer_written(run, &written);
-    if (status == STATUS_DEADLOCK) {
-        participant_end(run->shard, run->txn, STATUS_DEADLOCK, run->out);
-        run->txn = NULL;
-    }
     txn_drop_if_autocommit(run);
     return run_done();
 }
@@ -56,7 +52,7 @@ static uint32_t write_version_number(const struct transaction *txn, uint32_t req
 
 /* What was asked for is written: commit, or answer. */
 static struct run_end write_done(struct run *run, const struct written *written,
-                                 uint8_t commit_mode, uint64_t floor) {
+                                 uint8_t commit_mode) {
     CHECK(written->status == STATUS_OK && run->txn != NULL);
     if (commit_mode != COMMIT_AFTER || written->more) {
         answer_written(run, written);
@@ -64,7 +60,7 @@ static struct run_end write_done(struct run *run, const struct written *written,
     }
     run->txn->reply_kind = MESSAGE_WRITTEN;
     run->txn->reply_written = *written;
-    participant_commit(run, floor);
+    participant_commit(run);
     return run_done();
 }
 
@@ -75,7 +71,6 @@ static enum status write_lock_status(enum lock_outcome outcome) {
     case LOCK_GRANTED:
     case LOCK_QUEUED: return STATUS_OK;
     case LOCK_REFUSED: return STATUS_LOCK_NOWAIT;
-    case LOCK_DEADLOCK: return STATUS_DEADLOCK;
     case LOCK_FULL: return STATUS_FULL;
     }
     UNREACHABLE();
@@ -277,7 +272,7 @@ struct run_end participant_write(struct run *run) {
     }
     struct written written = {
         .status = STATUS_OK, .matched = write->op_count, .changed = write->op_count};
-    return write_done(run, &written, write->commit_mode, write->floor);
+    return write_done(run, &written, write->commit_mode);
 }
 
 /* ---- CHANGE ---- */
@@ -389,7 +384,7 @@ static struct run_end change_stopped(struct run *run, struct position_scan *scan
     struct written written = {
         .status = STATUS_OK, .matched = work->matched, .changed = work->changed, .more = has_more};
     if (has_more) written.resume = position_scan_resume(scan);
-    return write_done(run, &written, change->commit_mode, change->floor);
+    return write_done(run, &written, change->commit_mode);
 }
 
 static enum status change_open(struct run *run, struct position_scan *scan) {

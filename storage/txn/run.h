@@ -62,7 +62,7 @@ void txn_note_table(struct transaction *txn, struct table *table);
 /* Undoes what this request has written so far: one request's work, as much as a step has done. */
 void txn_undo_request(struct shard *shard, struct transaction *txn, uint32_t request_number);
 /* One-shard commit of its writes; the answer to run->message goes when it survives. */
-void participant_commit(struct run *run, uint64_t floor);
+void participant_commit(struct run *run);
 /* It was refused for memory and has undone itself: there may be some soon. */
 bool txn_may_wait_for_memory(const struct run *run);
 /* A refused request of an autocommit transaction takes it along. */

@@ -12,6 +12,7 @@
 #include "storage/txn/chain.h"
 #include "storage/txn/coordinator.h"
 #include "storage/txn/run.h"
+#include "storage/txn/wait_report.h"
 
 #include "base/grow.h"
 #include "base/hash.h"
@@ -47,7 +48,7 @@ struct participants *participants_open(struct shard *shard, uint32_t transaction
     participants->leaving_first = WRITER_NONE;
     request_queue_open(&participants->requests, source, 2 * transaction_count_max);
     deadline_open(&participants->finish_deadlines, source);
-    participants->report.at_us = UINT64_MAX;
+    wait_report_open(&participants->report, &store->store_arena, transaction_count_max);
     return participants;
 }
 

@@ -1,53 +1,28 @@
-/* wait_report.c: a shard's side of the detector of deadlocks over shards. See wait_report.h.
+/* wait_report.c: a shard's side of the deadlock detector. storage/system/deadlock.c has the design.
  *
- * Only waits that are older than 20 ms are told, the whole list each time; a deadlock within this
- * shard is found at once by its locks (rows/wait_graph.c).
+ * Every 20 ms a round goes over the transaction slots in groups, a bounded number of waits in each
+ * step. A group's list is sent only if it has changed or is due to be refreshed, so a long queue
+ * that stands still costs few messages.
  */
 #include "storage/txn/wait_report.h"
 
+#include "base/hash.h"
 #include "storage/state/message.h"
-#include "storage/txn/participant.h"
+#include "storage/system/wait_edges.h"
 
-#define EDGE_BYTES       32
-#define EDGES_REPORT_MAX 1024
+#define GROUP_SLOTS 64
+/* Once a list has this many holders, its remaining waits come without theirs. Each refresh begins
+ * at another slot, so every lock has its turn. */
+#define GROUP_HOLDERS_MAX 16384
 
-/* The name of a writer; one without a number gets one that is unique among shards. */
-static struct writer_id edge_name(const struct shard *shard, uint32_t slot) {
-    const struct transaction *txn = shard->participants->by_slot[slot];
-    CHECK(txn != NULL);
-    if (txn->id.txn_number != 0) return txn->id;
-    return (struct writer_id){0, (uint64_t)shard->id << 32 | slot};
+static uint32_t group_count_of(uint32_t slot_count) {
+    return (slot_count + GROUP_SLOTS - 1) / GROUP_SLOTS;
 }
 
-static void edge_append(const struct shard *shard, const struct lock_edge *edge,
-                        struct writer *writer) {
-    struct writer_id waiter = edge_name(shard, edge->waiter);
-    struct writer_id holder = edge_name(shard, edge->holder);
-    writer_u64(writer, edge->wait_id);
-    writer_u32(writer, waiter.incarnation);
-    writer_u64(writer, waiter.txn_number);
-    writer_u32(writer, holder.incarnation);
-    writer_u64(writer, holder.txn_number);
-}
-
-/* Somebody waits for a prepared transaction longer than T8 allows: ask for its outcome. */
-static void edge_ask_holder(struct shard *shard, uint32_t slot) {
-    struct transaction *holder = shard->participants->by_slot[slot];
-    if (holder->machine.state == TXN_PREPARED)
-        participant_finish_by(shard, holder, shard->store->now_us);
-}
-
-static void edges_send(struct shard *shard, const struct lock_edge *edges, uint32_t count,
-                       struct effects *out) {
-    CHECK(count <= EDGES_REPORT_MAX);
-    uint16_t node = store_primary_of(shard->store, SHARD_SYSTEM);
-    if (node == 0) return;
-    void *memory = arena_alloc(out->arena, (size_t)count * EDGE_BYTES + 1);
-    struct writer writer = writer_of(memory, (size_t)count * EDGE_BYTES);
-    for (uint32_t i = 0; i < count; i++) edge_append(shard, &edges[i], &writer);
-    CHECK(!writer.failed);
-    struct message *message = shard_message(shard, MESSAGE_EDGES, node, SHARD_SYSTEM, out);
-    message->edges = (struct edges){shard->id, count, writer_written(&writer)};
+void wait_report_open(struct wait_report *report, struct arena *arena, uint32_t slot_count) {
+    *report = (struct wait_report){
+        .at_us = UINT64_MAX,
+        .hashes = arena_alloc_zeroed(arena, group_count_of(slot_count) * sizeof(uint64_t))};
 }
 
 void wait_report_want(struct shard *shard) {
@@ -59,35 +34,129 @@ uint64_t wait_report_deadline(const struct shard *shard) {
     return shard->participants->report.at_us;
 }
 
+/* ---- reports ---- */
+
+static struct writer_id name_of(const struct shard *shard, const struct transaction *txn) {
+    if (txn->id.txn_number != 0) return txn->id;
+    return (struct writer_id){0, (uint64_t)shard->id << 32 | txn->slot};
+}
+
+/* Appends the holders that could be waiting themselves. Returns how many it has looked at. */
+static uint32_t list_holders(struct shard *shard, uint32_t waiter, struct buffer *names,
+                             uint32_t *count_out) {
+    uint32_t cursor = 0, slot, looked = 0;
+    for (; lock_holder_next(shard->locks, waiter, &cursor, &slot); looked++) {
+        struct transaction *holder = shard->participants->by_slot[slot];
+        if (holder->machine.state == TXN_PREPARED) /* T8: it is time to ask for its outcome */
+            participant_finish_by(shard, holder, shard->store->now_us);
+        if (holder->machine.state != TXN_ACTIVE) continue;
+        wait_edges_put_name(names, name_of(shard, holder));
+        (*count_out)++;
+    }
+    return looked;
+}
+
+/* Lists the old waits of the report's current group. Returns the work done, in waits and holders. */
+static uint32_t list_group(struct shard *shard, struct buffer *list, struct buffer *names) {
+    const struct wait_report *report = &shard->participants->report;
+    uint32_t work = 0;
+    for (uint32_t i = 0; i < GROUP_SLOTS; i++) {
+        uint32_t slot = report->group * GROUP_SLOTS + (i + report->refresh_count) % GROUP_SLOTS;
+        struct lock_waiting wait;
+        if (slot >= shard->writers->slot_count || !lock_wait_of(shard->locks, slot, &wait))
+            continue;
+        if (wait.since_us + WAIT_REPORT_US > shard->store->now_us) continue;
+        struct listed_wait listed = {.waiter = name_of(shard, shard->participants->by_slot[slot]),
+                                     .wait_id = wait.wait_id,
+                                     .since_us = wait.since_us,
+                                     .weight = wait.weight,
+                                     .queue = wait.queue};
+        names->size = 0;
+        if (wait.is_first && work < GROUP_HOLDERS_MAX)
+            work += list_holders(shard, slot, names, &listed.holder_count);
+        wait_edges_put_wait(list, &listed);
+        if (names->size > 0) buffer_append(list, buffer_slice(names));
+        work++;
+    }
+    return work;
+}
+
+static void send_if_news(struct shard *shard, struct slice list, struct effects *out) {
+    struct wait_report *report = &shard->participants->report;
+    uint64_t hash = list.size == 0 ? 0 : hash_bytes(list) | 1;
+    uint64_t *sent = &report->hashes[report->group];
+    if (hash == *sent && (hash == 0 || !report->is_refresh)) return;
+    report->sent_count += (uint32_t)(hash != 0) - (uint32_t)(*sent != 0);
+    *sent = hash;
+    uint16_t node = store_primary_of(shard->store, SHARD_SYSTEM);
+    if (node == 0) return;
+    shard_message(shard, MESSAGE_EDGES, node, SHARD_SYSTEM, out)->edges = (struct edges){
+        shard->id, report->group, shard->store->now_us, arena_copy(out->arena, list)};
+}
+
+static void round_begin(struct wait_report *report, uint64_t now_us) {
+    report->is_refresh = now_us >= report->refresh_at_us;
+    if (!report->is_refresh) return;
+    report->refresh_at_us = now_us + WAIT_EDGES_REFRESH_US;
+    report->refresh_count++;
+}
+
 void wait_report_on_deadline(struct shard *shard, struct effects *out) {
     struct wait_report *report = &shard->participants->report;
     uint64_t now_us = shard->store->now_us;
     if (now_us < report->at_us || !shard_is_primary(shard)) return;
-    uint64_t since_us = now_us >= WAIT_REPORT_US ? now_us - WAIT_REPORT_US : 0;
-    uint32_t from = 0;
-    struct lock_edge *edges = arena_array(out->arena, struct lock_edge, EDGES_REPORT_MAX);
-    uint32_t count = lock_edges(shard->locks, since_us, &from, edges, EDGES_REPORT_MAX);
-    for (uint32_t i = 0; i < count; i++) edge_ask_holder(shard, edges[i].holder);
-    if ((count > 0 || report->was_sent) && store_has_other_shards(shard->store))
-        edges_send(shard, edges, count, out);
-    report->was_sent = count > 0;
-    bool has_waiters = lock_wait_count(shard->locks) > 0 || report->was_sent;
+    if (report->group == 0) round_begin(report, now_us);
+    struct buffer list = buffer_of(out->arena), names = buffer_of(out->arena);
+    uint32_t group_count = group_count_of(shard->writers->slot_count), work = 0;
+    for (; report->group < group_count; report->group++) {
+        if (lock_wait_count(shard->locks) == 0 && report->sent_count == 0) break;
+        if (work >= STEP_ROWS_MAX) return; /* the deadline stays due */
+        list.size = 0;
+        work += list_group(shard, &list, &names);
+        send_if_news(shard, buffer_slice(&list), out);
+    }
+    report->group = 0;
+    bool has_waiters = lock_wait_count(shard->locks) > 0 || report->sent_count > 0;
     report->at_us = has_waiters ? now_us + WAIT_REPORT_US : UINT64_MAX;
+}
+
+/* ---- cycles ---- */
+
+/* Returns NULL unless the transaction is active. Any other one releases its locks by itself. */
+static struct transaction *find_active(const struct shard *shard, struct writer_id name) {
+    uint32_t slot = (uint32_t)name.txn_number;
+    struct transaction *txn = NULL;
+    if (name.incarnation != 0)
+        txn = participant_find(shard, name);
+    else if (slot < shard->writers->slot_count)
+        txn = shard->participants->by_slot[slot];
+    return txn != NULL && txn->machine.state == TXN_ACTIVE ? txn : NULL;
+}
+
+static bool edge_exists(const struct shard *shard, const struct cycle_edge *edge) {
+    const struct transaction *waiter = find_active(shard, edge->waiter);
+    const struct transaction *holder = find_active(shard, edge->holder);
+    struct lock_waiting wait;
+    return waiter != NULL && holder != NULL && lock_wait_of(shard->locks, waiter->slot, &wait) &&
+           wait.wait_id == edge->wait_id &&
+           lock_waits_for(shard->locks, waiter->slot, holder->slot);
 }
 
 void wait_report_on_victim(struct shard *shard, const struct message *message,
                            struct effects *out) {
     CHECK(message->header.kind == MESSAGE_VICTIM);
-    const struct victim *victim = &message->victim;
-    struct writer_id id = {victim->incarnation, victim->txn_number};
-    uint32_t slot = (uint32_t)victim->txn_number;
-    struct transaction *txn;
-    if (victim->incarnation != 0)
-        txn = participant_find(shard, id);
-    else
-        txn = slot < shard->writers->slot_count ? shard->participants->by_slot[slot] : NULL;
-    if (txn == NULL || txn->slot == WRITER_NONE || txn->machine.state != TXN_ACTIVE) return;
-    uint64_t wait_id;
-    if (!lock_is_waiting(shard->locks, txn->slot, &wait_id) || wait_id != victim->wait_id) return;
-    participant_end(shard, txn, STATUS_DEADLOCK, out);
+    struct reader cycle = reader_of(message->victim.cycle), first = cycle;
+    struct buffer rest = buffer_of(out->arena);
+    struct cycle_edge victim, edge;
+    if (!shard_is_primary(shard) || !wait_edges_take_edge(&first, &victim)) return;
+    while (wait_edges_take_edge(&cycle, &edge)) {
+        if (edge.shard != shard->id)
+            wait_edges_put_edge(&rest, &edge);
+        else if (!edge_exists(shard, &edge))
+            return; /* DEADLOCK-2 */
+    }
+    if (victim.shard != shard->id)
+        wait_edges_send_cycle(shard, buffer_slice(&rest), out);
+    else if (rest.size == 0)
+        participant_end(shard, find_active(shard, victim.waiter), STATUS_DEADLOCK, out);
 }

@@ -1,20 +1,19 @@
-/* storage/txn/wait_report.h: a shard's side of the detector of deadlocks over shards (X10): what
- * waits here, and ending a victim. */
+/* storage/txn/wait_report.h: a shard's side of the deadlock detector in the system shard (X10). The
+ * shard reports its lock waits, confirms the edges of a cycle, and ends the victim. */
 #ifndef STORAGE_TXN_WAIT_REPORT_H
 #define STORAGE_TXN_WAIT_REPORT_H
 
-#include "storage/state/state.h"
-#include "wire/step.h"
+#include "storage/txn/participant.h"
 
-#define WAIT_REPORT_US 20000 /* age of a wait from which on the detector hears of it */
+#define WAIT_REPORT_US 20000 /* the detector hears of waits that are at least this old */
 
+void wait_report_open(struct wait_report *report, struct arena *arena, uint32_t slot_count);
 /* A wait for a lock has begun. */
 void wait_report_want(struct shard *shard);
-/* Sends the edges of waits older than 20 ms to the system shard, an empty list once when there are
- * none left. */
+/* Does one step of a round of reports, if one is due. */
 void wait_report_on_deadline(struct shard *shard, struct effects *out);
 uint64_t wait_report_deadline(const struct shard *shard);
-/* Ends the waiter if it still waits with that wait id. */
+/* If the cycle's edges in this shard still exist, passes the others on or ends the victim. */
 void wait_report_on_victim(struct shard *shard, const struct message *message, struct effects *out);
 
 #endif

@@ -97,7 +97,7 @@ void world_start(struct world *world, uint32_t node_index) {
                                     .memory_spare_bytes = world->memory_spare_bytes,
                                     .source = &world->chunks,
                                     .log_segment_bytes = world->log_segment_bytes,
-                                    .transaction_count = 64,
+                                    .transaction_count = world->transaction_count,
                                     .table_count = world->table_count,
                                     .fault = world->fault};
     node->stopped = NULL;
@@ -116,6 +116,7 @@ static struct world *world_new(uint32_t node_count, uint32_t shard_count,
     struct world *world = calloc(1, sizeof *world);
     world->log_segment_bytes = log_segment_bytes;
     world->memory_bytes = WORLD_MEMORY;
+    world->transaction_count = 64;
     world->chunks = region_chunks();
     arena_open(&world->arena, &world->chunks, 0);
     random_open(&world->random, 7);
@@ -619,7 +620,7 @@ struct message *world_write_message(struct world *world, const struct world_writ
                                     .txn_number = write->txn,
                                     .request_number = write->request,
                                     .statement_number = write->statement,
-                                    .floor = write->floor,
+                                    .weight = write->weight,
                                     .table_id = WORLD_TABLE,
                                     .lock_wait_ms = 1000,
                                     .commit_mode = (uint8_t)write->mode,
@@ -666,14 +667,14 @@ int32_t world_read(struct world *world, uint16_t shard, uint32_t id, uint64_t sn
 
 enum status world_commit(struct world *world, uint16_t shard, uint64_t txn, uint32_t requests) {
     struct message *message = world_request(world, MESSAGE_COMMIT, shard);
-    message->commit = (struct commit){WORLD_INCARNATION, txn, requests, 1};
+    message->commit = (struct commit){WORLD_INCARNATION, txn, requests};
     const struct message *answer = world_ask(world, message);
     return answer == NULL ? STATUS_TIMEOUT : (enum status)answer->done.status;
 }
 
 uint64_t world_snapshot(struct world *world) {
     struct message *message = world_request(world, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
-    message->snapshot = (struct snapshot){WORLD_INCARNATION, 1};
+    message->snapshot = (struct snapshot){WORLD_INCARNATION, 1, message->header.request_id};
     const struct message *answer = world_ask(world, message);
     CHECK(answer != NULL && answer->given.status == STATUS_OK);
     return answer->given.snapshot;

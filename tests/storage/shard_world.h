@@ -64,7 +64,7 @@ struct world {
     enum planted_fault fault;
     uint32_t log_segment_bytes;
     size_t memory_bytes, memory_spare_bytes; /* of each node from its next start on */
-    uint32_t table_count;                    /* as well */
+    uint32_t table_count, transaction_count; /* as well */
     struct row_layout *row;
     struct key_layout *primary;
     uint64_t nonce;
@@ -124,7 +124,7 @@ struct world_write {
     int32_t k;
     uint32_t note_bytes; /* of random bytes beside it; WORLD_NOTE_MAX at most */
     enum commit_mode mode;
-    uint64_t floor;
+    uint32_t weight;
 };
 struct message *world_write_message(struct world *world, const struct world_write *write);
 MUST_USE enum status world_write(struct world *world, const struct world_write *write);

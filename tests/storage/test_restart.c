@@ -75,7 +75,6 @@ static void prepare_rows(struct world *world, uint64_t txn, uint32_t rows) {
     message->prepare = (struct prepare){.incarnation = WORLD_INCARNATION,
                                         .txn_number = txn,
                                         .request_count = rows,
-                                        .floor = 1,
                                         .first_shard = 1,
                                         .participants = slice_of(both, sizeof both)};
     const struct message *answer = world_ask(world, message);

@@ -4,7 +4,7 @@
 #include "storage/rows/lock.h"
 #include "tests/storage/test_region.h"
 
-enum { OWNER_COUNT = 12 };
+enum { OWNER_COUNT = 12, CROWD = 2500 };
 
 struct locks {
     struct region region;
@@ -17,7 +17,7 @@ static void locks_open(struct locks *locks) {
     region_open(&locks->region, 8 << 20, 0);
     locks->chunks = region_chunks();
     arena_open(&locks->arena, &locks->chunks, 0);
-    locks->table = lock_table_open(&locks->arena, &locks->region.memory, OWNER_COUNT);
+    locks->table = lock_table_open(&locks->arena, &locks->region.memory, 2 * CROWD + 1);
 }
 
 static void locks_close(struct locks *locks) {
@@ -41,6 +41,13 @@ static enum lock_outcome acquire_at(struct locks *locks, uint32_t owner, uint64_
 static enum lock_outcome acquire(struct locks *locks, uint32_t owner, uint64_t key,
                                  enum lock_mode mode) {
     return acquire_at(locks, owner, key, mode, 0);
+}
+
+/* Queues a request that has to wait, and returns the victim of the cycle that it closes. */
+static uint32_t victim_after(struct locks *locks, uint32_t owner, uint64_t key,
+                             enum lock_mode mode) {
+    cr_assert_eq(acquire(locks, owner, key, mode), LOCK_QUEUED);
+    return lock_find_victim(locks->table, owner);
 }
 
 static void release(struct locks *locks, uint32_t owner) {
@@ -81,8 +88,8 @@ Test(lock, asking_again_is_granted_and_an_upgrade_goes_first) {
     cr_assert_eq(acquire(&locks, 1, 1, LOCK_SHARED), LOCK_GRANTED);
     cr_assert_eq(acquire(&locks, 2, 1, LOCK_EXCLUSIVE), LOCK_QUEUED);
     cr_assert_eq(acquire(&locks, 0, 1, LOCK_SHARED), LOCK_GRANTED);
-    cr_assert_eq(acquire(&locks, 0, 1, LOCK_EXCLUSIVE), LOCK_QUEUED);
-    cr_assert_eq(acquire(&locks, 1, 1, LOCK_EXCLUSIVE), LOCK_DEADLOCK, "two upgrades");
+    cr_assert_eq(victim_after(&locks, 0, 1, LOCK_EXCLUSIVE), LOCK_NO_VICTIM);
+    cr_assert_eq(victim_after(&locks, 1, 1, LOCK_EXCLUSIVE), 1, "two upgrades");
     release(&locks, 1);
     cr_assert_eq(granted(&locks), 0);
     cr_assert_eq(acquire(&locks, 0, 1, LOCK_EXCLUSIVE), LOCK_GRANTED);
@@ -183,7 +190,7 @@ Test(lock, a_cycle_of_any_length_is_refused_to_the_last) {
         cr_assert_eq(acquire(&locks, i, i, LOCK_EXCLUSIVE), LOCK_GRANTED);
     for (uint32_t i = 0; i + 1 < OWNER_COUNT; i++)
         cr_assert_eq(acquire(&locks, i, i + 1, LOCK_EXCLUSIVE), LOCK_QUEUED);
-    cr_assert_eq(acquire(&locks, OWNER_COUNT - 1, 0, LOCK_SHARED), LOCK_DEADLOCK);
+    cr_assert_eq(victim_after(&locks, OWNER_COUNT - 1, 0, LOCK_SHARED), OWNER_COUNT - 1);
     locks_close(&locks);
 }
 
@@ -195,33 +202,44 @@ Test(lock, a_cycle_over_a_queued_request_is_found) {
     cr_assert_eq(acquire(&locks, 1, 1, LOCK_EXCLUSIVE), LOCK_QUEUED);
     cr_assert_eq(acquire(&locks, 0, 2, LOCK_SHARED), LOCK_QUEUED);
     /* 2 would wait behind 1, which waits for 0, which waits for 2 */
-    cr_assert_eq(acquire(&locks, 2, 1, LOCK_SHARED), LOCK_DEADLOCK);
+    cr_assert_eq(victim_after(&locks, 2, 1, LOCK_SHARED), 2);
     locks_close(&locks);
 }
 
-Test(lock, edges_of_old_waits_lead_to_the_holders) {
+Test(lock, a_queue_is_reported_with_its_holders_once_and_an_upgrade_apart) {
     struct locks locks;
-    struct lock_edge edges[8];
+    struct lock_waiting waits[4];
     locks_open(&locks);
     cr_assert_eq(acquire_at(&locks, 0, 1, LOCK_SHARED, 0), LOCK_GRANTED);
     cr_assert_eq(acquire_at(&locks, 1, 1, LOCK_SHARED, 0), LOCK_GRANTED);
     cr_assert_eq(acquire_at(&locks, 2, 1, LOCK_EXCLUSIVE, 10), LOCK_QUEUED);
-    cr_assert_eq(acquire_at(&locks, 3, 1, LOCK_EXCLUSIVE, 20), LOCK_QUEUED);
-    cr_assert_eq(acquire_at(&locks, 4, 1, LOCK_SHARED, 90), LOCK_QUEUED);
-    uint32_t from = 0;
-    cr_assert_eq(lock_edges(locks.table, 50, &from, edges, 8), 3);
-    cr_assert_eq(from, OWNER_COUNT);
-    cr_assert(edges[0].waiter == 2 && edges[1].waiter == 2 && edges[2].waiter == 3);
-    cr_assert_eq(edges[0].holder + edges[1].holder, 1);
-    cr_assert_eq(edges[2].holder, 2, "the one before it in the queue");
-    uint64_t wait_id;
-    cr_assert(lock_is_waiting(locks.table, 2, &wait_id));
-    cr_assert_eq(wait_id, edges[0].wait_id);
-    from = 0;
-    cr_assert_eq(lock_edges(locks.table, 90, &from, edges, 2), 2);
-    cr_assert_eq(lock_edges(locks.table, 90, &from, edges, 2), 2);
-    cr_assert(edges[1].waiter == 4 && edges[1].holder == 3);
-    cr_assert_eq(lock_edges(locks.table, 90, &from, edges, 2), 0);
+    cr_assert_eq(acquire_at(&locks, 3, 1, LOCK_SHARED, 20), LOCK_QUEUED);
+    cr_assert_eq(acquire_at(&locks, 1, 1, LOCK_EXCLUSIVE, 30), LOCK_QUEUED);
+    cr_assert_not(lock_wait_of(locks.table, 0, &waits[0]));
+    for (uint32_t i = 1; i < 4; i++) cr_assert(lock_wait_of(locks.table, i, &waits[i]));
+    cr_assert(waits[1].is_first && waits[2].is_first && !waits[3].is_first);
+    cr_assert(waits[1].queue != waits[2].queue && waits[2].queue == waits[3].queue);
+    cr_assert_eq(waits[3].since_us, 20);
+    uint32_t cursor = 0, holder;
+    cr_assert(lock_holder_next(locks.table, 1, &cursor, &holder) && holder == 0);
+    cr_assert_not(lock_holder_next(locks.table, 1, &cursor, &holder));
+    cr_assert(lock_waits_for(locks.table, 3, 0) && lock_waits_for(locks.table, 3, 1));
+    cr_assert_not(lock_waits_for(locks.table, 3, 2) || lock_waits_for(locks.table, 1, 1));
+    locks_close(&locks);
+}
+
+/* One crowd shares row 1 and waits for row 2, which another crowd shares. */
+Test(lock, a_search_through_crowds_is_linear_and_finds_no_false_deadlock) {
+    struct locks locks;
+    locks_open(&locks);
+    for (uint32_t i = 0; i < 2 * CROWD; i++)
+        cr_assert_eq(acquire(&locks, i, 1 + i / CROWD, LOCK_SHARED), LOCK_GRANTED);
+    for (uint32_t i = 0; i < CROWD; i++)
+        cr_assert_eq(acquire(&locks, i, 2, LOCK_EXCLUSIVE), LOCK_QUEUED);
+    cr_assert_eq(acquire(&locks, 2 * CROWD, 3, LOCK_EXCLUSIVE), LOCK_GRANTED);
+    cr_assert_eq(victim_after(&locks, 2 * CROWD, 1, LOCK_EXCLUSIVE), LOCK_NO_VICTIM);
+    cr_assert_eq(lock_visit_count(locks.table), 2 * CROWD);
+    cr_assert_eq(victim_after(&locks, CROWD, 3, LOCK_SHARED), CROWD);
     locks_close(&locks);
 }
 
@@ -301,10 +319,10 @@ static void model_acquire(struct model *model, struct locks *locks, struct rando
         cr_assert_not(holds);
         model->waits_for[owner] = key;
         model->wanted[owner] = mode;
-        return;
-    case LOCK_DEADLOCK:
-        model->waits_for[owner] = key;
-        cr_assert(model_reaches(model, owner, owner, 0), "there is a cycle");
+        bool has_cycle = model_reaches(model, owner, owner, 0);
+        cr_assert_eq(lock_find_victim(locks->table, owner), has_cycle ? owner : LOCK_NO_VICTIM);
+        if (!has_cycle) return;
+        cr_assert(lock_cancel(locks->table, owner));
         model->waits_for[owner] = -1;
         return;
     case LOCK_REFUSED:

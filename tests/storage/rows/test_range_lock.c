@@ -96,7 +96,8 @@ Test(range_lock, ranges_overlap_and_who_writes_waits_for_one_after_the_other) {
         if (holder == 1) {
             struct lock_request circle = {.owner = first, .mode = LOCK_SHARED};
             cr_assert(range_is_barred(ranges.table, &other, &circle.name));
-            cr_assert_eq(lock_acquire(ranges.table, &circle), LOCK_DEADLOCK, "both write there");
+            cr_assert_eq(lock_acquire(ranges.table, &circle), LOCK_QUEUED);
+            cr_assert_eq(lock_find_victim(ranges.table, first), first, "both write there");
         }
         release(&ranges, first);
         cr_assert(lock_grant_next(ranges.table, &ended));

@@ -15,16 +15,28 @@ Test(version, a_header_keeps_all_its_fields) {
     cr_assert_eq(version_writer(version), 0xfffffffe);
     cr_assert_eq(version_statement(version), 0xabcdef01);
     cr_assert_eq(version_older(version), 0xfedcba98);
-    version_set_committed(version, TIMESTAMP_MAX, POSITION_MAX - 5);
+    version_set_committed(version, TIMESTAMP_MAX, POSITION_MASK - 5);
     cr_assert_eq(version_timestamp(version), TIMESTAMP_MAX);
-    cr_assert_eq(version_position(version), POSITION_MAX - 5);
+    cr_assert_eq(version_position(version), POSITION_MASK - 5);
     cr_assert_eq(version_older(version), 0xfedcba98);
     cr_assert(version_is_deletion(version) && !version_is_pending(version));
     version_set_older(version, 1);
     version_set_flag(version, VERSION_SAME_KEYS);
     version_clear_flag(version, VERSION_DELETION);
     cr_assert_eq(version_flags_of(version), VERSION_SAME_KEYS);
-    cr_assert_eq(version_position(version), POSITION_MAX - 5);
+    cr_assert_eq(version_position(version), POSITION_MASK - 5);
+}
+
+Test(version, versions_stay_in_order_when_the_low_bits_of_the_position_wrap) {
+    struct version version = {0};
+    const uint64_t late = (uint64_t)1 << 55, position = 3 * (POSITION_MASK + 1) - 1;
+    version_set_committed(&version, late, position);
+    cr_assert(version_precedes(&version, late, position + 1));
+    cr_assert_not(version_precedes(&version, late, position));
+    cr_assert_not(version_precedes(&version, late, position - 1));
+    cr_assert(version_precedes(&version, late + 1, position + POSITION_MASK + 1));
+    cr_assert_not(version_precedes(&version, late - 1, position - POSITION_MASK));
+    cr_assert_eq(version_widen(version_position(&version), POSITION_MASK, position + 9), position);
 }
 
 Test(version, readers_pass_over_active_writers_and_wait_for_prepared_ones) {

@@ -2,6 +2,7 @@
 #include "tests/storage/shard_world.h"
 
 #include "storage/inspect.h"
+#include "storage/system/private.h"
 
 #include <criterion/criterion.h>
 
@@ -50,7 +51,8 @@ static void live(struct world *world, uint64_t complete_below, uint64_t snapshot
     uint8_t *bytes = arena_alloc(&world->arena, 8);
     store_le64(bytes, snapshot);
     message->live =
-        (struct live){WORLD_INCARNATION, complete_below, slice_of(bytes, snapshot == 0 ? 0 : 8)};
+        (struct live){WORLD_INCARNATION, complete_below, slice_of(bytes, snapshot == 0 ? 0 : 8),
+                      message->header.request_id};
     world_send(world, message);
     world_run_for(world, 100000);
 }
@@ -62,7 +64,8 @@ Test(system_shard, who_reports_too_early_is_told) {
     for (uint16_t node = 0; node < 2; node++) {
         struct message *message = world_request(world, MESSAGE_LIVE, SHARD_SYSTEM);
         message->header.to_node = WORLD_NODE_FIRST + node;
-        message->live = (struct live){WORLD_INCARNATION, 1, SLICE_EMPTY};
+        message->live =
+            (struct live){WORLD_INCARNATION, 1, SLICE_EMPTY, message->header.request_id};
         const struct message *answer = world_ask(world, message);
         cr_assert_not_null(answer);
         cr_assert_eq(answer->done.status, node == 0 ? STATUS_OK : STATUS_WRONG_PRIMARY);
@@ -260,5 +263,62 @@ Test(system_shard, other_shards_get_their_floor_from_it) {
     const struct message *answer = world_ask(world, message);
     cr_assert_eq(answer->written.status, STATUS_OK);
     cr_assert_gt(answer->written.timestamp, snapshot); /* T4: above all that was given before it */
+    world_close(world);
+}
+
+static uint64_t put_now(struct world *world, uint16_t shard, int32_t k) {
+    struct world_write write = {
+        .shard = shard, .kind = WRITE_PUT, .id = 1, .k = k, .mode = COMMIT_AFTER};
+    const struct message *answer = world_ask(world, world_write_message(world, &write));
+    cr_assert_eq(answer->written.status, STATUS_OK);
+    return answer->written.timestamp;
+}
+
+static void counter_jump(struct world *world, uint64_t counter) {
+    world_shard(world, 0, SHARD_SYSTEM)->system->clock.counter = counter;
+}
+
+Test(system_shard, rows_keep_their_history_beyond_46_bits_of_time) {
+    struct world *world = world_open(1, 2);
+    world_create_table(world);
+    put_now(world, 2, 1);
+    counter_jump(world, (uint64_t)1 << 55);
+    uint64_t snapshot = world_snapshot(world);
+    cr_assert_gt(put_now(world, 2, 2), snapshot);
+    live(world, snapshot + 1, snapshot);
+    world_run_for(world, 200000);
+    cr_assert_eq(world_read(world, 2, 1, snapshot), 1);
+    cr_assert_gt(fragments_garbage_bytes(world_shard(world, 0, 2)->fragments), 0);
+    live(world, LIVE_IS_ALL, 0);
+    world_run_for(world, 200000);
+    cr_assert_eq(fragments_garbage_bytes(world_shard(world, 0, 2)->fragments), 0);
+    world_power_off(world, 0);
+    world_start(world, 0);
+    world_run_for(world, 200000);
+    cr_assert_eq(world_read(world, 2, 1, world_snapshot(world)), 2);
+    world_close(world);
+}
+
+Test(system_shard, the_end_of_the_counter_is_a_status) {
+    struct world *world = world_open(1, 2);
+    world_create_table(world);
+    counter_jump(world, TIMESTAMP_MAX - TIMESTAMP_MAX / 16 - 1);
+    world_snapshot(world);
+    struct message *message = world_request(world, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
+    message->snapshot = (struct snapshot){WORLD_INCARNATION, 1, message->header.request_id};
+    cr_assert_eq(world_ask(world, message)->given.status, STATUS_OUT_OF_RANGE);
+    put_now(world, 2, 1);
+    cr_assert_eq(world_read(world, 2, 1, 0), 1);
+    world_close(world);
+}
+
+Test(system_shard, the_counter_rises_under_writes_alone) {
+    struct world *world = world_open(1, 2);
+    world_create_table(world);
+    for (uint16_t shard = 1; shard <= 2; shard++) {
+        uint64_t before = put_now(world, shard, 1);
+        world_shard(world, 0, SHARD_SYSTEM)->system->clock.floor_count += 65536;
+        cr_assert_gt(put_now(world, shard, 2), before);
+    }
     world_close(world);
 }

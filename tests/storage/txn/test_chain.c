@@ -28,7 +28,6 @@ static struct message *prepare_message(struct world *world, uint64_t txn) {
     message->prepare = (struct prepare){.incarnation = WORLD_INCARNATION,
                                         .txn_number = txn,
                                         .request_count = ROWS,
-                                        .floor = 1,
                                         .first_shard = 1,
                                         .participants = slice_of(both, sizeof both)};
     return message;
@@ -107,7 +106,7 @@ Test(chain, a_crash_while_it_is_logged_leaves_all_or_nothing) {
         world_create_table(world);
         write_rows(world, 1, 100, 5);
         struct message *commit = world_request(world, MESSAGE_COMMIT, 1);
-        commit->commit = (struct commit){WORLD_INCARNATION, 1, ROWS, 1};
+        commit->commit = (struct commit){WORLD_INCARNATION, 1, ROWS};
         world_send(world, commit);
         world_run_messages(world, messages);
         bool is_told = world_answer(world, commit) != NULL;

@@ -204,7 +204,8 @@ static enum status put_large(struct world *world, uint16_t shard, uint64_t txn, 
 
 static void report_snapshots(struct world *world) {
     struct message *message = world_request(world, MESSAGE_LIVE, SHARD_SYSTEM);
-    message->live = (struct live){WORLD_INCARNATION, world_snapshot(world), SLICE_EMPTY};
+    message->live = (struct live){WORLD_INCARNATION, world_snapshot(world), SLICE_EMPTY,
+                                  message->header.request_id};
     world_send(world, message);
     world_run_for(world, 1000000);
 }

@@ -247,7 +247,7 @@ Test(participant, a_request_waits_behind_one_that_is_ready) {
 Test(participant, a_commit_waits_behind_a_request_that_is_ready) {
     struct world *world = world_with_table(1, 1);
     struct message *commit = world_request(world, MESSAGE_COMMIT, 1);
-    commit->commit = (struct commit){WORLD_INCARNATION, 5, 2, 1};
+    commit->commit = (struct commit){WORLD_INCARNATION, 5, 2};
     const struct message *second = ask_behind_a_ready_one(world, commit);
     cr_assert_eq(world_answer(world, second)->written.status, STATUS_OK);
     cr_assert_eq(world_answer(world, commit)->done.status, STATUS_OK);
@@ -298,7 +298,7 @@ Test(participant, what_a_former_primary_has_committed_is_stamped_in_pieces) {
         cr_assert_eq(world_ask(world, message)->written.status, STATUS_OK);
     }
     struct message *commit = world_request(world, MESSAGE_COMMIT, 1);
-    commit->commit = (struct commit){WORLD_INCARNATION, 5, REQUESTS, 1};
+    commit->commit = (struct commit){WORLD_INCARNATION, 5, REQUESTS};
     world_send(world, commit);
     for (uint32_t i = 0; i < 1000 && list_is_empty(&shard->participants->stamping); i++)
         world_run_messages(world, 1);
@@ -473,6 +473,71 @@ Test(participant, a_long_undo_is_done_in_pieces) {
     cr_assert_eq(world_read(world, 1, 4000, 0), WORLD_ABSENT);
     cr_assert_eq(world_read(world, 1, 4001, 0), 7);
     cr_assert_eq(lock_count(world_shard(world, 0, 1)->locks), 0);
+    world_close(world);
+}
+
+/* Transaction 5 sets 5,000 rows to 1 in statements 1 to 100, and to 2 in statements 101 to 200. */
+static struct world *world_with_large_transaction(void) {
+    struct world *world = world_with_table(1, 1);
+    for (uint32_t i = 0; i < 200; i++)
+        put_fifty(world, 5, i + 1, 1 + i % 100 * 50, (int32_t)(1 + i / 100));
+    return world;
+}
+
+static struct message *send_own_read(struct world *world, uint32_t id, uint32_t request_count) {
+    struct message *read = world_read_message(world, 1, id, 0);
+    read->read.txn_number = 5;
+    read->read.request_number = request_count;
+    world_send(world, read);
+    return read;
+}
+
+static struct message *send_own_put(struct world *world, uint32_t id, uint32_t request) {
+    const struct world_write write = {.shard = 1,
+                                      .txn = 5,
+                                      .request = request,
+                                      .statement = request,
+                                      .kind = WRITE_PUT,
+                                      .id = id,
+                                      .k = 7};
+    struct message *put = world_write_message(world, &write);
+    world_send(world, put);
+    return put;
+}
+
+Test(participant, a_plain_read_waits_for_an_undo_and_for_what_is_queued_after_it) {
+    struct world *world = world_with_large_transaction();
+    world_send(world, roll_back(world, 201, 101));
+    struct message *before = send_own_read(world, 1, 201);
+    send_own_put(world, 1, 202);
+    struct message *after = send_own_read(world, 1, 202);
+    world_run(world);
+    cr_assert_eq(world_read_result(world, before), 1);
+    cr_assert_eq(world_read_result(world, after), 7);
+    world_close(world);
+}
+
+Test(participant, further_undos_extend_a_running_one_and_end_a_killed_statement) {
+    struct world *world = world_with_large_transaction();
+    cr_assert_eq(insert(world, 6, 1, 9000, 1), STATUS_OK);
+    world_send(world, roll_back(world, 201, 120));
+    struct message *killed = send_own_put(world, 9000, 202); /* it would wait for 6 */
+    world_send(world, roll_back(world, 203, 101));
+    struct message *read = send_own_read(world, 1, 203);
+    world_send(world, roll_back(world, 204, 204));
+    cr_assert_eq(world_commit(world, 1, 5, 204), STATUS_OK);
+    cr_assert_eq(world_answer(world, killed)->written.status, STATUS_CANCELLED);
+    cr_assert_eq(world_read_result(world, read), 1);
+    cr_assert_eq(world_read(world, 1, 1, 0), 1);
+    world_close(world);
+}
+
+Test(participant, an_undo_does_not_hide_that_an_earlier_one_was_lost) {
+    struct world *world = world_with_table(1, 1);
+    cr_assert_eq(insert(world, 6, 1, 2, 20), STATUS_OK);
+    cr_assert_eq(insert(world, 5, 1, 1, 10), STATUS_OK);
+    send_own_put(world, 2, 2);
+    cr_assert_eq(world_ask(world, roll_back(world, 4, 4))->done.status, STATUS_WRONG_ORDER);
     world_close(world);
 }
 

@@ -28,11 +28,8 @@ static inline struct message *world_prepare_message(struct world *world, uint16_
                                                     uint64_t txn) {
     static const uint8_t both[4] = {1, 0, 2, 0};
     struct message *message = world_request(world, MESSAGE_PREPARE, shard);
-    message->prepare = (struct prepare){.incarnation = WORLD_INCARNATION,
-                                        .txn_number = txn,
-                                        .request_count = 1,
-                                        .floor = 1,
-                                        .first_shard = 1};
+    message->prepare = (struct prepare){
+        .incarnation = WORLD_INCARNATION, .txn_number = txn, .request_count = 1, .first_shard = 1};
     if (shard == 1) message->prepare.participants = slice_of(both, sizeof both);
     return message;
 }
