@@ -9,7 +9,8 @@
  *
  *   (PARTICIPANT-COMMIT-1) While redo is full (a record waits in the log's tail) a commit waits
  *       with what it wrote, in the state of those that wait for a floor: it has no timestamp yet
- *       and is ended by whatever ends an active one. Its floor may grow old (T4).
+ *       and is ended by whatever ends an active one. Its floor stays good, because it was read
+ *       after the commit was asked for (T4).
  *   (PARTICIPANT-COMMIT-2) What is longer than a part goes into the log some a turn, as PARTs
  *       (chain.h), while others commit. Nobody can change what it wrote meanwhile; who asks for its
  *       outcome waits.

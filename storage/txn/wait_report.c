@@ -56,7 +56,7 @@ static uint32_t list_holders(struct shard *shard, uint32_t waiter, struct buffer
     return looked;
 }
 
-/* Lists the old waits of the report's current group. Returns the work done, in waits and holders. */
+/* Lists the old waits of the current group. Returns the work done, in waits and holders. */
 static uint32_t list_group(struct shard *shard, struct buffer *list, struct buffer *names) {
     const struct wait_report *report = &shard->participants->report;
     uint32_t work = 0;

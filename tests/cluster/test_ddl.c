@@ -1,6 +1,7 @@
 /* Facts of schema changes: steps, deaths in the middle, lost answers. */
 #include <criterion/criterion.h>
 
+#include "meta/controller_private.h"
 #include "tests/cluster/realm_tables.h"
 
 static const struct realm_options wide = {
@@ -28,6 +29,27 @@ Test(ddl, a_table_is_known_everywhere_when_its_create_returns) {
     cr_assert(has_table(realm, NODE_SQL_FIRST, "t"));
     cr_assert(has_table(realm, NODE_SQL_FIRST + 1, "t"));
     realm_call(realm, NODE_SQL_FIRST + 1, create_again, NULL);
+    realm_close(realm);
+}
+
+static void create_in_vain(struct realm_fiber *fiber) {
+    CHECK(realm_create_table(fiber, "u", REALM_PLAIN) == STATUS_FULL);
+}
+
+static void add_index_in_vain(struct realm_fiber *fiber) {
+    CHECK(realm_add_index(fiber, "t", "more", REALM_PLAIN) == STATUS_FULL);
+}
+
+Test(ddl, the_end_of_table_ids_and_index_ids_is_a_status) {
+    struct realm *realm = realm_open(&wide);
+    realm_call(realm, NODE_SQL_FIRST, create_plain, NULL);
+    struct meta_dictionary *dictionary = &realm->nodes[0].controller->state.dictionary;
+    uint64_t cursor = 0;
+    struct meta_table *table = map_next(&dictionary->tables, &cursor, NULL);
+    table->next_index_id = UINT16_MAX + 1;
+    realm_call(realm, NODE_SQL_FIRST, add_index_in_vain, NULL);
+    dictionary->next_table_id = UINT32_MAX - 1;
+    realm_call(realm, NODE_SQL_FIRST, create_in_vain, NULL);
     realm_close(realm);
 }
 

@@ -1,6 +1,8 @@
 /* Facts of snapshots, and of what the system shard hears of them. */
 #include <criterion/criterion.h>
 
+#include "cluster/cluster_private.h"
+#include "cluster/txn.h"
 #include "storage/inspect.h"
 #include "tests/cluster/realm_tables.h"
 
@@ -50,6 +52,33 @@ Test(snapshot, a_report_that_is_lost_with_its_connection_is_sent_again) {
     realm_run_for(realm, 1000000);
     cr_assert_eq(reports.count, 1);
     realm_call(realm, NODE_SQL_FIRST, read_once, NULL); /* and all goes on */
+    realm_close(realm);
+}
+
+Test(snapshot, snapshots_are_still_given_when_request_ids_wrap_around) {
+    struct realm *realm = realm_open(&small);
+    realm_call(realm, NODE_SQL_FIRST, set_up, NULL);
+    realm_node(realm, NODE_SQL_FIRST)->cluster->asks.sequence = ((uint64_t)1 << 44) - 20;
+    for (uint32_t i = 0; i < 20; i++) {
+        realm_call(realm, NODE_SQL_FIRST, read_once, NULL);
+        realm_run_for(realm, 100000);
+    }
+    realm_close(realm);
+}
+
+static void run_out_of_statements(struct realm_fiber *fiber) {
+    const struct table *table = realm_table(fiber->cluster, "t");
+    struct txn *txn = realm_begin(fiber, TXN_EXPLICIT);
+    CHECK(realm_insert(fiber, txn, table, 2, 2) == STATUS_OK);
+    txn->statement = UINT32_MAX - 5;
+    for (uint32_t i = 0; i < 10; i++) txn_begin_statement(txn);
+    CHECK(realm_commit(txn) == STATUS_ABORTED);
+}
+
+Test(snapshot, a_transaction_that_runs_out_of_statement_numbers_is_rolled_back) {
+    struct realm *realm = realm_open(&small);
+    realm_call(realm, NODE_SQL_FIRST, set_up, NULL);
+    realm_call(realm, NODE_SQL_FIRST, run_out_of_statements, NULL);
     realm_close(realm);
 }
 
