@@ -78,6 +78,7 @@ static enum message_kind answer_of(enum message_kind kind) {
     case MESSAGE_ASK_OUTCOME: return MESSAGE_OUTCOME;
     case MESSAGE_SNAPSHOT: return MESSAGE_GIVEN;
     case MESSAGE_SEQUENCE: return MESSAGE_DRAWN;
+    case MESSAGE_BRANCH_TABLES:
     case MESSAGE_BRANCHES: return MESSAGE_BRANCH_LIST;
     case MESSAGE_STATISTICS: return MESSAGE_COUNTED;
     case MESSAGE_LOCK_WAITS: return MESSAGE_LOCK_WAIT_LIST;

@@ -11,7 +11,8 @@
 #include "cluster/ending.h"
 #include "cluster/refusal.h"
 
-#define RETRY_US 20000
+#define RETRY_US       20000
+#define TABLES_WAIT_MS 1000
 
 /* Its place in the configuration. */
 static uint32_t place_of_name(const struct cluster *cluster, struct slice name) {
@@ -120,6 +121,45 @@ enum status cluster_branches(struct cluster *cluster, struct waiter *waiter, str
         (struct prepared_branches){(struct prepared_branch *)branches.data,
                                    (uint32_t)(branches.size / sizeof(struct prepared_branch))};
     return STATUS_OK;
+}
+
+/* ---- the tables that they hold ---- */
+
+static void tables_add(struct buffer *tables, struct slice list) {
+    struct reader reader = reader_of(list);
+    while (reader_left(&reader) > 0) {
+        struct branch_table table;
+        table.incarnation = reader_u32(&reader);
+        table.txn_number = reader_u64(&reader);
+        table.table_id = reader_u32(&reader);
+        if (reader.failed) return;
+        buffer_append(tables, slice_of(&table, sizeof table));
+    }
+}
+
+enum status cluster_branch_tables(struct cluster *cluster, struct waiter *waiter,
+                                  struct arena *arena, struct branch_table_list *list_out) {
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    uint32_t count = configuration->shard_count;
+    struct ask *asks = arena_array(arena, struct ask, count);
+    for (uint32_t i = 0; i < count; i++) {
+        asks[i] = (struct ask){.owner = ASK_OF_FIBER, .waiter = waiter, .arena = arena};
+        struct message *message =
+            ask_shard(cluster, &asks[i], MESSAGE_BRANCH_TABLES, cluster->route.shards[i].shard);
+        message->branch_tables.revision = configuration->revision;
+    }
+    struct buffer tables = buffer_of(arena);
+    enum status status = asks_wait(asks, count, waiter, TABLES_WAIT_MS);
+    for (uint32_t i = 0; i < count; i++) {
+        if (asks[i].state == ASK_ANSWERED && ask_status(&asks[i]) == STATUS_OK)
+            tables_add(&tables, asks[i].answer.branch_list.list);
+        else if (status == STATUS_OK)
+            status = STATUS_BUSY;
+        ask_forget(cluster, &asks[i]);
+    }
+    *list_out = (struct branch_table_list){(struct branch_table *)tables.data,
+                                           (uint32_t)(tables.size / sizeof(struct branch_table))};
+    return status;
 }
 
 /* ---- the manager's word ---- */

@@ -186,8 +186,7 @@ enum status cluster_wait_change(struct cluster *cluster, struct waiter *waiter,
 }
 
 bool cluster_is_ready(const struct cluster *cluster) {
-    return cluster->incarnation != 0 && cluster->schemas.newest != NULL &&
-           route_is_complete(&cluster->route);
+    return schema_current(cluster) != NULL && route_is_complete(&cluster->route);
 }
 
 enum status cluster_wait_ready(struct cluster *cluster, struct waiter *waiter,
@@ -252,7 +251,10 @@ static void on_registered(struct cluster *cluster, const struct registered *regi
             effects_stop(cluster->out, "meta refuses the registration of this node");
         return;
     }
-    if (cluster->incarnation == 0) cluster->incarnation = registered->incarnation;
+    if (cluster->incarnation == 0) {
+        cluster->incarnation = registered->incarnation;
+        cluster->schema_version_min = registered->dictionary_version;
+    }
     cluster->register_at_us = UINT64_MAX;
     cluster_report_schema(cluster);
     snapshot_on_configuration(cluster);

@@ -39,6 +39,7 @@ struct cluster_options {
     /* For tests: batches of writes, of look-ups and of answered rows hold about this many rows, so
      * that small tables take the code paths of large ones. 0 keeps the usual sizes. */
     uint32_t batch_rows;
+    uint8_t keeps_old_plans; /* a planted fault of the simulator, which breaks V5 */
 };
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,
                              struct effects *out);
@@ -100,6 +101,9 @@ struct schema_counts schema_counts(const struct cluster *cluster);
 
 struct schema *schema_hold(struct cluster *cluster);
 void schema_release(struct cluster *cluster, struct schema *schema);
+/* The newest version, borrowed until the fiber next waits. Returns NULL from the moment when this
+ * daemon learns that it was declared dead until its next incarnation has the dictionary (V5). */
+const struct schema *schema_current(const struct cluster *cluster);
 uint32_t schema_version(const struct schema *schema);
 /* NULL when there is none. Names compare as lower_case_table_names=0: by byte. */
 const struct table *schema_table(const struct schema *schema, struct slice database,
@@ -157,7 +161,8 @@ const struct table *local_table_find(const struct locals *locals, struct slice d
  * with unproven constraints: the table's own rows wait for a look. */
 struct ddl_copying {
     uint64_t nonce;
-    uint32_t copy_id; /* of the new table; it is in the newest dictionary, hidden */
+    uint32_t copy_id;     /* of the new table; it is in the newest dictionary, hidden */
+    uint32_t incarnation; /* of this daemon, when it asked */
 };
 
 struct ddl_rename {
@@ -185,13 +190,16 @@ struct ddl_change {
     uint16_t partition;                        /* partition at this place */
     uint32_t based_on;                         /* schema version that was looked at */
     struct ddl_copying *copying;               /* filled in with BUSY; or NULL */
-    struct schema *held; /* released once the change is sent: no change passes a version that
+    struct schema *held;  /* released once the change is sent: no change passes a version that
                             somebody holds (V3). NULL: the caller holds none */
+    uint8_t holds_lock;   /* a table lock protects it: LOCK_NOWAIT instead of a long wait in line */
+    uint8_t ignores_kill; /* only a shutdown interrupts it */
+    uint8_t outlasts_meta; /* once it is sent, it waits for meta however long meta is away */
 };
 /* Returns when the change is public on every live SQL daemon, this one included. DUPLICATE: it
  * exists already; NOT_FOUND: it does not; TIMEOUT, CANCELLED: nothing has changed, or will be as it
- * was; UNAVAILABLE: meta is not reachable, nothing is known to
- * have changed, retry. */
+ * was; UNAVAILABLE: meta is not reachable and the request was not sent; UNKNOWN_OUTCOME: it was
+ * sent, and then meta stayed away, or this daemon shut down or was declared dead. */
 MUST_USE enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
                                  const struct ddl_change *change);
 /* After cluster_ddl returned BUSY: the rows are in the new table or meet the constraints (OK), or
@@ -248,6 +256,10 @@ void txn_leave_statement(struct txn *txn, const struct txn_outer *outer);
 void txn_set_lock_wait(struct txn *txn, uint32_t lock_wait_ms);
 bool txn_is_over(const struct txn *txn);
 bool txn_has_written(const struct txn *txn);
+/* Whether it has sent a locking read or a write to any shard. */
+bool txn_has_locks(const struct txn *txn);
+/* Whether an autocommit write, which carries the commit with it, has or may have committed. */
+bool txn_may_have_committed(const struct txn *txn);
 /* A place to come back to; later statements are undone by txn_rollback_to. */
 uint32_t txn_savepoint(struct txn *txn);
 MUST_USE enum status txn_rollback_to(struct txn *txn, uint32_t savepoint);
@@ -277,6 +289,19 @@ struct prepared_branches {
 MUST_USE enum status cluster_branches(struct cluster *cluster, struct waiter *waiter,
                                       struct slice name, struct arena *arena,
                                       struct prepared_branches *list_out);
+/* A table, or one of its partitions or hidden tables, that a prepared branch holds locks in. */
+struct branch_table {
+    uint64_t txn_number;
+    uint32_t incarnation, table_id;
+};
+struct branch_table_list {
+    struct branch_table *items;
+    uint32_t count;
+};
+/* (fiber) Asks every shard once; the list is in `arena`. OK also proves that all shards refuse the
+ * SQL daemons that this one knows to be dead (V5). BUSY: ask again. CANCELLED. */
+MUST_USE enum status cluster_branch_tables(struct cluster *cluster, struct waiter *waiter,
+                                           struct arena *arena, struct branch_table_list *list_out);
 enum branch_decision { BRANCH_ROLL_BACK, BRANCH_COMMIT };
 /* (fiber) OK: so it is. ABORTED: it was rolled back. NOT_FOUND: it is prepared no more, or was
  * committed. CANCELLED, UNAVAILABLE: nobody knows. */
@@ -504,6 +529,7 @@ struct consult_answer {
 struct consult_answers {
     struct consult_answer *items; /* in the arena, as their texts */
     uint32_t count;
+    uint32_t asked_count; /* live daemons that were asked, with those that did not answer */
 };
 /* (fiber) Who is gone, or silent for timeout_ms, is not among the answers. OK, CANCELLED. */
 MUST_USE enum status cluster_consult(struct cluster *cluster, struct waiter *waiter,

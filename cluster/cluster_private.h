@@ -20,8 +20,9 @@ struct cluster {
     struct effects *out;            /* of this step or turn */
     uint64_t now_us;
     struct random random;
-    uint32_t incarnation; /* 0: not registered */
-    uint64_t nonce;       /* of the registration */
+    uint32_t incarnation;        /* 0: not registered */
+    uint32_t schema_version_min; /* the dictionary's version when this incarnation began (V5) */
+    uint64_t nonce;              /* of the registration */
     uint64_t register_at_us, retry_at_us;
     bool is_whole_to_ask; /* a push of the dictionary was of no use before meta could be told */
     uint64_t shown;       /* largest timestamp that any answer showed (T4) */

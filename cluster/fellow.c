@@ -64,6 +64,7 @@ enum status cluster_consult(struct cluster *cluster, struct waiter *waiter,
     enum status status = asks_wait(round.asks, round.count, waiter, spec->timeout_ms);
     *answers_out =
         (struct consult_answers){.items = arena_array(arena, struct consult_answer, round.count)};
+    answers_out->asked_count = round.count;
     for (uint32_t i = 0; i < round.count; i++) {
         struct ask *ask = &round.asks[i];
         if (ask->state == ASK_ANSWERED)

@@ -117,7 +117,9 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
     if (route == NULL) return STATUS_UNAVAILABLE;
     if (txn->life != TXN_LIFE_OPEN) return STATUS_ABORTED;
     struct txn_shard *entry = txn_shard_find(txn, shard);
-    if (txn->incarnation != cluster->incarnation && txn->shard_count == 0)
+    /* (V5) Meta does not wait for a dead daemon before it changes a table, so the plans of a
+     * transaction are valid only in the incarnation in which it began. */
+    if (txn->shard_count == 0 && (txn->incarnation == 0 || cluster->options.keeps_old_plans))
         txn->incarnation = cluster->incarnation;
     bool is_lost = entry != NULL && entry->term != route->term; /* X1 */
     bool is_too_long = entry != NULL && entry->request_count >= TXN_NUMBER_END;
@@ -180,6 +182,7 @@ static uint32_t txn_next_number(struct txn *txn) {
 }
 
 void txn_begin_statement(struct txn *txn) {
+    if (txn->incarnation == 0) txn->incarnation = txn->cluster->incarnation;
     txn->statement_first = txn_next_number(txn);
     txn->has_batch = false;
     txn->error = (struct txn_error){0};
@@ -251,6 +254,12 @@ bool txn_has_written(const struct txn *txn) {
     for (uint32_t i = 0; i < txn->shard_count; i++)
         if (txn->shards[i].has_written) return true;
     return false;
+}
+
+bool txn_has_locks(const struct txn *txn) { return txn->shard_count > 0; }
+
+bool txn_may_have_committed(const struct txn *txn) {
+    return txn->life == TXN_LIFE_COMMITTED || txn->life == TXN_LIFE_UNKNOWN;
 }
 
 uint32_t txn_savepoint(struct txn *txn) { return txn->statement + 1; }
@@ -337,20 +346,20 @@ static uint64_t doubt_deadline_us(const struct ending_result *result) {
     return result->doubt_since_us + DOUBT_TIMEOUT_US;
 }
 
-/* A killed statement does not stop its commit half way; a closed connection leaves it to
- * ending.c. */
+/* Neither KILL nor a closed connection interrupts a commit, because the session must keep its
+ * tables (V4) until the outcome is known. A shutdown leaves the commit to ending.c. */
 static enum status txn_await(struct txn *txn, struct ending_result *result) {
     struct waiter *waiter = txn->waiter;
     struct cluster *cluster = txn->cluster;
     enum cancel_cause cause = waiter->cancel;
-    if (cause == CANCEL_QUERY || cause == CANCEL_TIMEOUT) waiter_clear_cancel(waiter);
+    if (cause != CANCEL_SHUTDOWN) waiter_clear_cancel(waiter);
     uint64_t deadline_before = waiter->deadline_us;
     while (result->state < RESULT_CERTAIN) {
         waiter->deadline_us = doubt_deadline_us(result);
         if (cluster->now_us >= waiter->deadline_us) break;
         if (waiter_wait(waiter, WAIT_CLUSTER) == WAIT_WOKEN) continue;
-        cause = waiter->cancel;
-        if (cause == CANCEL_CONNECTION || cause == CANCEL_SHUTDOWN) break;
+        cause = MAX(cause, waiter->cancel);
+        if (cause == CANCEL_SHUTDOWN) break;
         waiter_clear_cancel(waiter);
     }
     waiter->deadline_us = deadline_before;
@@ -398,20 +407,17 @@ void txn_committed_with_write(struct txn *txn) {
 enum txn_finish { FINISH_COMMIT, FINISH_PREPARE };
 static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *session_floor_out) {
     enum status status = STATUS_OK;
+    bool is_outdated = txn->incarnation != 0 && txn->incarnation != txn->cluster->incarnation;
+    if (is_outdated && txn->shard_count + txn->read_count > 0) txn_abandon(txn); /* V5 */
     if (txn->life == TXN_LIFE_GONE) status = STATUS_ABORTED;
     if (txn->life == TXN_LIFE_UNKNOWN) status = STATUS_UNKNOWN_OUTCOME;
     if (txn->life == TXN_LIFE_OPEN && txn->shard_count > 0) {
         struct ending_result result = {.waiter = txn->waiter};
-        if (txn->incarnation != txn->cluster->incarnation) {
-            txn_abandon(txn);
-            status = STATUS_ABORTED;
-        } else {
-            if (how == FINISH_PREPARE)
-                ending_hold(txn, &result);
-            else
-                ending_commit(txn, &result);
-            status = txn_await(txn, &result);
-        }
+        if (how == FINISH_PREPARE)
+            ending_hold(txn, &result);
+        else
+            ending_commit(txn, &result);
+        status = txn_await(txn, &result);
     }
     if (txn->locals != NULL && status == STATUS_OK) local_keep(txn->locals, txn->waiter);
     if (txn->locals != NULL && status != STATUS_OK) local_undo_from(txn->locals, 0, txn->waiter);

@@ -205,7 +205,7 @@ static void inbox_add(struct controller *controller, const struct message *messa
 
 /* ---- registration ---- */
 
-static bool incarnation_is_ended(const struct placement *placement, uint32_t incarnation) {
+bool incarnation_is_ended(const struct placement *placement, uint32_t incarnation) {
     for (uint32_t i = 0; i < placement->ended_count; i++)
         if (placement->ended[i] == incarnation) return true;
     return false;
@@ -285,6 +285,7 @@ static void registration_answer(struct controller *controller, const struct matt
         .node = request->node,
         .incarnation = is_current ? node->incarnation : 0,
         .revision = placement->revision,
+        .dictionary_version = controller->state.dictionary.version,
     };
     struct member *member = member_of(controller, request->node);
     if (member == NULL || matter->status == STATUS_DENIED) return;
@@ -463,6 +464,7 @@ static void on_changed(struct controller *controller, const struct store_done *d
         controller->is_unbalanced = placement_is_unbalanced(&controller->state.placement);
         controller_push_all(controller);
     }
+    if (decision->has_ended_daemon) dictionary_on_daemon_ended(controller);
     inbox_answer(controller);
     if (decision->is_dictionary_changed) dictionary_on_decided(controller);
 }

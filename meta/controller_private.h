@@ -48,6 +48,7 @@ void members_on_load(struct controller *controller);
 void members_forgive(struct controller *controller);
 void members_on_deadline(struct controller *controller);
 uint64_t members_deadline(const struct controller *controller);
+bool incarnation_is_ended(const struct placement *placement, uint32_t incarnation);
 /* Why a node of the store is taken for dead. */
 const char *member_evidence(struct controller *controller, const struct meta_node *node);
 /* Into the decision: nodes that are dead, or back. */
@@ -89,6 +90,7 @@ struct schema_item {
     uint32_t table_id, version;
     uint16_t index_id;
     struct slice definition;
+    uint64_t revision;
 };
 struct run_shard {
     uint16_t shard;
@@ -139,6 +141,7 @@ struct job {
      * of its partition. */
     struct slice partitioned;
     uint16_t partition;
+    uint8_t holds_lock; /* the step that is entering the shards relies on the requester's lock */
 };
 
 struct changes {
@@ -154,7 +157,8 @@ struct changes {
     enum status given_up; /* CANCELLED: by the requester (JOB-4) */
     uint64_t since_us;    /* the step began */
     uint32_t wait_s;      /* that it may wait for others; 0: without an end */
-    struct schema_run job_run, drop_run;
+    struct schema_run job_run, drop_run, fence_run;
+    bool is_fence_due; /* a SQL daemon was declared dead, and some shard may not know it (V5) */
     uint32_t drop_table_id; /* 0: none under way */
     uint64_t request_sequence;
 };
@@ -162,6 +166,8 @@ struct changes {
 void dictionary_open(struct controller *controller);
 void dictionary_close(struct controller *controller);
 void dictionary_on_load(struct controller *controller);
+/* The store has taken a decision that ends the incarnation of a SQL daemon. */
+void dictionary_on_daemon_ended(struct controller *controller);
 void dictionary_on_ddl(struct controller *controller, const struct message *message);
 void dictionary_on_done(struct controller *controller, const struct message *message);
 /* Sends what is due; whoever waits for others' LEARNED is answered. */
@@ -217,6 +223,8 @@ void job_finish(struct decision *decision, const struct job *job);
 MUST_USE enum status job_given_up(const struct controller *controller);
 /* When it has waited long enough. */
 uint64_t job_late_at(const struct changes *changes);
+/* Whether no statement that was planned with a version before the job's can still write. */
+bool job_is_drained(struct controller *controller);
 /* The requester lives. */
 bool job_is_wanted(const struct controller *controller, const struct job *job);
 

@@ -158,6 +158,7 @@ void decision_end_incarnation(struct decision *decision, uint32_t incarnation) {
             (draft->ended_count - place) * sizeof *draft->ended);
     draft->ended[place] = incarnation;
     draft->ended_count++;
+    decision->has_ended_daemon = true;
     struct buffer value = buffer_of(decision->arena);
     for (uint32_t i = 0; i < draft->ended_count; i++) pack_u32(&value, draft->ended[i]);
     decision_put(decision, SLICE_LITERAL("ended"), buffer_slice(&value));

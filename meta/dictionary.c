@@ -13,11 +13,17 @@
  *       nobody waits for that.
  *   (DICTIONARY-5) Who gives up, or has waited long enough for his turn, is taken out of the queue.
  *   (DICTIONARY-6) The answer goes to the last request with the nonce, whatever comes late.
+ *   (DICTIONARY-7) A request of an incarnation that has ended is refused, because the table lock
+ *       that protected it may be gone (V5).
+ *   (DICTIONARY-8) A requester that holds a table lock does not queue behind a job for long. The
+ *       job may wait for a transaction that waits for that lock.
  */
 #include <inttypes.h>
 
 #include "meta/controller_private.h"
 #include "wire/pack.h"
+
+#define LOCKED_QUEUE_US 100000 /* DICTIONARY-8 */
 
 void dictionary_open(struct controller *controller) {
     struct changes *changes = &controller->changes;
@@ -26,6 +32,7 @@ void dictionary_open(struct controller *controller) {
     arena_open(&changes->job_arena, controller->options.source, 0);
     run_open(&changes->job_run, controller->options.source);
     run_open(&changes->drop_run, controller->options.source);
+    run_open(&changes->fence_run, controller->options.source);
     changes->request_sequence = controller->options.seed & UINT32_MAX;
 }
 
@@ -35,6 +42,7 @@ void dictionary_close(struct controller *controller) {
     list_append(&controller->free_matters, &changes->answers);
     run_close(&changes->job_run);
     run_close(&changes->drop_run);
+    run_close(&changes->fence_run);
     arena_close(&changes->job_arena);
 }
 
@@ -46,6 +54,7 @@ void dictionary_answer(struct controller *controller, const struct message_heade
     message->header.to_incarnation = request->from_incarnation;
     message->header.request_id = request->request_id;
     message->ddl_done = *done;
+    message->ddl_done.revision = controller->state.placement.revision;
 }
 
 static const struct meta_done *done_find(const struct meta_state *state, uint64_t nonce) {
@@ -58,7 +67,7 @@ static const struct meta_done *done_find(const struct meta_state *state, uint64_
 static bool matter_answer_again(struct controller *controller, struct matter *matter) {
     const struct meta_done *done = done_find(&controller->state, matter->message->ddl.nonce);
     if (done == NULL) return false;
-    matter->done = (struct ddl_done){done->status, done->nonce, done->version, done->table_id};
+    matter->done = (struct ddl_done){done->status, done->nonce, done->version, done->table_id, 0};
     if (list_holds(&matter->link)) list_remove(&matter->link);
     list_push_last(&controller->changes.answers, &matter->link);
     return true;
@@ -79,7 +88,7 @@ static void on_fill_answer(struct controller *controller, const struct message *
 /* DICTIONARY-5 */
 static void matter_end(struct controller *controller, struct matter *matter, enum status status) {
     struct ddl_done done = {(uint8_t)status, matter->message->ddl.nonce,
-                            controller->state.dictionary.version, 0};
+                            controller->state.dictionary.version, 0, 0};
     CHECK(!matter->is_decided);
     dictionary_answer(controller, &matter->message->header, &done);
     matter_give(controller, matter);
@@ -88,6 +97,13 @@ static void matter_end(struct controller *controller, struct matter *matter, enu
 static uint64_t matter_late_at(const struct matter *matter) {
     uint64_t wait_us = (uint64_t)matter->message->ddl.wait_s * 1000000;
     return wait_us == 0 || matter->is_decided ? UINT64_MAX : matter->since_us + wait_us;
+}
+
+/* DICTIONARY-8 */
+static uint64_t matter_yields_at(const struct changes *changes, const struct matter *matter) {
+    bool is_behind_job = changes->job.kind != 0 && !matter->is_decided;
+    if (!is_behind_job || !matter->message->ddl.holds_lock) return UINT64_MAX;
+    return MAX(matter->since_us, changes->since_us) + LOCKED_QUEUE_US;
 }
 
 static bool header_is_older(const struct message_header *header,
@@ -146,6 +162,7 @@ void dictionary_on_ddl(struct controller *controller, const struct message *mess
 void dictionary_on_done(struct controller *controller, const struct message *message) {
     struct changes *changes = &controller->changes;
     if (run_on_done(controller, &changes->job_run, message)) return;
+    if (run_on_done(controller, &changes->fence_run, message)) return;
     (void)run_on_done(controller, &changes->drop_run, message);
 }
 
@@ -180,9 +197,10 @@ static bool queue_decide(struct controller *controller, struct decision *decisio
     const struct ddl *ddl = &matter->message->ddl;
     uint32_t refused = 0;
     uint32_t pairs_before = decision->by_key.count;
-    enum status status = numbers_are_used_up(decision, ddl)
-                             ? STATUS_FULL
-                             : ddl_decide(decision, matter->message, &refused);
+    enum status status = numbers_are_used_up(decision, ddl) ? STATUS_FULL : STATUS_OK;
+    if (incarnation_is_ended(&decision->draft, matter->message->header.from_incarnation))
+        status = STATUS_ABORTED; /* DICTIONARY-7 */
+    if (status == STATUS_OK) status = ddl_decide(decision, matter->message, &refused);
     matter->done = (struct ddl_done){
         .status = (uint8_t)status, .nonce = ddl->nonce, .version = decision->dictionary_version};
     if (status != STATUS_OK) {
@@ -238,6 +256,27 @@ static void drop_decide(struct controller *controller, struct decision *decision
     if (is_over) decision_end_drop(decision, changes->drop_table_id);
 }
 
+/* ---- fencing dead SQL daemons (V5) ---- */
+
+void dictionary_on_daemon_ended(struct controller *controller) {
+    controller->changes.is_fence_due = true;
+    controller->changes.fence_run.is_active = false;
+}
+
+/* Only a job depends on the fence, so the shards are asked only while there is one. */
+static void fence_work(struct controller *controller) {
+    struct changes *changes = &controller->changes;
+    struct schema_run *run = &changes->fence_run;
+    if (!changes->is_fence_due) return;
+    if (!run->is_active && changes->job.kind != 0) {
+        run_begin(controller, run, MAP_DEFAULT);
+        run_add(run, &(struct schema_item){.change = SCHEMA_FENCE,
+                                           .revision = controller->state.placement.revision});
+    }
+    run_work(controller, run);
+    if (run_is_done(run)) changes->is_fence_due = run->is_active = false;
+}
+
 /* ---- the controller's calls ---- */
 
 /* Requests that the store knows by now, whatever became of the answer to the change that began
@@ -280,6 +319,7 @@ void dictionary_on_load(struct controller *controller) {
     struct changes *changes = &controller->changes;
     changes->drop_table_id = 0;
     changes->drop_run.is_active = false;
+    if (controller->state.placement.ended_count > 0) dictionary_on_daemon_ended(controller);
     job_settle(controller);
     queue_settle(controller);
     const struct placement *placement = &controller->state.placement;
@@ -299,6 +339,8 @@ void dictionary_work(struct controller *controller) {
             matter_end(controller, matter, STATUS_CANCELLED);
         else if (controller->now_us >= matter_late_at(matter))
             matter_end(controller, matter, STATUS_TIMEOUT);
+        else if (controller->now_us >= matter_yields_at(changes, matter))
+            matter_end(controller, matter, STATUS_LOCK_NOWAIT);
     }
     LIST_EACH(link, &changes->answers) {
         struct matter *matter = CONTAINER_OF(link, struct matter, link);
@@ -306,6 +348,7 @@ void dictionary_work(struct controller *controller) {
         dictionary_answer(controller, &matter->message->header, &matter->done);
         matter_give(controller, matter);
     }
+    fence_work(controller);
     job_work(controller);
     drop_work(controller);
 }
@@ -314,14 +357,18 @@ void dictionary_on_peer(struct controller *controller, const struct peer *peer) 
     if (peer->peer_state != PEER_OPEN) return;
     run_on_open(controller, &controller->changes.job_run, peer->node);
     run_on_open(controller, &controller->changes.drop_run, peer->node);
+    run_on_open(controller, &controller->changes.fence_run, peer->node);
 }
 
 uint64_t dictionary_deadline(const struct controller *controller) {
     const struct changes *changes = &controller->changes;
     uint64_t at_us = MIN(run_deadline(&changes->job_run), run_deadline(&changes->drop_run));
     if (job_late_at(changes) > controller->now_us) at_us = MIN(at_us, job_late_at(changes));
-    LIST_EACH(link, &changes->queue)
-    at_us = MIN(at_us, matter_late_at(CONTAINER_OF(link, struct matter, link)));
+    at_us = MIN(at_us, run_deadline(&changes->fence_run));
+    LIST_EACH(link, &changes->queue) {
+        const struct matter *matter = CONTAINER_OF(link, struct matter, link);
+        at_us = MIN(at_us, MIN(matter_late_at(matter), matter_yields_at(changes, matter)));
+    }
     return at_us;
 }
 

@@ -185,7 +185,7 @@ void exchange_switch(struct controller *controller, struct decision *decision) {
 bool exchange_settle(struct controller *controller, struct decision *decision) {
     struct changes *changes = &controller->changes;
     const struct job *job = &changes->job;
-    if (members_have_left(controller, job->version)) {
+    if (job_is_drained(controller)) {
         decision_next_version(decision);
         put_definition(decision, job, job_definition(job->target, decision->arena));
         put_definition(decision, job, job_definition(job->partitioned, decision->arena));
@@ -195,7 +195,7 @@ bool exchange_settle(struct controller *controller, struct decision *decision) {
     bool waits = changes->fill_answer != DDL_UNFILLABLE && job_given_up(controller) == STATUS_OK;
     if (!waits && changes->job_request.request_id != 0 &&
         members_have_learned(controller, job->version)) {
-        const struct ddl_done done = {STATUS_OK, job->nonce, job->version, job->table_id};
+        const struct ddl_done done = {STATUS_OK, job->nonce, job->version, job->table_id, 0};
         dictionary_answer(controller, &changes->job_request, &done);
         changes->job_request.request_id = 0;
     }

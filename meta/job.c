@@ -49,6 +49,7 @@ struct slice job_encode(const struct job *job, struct arena *arena) {
     writer_u16(&writer, job->partition);
     writer_slice(&writer, job->partitioned);
     writer_u32(&writer, job->first_index_id);
+    writer_u8(&writer, job->holds_lock);
     CHECK(!writer.failed);
     return writer_written(&writer);
 }
@@ -75,6 +76,7 @@ static void job_decode(struct slice bytes, struct arena *arena, struct job *job_
         job_out->partitioned = arena_copy(arena, reader_slice(&reader));
     }
     if (reader_left(&reader) > 0) job_out->first_index_id = reader_u32(&reader);
+    if (reader_left(&reader) > 0) job_out->holds_lock = reader_u8(&reader);
     CHECK(!reader.failed); /* we wrote it */
 }
 
@@ -194,6 +196,7 @@ static void job_publish(struct controller *controller, struct decision *decision
     const struct meta_dictionary *dictionary = &controller->state.dictionary;
     const struct meta_table *before = map_find(&dictionary->tables, job.table_id);
     uint32_t version = decision_next_version(decision);
+    job.holds_lock = 0;
     struct table_definition *born = job_definition(job.current, decision->arena);
     bool is_new = job.kind != DDL_ALTER_TABLE;
     bool is_child = is_new && born->reference_count > 0; /* JOB-3 */
@@ -331,6 +334,7 @@ static void job_go_back(struct controller *controller, struct decision *decision
     struct table_definition *target = meta_table_definition(table, decision->arena);
     job.status = (uint8_t)status;
     job.step = ALTER_BACK;
+    job.holds_lock = 0;
     job.version = decision_next_version(decision);
     stored_drop(decision, job_definition(job.current, decision->arena), before);
     job_drop_coming(decision, &job, before, target);
@@ -355,7 +359,7 @@ static bool job_drain(struct controller *controller, struct decision *decision) 
     struct table_definition *current = job_definition(job.current, decision->arena);
     struct table_definition *target = job_definition(wanted, decision->arena);
     if (!job_is_coming(current, target)) {
-        struct ddl_done done = {STATUS_OK, job.nonce, job.version, job.table_id};
+        struct ddl_done done = {STATUS_OK, job.nonce, job.version, job.table_id, 0};
         dictionary_answer(controller, &changes->job_request, &done);
         changes->job_request.request_id = 0;
         return false;
@@ -374,6 +378,9 @@ static bool job_drain(struct controller *controller, struct decision *decision) 
 static bool job_decide_shards(struct controller *controller, struct decision *decision) {
     const struct changes *changes = &controller->changes;
     enum status status = changes->job_run.failed;
+    /* The lock of a dead requester no longer keeps transactions away from the table. */
+    if (changes->job.holds_lock && !job_is_wanted(controller, &changes->job))
+        status = STATUS_ABORTED;
     if (status == STATUS_OK && run_is_done(&changes->job_run)) {
         job_publish(controller, decision);
         return true;
@@ -390,6 +397,11 @@ static bool job_decide_shards(struct controller *controller, struct decision *de
 bool job_is_wanted(const struct controller *controller, const struct job *job) {
     const struct meta_node *node = placement_node(&controller->state.placement, job->node);
     return node != NULL && node->is_live && node->incarnation == job->incarnation;
+}
+
+bool job_is_drained(struct controller *controller) {
+    const struct changes *changes = &controller->changes;
+    return members_have_left(controller, changes->job.version) && !changes->is_fence_due;
 }
 
 /* (JOB-3) Everybody knows the new table: it may be written to. */
@@ -464,8 +476,7 @@ bool job_decide(struct controller *controller, struct decision *decision) {
     struct changes *changes = &controller->changes;
     if (changes->job.kind == DDL_REBUILD_TABLE) return rebuild_decide(controller, decision);
     if (changes->job.phase == JOB_SHARDS) return job_decide_shards(controller, decision);
-    if (!members_have_left(controller, changes->job.version))
-        return job_drain(controller, decision);
+    if (!job_is_drained(controller)) return job_drain(controller, decision);
     if (changes->job.kind != DDL_ALTER_TABLE) {
         job_thaw(controller, decision);
         return true;
@@ -484,7 +495,7 @@ static void job_ask_fill(struct controller *controller) {
     bool is_proof = table_has_constraint(current, CONSTRAINT_UNPROVEN);
     if (!is_copy && !is_proof && !alter_has_unfilled(current, target, INDEX_UNIQUE)) return;
     struct ddl_done ask = {STATUS_BUSY, changes->job.nonce, changes->job.version,
-                           changes->job.table_id};
+                           changes->job.table_id, 0};
     dictionary_answer(controller, &changes->job_request, &ask);
     changes->is_fill_asked = true;
 }
@@ -497,7 +508,7 @@ static void job_let_go(struct controller *controller) {
     if (changes->job_request.request_id == 0 || changes->job.kind != DDL_ALTER_TABLE) return;
     if (status != STATUS_CANCELLED && status != STATUS_TIMEOUT) return;
     if (changes->job.phase == JOB_SHARDS && changes->job_run.item_count == 0) return;
-    struct ddl_done done = {changes->job.status, changes->job.nonce, changes->job.version, 0};
+    struct ddl_done done = {changes->job.status, changes->job.nonce, changes->job.version, 0, 0};
     dictionary_answer(controller, &changes->job_request, &done);
     changes->job_request.request_id = 0;
 }
@@ -509,7 +520,7 @@ void job_work(struct controller *controller) {
     if (controller->now_us >= job_late_at(changes)) controller->is_decision_wanted = true;
     run_work(controller, &changes->job_run);
     bool is_copying = changes->job.kind == DDL_REBUILD_TABLE && changes->job.step == REBUILD_COPY &&
-                      members_have_left(controller, changes->job.version); /* JOB-3 */
+                      job_is_drained(controller); /* JOB-3 */
     if (changes->job.phase == JOB_DRAIN && (changes->is_backfilled || is_copying))
         job_ask_fill(controller);
 }

@@ -25,6 +25,7 @@ struct job job_open(const struct message *request) {
     return (struct job){.kind = request->ddl.ddl_kind,
                         .phase = JOB_SHARDS,
                         .nonce = request->ddl.nonce,
+                        .holds_lock = request->ddl.holds_lock,
                         .node = request->header.from_node,
                         .incarnation = request->header.from_incarnation};
 }

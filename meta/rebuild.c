@@ -199,7 +199,7 @@ bool rebuild_decide(struct controller *controller, struct decision *decision) {
         return true;
     }
     if (changes->job.step == REBUILD_FREEZE) {
-        if (members_have_left(controller, changes->job.version)) {
+        if (job_is_drained(controller)) {
             begin_copy(controller, decision);
             return true;
         }

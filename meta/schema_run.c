@@ -68,6 +68,7 @@ static void run_send(struct controller *controller, struct schema_run *run,
         .version = item->version,
         .index_id = item->index_id,
         .definition = arena_copy(controller->out->arena, item->definition),
+        .revision = item->revision,
     };
 }
 

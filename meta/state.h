@@ -124,6 +124,7 @@ struct decision {
     struct arena *arena;
     struct placement draft;
     bool is_placement_changed, is_dictionary_changed;
+    bool has_ended_daemon;                      /* it ends the incarnation of a SQL daemon */
     uint32_t dictionary_version, next_table_id; /* as they will be */
     struct slice_map by_key;  /* key -> struct store_pair, until decision_finish */
     struct store_pair *pairs; /* from then on */

@@ -50,6 +50,7 @@ struct sql_server_options {
     uint64_t (*clock_ns)(void);      /* for EXPLAIN ANALYZE alone; NULL: the turn's time */
     struct spill_files *spill_files; /* NULL: what does not fit into a statement's memory fails */
     void (*log)(const char *line);   /* what events have to say: they have no client; may be NULL */
+    uint8_t ignores_table_uses;      /* a planted fault of the simulator, which breaks V4 */
 };
 struct sql_server *sql_server_open(const struct sql_server_options *options);
 void sql_server_close(struct sql_server *server);
@@ -246,6 +247,9 @@ MUST_USE enum status session_kill(struct session *killer, uint64_t connection_id
                                   enum kill_kind kind);
 /* True once KILL CONNECTION, UNKNOWN_OUTCOME or a fatal error asks the driver to close it. */
 bool session_must_close(const struct session *session);
+/* True if the failed statement may have committed. The driver must close the connection without
+ * sending the error, because clients take an error to mean "not committed". */
+bool session_is_in_doubt(const struct session *session);
 /* Flags for OK packets that the driver itself sends (login, ping). */
 uint16_t session_status_flags(const struct session *session);
 void session_set_multi_statements(struct session *session, uint32_t is_on);

@@ -162,6 +162,7 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_COMPLETE:
     case MESSAGE_BRANCH:
     case MESSAGE_ABORT: participant_on_request(shard, message, out); return;
+    case MESSAGE_BRANCH_TABLES: branch_on_tables(shard, message, out); return;
     case MESSAGE_BRANCHES: branch_on_list(shard, message, out); return;
     case MESSAGE_DECIDE: branch_on_decide(shard, message, out); return;
     case MESSAGE_ASK_OUTCOME: coordinator_on_ask_outcome(shard, message, out); return;
@@ -195,7 +196,10 @@ static void shard_on_primary(struct shard *shard, const struct message *message,
 }
 
 static void shard_on_read(struct shard *shard, const struct message *message, struct effects *out) {
-    if (message->read.flags & READ_AT_BACKUP)
+    /* (V5) A dead daemon may still read a table that a copy or TRUNCATE has replaced. */
+    if (shard_daemon_is_ended(shard, message->header.from_incarnation))
+        shard_refuse(shard, message, STATUS_ABORTED, out);
+    else if (message->read.flags & READ_AT_BACKUP)
         backup_read_on_request(shard, message, out);
     else
         shard_on_request(shard, message, out);
@@ -235,6 +239,7 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_COMPLETE:
     case MESSAGE_ABORT:
     case MESSAGE_BRANCH:
+    case MESSAGE_BRANCH_TABLES:
     case MESSAGE_BRANCHES:
     case MESSAGE_DECIDE:
     case MESSAGE_ASK_OUTCOME:

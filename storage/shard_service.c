@@ -113,6 +113,11 @@ static bool schema_stays_closed(struct shard *shard, const struct put_schema *sc
 void shard_on_schema(struct shard *shard, const struct message *message, struct effects *out) {
     CHECK(shard_is_primary(shard));
     const struct put_schema *schema = &message->put_schema;
+    if (schema->schema_change == SCHEMA_FENCE) {
+        bool is_fenced = shard_knows_revision(shard, schema->revision);
+        schema_answer(shard, &message->header, is_fenced ? STATUS_OK : STATUS_BUSY, out);
+        return;
+    }
     if (schema->schema_change == SCHEMA_AWAIT) {
         schema_answer(shard, &message->header, schema_await(shard, schema), out);
         return;

@@ -28,6 +28,8 @@ enum planted_fault {
     FAULT_SERVE_UNCONFIRMED, /* newest reads without proof of still being primary */
     FAULT_FORGET_OUTCOME,    /* forget outcomes before the mark passed */
     FAULT_RAISE_TO_COMMIT,   /* raise M to a commit timestamp (T3) */
+    FAULT_KEEP_PLAN,         /* a SQL daemon runs old plans in its next incarnation (V5) */
+    FAULT_IGNORE_USERS,      /* a table lock does not wait for open transactions (V4) */
     FAULT_OPEN_RANGES,       /* lock rows only, not what lies between them (X12) */
     FAULT_HIDE_HOSTS,        /* nodes do not tell meta which host they are on (R8) */
     FAULT_FALSE_WITNESS,     /* a backup vouches for a term that it knows to be over (T10) */

@@ -27,14 +27,16 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
 
 /* REGISTER: node -> meta at start: asks for an incarnation. Peers connect to address; host names
  * the machine (empty: all such nodes are on one). stores describes the logs found on disk: packed
- * u16 shard, u32 term, u64 position. REGISTERED answers. */
+ * u16 shard, u32 term, u64 position. REGISTERED answers; a SQL daemon must not plan with a
+ * dictionary that is older than its dictionary_version (V5). */
 #define REGISTER_FIELDS(F)                                                                         \
     F(u16, node)                                                                                   \
     F(u8, role)                                                                                    \
     F(u64, nonce)                                                                                  \
     F(bytes, name) F(bytes, address) F(bytes, host) F(u64, seen_revision) F(bytes, stores)
 #define REGISTERED_FIELDS(F)                                                                       \
-    F(u8, status) F(u64, nonce) F(u16, node) F(u32, incarnation) F(u64, revision)
+    F(u8, status)                                                                                  \
+    F(u64, nonce) F(u16, node) F(u32, incarnation) F(u64, revision) F(u32, dictionary_version)
 
 /* CONFIGURATION: meta -> every node, whole, whenever it changes: nodes, groups, shards with (term,
  * version), primary, in-sync set as (node, incarnation), ended incarnations, bucket maps. Encoded

@@ -45,6 +45,7 @@
     M(21, NAMED_LOCK, named_lock, NAMED_LOCK_FIELDS)                                               \
     M(22, STATISTICS, statistics, STATISTICS_FIELDS)                                               \
     M(23, COUNTED, counted, COUNTED_FIELDS)                                                        \
+    M(33, BRANCH_TABLES, branch_tables, BRANCH_TABLES_FIELDS)                                      \
     M(24, BRANCH, branch, BRANCH_FIELDS)                                                           \
     M(25, BRANCHES, branches, BRANCHES_FIELDS)                                                     \
     M(26, BRANCH_LIST, branch_list, BRANCH_LIST_FIELDS)                                            \
@@ -110,8 +111,11 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
     F(u32, to_incarnation)                                                                         \
     F(u32, term)                                                                                   \
     F(u32, config_version)                                                                         \
-    F(u32, map_version) F(u32, schema_version) F(u64, request_id) F(u64, shown) F(u64, fence)      \
-        F(u8, is_witnessed) F(u8, busy_percent) F(u16, spare) F(u32, reserved)
+    F(u32, map_version)                                                                            \
+    F(u32, schema_version)                                                                         \
+    F(u64, request_id)                                                                             \
+    F(u64, shown) F(u64, fence) F(u8, is_witnessed) F(u8, busy_percent) F(u16, spare)              \
+        F(u32, reserved)
 MESSAGE_STRUCT(message_header, HEADER_FIELDS)
 
 #define MESSAGE_HEADER_BYTES 64

@@ -40,13 +40,17 @@ enum ddl_kind {
  * since. DDL_DONE with BUSY: new unique indexes take all writes now; the daemon fills their hidden
  * tables and says DDL_FILLED (an older daemon's death ends the change). Answered by DDL_DONE when
  * the change is public on every live SQL daemon. wait_s: how long it may wait for others, their
- * changes and transactions; 0: without an end. table_id of a refused RENAME: which one it is. */
+ * changes and transactions; 0: without an end. table_id of a refused RENAME: which one it is.
+ * holds_lock: the requester keeps other sessions away from the table. It is answered LOCK_NOWAIT
+ * instead of queueing for long, because the change before it may wait for those sessions.
+ * revision: of the configuration, which names the SQL daemons that were live for the answer. */
 #define DDL_FIELDS(F)                                                                              \
     F(u8, ddl_kind)                                                                                \
     F(u64, nonce)                                                                                  \
     F(u32, based_on)                                                                               \
-    F(bytes, database) F(bytes, name) F(bytes, definition) F(u32, wait_s)
-#define DDL_DONE_FIELDS(F) F(u8, status) F(u64, nonce) F(u32, version) F(u32, table_id)
+    F(bytes, database) F(bytes, name) F(bytes, definition) F(u32, wait_s) F(u8, holds_lock)
+#define DDL_DONE_FIELDS(F)                                                                         \
+    F(u8, status) F(u64, nonce) F(u32, version) F(u32, table_id) F(u64, revision)
 
 /* SCHEMA: meta -> shard primary: a schema version enters through the shard's log (V3). Answer:
  * DONE. */
@@ -61,9 +65,13 @@ enum schema_change {
     /* No change, and not in the log: BUSY while a transaction has written to the table that was
      * open when the shard first heard of this `version` and round (`index_id`). */
     SCHEMA_AWAIT = 7,
+    /* No change, and not in the log: BUSY until the shard has the configuration `revision`, and so
+     * refuses the SQL daemons that were declared dead by then (V5). */
+    SCHEMA_FENCE = 8,
 };
 #define SCHEMA_FIELDS(F)                                                                           \
-    F(u8, schema_change) F(u32, table_id) F(u32, version) F(u16, index_id) F(bytes, definition)
+    F(u8, schema_change)                                                                           \
+    F(u32, table_id) F(u32, version) F(u16, index_id) F(bytes, definition) F(u64, revision)
 
 /* DICTIONARY: meta -> SQL daemon: entries that changed after `from_version`; from_version 0 is the
  * whole, in parts that follow each other: part counts from 0, has_more: it is not the last. entries

@@ -210,6 +210,11 @@ enum outcome_state {
 #define BRANCH_FIELDS(F)                                                                           \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number) F(u32, request_number) F(u32, statement_number) F(bytes, name)
+/* BRANCH_TABLES: SQL daemon -> primary, before it takes a table lock (V4). The answer is a
+ * BRANCH_LIST with one entry for each table that a prepared branch has written or locked here: u32
+ * incarnation, u64 txn_number, u32 table_id. The status is BUSY until the shard has the
+ * configuration `revision` (V5). */
+#define BRANCH_TABLES_FIELDS(F) F(u64, revision)
 /* BRANCHES: which branches that this shard decides for are prepared? name: only that one, unless it
  * is empty. Answer: BRANCH_LIST: of each u32 incarnation, u64 txn_number, u8 size and bytes of its
  * name. */
@@ -295,6 +300,7 @@ MESSAGE_STRUCT(done, DONE_FIELDS)
 MESSAGE_STRUCT(ask_outcome, ASK_OUTCOME_FIELDS)
 MESSAGE_STRUCT(outcome, OUTCOME_FIELDS)
 MESSAGE_STRUCT(branch, BRANCH_FIELDS)
+MESSAGE_STRUCT(branch_tables, BRANCH_TABLES_FIELDS)
 MESSAGE_STRUCT(branches, BRANCHES_FIELDS)
 MESSAGE_STRUCT(branch_list, BRANCH_LIST_FIELDS)
 MESSAGE_STRUCT(lock_waits, LOCK_WAITS_FIELDS)

@@ -5,7 +5,8 @@
  * with the new version, this one included. A change that needs our help (entries of a new unique
  * index; copied rows; a look at all rows for a new constraint) is answered BUSY first. Who is
  * killed says that he gives up, and goes on waiting: meta knows whether it is done, and lets him go
- * at once if it is not.
+ * at once if it is not. A request belongs to the incarnation that sent it and is not repeated in
+ * the next one (V5).
  */
 #include "cluster/cluster_private.h"
 #include "wire/pack.h"
@@ -45,25 +46,42 @@ static void ddl_send(struct cluster *cluster, struct ask *ask, const struct ddl 
     message->ddl.definition = arena_copy(arena, ddl->definition);
 }
 
-static enum status ddl_ask(struct cluster *cluster, struct waiter *waiter, const struct ddl *ddl,
-                           struct ddl_done *done_out) {
+/* One request from its first sending to its answer. */
+struct ddl_call {
+    struct cluster *cluster;
+    struct waiter *waiter;
+    struct ddl ddl;
+    struct ddl_done done;
+    uint32_t incarnation; /* in which the change was planned; 0: between two */
+    bool is_sent;
+    enum cancel_cause killed; /* taken from the waiter, which gets it back at the end */
+    bool caller_helps;        /* the caller does what BUSY asks for */
+    bool ignores_kill, outlasts_meta;
+};
+
+static enum status ddl_ask(struct ddl_call *call) {
+    struct cluster *cluster = call->cluster;
     uint64_t gone_since_us = 0;
     while (true) {
-        struct ask ask = {.owner = ASK_OF_FIBER, .waiter = waiter};
-        ddl_send(cluster, &ask, ddl);
+        if (call->incarnation != 0 && call->incarnation != cluster->incarnation)
+            return call->is_sent ? STATUS_UNKNOWN_OUTCOME : STATUS_UNAVAILABLE;
+        struct ask ask = {.owner = ASK_OF_FIBER, .waiter = call->waiter};
+        ddl_send(cluster, &ask, &call->ddl);
+        call->incarnation = cluster->incarnation;
+        call->is_sent |= ask.state == ASK_SENT;
         enum status status = ask_wait(cluster, &ask);
         if (status == STATUS_CANCELLED) return status;
         if (status == STATUS_OK && ask.answer.header.kind == MESSAGE_DDL_DONE) {
-            *done_out = ask.answer.ddl_done;
+            call->done = ask.answer.ddl_done;
             return STATUS_OK;
         }
-        if (cluster_sees_meta(cluster))
+        if (cluster_sees_meta(cluster) || (call->outlasts_meta && call->is_sent))
             gone_since_us = 0;
         else if (gone_since_us == 0)
             gone_since_us = cluster->now_us;
         if (gone_since_us != 0 && cluster->now_us >= gone_since_us + META_GONE_US)
-            return STATUS_UNAVAILABLE;
-        status = cluster_wait_change(cluster, waiter, cluster->now_us + RETRY_US);
+            return call->is_sent ? STATUS_UNKNOWN_OUTCOME : STATUS_UNAVAILABLE;
+        status = cluster_wait_change(cluster, call->waiter, cluster->now_us + RETRY_US);
         if (status != STATUS_OK) return status;
     }
 }
@@ -82,58 +100,69 @@ static enum status ddl_fill(struct cluster *cluster, struct waiter *waiter, uint
     return status;
 }
 
-/* A killed one goes on waiting, and gives up. */
-static bool ddl_is_cancelled(struct waiter *waiter, enum cancel_cause *cause_io) {
-    if (waiter->cancel == CANCEL_SHUTDOWN) return false;
-    *cause_io = waiter->cancel;
-    waiter_clear_cancel(waiter);
+/* Takes a KILL from the waiter, so that the call can go on waiting. Returns false at a shutdown. */
+static bool ddl_defer_kill(struct ddl_call *call) {
+    if (call->waiter->cancel == CANCEL_SHUTDOWN) return false;
+    call->killed = MAX(call->killed, call->waiter->cancel);
+    waiter_clear_cancel(call->waiter);
     return true;
 }
 
-/* Who does what BUSY asks for. */
-enum ddl_helper { HELPER_HERE, HELPER_CALLER };
-
-/* Asks, fills when it is asked to, and asks again. BUSY: it is the caller's turn. */
-static enum status ddl_run(struct cluster *cluster, struct waiter *waiter, struct ddl *ddl,
-                           enum ddl_helper helper, struct ddl_done *done_out) {
-    enum cancel_cause cause = CANCEL_NOT;
-    enum status status;
+/* Asks, fills when it is asked to, and asks again. An answer BUSY is for the caller. */
+static enum status ddl_converse(struct ddl_call *call) {
     while (true) {
-        status = ddl_ask(cluster, waiter, ddl, done_out);
-        if (status == STATUS_CANCELLED && ddl_is_cancelled(waiter, &cause)) {
-            ddl->ddl_kind = DDL_UNFILLABLE;
+        enum status status = ddl_ask(call);
+        if (status == STATUS_CANCELLED) {
+            if (!call->is_sent && !call->ignores_kill) return status;
+            if (!ddl_defer_kill(call)) return STATUS_UNKNOWN_OUTCOME;
+            if (!call->ignores_kill) call->ddl.ddl_kind = DDL_UNFILLABLE;
             continue;
         }
-        if (status != STATUS_OK || done_out->status != STATUS_BUSY) break;
-        if (ddl->ddl_kind == DDL_UNFILLABLE) continue;
-        if (helper == HELPER_CALLER) break;
-        status = ddl_fill(cluster, waiter, done_out->table_id);
-        if (status == STATUS_CANCELLED && !ddl_is_cancelled(waiter, &cause)) break;
-        ddl->ddl_kind = status == STATUS_OK ? DDL_FILLED : DDL_UNFILLABLE;
+        if (status != STATUS_OK || call->done.status != STATUS_BUSY) return status;
+        if (call->ddl.ddl_kind == DDL_UNFILLABLE) continue;
+        if (call->caller_helps) return STATUS_OK;
+        status = ddl_fill(call->cluster, call->waiter, call->done.table_id);
+        if (status == STATUS_CANCELLED && !ddl_defer_kill(call)) return STATUS_UNKNOWN_OUTCOME;
+        call->ddl.ddl_kind = status == STATUS_OK ? DDL_FILLED : DDL_UNFILLABLE;
     }
-    if (cause != CANCEL_NOT && waiter->cancel == CANCEL_NOT) waiter_cancel(waiter, cause);
-    return status;
 }
 
-/* Until this daemon plans with what was done. */
-static enum status ddl_await(struct cluster *cluster, struct waiter *waiter,
-                             const struct ddl_done *done) {
+/* Waits until this daemon plans with what was done, and knows the daemons that meta counted as
+ * live. The change is made, so a KILL comes too late. */
+static enum status ddl_await(struct ddl_call *call) {
+    struct cluster *cluster = call->cluster;
+    const struct ddl_done *done = &call->done;
     uint64_t until_us = cluster->now_us + PUBLIC_US;
     bool is_made = done->status == STATUS_OK || done->status == STATUS_BUSY ||
                    done->status == STATUS_OLD_SCHEMA; /* then there is a newer one to look at */
-    while (is_made && cluster->schemas.newest->version < done->version) {
-        if (cluster->now_us >= until_us) return STATUS_UNAVAILABLE;
-        enum status status = cluster_wait_change(cluster, waiter, until_us);
-        if (status != STATUS_OK) return status;
+    while (is_made && (cluster->schemas.newest->version < done->version ||
+                       cluster->route.configuration->revision < done->revision)) {
+        if (cluster->now_us >= until_us) return STATUS_UNKNOWN_OUTCOME;
+        enum status status = cluster_wait_change(cluster, call->waiter, until_us);
+        if (status != STATUS_OK && !ddl_defer_kill(call)) return STATUS_UNKNOWN_OUTCOME;
     }
     return (enum status)done->status;
 }
 
+static enum status ddl_run(struct ddl_call *call) {
+    struct waiter *waiter = call->waiter;
+    enum status status = ddl_converse(call);
+    if (status == STATUS_OK) status = ddl_await(call);
+    if (call->killed > waiter->cancel) waiter_cancel(waiter, call->killed);
+    return status;
+}
+
 enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
                         const struct ddl_change *change) {
-    struct call_arena *call = call_arena_take(cluster);
-    struct arena *arena = &call->arena;
-    struct ddl ddl = {
+    struct call_arena *memory = call_arena_take(cluster);
+    struct arena *arena = &memory->arena;
+    struct ddl_call call = {.cluster = cluster,
+                            .waiter = waiter,
+                            .incarnation = cluster->incarnation,
+                            .caller_helps = change->copying != NULL,
+                            .ignores_kill = change->ignores_kill,
+                            .outlasts_meta = change->outlasts_meta};
+    call.ddl = (struct ddl){
         .ddl_kind = (uint8_t)change->kind,
         .nonce = random_u64(&cluster->random),
         .based_on = change->based_on,
@@ -141,30 +170,27 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
         .name = arena_copy(arena, change->name),
         .definition = ddl_definition(change, arena),
         .wait_s = change->wait_s,
+        .holds_lock = change->holds_lock,
     };
     if (change->held != NULL) schema_release(cluster, change->held);
-    struct ddl_done done = {0};
-    bool is_too_large = ddl.definition.size > DEFINITION_BYTES_MAX;
-    enum ddl_helper helper = change->copying != NULL ? HELPER_CALLER : HELPER_HERE;
-    enum status status =
-        is_too_large ? STATUS_TOO_LARGE : ddl_run(cluster, waiter, &ddl, helper, &done);
-    call_arena_give(cluster, call);
-    if (status != STATUS_OK) return status;
-    if (change->refused_out != NULL) *change->refused_out = done.table_id;
-    if (done.status == STATUS_BUSY)
-        *change->copying = (struct ddl_copying){done.nonce, done.table_id};
-    return ddl_await(cluster, waiter, &done);
+    bool is_too_large = call.ddl.definition.size > DEFINITION_BYTES_MAX;
+    enum status status = is_too_large ? STATUS_TOO_LARGE : ddl_run(&call);
+    call_arena_give(cluster, memory);
+    if (change->refused_out != NULL) *change->refused_out = call.done.table_id;
+    if (status == STATUS_BUSY)
+        *change->copying =
+            (struct ddl_copying){call.done.nonce, call.done.table_id, call.incarnation};
+    return status;
 }
 
 enum status cluster_ddl_copied(struct cluster *cluster, struct waiter *waiter,
                                const struct ddl_copying *copying, enum status outcome) {
-    struct ddl ddl = {.ddl_kind = outcome == STATUS_OK ? DDL_FILLED : DDL_UNFILLABLE,
-                      .nonce = copying->nonce};
-    struct ddl_done done = {0};
-    enum cancel_cause cause = CANCEL_NOT;
-    if (waiter->cancel != CANCEL_NOT) (void)ddl_is_cancelled(waiter, &cause);
-    enum status status = ddl_run(cluster, waiter, &ddl, HELPER_HERE, &done);
-    if (status == STATUS_OK) status = ddl_await(cluster, waiter, &done);
-    if (cause != CANCEL_NOT && waiter->cancel == CANCEL_NOT) waiter_cancel(waiter, cause);
-    return status;
+    struct ddl_call call = {.cluster = cluster,
+                            .waiter = waiter,
+                            .ddl = {.ddl_kind = outcome == STATUS_OK ? DDL_FILLED : DDL_UNFILLABLE,
+                                    .nonce = copying->nonce},
+                            .incarnation = copying->incarnation,
+                            .is_sent = true};
+    (void)ddl_defer_kill(&call);
+    return ddl_run(&call);
 }

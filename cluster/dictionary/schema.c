@@ -418,6 +418,13 @@ void schema_release(struct cluster *cluster, struct schema *schema) {
     cluster_report_schema(cluster);
 }
 
+const struct schema *schema_current(const struct cluster *cluster) {
+    const struct schema *newest = cluster->schemas.newest;
+    bool is_current = cluster->incarnation != 0 && newest != NULL &&
+                      newest->version >= cluster->schema_version_min;
+    return is_current ? newest : NULL;
+}
+
 uint32_t schema_version(const struct schema *schema) { return schema->version; }
 
 const struct table *schema_table(const struct schema *schema, struct slice database,

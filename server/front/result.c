@@ -167,6 +167,7 @@ static void result_on_ok(struct result_sink *sink, const struct result_ok *ok) {
 static void result_on_error(struct result_sink *sink, uint16_t number, const char *sqlstate,
                             struct slice message) {
     struct result *result = result_of(sink);
+    const struct session *session = result->connection->session;
     result->reply_count++;
     result->has_open_columns = false;
     if (result->form == RESULT_KEPT) {
@@ -174,6 +175,7 @@ static void result_on_error(struct result_sink *sink, uint16_t number, const cha
         result->error_message = arena_copy(result->arena, message);
         return;
     }
+    if (session != NULL && session_is_in_doubt(session)) return;
     reply_error_state(result->connection->protocol, number, sqlstate, message);
 }
 

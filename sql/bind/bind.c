@@ -75,8 +75,10 @@ static struct bound_access *access_of(struct binder *binder, const struct bound_
     }
     struct bound_access *access =
         BIND_PUSH(binder->arena, &statement->accesses, &statement->access_count);
-    *access = (struct bound_access){
-        .security = binder->security, .schema = table->schema, .table = table->name};
+    *access = (struct bound_access){.security = binder->security,
+                                    .schema = table->schema,
+                                    .table = table->name,
+                                    .base = table->kind == BOUND_BASE ? table->base : NULL};
     return access;
 }
 

@@ -418,6 +418,7 @@ struct bound_security {
 struct bound_access {
     const struct bound_security *security; /* NULL: the statement names the table itself */
     struct slice schema, table;
+    const struct table *base; /* NULL for a view or a virtual table */
     /* enum privilege bits: SELECT, INSERT, UPDATE, DELETE, ... (sql/catalog/privilege.h) */
     uint32_t privileges;
     uint32_t whole;                  /* those for which columns were meant as a whole, as by * */

@@ -82,11 +82,9 @@ bool temporary_hides(const struct session *session, const struct bound_statement
 
 /* Gives the change to meta with the statement's dictionary version let go, and takes the new one.
  * PUT_OBJECT and DROP_OBJECT are refused with OLD_SCHEMA only when the caller says what they are
- * based on. (fiber) */
+ * based on. KILL does not interrupt it if the statement has changed the dictionary before.
+ * (fiber) */
 MUST_USE enum status dictionary_change(struct session *session, struct ddl_change *change);
-/* The same about what nobody else would give back: it waits for its turn longer than
- * lock_wait_timeout. */
-MUST_USE enum status dictionary_give_back(struct session *session, struct ddl_change *change);
 /* Ends a change that was answered BUSY (cluster_ddl_copied); no version is held meanwhile. */
 MUST_USE enum status dictionary_copied(struct session *session, const struct ddl_copying *copying,
                                        enum status outcome);

@@ -33,24 +33,22 @@ void database_use(struct session *session, struct slice name) {
     settings_put_database(session, collation);
 }
 
-static enum status change_within(struct session *session, struct ddl_change *change,
-                                 uint32_t wait_s) {
-    bool is_object = change->kind == DDL_PUT_OBJECT || change->kind == DDL_DROP_OBJECT;
-    if (!is_object) change->based_on = schema_version(session->schema);
-    change->held = session->schema;
-    change->wait_s = wait_s;
-    session->schema = NULL;
-    enum status status = cluster_ddl(session_cluster(session), session->waiter, change);
-    session->schema = schema_hold(session_cluster(session));
+static enum status note_outcome(struct session *session, enum status status) {
+    if (status == STATUS_OK) session->frame->answer->has_changed_dictionary = 1;
+    if (status == STATUS_UNKNOWN_OUTCOME) session_doubt(session);
     return status;
 }
 
 enum status dictionary_change(struct session *session, struct ddl_change *change) {
-    return change_within(session, change, session->settings->table_lock_wait_s);
-}
-
-enum status dictionary_give_back(struct session *session, struct ddl_change *change) {
-    return change_within(session, change, 0);
+    bool is_object = change->kind == DDL_PUT_OBJECT || change->kind == DDL_DROP_OBJECT;
+    if (!is_object && change->based_on == 0) change->based_on = schema_version(session->schema);
+    change->held = session->schema;
+    change->wait_s = session->settings->table_lock_wait_s;
+    change->ignores_kill = session->frame->answer->has_changed_dictionary;
+    session->schema = NULL;
+    enum status status = cluster_ddl(session_cluster(session), session->waiter, change);
+    session->schema = schema_hold(session_cluster(session));
+    return note_outcome(session, status);
 }
 
 enum status dictionary_copied(struct session *session, const struct ddl_copying *copying,
@@ -60,5 +58,5 @@ enum status dictionary_copied(struct session *session, const struct ddl_copying 
     session->schema = NULL;
     enum status status = cluster_ddl_copied(cluster, session->waiter, copying, outcome);
     session->schema = schema_hold(cluster);
-    return status;
+    return note_outcome(session, status);
 }

@@ -162,6 +162,8 @@ static void answer(struct sql_server *server, struct consultation *question) {
         settings_encode(server, &text);
     } else if (question->topic == FELLOW_USE) {
         limit_answer(server, &reader, &arena, &text);
+    } else if (question->topic == FELLOW_TABLE_USES) {
+        status = table_use_answer(server, &reader, &arena);
     } else if (question->topic == FELLOW_FORGET_USE) {
         limit_forget_all(server);
     } else {

@@ -112,6 +112,7 @@ static struct value text_or_null(struct slice text) {
 
 static const char *state_name(const struct session *session, const struct lock_waiters *waiters) {
     if (session->command->kind == COMMAND_SLEEPS) return "";
+    if (session->wait_state != NULL) return session->wait_state;
     switch (lock_waiters_find(waiters, session->waiter)) {
     case LOCK_WAIT_NONE: return "executing";
     case LOCK_WAIT_RELEASE: return "Waiting for row lock release";

@@ -284,6 +284,34 @@ static struct ddl_change change_of(const struct ddl_alter *alter, enum ddl_kind 
                                .definition = definition};
 }
 
+/* With RENAME the statement is two changes, and it keeps its lock for both. */
+static enum status alter_change(struct ddl_alter *alter, struct ddl_change *change) {
+    enum ddl_lock_kind kind =
+        change->kind == DDL_ALTER_TABLE ? DDL_LOCK_ONLINE : DDL_LOCK_FIRST_STEP;
+    if (alter->rename_to != NULL) kind = DDL_LOCK_WHOLE;
+    return ddl_change_locked(alter->table.session, kind, change->name, change);
+}
+
+/* A change in place that is given up takes back its new indexes and constraints. Its other changes
+ * stay if they were published with the first step, and the client must not be told otherwise. */
+static void note_leftovers(const struct ddl_alter *alter) {
+    struct session *session = alter->table.session;
+    const struct table *table = schema_table_by_id(session->schema, alter->old->id);
+    if (table == NULL) return;
+    struct table_definition rest = table_without_coming(table->definition, alter->table.arena);
+    struct index_definition *kept =
+        arena_array(alter->table.arena, struct index_definition, rest.index_count);
+    uint16_t count = 0;
+    for (uint32_t i = 0; i < rest.index_count; i++)
+        for (uint32_t j = 0; j < alter->old->index_count; j++)
+            if (rest.indexes[i].id == alter->old->indexes[j].id) kept[count++] = rest.indexes[i];
+    rest.indexes = kept;
+    rest.index_count = count;
+    rest.schema_version = alter->old->schema_version;
+    rest.partitioning = alter->old->partitioning;
+    if (!is_same(alter, &rest)) session->frame->answer->has_changed_dictionary = 1;
+}
+
 /* What an answer of meta's means to the client. */
 static enum status alter_refused(struct session *session, const struct ddl_change *change,
                                  enum status status) {
@@ -302,7 +330,7 @@ static enum status alter_by_copy(struct ddl_alter *alter, struct table_definitio
     for (uint32_t i = 0; i < definition->column_count; i++) columns[i].absent_value = value_null();
     struct ddl_change change = change_of(alter, DDL_REBUILD_TABLE, definition);
     change.copying = &copying;
-    enum status status = dictionary_change(session, &change);
+    enum status status = alter_change(alter, &change);
     if (status != STATUS_BUSY) return alter_refused(session, &change, status);
     const struct table *old = schema_table(session->schema, alter->old->database, alter->old->name);
     const struct table *copy = schema_table_by_id(session->schema, copying.copy_id);
@@ -318,7 +346,7 @@ static enum status alter_by_proof(struct ddl_alter *alter, const struct table_de
     struct ddl_copying proving;
     struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, coming);
     change.copying = &proving;
-    enum status status = dictionary_change(session, &change);
+    enum status status = alter_change(alter, &change);
     if (status == STATUS_DUPLICATE) status = STATUS_CANCELLED;
     if (status != STATUS_BUSY) return alter_refused(session, &change, status);
     status = ddl_proof_run(session, schema_table_by_id(session->schema, proving.copy_id),
@@ -365,7 +393,8 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_wish *
     if (!is_copy && needs_proof) return alter_by_proof(alter, &coming);
     if (!is_copy) {
         struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, &coming);
-        status = dictionary_change(session, &change);
+        status = alter_change(alter, &change);
+        if (status == STATUS_CANCELLED || status == STATUS_TIMEOUT) note_leftovers(alter);
         bool is_copied = status == STATUS_UNSUPPORTED || status == STATUS_DUPLICATE; /* ALTER-2 */
         if (!is_copied) return alter_refused(session, &change, status);
     }

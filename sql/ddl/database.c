@@ -146,7 +146,7 @@ static enum status drop(struct session *session, const struct ast_database *ast)
         return diagnostics_error_text(session->frame->diagnostics, ER_DBACCESS_DENIED_ERROR,
                                       "Access to system schema 'mysql' is rejected.");
     enum status status = schema_has_database(session->schema, ast->name)
-                             ? dictionary_change(session, &change)
+                             ? ddl_change_locked(session, DDL_LOCK_WHOLE, SLICE_EMPTY, &change)
                              : STATUS_NOT_FOUND;
     if (status == STATUS_NOT_FOUND && ast->if_exists) {
         diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_DB_DROP_EXISTS, name);
@@ -154,6 +154,7 @@ static enum status drop(struct session *session, const struct ast_database *ast)
     }
     if (status == STATUS_NOT_FOUND)
         return diagnostics_error(session->frame->diagnostics, ER_DB_DROP_EXISTS, name);
+    if (status == STATUS_OLD_SCHEMA) return status;
     if (status != STATUS_OK) return ddl_refused(session, status);
     session->frame->answer->affected_rows = tables;
     if (slice_equal(session_database(session), ast->name)) database_use(session, SLICE_EMPTY);
@@ -172,6 +173,10 @@ enum status ddl_database_run(struct session *session, const struct ast_statement
     if (status == STATUS_OK) status = check_options(session, &ast->options);
     if (status != STATUS_OK) return status;
     if (statement->kind == AST_CREATE_DATABASE) return create(session, ast);
-    if (statement->kind == AST_DROP_DATABASE) return drop(session, ast);
+    if (statement->kind == AST_DROP_DATABASE) {
+        do status = drop(session, ast);
+        while (status == STATUS_OLD_SCHEMA); /* it has waited for its lock, and has it now */
+        return status;
+    }
     return alter(session, arena_copy(session->frame->arena, name), &ast->options);
 }

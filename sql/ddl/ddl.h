@@ -19,6 +19,7 @@
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/query/query.h"
+#include "sql/query/table_lock.h"
 
 /* What sql/statement/ calls. */
 statement_handler set_password_run, ddl_create_table_run, ddl_alter_table_run, ddl_drop_table_run,
@@ -238,6 +239,9 @@ MUST_USE enum status ddl_select_rows(struct ddl_table *table,
 MUST_USE enum status ddl_name_fits(struct session *session, struct slice name);
 /* The error that a refusal of meta's means where no other is known. */
 MUST_USE enum status ddl_refused(struct session *session, enum status status);
+/* table_lock_change for a change of one table, or of a whole database if `table` is empty. */
+MUST_USE enum status ddl_change_locked(struct session *session, enum ddl_lock_kind kind,
+                                       struct slice table, struct ddl_change *change);
 /* Database of a name that must be no virtual one, with the privileges on the table; 1046, 1044,
  * 1142. */
 MUST_USE enum status ddl_name(struct session *session, const struct ast_name *name,

@@ -14,12 +14,25 @@
 #define ATTEMPTS_MAX     100
 #define RENAME_PAIRS_MAX 1024 /* each is compared with all others, in one turn */
 
-static enum status drop_send(struct session *session, enum ddl_kind kind, struct slice database,
-                             struct slice name) {
-    struct ddl_change change = {.kind = kind,
-                                .database = arena_copy(session->frame->arena, database),
-                                .name = arena_copy(session->frame->arena, name)};
-    return dictionary_change(session, &change);
+static struct ddl_change change_of(struct session *session, enum ddl_kind kind,
+                                   struct slice database, struct slice name) {
+    return (struct ddl_change){.kind = kind,
+                               .database = arena_copy(session->frame->arena, database),
+                               .name = arena_copy(session->frame->arena, name)};
+}
+
+/* All tables of a statement are locked at once, so that a time-out leaves all of them. */
+static struct ddl_lock lock_of(struct session *session, const struct ast_names *names) {
+    struct arena *arena = session->frame->arena;
+    struct table_access *tables = arena_array(arena, struct table_access, names->count);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < names->count; i++) {
+        const struct ast_name *name = &names->items[i];
+        struct slice database = name->schema.size > 0 ? name->schema : session->frame->database;
+        if (temporary_find(session, database, name->object) == NULL)
+            tables[count++] = (struct table_access){database, name->object, TABLE_LOCK_WRITE};
+    }
+    return (struct ddl_lock){DDL_LOCK_WHOLE, tables, count};
 }
 
 static void append_name(struct buffer *names, struct slice database, struct slice name) {
@@ -62,12 +75,14 @@ static enum status check_parent(struct session *session, const struct ast_names 
 
 /* NOT_FOUND, without an error: another session was faster. */
 static enum status drop_one(struct session *session, const struct ast_names *names, uint32_t place,
-                            struct slice database) {
+                            struct slice database, const struct ddl_lock *lock) {
     enum status status = STATUS_OLD_SCHEMA;
     for (uint32_t i = 0; i < ATTEMPTS_MAX && status == STATUS_OLD_SCHEMA; i++) {
         status = check_parent(session, names, place);
         if (status != STATUS_OK) return status;
-        status = drop_send(session, DDL_DROP_TABLE, database, names->items[place].object);
+        struct ddl_change change =
+            change_of(session, DDL_DROP_TABLE, database, names->items[place].object);
+        status = table_lock_change(session, lock, &change);
     }
     return status == STATUS_OK || status == STATUS_NOT_FOUND ? status
                                                              : ddl_refused(session, status);
@@ -91,6 +106,7 @@ enum status ddl_drop_table_run(struct session *session, const struct ast_stateme
         if (drop->is_temporary || schema_table(session->schema, database, name->object) == NULL)
             append_name(&missing, database, name->object);
     }
+    const struct ddl_lock lock = lock_of(session, &drop->names);
     enum status status = tell_missing(session, drop, &missing);
     for (uint32_t i = 0; i < drop->names.count && status == STATUS_OK && !drop->is_temporary; i++)
         status = check_parent(session, &drop->names, i);
@@ -102,7 +118,7 @@ enum status ddl_drop_table_run(struct session *session, const struct ast_stateme
         if (own != NULL) temporary_drop(session, own);
         bool is_over = own != NULL || drop->is_temporary;
         if (is_over || schema_table(session->schema, database, name->object) == NULL) continue;
-        status = drop_one(session, &drop->names, i, database);
+        status = drop_one(session, &drop->names, i, database, &lock);
         bool is_gone = status == STATUS_NOT_FOUND;
         if (is_gone) append_name(&gone, database, name->object);
         if (status != STATUS_OK && !is_gone) return status;
@@ -148,7 +164,8 @@ enum status ddl_truncate_run(struct session *session, const struct ast_statement
     for (uint32_t i = 0; i < ATTEMPTS_MAX && status == STATUS_OLD_SCHEMA; i++) {
         status = check_truncate(session, database, name->object);
         if (status != STATUS_OK) return status;
-        status = drop_send(session, DDL_TRUNCATE_TABLE, database, name->object);
+        struct ddl_change change = change_of(session, DDL_TRUNCATE_TABLE, database, name->object);
+        status = ddl_change_locked(session, DDL_LOCK_FIRST_STEP, name->object, &change);
     }
     return status == STATUS_OK ? STATUS_OK : ddl_refused(session, status);
 }
@@ -262,7 +279,10 @@ static enum status rename_once(struct session *session, const struct ast_rename 
         status = rename_object(session, &change, i, &moved[i]);
     if (status != STATUS_OK) return status;
     change.moved = moved;
-    status = dictionary_change(session, &change);
+    struct table_access *tables = arena_array(session->frame->arena, struct table_access, count);
+    for (uint32_t i = 0; i < count; i++)
+        tables[i] = (struct table_access){renames[i].database, renames[i].name, TABLE_LOCK_WRITE};
+    status = table_lock_change(session, &(struct ddl_lock){DDL_LOCK_WHOLE, tables, count}, &change);
     if (status == STATUS_OK || status == STATUS_OLD_SCHEMA) return status;
     return rename_refused(session, &renames[MIN(MAX(refused, 1u), count) - 1], status);
 }

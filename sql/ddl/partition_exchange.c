@@ -223,6 +223,12 @@ static enum status exchange_prepare(struct exchange *exchange, uint32_t successo
     return status == STATUS_OK ? raise_counters(exchange, successor_id) : status;
 }
 
+static struct table_access access_of(const struct exchange *exchange, const struct table *table) {
+    return (struct table_access){arena_copy(exchange->arena, table->definition->database),
+                                 arena_copy(exchange->arena, table->definition->name),
+                                 TABLE_LOCK_WRITE};
+}
+
 enum status ddl_partition_exchange(struct session *session, const struct ast_name *name,
                                    const struct ast_alter *action) {
     struct cluster *cluster = session_cluster(session);
@@ -234,13 +240,16 @@ enum status ddl_partition_exchange(struct session *session, const struct ast_nam
     enum status status = exchange_find(&exchange);
     if (status != STATUS_OK) return status;
     struct ddl_copying copying;
+    const struct table_access tables[] = {access_of(&exchange, exchange.table),
+                                          access_of(&exchange, exchange.partitioned)};
+    const struct ddl_lock lock = {DDL_LOCK_FIRST_STEP, tables, ARRAY_COUNT(tables)};
     struct ddl_change change = {.kind = DDL_EXCHANGE_PARTITION,
-                                .database = exchange.table->definition->database,
-                                .name = exchange.table->definition->name,
+                                .database = tables[0].database,
+                                .name = tables[0].table,
                                 .partitioned_id = (uint32_t)exchange.partitioned->definition->id,
                                 .partition = exchange.place,
                                 .copying = &copying};
-    status = dictionary_change(session, &change);
+    status = table_lock_change(session, &lock, &change);
     if (status == STATUS_OLD_SCHEMA) return status;
     if (status != STATUS_BUSY) return ddl_refused(session, status);
     struct schema *held = schema_hold(cluster); /* the session's, which a copy may let go */

@@ -152,7 +152,8 @@ static void take_back(struct ddl_table *table) {
     struct ddl_change change = {.kind = DDL_DROP_TABLE,
                                 .database = table->definition.database,
                                 .name = table->definition.name};
-    (void)!dictionary_change(table->session, &change);
+    if (dictionary_change(table->session, &change) == STATUS_OK)
+        table->session->frame->answer->has_changed_dictionary = 0;
 }
 
 enum status ddl_select_rows(struct ddl_table *table, const struct ast_create_table *create) {

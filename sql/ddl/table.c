@@ -277,7 +277,15 @@ enum status ddl_name(struct session *session, const struct ast_name *name, uint6
     return privilege_check_table(session, privileges, *database_out, name->object);
 }
 
+enum status ddl_change_locked(struct session *session, enum ddl_lock_kind kind, struct slice table,
+                              struct ddl_change *change) {
+    const struct table_access access = {change->database, arena_copy(session->frame->arena, table),
+                                        TABLE_LOCK_WRITE};
+    return table_lock_change(session, &(struct ddl_lock){kind, &access, 1}, change);
+}
+
 enum status ddl_refused(struct session *session, enum status status) {
+    if (session->frame->diagnostics->error.number != 0) return status; /* of a table lock */
     if (status == STATUS_UNAVAILABLE)
         return diagnostics_error_text(
             session->frame->diagnostics, ER_LOCK_WAIT_TIMEOUT,

@@ -9,30 +9,15 @@
 #include "sql/catalog/routine.h"
 #include "sql/ddl/ddl.h"
 
-/* The table has changed already, so a KILL strikes behind this. */
-static enum status change_triggers(struct session *session, struct ddl_change *change) {
-    struct waiter *waiter = session->waiter;
-    enum cancel_cause cause = CANCEL_NOT;
-    enum status status;
-    do {
-        if (waiter->cancel != CANCEL_NOT && waiter->cancel != CANCEL_SHUTDOWN) {
-            cause = waiter->cancel;
-            waiter_clear_cancel(waiter);
-        }
-        status = dictionary_change(session, change);
-    } while (status == STATUS_CANCELLED && waiter->cancel != CANCEL_SHUTDOWN);
-    if (cause != CANCEL_NOT && waiter->cancel == CANCEL_NOT) waiter_cancel(waiter, cause);
-    return status == STATUS_OK || status == STATUS_NOT_FOUND ? STATUS_OK
-                                                             : ddl_refused(session, status);
-}
-
 enum status ddl_triggers_drop(struct session *session, struct slice database, struct slice table) {
     struct arena *arena = session->frame->arena;
     if (!table_has_triggers(session, database, table)) return STATUS_OK;
     struct ddl_change change = {.kind = DDL_DROP_OBJECT,
                                 .database = arena_copy(arena, database),
                                 .name = routine_key(arena, AST_TRIGGER, table)};
-    return change_triggers(session, &change);
+    enum status status = dictionary_change(session, &change);
+    return status == STATUS_OK || status == STATUS_NOT_FOUND ? STATUS_OK
+                                                             : ddl_refused(session, status);
 }
 
 struct ddl_moved ddl_triggers_move(struct session *session, const struct ddl_rename *rename,

@@ -324,7 +324,7 @@ enum status entry_open(struct session *session, const struct query *query,
         status = entry_check(session, query, *entry_out);
         if (status == STATUS_OK) return STATUS_OK;
         plan_cache_give(session->server->plans, *entry_out);
-        if (status != STATUS_OLD_SCHEMA) return status;
+        if (status != STATUS_OLD_SCHEMA || session->transaction->is_running) return status;
     }
 }
 

@@ -174,15 +174,14 @@ static enum status query_attempt(struct session *session, const struct query *qu
                                  uint32_t attempts) {
     struct attempt attempt = {.session = session, .query = query};
     struct plan_entry *entry;
+    uint32_t use_count = session->table_uses.count;
     enum status status = entry_open(session, query, &entry);
     if (status != STATUS_OK) return status;
     if (attempts == 1) status = count_query(session, query, entry);
     attempt.entry = session->frame->entry = entry;
     const struct bound_statement *bound = entry->bound;
-    bool writes = !query->is_explained && writes_for_others(bound);
     if (status == STATUS_OK) status = transaction_begin_statement(session, use_of(query, bound));
     if (status == STATUS_OK) {
-        if (writes && !session->transaction->is_single) table_lock_note_written(session, bound);
         if (!query->is_explained) time_limit_begin(session, entry->ast);
         status = time_limit_end(session, cause_of(session, attempt_exec(&attempt)));
         bool needs_no_transaction = bound->access_count + bound->temporary_count == 0 &&
@@ -192,6 +191,8 @@ static enum status query_attempt(struct session *session, const struct query *qu
             transaction_roll_back(session);
         else
             status = transaction_end_statement(session, status);
+    } else { /* the statement has not run, so it keeps no table */
+        table_lock_end_uses(session, use_count);
     }
     session->frame->entry = NULL;
     plan_cache_give(session->server->plans, entry);
@@ -215,21 +216,30 @@ static bool has_locks(const struct session *session) {
            transaction->statement_count > 1;
 }
 
-static bool may_repeat(const struct session *session, enum status status, uint32_t attempts,
-                       uint64_t since_us) {
+struct repetition {
+    uint32_t attempts;
+    uint64_t since_us;
+    bool is_blocked; /* a trigger or function has met a table lock */
+};
+
+static bool may_repeat(const struct session *session, enum status status,
+                       const struct repetition *repetition) {
     const struct frame *frame = session->frame;
     bool is_stream = frame->table != NULL && frame->table->next != NULL;
     bool is_once = frame->copy != NULL || is_stream;
-    if (is_once || !transaction_may_repeat(session, status)) return false; /* (SQL-QUERY-2) */
-    if (status != STATUS_OLD_SCHEMA) return attempts < ATTEMPTS_MAX;
+    if (is_once || session->must_close || !transaction_may_repeat(session, status))
+        return false; /* (SQL-QUERY-2) */
+    if (status != STATUS_OLD_SCHEMA) return repetition->attempts < ATTEMPTS_MAX;
     uint64_t limit_us = (uint64_t)session->settings->lock_wait_ms * 1000;
     if (has_locks(session)) limit_us = MIN(limit_us, (uint64_t)LOCKED_WAIT_US);
-    return session->waiter->now_us - since_us < limit_us;
+    if (repetition->is_blocked) limit_us = (uint64_t)session->settings->table_lock_wait_s * 1000000;
+    return session->waiter->now_us - repetition->since_us < limit_us;
 }
 
 /* The change of the table did not end in time. */
-static enum status tell_change(struct session *session) {
-    enum status status = has_locks(session) ? STATUS_DEADLOCK : STATUS_LOCK_TIMEOUT;
+static enum status tell_change(struct session *session, const struct repetition *repetition) {
+    enum status status =
+        has_locks(session) && !repetition->is_blocked ? STATUS_DEADLOCK : STATUS_LOCK_TIMEOUT;
     diagnostics_clear(session->frame->diagnostics);
     if (status == STATUS_DEADLOCK) transaction_roll_back(session);
     return diagnostics_status(session->frame->diagnostics, status);
@@ -291,13 +301,14 @@ static enum status query_inside(struct session *session, const struct query *que
 
 static enum status query_attempts(struct session *session, const struct query *query) {
     if (session->transaction->is_running) return query_inside(session, query);
-    uint64_t since_us = session->waiter->now_us;
-    for (uint32_t attempts = 1;; attempts++) {
-        enum status status = query_attempt(session, query, attempts);
+    struct repetition repetition = {.attempts = 1, .since_us = session->waiter->now_us};
+    for (;; repetition.attempts++) {
+        enum status status = query_attempt(session, query, repetition.attempts);
         if (status == STATUS_OK) return status;
-        if (!may_repeat(session, status, attempts, since_us))
+        repetition.is_blocked = table_lock_take_blocked(session);
+        if (!may_repeat(session, status, &repetition))
             return status == STATUS_OLD_SCHEMA && !session->frame->answer->has_rows
-                       ? tell_change(session)
+                       ? tell_change(session, &repetition)
                        : status;
         transaction_repeat(session);
         if (wait_before_repeat(session) != STATUS_OK) return STATUS_CANCELLED;

@@ -6,7 +6,8 @@
  *
  *   (TRANSACTION-1) A failing statement undoes itself and only itself (X9). DEADLOCK and ABORTED
  *       have ended the whole transaction.
- *   (TRANSACTION-2) UNKNOWN_OUTCOME closes the connection: nobody may take it for an answer.
+ *   (TRANSACTION-2) An error means that nothing was committed. When that is not certain, the
+ *       connection is closed without an answer.
  *   (TRANSACTION-3) A statement that is its transaction's first, is certainly aborted and has sent
  *       nothing is run again (X8), in a transaction like the one that it ended: what follows it
  *       until COMMIT still belongs to it. SAVEPOINT and WITH CONSISTENT SNAPSHOT count as
@@ -25,6 +26,7 @@ struct savepoint {
     struct savepoint *next; /* the one before */
     struct slice name;
     uint32_t number;
+    uint32_t use_count; /* tables that the transaction had used */
 };
 
 static struct transaction *transaction_of(struct session *session) {
@@ -111,7 +113,7 @@ static void transaction_forget(struct session *session) {
     transaction->next_isolation = AST_ISOLATION_UNSET;
     transaction->next_access = AST_ACCESS_UNSET;
     if (transaction->arena.used_bytes > 0) arena_reset(&transaction->arena);
-    table_lock_forget_written(session);
+    table_lock_end_uses(session, 0);
 }
 
 static enum status transaction_commit(struct session *session) {
@@ -125,7 +127,7 @@ static enum status transaction_commit(struct session *session) {
     status = txn_commit(transaction->txn, &transaction->floor);
     session->counts.transactions.commits++;
     transaction_forget(session);
-    if (status == STATUS_UNKNOWN_OUTCOME) session->must_close = 1; /* (TRANSACTION-2) */
+    if (status == STATUS_UNKNOWN_OUTCOME) session_doubt(session); /* (TRANSACTION-2) */
     if (status == STATUS_TOO_LARGE)
         return diagnostics_error(session->frame->diagnostics, ER_TRANS_CACHE_FULL);
     return status == STATUS_OK ? STATUS_OK
@@ -140,6 +142,11 @@ void transaction_roll_back(struct session *session) {
     if (transaction->branch_phase == BRANCH_IS_NONE) return;
     transaction->branch_phase = BRANCH_IS_ROLLED_BACK;
     transaction->branch_error = ER_XA_RBROLLBACK;
+}
+
+void transaction_abort(struct session *session) {
+    transaction_roll_back(session);
+    transaction_of(session)->again = (struct transaction_again){0};
 }
 
 enum status transaction_commit_implicitly(struct session *session) {
@@ -198,7 +205,8 @@ static enum status tell_aborted(struct session *session) {
 
 static enum status end_failed(struct session *session, enum status status) {
     struct transaction *transaction = transaction_of(session);
-    if (status == STATUS_UNKNOWN_OUTCOME) session->must_close = 1; /* TRANSACTION-2 */
+    if (status == STATUS_UNKNOWN_OUTCOME || txn_may_have_committed(transaction->txn))
+        session_doubt(session); /* TRANSACTION-2 */
     if (transaction->is_autocommit || outcome_ends_it(status)) {
         transaction_roll_back(session);
         if (status == STATUS_DEADLOCK) transaction->branch_error = ER_XA_RBDEADLOCK;
@@ -216,6 +224,7 @@ enum status transaction_end_statement(struct session *session, enum status statu
     transaction->is_running = 0;
     transaction->again = again_of(transaction);
     txn_end_statement(transaction->txn);
+    if (status != STATUS_OK || !transaction->is_autocommit) table_lock_end_statement(session);
     if (status != STATUS_OK) return end_failed(session, status);
     if (!transaction->is_autocommit) {
         transaction->is_explicit = 1;
@@ -411,7 +420,7 @@ void transaction_set_branch_phase(struct session *session, enum branch_phase pha
 static enum status tell_rolled_back(struct session *session, enum status status) {
     if (status == STATUS_OK) return STATUS_OK;
     if (status == STATUS_UNKNOWN_OUTCOME) {
-        session->must_close = 1; /* TRANSACTION-2 */
+        session_doubt(session); /* TRANSACTION-2 */
         return diagnostics_status(session->frame->diagnostics, status);
     }
     diagnostics_clear(session->frame->diagnostics);
@@ -461,13 +470,15 @@ static struct savepoint **savepoint_find(struct transaction *transaction, struct
     return at;
 }
 
-static void savepoint_set(struct transaction *transaction, struct slice name) {
+static void savepoint_set(struct session *session, struct slice name) {
+    struct transaction *transaction = transaction_of(session);
     struct savepoint **old = savepoint_find(transaction, name);
     if (*old != NULL) *old = (*old)->next;
     struct savepoint *savepoint = arena_new(&transaction->arena, struct savepoint);
     *savepoint = (struct savepoint){.next = transaction->savepoints,
                                     .name = arena_copy(&transaction->arena, name),
-                                    .number = txn_savepoint(transaction->txn)};
+                                    .number = txn_savepoint(transaction->txn),
+                                    .use_count = session->table_uses.count};
     transaction->savepoints = savepoint;
 }
 
@@ -480,7 +491,7 @@ enum status savepoint_run(struct session *session, const struct ast_statement *s
         if (transaction->txn == NULL) transaction_open(session, TXN_EXPLICIT, AST_ACCESS_UNSET);
         transaction->is_explicit = 1;
         transaction->statement_count++; /* TRANSACTION-3 */
-        savepoint_set(transaction, name);
+        savepoint_set(session, name);
         session->counts.transactions.savepoints++;
         return STATUS_OK;
     }
@@ -495,6 +506,8 @@ enum status savepoint_run(struct session *session, const struct ast_statement *s
     }
     transaction->savepoints = found;
     session->counts.transactions.savepoint_rollbacks++;
+    /* As in InnoDB, row locks outlive the savepoint, and the tables stay in use with them. */
+    if (!txn_has_locks(transaction->txn)) table_lock_end_uses(session, found->use_count);
     enum status status = txn_rollback_to(transaction->txn, found->number);
     if (status == STATUS_OK) return STATUS_OK;
     transaction_roll_back(session);

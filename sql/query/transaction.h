@@ -76,6 +76,8 @@ void transaction_raise_floor(struct session *session, uint64_t floor);
 /* DDL and kin: what is open is committed first. */
 MUST_USE enum status transaction_commit_implicitly(struct session *session);
 void transaction_roll_back(struct session *session);
+/* Rolls it back between two statements. The second must fail, and is not repeated. */
+void transaction_abort(struct session *session);
 uint16_t transaction_flags(const struct session *session);
 
 /* ---- XA ---- */

@@ -217,7 +217,7 @@ static enum status put_triggers(struct session *session, enum ddl_kind kind, str
                                 .database = arena_copy(arena, database),
                                 .name = routine_key(arena, AST_TRIGGER, table),
                                 .object = buffer_slice(&bytes)};
-    enum status status = dictionary_change(session, &change);
+    enum status status = ddl_change_locked(session, DDL_LOCK_WHOLE, table, &change);
     bool is_told = status == STATUS_OK || status == STATUS_OLD_SCHEMA;
     return is_told ? status : ddl_refused(session, status);
 }

@@ -44,6 +44,8 @@ struct answer {
     struct session_track *tracks;
     uint32_t track_count, track_capacity;
     uint8_t is_state_tracked;
+    uint8_t has_changed_dictionary; /* so KILL comes too late for the rest of its changes */
+    uint64_t lock_wait_until_us;    /* when its waits for table locks time out; 0: it had none */
 };
 
 /* What later statements ask of those before: LAST_INSERT_ID(), FOUND_ROWS(), ROW_COUNT(), SET

@@ -5,6 +5,7 @@ sources = files(
     'session.c',
     'settings.c',
     'switch.c',
+    'table_use.c',
     'tally.c',
     'user_variable.c',
     'variable.c',

@@ -22,6 +22,7 @@
 #include "sql/session/frame.h"
 #include "sql/session/server.h"
 #include "sql/session/settings.h"
+#include "sql/session/table_use.h"
 
 /* Bits of the client's capabilities that the session asks for. */
 enum client_capability {
@@ -73,6 +74,8 @@ struct session {
     uint64_t id;
     uint32_t capabilities;
     uint8_t must_close;
+    uint8_t is_in_doubt;    /* see session_doubt */
+    const char *wait_state; /* for the process list, while it waits for a table lock; or NULL */
     struct random random;
     struct schema *schema; /* (SESSION-1) NULL between statements */
 
@@ -99,6 +102,7 @@ struct session {
     struct open_tables *open_tables; /* statement/handler.c */
     struct charset_sink *charset_sink;     /* query/charset_sink.c */
     struct table_lock_holder *table_locks; /* query/table_lock.c */
+    struct table_uses table_uses;          /* query/table_lock_gate.c */
     struct tracking *tracking;             /* query/track.c */
     struct routine_run *run;   /* routine/run.c: the innermost stored program under way, or NULL */
     uint32_t run_steps;        /* of all its programs, since they gave way */
@@ -116,6 +120,11 @@ void session_set_database(struct session *session, struct slice name);
 /* What `id IS NULL` asks for (sql_auto_is_null); 0: nothing. */
 static inline uint64_t session_id_asked_by_null(const struct session *session) {
     return session->settings->null_is_inserted_id ? session->frame->recall->last_insert_id : 0;
+}
+/* The statement fails, but it may have committed. An error would tell the client that it has not,
+ * so the connection is closed without an answer (X7). */
+static inline void session_doubt(struct session *session) {
+    session->must_close = session->is_in_doubt = 1;
 }
 /* Its counts become the server's, and begin at zero. */
 void session_hand_in_counts(struct session *session);

@@ -395,7 +395,8 @@ static void drop(struct sql_event *event, struct waiter *waiter) {
     struct stored_routine stored;
     struct slice bytes;
     enum status status = STATUS_UNAVAILABLE;
-    while (status == STATUS_UNAVAILABLE) {
+    while (status == STATUS_UNAVAILABLE ||
+           (status == STATUS_UNKNOWN_OUTCOME && waiter->cancel == CANCEL_NOT)) {
         bool is_same = load(event, &stored, &bytes) && stored.altered_us == event->altered_us;
         if (!is_same) return; /* it has another schedule */
         const struct ddl_change change = {.kind = DDL_DROP_OBJECT,

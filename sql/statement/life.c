@@ -103,9 +103,8 @@ struct session *session_open(struct sql_server *server, const struct session_opt
 
 /* Without a fiber the daemon ends, and its incarnation with it. */
 static void release_tables(struct session *session) {
-    if (!table_lock_is_held(session) || !fiber_is_live(session->waiter->fiber)) return;
-    enum status status = table_lock_release(session);
-    (void)status;
+    if (table_lock_is_held(session) && fiber_is_live(session->waiter->fiber))
+        table_lock_release(session);
 }
 
 void session_close(struct session *session) {
@@ -251,6 +250,8 @@ enum status session_kill(struct session *killer, uint64_t connection_id, enum ki
 }
 
 bool session_must_close(const struct session *session) { return session->must_close != 0; }
+
+bool session_is_in_doubt(const struct session *session) { return session->is_in_doubt != 0; }
 
 void session_set_multi_statements(struct session *session, uint32_t is_on) {
     if (is_on)

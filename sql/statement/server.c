@@ -101,6 +101,7 @@ bool sql_server_has_connection(const struct sql_server *server, uint64_t connect
 static enum status put(struct sql_server *server, struct waiter *waiter,
                        const struct ddl_change *change) {
     enum status status = cluster_ddl(server->options.cluster, waiter, change);
+    if (status == STATUS_UNKNOWN_OUTCOME) return STATUS_UNAVAILABLE; /* it is safe to repeat */
     return status == STATUS_DUPLICATE ? STATUS_OK : status;
 }
 

@@ -294,6 +294,13 @@ static enum status refuse_inner(struct session *session, const struct ast_statem
     return commits ? diagnostics_error(diagnostics, ER_COMMIT_NOT_ALLOWED_IN_SF_OR_TRG) : STATUS_OK;
 }
 
+/* Whether a failed statement has made some of its changes, and was interrupted before the rest. */
+static bool is_left_half_done(const struct session *session) {
+    uint16_t error = session->frame->diagnostics->error.number;
+    return session->frame->answer->has_changed_dictionary &&
+           (error == 0 || error == ER_QUERY_INTERRUPTED || error == ER_LOCK_WAIT_TIMEOUT);
+}
+
 enum status statement_dispatch(struct session *session, const struct ast_statement *statement) {
     const struct statement_rule *rule = &rules[statement->kind];
     if ((rule->flags & RULE_QUERY) == 0) session->counts.tallies[tally_of(statement)]++;
@@ -324,8 +331,8 @@ enum status statement_dispatch(struct session *session, const struct ast_stateme
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
     enum status status = rule->run(session, statement);
     if (rule->flags & RULE_COMMITS) {
-        enum status followed = table_lock_follow(session, statement);
-        if (status == STATUS_OK) status = followed;
+        table_lock_follow(session, statement);
+        if (status != STATUS_OK && is_left_half_done(session)) session_doubt(session);
     }
     bool is_restored = session->frame->run == NULL && statement_keeps_diagnostics(statement);
     if (status == STATUS_OK && is_restored) diagnostics_restore(session);

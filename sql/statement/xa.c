@@ -96,7 +96,8 @@ static enum status end_prepared(struct session *session, const struct ast_xa *xa
     struct prepared_branches list;
     if (session->transaction->branch_phase != BRANCH_IS_NONE || session->transaction->txn != NULL)
         return transaction_refuse_phase(session); /* XA-1 */
-    enum status status = list_branches(session, name, &list);
+    enum status status = table_lock_pass_decision(session);
+    if (status == STATUS_OK) status = list_branches(session, name, &list);
     if (status != STATUS_OK) return status;
     if (list.count == 0) return refuse(session, ER_XAER_NOTA);
     enum branch_decision decision = xa->kind == AST_XA_COMMIT ? BRANCH_COMMIT : BRANCH_ROLL_BACK;
@@ -104,9 +105,9 @@ static enum status end_prepared(struct session *session, const struct ast_xa *xa
         cluster_branch_decide(session_cluster(session), session->waiter, &list.items[0], decision);
     if (status == STATUS_NOT_FOUND) return refuse(session, ER_XAER_NOTA);
     if (status == STATUS_ABORTED) return refuse(session, ER_XA_RBROLLBACK);
-    if (status == STATUS_UNAVAILABLE) return refuse(session, ER_XAER_RMERR);
-    return status == STATUS_OK ? STATUS_OK
-                               : diagnostics_status(session->frame->diagnostics, status);
+    if (status == STATUS_OK) return STATUS_OK;
+    session_doubt(session); /* the decision may have reached its shard */
+    return diagnostics_status(session->frame->diagnostics, STATUS_UNKNOWN_OUTCOME);
 }
 
 static void recover_columns(struct session *session) {

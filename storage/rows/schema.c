@@ -263,6 +263,7 @@ enum status schema_check(struct shard_schema *schema, const struct record_schema
     case SCHEMA_BACKFILL:
         if (table == NULL) return STATUS_NOT_FOUND;
         return table_has_index(table, change->index_id) ? STATUS_OK : STATUS_INVALID;
+    case SCHEMA_FENCE:
     case SCHEMA_AWAIT: break; /* no change */
     }
     return STATUS_INVALID;
@@ -442,6 +443,7 @@ enum status schema_apply(struct shard_schema *schema, const struct record_schema
         table->backfill_resume = buffer_of(&table->backfill_arena);
         table_work_begin(schema, table);
         return STATUS_OK;
+    case SCHEMA_FENCE:
     case SCHEMA_AWAIT: break; /* in no log */
     }
     return STATUS_CORRUPT;

@@ -18,6 +18,7 @@ uint8_t refusal_kind_of(const struct message *request) {
     case MESSAGE_DECIDE:
     case MESSAGE_LOCK_WAITS:
     case MESSAGE_NAMED_LOCK: return MESSAGE_DONE;
+    case MESSAGE_BRANCH_TABLES:
     case MESSAGE_BRANCHES: return MESSAGE_BRANCH_LIST;
     case MESSAGE_ASK_OUTCOME: return MESSAGE_OUTCOME;
     case MESSAGE_SNAPSHOT: return MESSAGE_GIVEN;

@@ -17,6 +17,11 @@ void shard_set_durability(struct shard *shard) {
     if (durability == DURABILITY_SYNC) redo_want_sync(shard->store->redo);
 }
 
+bool shard_knows_revision(const struct shard *shard, uint64_t revision) {
+    const struct cluster_configuration *configuration = shard->store->configuration;
+    return configuration != NULL && configuration->revision >= revision;
+}
+
 bool shard_daemon_is_ended(const struct shard *shard, uint32_t incarnation) {
     const struct cluster_configuration *configuration = shard->store->configuration;
     return configuration != NULL && configuration_has_ended(configuration, incarnation);

@@ -101,5 +101,8 @@ MUST_USE enum status shard_apply_ops(struct shard *shard, struct slice ops, uint
                                      uint64_t position);
 /* Its incarnation has ended, says meta: nothing of that SQL daemon may begin here any more. */
 bool shard_daemon_is_ended(const struct shard *shard, uint32_t incarnation);
+/* Whether this configuration or a later one is in force here. The shard has then rolled back the
+ * unprepared transactions of the incarnations that it ends, and refuses new ones (V5). */
+bool shard_knows_revision(const struct shard *shard, uint64_t revision);
 
 #endif

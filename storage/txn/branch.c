@@ -13,6 +13,8 @@
 
 #define BRANCH_TABLE UINT32_MAX /* of the locks on names */
 
+#define TABLE_LIST_BYTES_MAX (MESSAGE_BYTES_MAX / 2)
+
 /* ---- names ---- */
 
 void branch_take_name(struct transaction *txn, struct slice ops) {
@@ -75,6 +77,36 @@ void branch_on_list(struct shard *shard, const struct message *message, struct e
         pack_u64(&list, txn->id.txn_number);
         buffer_append_byte(&list, (uint8_t)txn->branch.size);
         buffer_append(&list, txn->branch);
+    }
+    struct message answer;
+    shard_answer_open(shard, message, MESSAGE_BRANCH_LIST, &answer);
+    answer.branch_list = (struct branch_list){STATUS_OK, buffer_slice(&list)};
+    proof_answer(shard, &answer, ANSWER_PROVEN, out);
+}
+
+void branch_note_locked(struct shard *shard, struct transaction *txn, uint32_t table_id) {
+    struct table *table = transaction_is_branch(txn) ? schema_peek(&shard->schema, table_id) : NULL;
+    if (table != NULL) txn_note_table(txn, table);
+}
+
+void branch_on_tables(struct shard *shard, const struct message *message, struct effects *out) {
+    struct buffer list = buffer_of(out->arena);
+    if (!shard_knows_revision(shard, message->branch_tables.revision)) {
+        shard_refuse(shard, message, STATUS_BUSY, out);
+        return;
+    }
+    LIST_EACH(link, &shard->participants->transactions) {
+        const struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
+        bool is_undecided = transaction_is_branch(txn) && txn->machine.state != TXN_STAMPING;
+        for (uint32_t i = 0; is_undecided && i < txn->table_count; i++) {
+            if (list.size >= TABLE_LIST_BYTES_MAX) {
+                shard_refuse(shard, message, STATUS_BUSY, out);
+                return;
+            }
+            pack_u32(&list, txn->id.incarnation);
+            pack_u64(&list, txn->id.txn_number);
+            pack_u32(&list, txn->tables[i]);
+        }
     }
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_BRANCH_LIST, &answer);

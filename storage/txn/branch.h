@@ -20,6 +20,11 @@
 
 /* The transaction is a branch: a participant's request. */
 struct run_end branch_on_enter(struct run *run);
+/* BRANCH_TABLES. */
+void branch_on_tables(struct shard *shard, const struct message *message, struct effects *out);
+/* Records that a prepared branch holds a lock in the table, so that DDL waits for the branch even
+ * if it has written nothing there (V4). Does nothing for other transactions. */
+void branch_note_locked(struct shard *shard, struct transaction *txn, uint32_t table_id);
 void branch_on_list(struct shard *shard, const struct message *message, struct effects *out);
 void branch_on_decide(struct shard *shard, const struct message *message, struct effects *out);
 

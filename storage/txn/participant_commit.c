@@ -90,6 +90,7 @@ static enum status txn_add_locks(struct shard *shard, struct transaction *txn,
     struct lock_held held;
     while (lock_held_next(shard->locks, txn->slot, &cursor, &held)) {
         if (!held.is_written && !lock_is_gate(&held.name)) {
+            branch_note_locked(shard, txn, held.name.table_id);
             uint8_t hash[sizeof(uint64_t)];
             store_le64(hash, held.name.key_hash);
             struct record_op op = {.table_id = held.name.table_id,
@@ -112,6 +113,7 @@ static enum status txn_add_ranges(struct shard *shard, struct transaction *txn,
     uint32_t cursor = txn->ranges_logged;
     struct range_held held;
     while (range_held_next(shard->locks, txn->slot, &cursor, &held)) {
+        branch_note_locked(shard, txn, held.place.table_id);
         struct buffer key = buffer_of(part->ops.arena);
         uint8_t head[RECORD_RANGE_HEAD_BYTES] = {
             [4] = (uint8_t)held.lower.side, [5] = (uint8_t)held.upper.side};

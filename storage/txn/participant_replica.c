@@ -222,6 +222,7 @@ static enum status restore_range(struct shard *shard, const struct transaction *
 static enum status restore_op(struct shard *shard, struct transaction *txn,
                               const struct record_op *op) {
     if (op->kind == RECORD_OP_BRANCH) return STATUS_OK; /* participant_apply_prepare */
+    branch_note_locked(shard, txn, op->table_id);
     if (op->kind == RECORD_OP_RANGE) return restore_range(shard, txn, op);
     if (record_op_is_lock(op)) {
         struct lock_name name = {op->table_id, load_le64(op->key.data)};

@@ -303,7 +303,7 @@ Test(constraint, goes_when_its_requester_has_stopped_waiting_for_a_controller) {
     realm_kill(realm, NODE_META_FIRST);
     end(realm, slow);
     realm_run_fibers(realm, 60000000);
-    cr_assert_eq(adding.status, STATUS_UNAVAILABLE);
+    cr_assert_eq(adding.status, STATUS_UNKNOWN_OUTCOME);
     realm_start(realm, NODE_META_FIRST);
     realm_run_for(realm, 40000000);
     expect_ended(realm, NO_KEY, 0);
@@ -328,4 +328,69 @@ Test(constraint, whose_requester_dies_is_proven_or_gone) {
         close_both(realm);
     }
     cr_assert(made_count > 0 && gone_count > 0);
+}
+
+/* ---- a SQL daemon that is declared dead, but goes on (V5) ---- */
+
+static bool is_between_meta_and_other(struct realm *realm, const struct message *message) {
+    (void)realm;
+    uint16_t from = message->header.from_node, to = message->header.to_node;
+    return (from == OTHER && to == NODE_META_FIRST) || (from == NODE_META_FIRST && to == OTHER);
+}
+
+static bool keeps_the_death_secret(struct realm *realm, const struct message *message) {
+    bool is_news = message->header.kind == MESSAGE_CONFIGURATION &&
+                   message->header.to_node == NODE_STORAGE_FIRST;
+    return is_news || is_between_meta_and_other(realm, message);
+}
+
+/* Plans an insert, and runs it when it is cancelled. */
+static void insert_later(struct realm_fiber *fiber) {
+    struct schema *schema = schema_hold(fiber->cluster);
+    const struct table *table = realm_table(fiber->cluster, "t");
+    struct txn *txn = realm_begin(fiber, TXN_EXPLICIT);
+    while (waiter_wait(&fiber->waiter, WAIT_CLUSTER) == WAIT_WOKEN) continue;
+    waiter_clear_cancel(&fiber->waiter);
+    enum status inserted = realm_insert(fiber, txn, table, 1, 1), committed = realm_commit(txn);
+    *(enum status *)fiber->argument = inserted != STATUS_OK ? inserted : committed;
+    schema_release(fiber->cluster, schema);
+}
+
+static void add_key_unobserved(struct realm_fiber *fiber) {
+    struct adding *adding = fiber->argument;
+    const struct table_definition wanted =
+        with_key(realm_table(fiber->cluster, "t")->definition, adding, &fiber->arena);
+    struct ddl_copying proving;
+    const struct ddl_change change = {.kind = DDL_ALTER_TABLE,
+                                      .database = REALM_DATABASE,
+                                      .name = SLICE_LITERAL("t"),
+                                      .definition = &wanted,
+                                      .copying = &proving};
+    adding->is_asked = cluster_ddl(fiber->cluster, &fiber->waiter, &change) == STATUS_BUSY;
+    adding->status = cluster_ddl_copied(fiber->cluster, &fiber->waiter, &proving, STATUS_OK);
+}
+
+Test(constraint, is_proven_when_all_shards_refuse_a_dead_daemon_whose_old_plans_then_fail) {
+    for (uint32_t rejoins = 0; rejoins < 2; rejoins++) {
+        struct realm *realm = open_both();
+        struct adding adding = unproven(0);
+        enum status inserted = STATUS_BUSY;
+        struct realm_fiber *paused = begin(realm, insert_later, &inserted);
+        uint32_t incarnation = cluster_incarnation(paused->cluster);
+        realm->drops = keeps_the_death_secret;
+        realm_spawn(realm, REQUESTER, add_key_unobserved, &adding);
+        realm_run_for(realm, 10000000);
+        cr_assert(cluster_incarnation_is_over(realm_node(realm, REQUESTER)->cluster, incarnation));
+        cr_assert_not(adding.is_asked);
+
+        realm->drops = rejoins ? NULL : is_between_meta_and_other;
+        realm_reconnect(realm, NODE_META_FIRST, NODE_STORAGE_FIRST);
+        realm_reconnect(realm, NODE_META_FIRST, OTHER);
+        realm_run_for(realm, 3000000);
+        cr_assert_eq(cluster_incarnation(paused->cluster) != incarnation, rejoins);
+        end(realm, paused);
+        cr_assert_eq(inserted, STATUS_ABORTED);
+        cr_assert(adding.is_asked && adding.status == STATUS_OK);
+        close_both(realm);
+    }
 }

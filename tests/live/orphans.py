@@ -159,6 +159,13 @@ class Late:
         expect(wait_until(self.other.is_refused, 10), "the key refuses nothing")
         return outcome
 
+    def add_waiting(self):
+        """The same once the ALTER waits for its metadata lock."""
+        outcome = self.pool.submit(Session(self.ports[1]).error, ADD)
+        waiting = "SELECT COUNT(*) FROM information_schema.processlist WHERE state = 'Waiting for table metadata lock'"
+        expect(wait_until(lambda: self.other.value(waiting) == 1, 10), "the ALTER does not wait")
+        return outcome
+
     def orphans(self):
         return self.other.value(ORPHANS[0].format("kid"))
 
@@ -170,10 +177,12 @@ def old_transactions(late):
     for unchecked, mending in [(f"INSERT INTO kid VALUES ({KIDS}, {PARENTS})", f"DELETE FROM kid WHERE id = {KIDS}"),
                                ("DELETE FROM parent WHERE id = 1", "INSERT INTO parent VALUES (1)")]:
         old.do("BEGIN", unchecked)
-        outcome = late.add()
+        is_key_known = "parent" in unchecked  # a transaction that has used the child is waited for before the key comes
+        outcome = late.add() if is_key_known else late.add_waiting()
         other.do("SET innodb_lock_wait_timeout = 1", "UPDATE kid SET pid = 3 WHERE id = 0", "UPDATE kid SET pid = 0 WHERE id = 0",
                  "INSERT INTO parent VALUES (-2)", "DELETE FROM parent WHERE id = -2")
-        expect(other.error("DELETE FROM parent WHERE id = 2") == 1451, "a key that may go again has an action")
+        if is_key_known:
+            expect(other.error("DELETE FROM parent WHERE id = 2") == 1451, "a key that may go again has an action")
         expect("late" not in other.value("SHOW CREATE TABLE kid"), "a key that may go again is shown")
         expect(not outcome.done(), f"{unchecked} is not waited for")
         old.do("COMMIT")

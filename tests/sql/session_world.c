@@ -17,6 +17,7 @@ struct session_world {
     struct sql_server *server;
     struct session *sessions[SESSION_WORLD_SESSIONS];
     struct session *asked;
+    uint64_t connection_count;
     struct sql_account account;
     struct slice text;
     struct arena arena; /* of the answer */
@@ -57,7 +58,11 @@ static void on_error(struct result_sink *sink, uint16_t number, const char *sqls
                      struct slice message) {
     (void)sqlstate;
     (void)message;
-    buffer_printf(&world_of(sink)->answer, "error %u", number);
+    struct session_world *world = world_of(sink);
+    if (session_is_in_doubt(world->asked))
+        buffer_printf(&world->answer, "closed");
+    else
+        buffer_printf(&world->answer, "error %u", number);
 }
 static enum status on_infile_open(struct result_sink *sink, struct slice file_name) {
     (void)sink;
@@ -104,6 +109,26 @@ static void run_bootstrap(void *argument) {
 
 static void run_close(void *argument) { session_close(((struct session_world *)argument)->asked); }
 
+static void open_session(struct session_world *world, uint32_t session) {
+    const struct session_options client = {.waiter = sql_pool_waiter(world->pool),
+                                           .connection_id = ++world->connection_count,
+                                           .user = SLICE_LITERAL("root"),
+                                           .host = SLICE_LITERAL("localhost"),
+                                           .account_user = world->account.user,
+                                           .account_host = world->account.host_pattern,
+                                           .collation_id = COLLATION_UTF8MB4_0900_AI_CI};
+    world->sessions[session] = session_open(world->server, &client);
+    session_world_ask(world, session, "CREATE DATABASE IF NOT EXISTS test");
+    session_world_ask(world, session, "USE test");
+}
+
+void session_world_reconnect(struct session_world *world, uint32_t session) {
+    world->asked = world->sessions[session];
+    sql_pool_run(world->pool, run_close, world);
+    sql_pool_run(world->pool, run_bootstrap, world); /* the account may have been read again */
+    open_session(world, session);
+}
+
 struct session_world *session_world_open(void) {
     struct session_world *world = calloc(1, sizeof *world);
     CHECK(world != NULL);
@@ -118,19 +143,7 @@ struct session_world *session_world_open(void) {
     world->server = sql_server_open(&options);
     sql_server_set_clock(world->server, WALL_US);
     sql_pool_run(world->pool, run_bootstrap, world);
-    const struct session_options client = {.waiter = sql_pool_waiter(world->pool),
-                                           .user = SLICE_LITERAL("root"),
-                                           .host = SLICE_LITERAL("localhost"),
-                                           .account_user = world->account.user,
-                                           .account_host = world->account.host_pattern,
-                                           .collation_id = COLLATION_UTF8MB4_0900_AI_CI};
-    for (uint32_t i = 0; i < SESSION_WORLD_SESSIONS; i++) {
-        struct session_options each = client;
-        each.connection_id = i + 1;
-        world->sessions[i] = session_open(world->server, &each);
-        session_world_ask(world, i, "CREATE DATABASE IF NOT EXISTS test");
-        session_world_ask(world, i, "USE test");
-    }
+    for (uint32_t i = 0; i < SESSION_WORLD_SESSIONS; i++) open_session(world, i);
     return world;
 }
 

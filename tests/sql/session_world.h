@@ -1,7 +1,8 @@
 /* tests/sql/session_world.h: whole sessions of one SQL server on a cluster in the test's thread.
  *
  * Sessions take turns: one statement runs to its end before the next begins. The answer is text:
- * rows as "1|abc" one a line, "ok 3" with the affected rows, or "error 1062".
+ * rows as "1|abc" one a line, "ok 3" with the affected rows, "error 1062", or "closed" when the
+ * connection would be closed without an answer.
  */
 #ifndef TESTS_SQL_SESSION_WORLD_H
 #define TESTS_SQL_SESSION_WORLD_H
@@ -16,6 +17,8 @@ struct session_world;
 struct session_world *session_world_open(void);
 void session_world_close(struct session_world *world);
 struct sql_pool *session_world_pool(struct session_world *world);
+/* Closes the session, and opens a new one in its place. */
+void session_world_reconnect(struct session_world *world, uint32_t session);
 /* Valid until the next question. */
 const char *session_world_ask(struct session_world *world, uint32_t session, const char *text);
 

@@ -25,6 +25,7 @@ struct sql_pool {
     void (*function)(void *argument);
     bool is_running;
     uint32_t wait_count, cancel_at;
+    enum cancel_cause cancel_cause; /* CANCEL_NOT stands for CANCEL_QUERY */
 };
 
 static const struct sim_faults quiet = {
@@ -99,7 +100,7 @@ static void after_cluster(void *machine, uint64_t now_us, struct effects *out) {
     while (!wait_queue_is_empty(&pool->queue) && fiber_is_live(&pool->fiber)) {
         wait_queue_run(&pool->queue, now_us);
         if (fiber_is_live(&pool->fiber) && ++pool->wait_count == pool->cancel_at)
-            waiter_cancel(&pool->waiter, CANCEL_QUERY);
+            waiter_cancel(&pool->waiter, MAX(pool->cancel_cause, CANCEL_QUERY));
     }
     uint64_t wake_at_us = waiter_wake_at_us(&pool->waiter);
     if (wake_at_us != UINT64_MAX) effects_deadline(out, wake_at_us);
@@ -177,6 +178,9 @@ struct chunk_source *sql_pool_source(struct sql_pool *pool) {
 }
 void sql_pool_cancel_at(struct sql_pool *pool, uint32_t wait_count) {
     pool->cancel_at = wait_count;
+}
+void sql_pool_cancel_with(struct sql_pool *pool, enum cancel_cause cause) {
+    pool->cancel_cause = cause;
 }
 uint32_t sql_pool_wait_count(const struct sql_pool *pool) { return pool->wait_count; }
 uint64_t sql_pool_now_us(const struct sql_pool *pool) { return sim_now(pool->sim); }

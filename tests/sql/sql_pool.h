@@ -21,6 +21,8 @@ struct chunk_source *sql_pool_source(struct sql_pool *pool);
 void sql_pool_run(struct sql_pool *pool, void (*function)(void *argument), void *argument);
 /* What runs from now on is cancelled (KILL QUERY) when it has waited so often; 0: it is not. */
 void sql_pool_cancel_at(struct sql_pool *pool, uint32_t wait_count);
+/* The same with another cause than KILL QUERY, from now on. */
+void sql_pool_cancel_with(struct sql_pool *pool, enum cancel_cause cause);
 /* How often the last function has waited. */
 uint32_t sql_pool_wait_count(const struct sql_pool *pool);
 /* Invented time, microseconds. */

@@ -3,6 +3,7 @@
  * Each statement is run again and again, cancelled at its first wait, at its second, .. until it
  * ends by itself. */
 #include <criterion/criterion.h>
+#include <stdio.h>
 
 #include "tests/sql/session_world.h"
 
@@ -139,6 +140,102 @@ Test(kill, of_programs_that_call_one_another_and_have_a_few_steps_each) {
            "ok 0");
     sql_pool_cancel_at(session_world_pool(world), 10);
     expect(VICTIM, "CALL p(12)", "error 1317");
+}
+
+/* ---- an error means "not committed" (X7) ---- */
+
+struct late_case {
+    const char *before[5]; /* statements up to the one that is killed */
+    const char *killed;
+    const char *is_done; /* gives 1 if it has taken effect, and 0 if not at all */
+    const char *undo[3];
+};
+
+static void ask_all(uint32_t session, const char *const *texts, size_t count) {
+    for (size_t i = 0; i < count && texts[i] != NULL; i++)
+        session_world_ask(world, session, texts[i]);
+}
+
+static void expect_true_answers_with(const struct late_case *late, enum cancel_cause cause) {
+    struct sql_pool *pool = session_world_pool(world);
+    sql_pool_cancel_with(pool, cause);
+    for (uint32_t wait_count = 1; wait_count <= WAITS_MAX; wait_count++) {
+        ask_all(VICTIM, late->before, ARRAY_COUNT(late->before));
+        sql_pool_cancel_at(pool, wait_count);
+        char answer[16];
+        snprintf(answer, sizeof answer, "%s", session_world_ask(world, VICTIM, late->killed));
+        char kind = answer[0]; /* of ok, error or closed */
+        bool has_ended = sql_pool_wait_count(pool) < wait_count;
+        sql_pool_cancel_at(pool, 0);
+        session_world_reconnect(world, VICTIM);
+        session_world_ask(world, OTHER, "DO SLEEP(0.1)"); /* for whatever is still on its way */
+        const char *done = session_world_ask(world, OTHER, late->is_done);
+        cr_assert(kind == 'c' || strcmp(done, kind == 'o' ? "1" : "0") == 0,
+                  "%s, cancelled by %d at wait %u, answers '%c' and leaves %s", late->killed, cause,
+                  wait_count, kind, done);
+        cr_assert(!has_ended || kind == 'o', "%s gives %s without a KILL", late->killed, answer);
+        ask_all(OTHER, late->undo, ARRAY_COUNT(late->undo));
+        if (has_ended) return;
+    }
+    cr_assert_fail("%s waits more than %u times", late->killed, WAITS_MAX);
+}
+
+Test(kill, of_a_commit_gives_an_error_only_if_nothing_is_committed) {
+    static const char *const inserted = "SELECT COUNT(*) > 0 FROM u WHERE id > 4";
+    static const char *const delete = "DELETE FROM u WHERE id > 4";
+    static const char *const insert = "INSERT INTO u (id, a) VALUES (5, 5), (6, 6), (7, 7)";
+    const struct late_case cases[] = {
+        {{0},
+         "INSERT INTO t VALUES (5, 5, '')",
+         "SELECT COUNT(*) FROM t WHERE id = 5",
+         {"DELETE FROM t WHERE id = 5"}},
+        {{0},
+         "UPDATE t SET a = 9 WHERE id = 1",
+         "SELECT COUNT(*) FROM t WHERE a = 9",
+         {"UPDATE t SET a = 1 WHERE id = 1"}},
+        {{0}, insert, inserted, {delete}},
+        {{"BEGIN", insert}, "COMMIT", inserted, {delete}},
+        {{"XA START 'x'", insert, "XA END 'x'"}, "XA COMMIT 'x' ONE PHASE", inserted, {delete}},
+        {{"XA START 'x'", insert, "XA END 'x'", "XA PREPARE 'x'"},
+         "XA COMMIT 'x'",
+         inserted,
+         {"XA ROLLBACK 'x'", delete}},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
+        for (enum cancel_cause cause = CANCEL_QUERY; cause <= CANCEL_SHUTDOWN; cause++)
+            expect_true_answers_with(&cases[i], cause);
+}
+
+#define COUNT_COLUMNS "SELECT COUNT(*) FROM information_schema.columns WHERE table_schema = 'test' "
+
+Test(kill, of_ddl_gives_an_error_only_if_nothing_has_changed) {
+    const struct late_case cases[] = {
+        {{0},
+         "CREATE TABLE x AS SELECT id FROM t",
+         COUNT_COLUMNS "AND table_name = 'x'",
+         {"DROP TABLE x"}},
+        {{0},
+         "ALTER TABLE t ADD z INT, ADD KEY (b)",
+         COUNT_COLUMNS "AND column_name = 'z'",
+         {"ALTER TABLE t DROP z", "ALTER TABLE t DROP KEY b"}},
+        {{0},
+         "ALTER TABLE t ADD z INT FIRST, RENAME TO x",
+         COUNT_COLUMNS "AND column_name = 'z'",
+         {"RENAME TABLE x TO t", "ALTER TABLE t DROP z"}},
+        {{"CREATE TABLE x (z INT)", "CREATE TABLE y (z INT)"},
+         "DROP TABLE x, y",
+         "SELECT CASE (" COUNT_COLUMNS "AND column_name = 'z') WHEN 0 THEN 1 WHEN 2 THEN 0 END",
+         {0}},
+        {{0},
+         "CREATE USER a, b",
+         "SELECT CASE COUNT(*) WHEN 2 THEN 1 WHEN 0 THEN 0 END FROM "
+         "mysql.user WHERE user IN ('a', 'b')",
+         {"DROP USER IF EXISTS a, b"}},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        expect_true_answers_with(&cases[i], CANCEL_QUERY);
+        expect_true_answers_with(&cases[i], CANCEL_CONNECTION);
+    }
 }
 
 Test(kill, of_what_reads_whole_tables) {

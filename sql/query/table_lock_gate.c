@@ -1,0 +1,360 @@
+/* table_lock_gate.c: the check of a statement's tables against the locks of other sessions.
+ *
+ * A statement records a use of each table that it names or reaches through a foreign key. The
+ * statements of its triggers and functions record theirs when they run. The uses last until the
+ * transaction ends (V4).
+ *
+ *   (TABLE-LOCK-GATE-1) A use is checked against the newest dictionary and recorded without a wait
+ *       in between. So either the statement sees a lock, or the owner of the lock sees the use.
+ *   (TABLE-LOCK-GATE-2) A lock does not stop a transaction that its owner is waiting for.
+ *   (TABLE-LOCK-GATE-3) A statement that waits here records none of its uses, and holds no version
+ *       of the dictionary.
+ *   (TABLE-LOCK-GATE-4) A whole DDL statement can begin and end while another statement is planned
+ *       or runs. So the first use of a table also checks that the plan has its newest definition.
+ */
+#include "sql/query/table_lock_private.h"
+
+#include "base/grow.h"
+#include "sql/catalog/catalog.h"
+#include "sql/catalog/routine.h"
+#include "sql/query/transaction.h"
+
+#define NEED_CHANGE   (NEED_INSERT | NEED_UPDATE | NEED_DELETE)
+#define INNER_WAIT_US 1000000  /* after that the outermost statement gives up its version */
+#define REJOIN_US     10000000 /* for the next incarnation of this daemon to get the dictionary */
+
+/* ---- the session's own locks ---- */
+
+enum status table_lock_tell_lost(struct session *session) {
+    session->must_close = 1;
+    return diagnostics_error_text(
+        session->frame->diagnostics, ER_LOCK_ABORTED,
+        "The table locks of this session were lost, because its SQL daemon was declared dead");
+}
+
+enum status table_lock_check_kept(struct session *session) {
+    const struct table_lock_holder *holder = session->table_locks;
+    bool is_kept =
+        !holder->has_locks || holder->incarnation == cluster_incarnation(session_cluster(session));
+    return is_kept ? STATUS_OK : table_lock_tell_lost(session);
+}
+
+enum status table_lock_check_own(struct session *session, const struct table_access *access) {
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    bool writes = access->mode == TABLE_LOCK_WRITE;
+    if (!session->table_locks->has_locks || slice_equal(access->database, SYSTEM_DATABASE) ||
+        catalog_is_virtual(access->database) ||
+        (access->database.size > 0 && access->database.data[0] == '#'))
+        return STATUS_OK;
+    if (session->table_locks->has_read_lock)
+        return writes ? diagnostics_error(diagnostics, ER_CANT_UPDATE_WITH_READLOCK) : STATUS_OK;
+    uint8_t mode = table_lock_own_mode(session, access);
+    if (mode >= access->mode) return STATUS_OK;
+    return diagnostics_error(diagnostics,
+                             mode == 0 ? ER_TABLE_NOT_LOCKED : ER_TABLE_NOT_LOCKED_FOR_WRITE,
+                             arena_text(session->frame->arena, access->table));
+}
+
+static struct table_access access_of(const struct bound_access *need) {
+    bool writes = (need->privileges & NEED_CHANGE) != 0;
+    return (struct table_access){need->schema, need->table,
+                                 writes ? TABLE_LOCK_WRITE : TABLE_LOCK_READ};
+}
+
+/* A session that has locked a view may use the tables behind it. */
+static enum status check_own_all(struct session *session, const struct bound_statement *bound) {
+    enum status status = table_lock_check_kept(session);
+    for (uint32_t i = 0; i < bound->access_count && status == STATUS_OK; i++) {
+        const struct table_access access = access_of(&bound->accesses[i]);
+        if (bound->accesses[i].security == NULL) status = table_lock_check_own(session, &access);
+    }
+    return status;
+}
+
+/* ---- the locks of other sessions ---- */
+
+/* The strongest mode among the first `count` uses of the table; 0: there is none. */
+static uint8_t use_mode(const struct table_uses *uses, uint32_t count, uint64_t table_id) {
+    for (uint32_t i = count; i > 0; i--)
+        if (uses->items[i - 1].table_id == table_id) return uses->items[i - 1].mode;
+    return 0;
+}
+
+/* One statement at the gate. */
+struct gate {
+    struct session *session;
+    const struct schema *newest;
+    const struct table_lock *locks;
+    uint32_t kept_count; /* the uses that the transaction had before */
+    bool writes;
+    bool is_outdated;                 /* TABLE-LOCK-GATE-4 */
+    const struct table_lock *blocker; /* NULL: none was found */
+};
+
+/* `used` is the mode in which the transaction has used the table before, or 0. */
+static void gate_check(struct gate *gate, const struct table_access *access, uint8_t used) {
+    struct session *session = gate->session;
+    bool holds_nothing =
+        gate->kept_count == 0 && !session->table_locks->has_locks && session->named_lock_count == 0;
+    for (const struct table_lock *lock = gate->locks; lock != NULL; lock = lock->next) {
+        if (lock->has_lapsed || !(lock->is_sealed || holds_nothing)) continue;
+        if (!table_accesses_conflict(&lock->access, access) || table_lock_is_own(session, lock))
+            continue;
+        bool is_awaited =
+            lock->access.mode == TABLE_LOCK_ALL_READ /* TABLE-LOCK-GATE-2 */
+                ? session->table_uses.is_writing
+                : used == TABLE_LOCK_WRITE || (used != 0 && lock->access.mode == TABLE_LOCK_WRITE);
+        /* A lock that conflicts with one that this session was granted has not been granted. */
+        if (is_awaited || table_lock_own_mode(session, access) >= access->mode) continue;
+        gate->blocker = lock;
+        return;
+    }
+}
+
+static struct slice triggers_in(const struct schema *schema, struct slice database,
+                                struct slice key) {
+    struct slice bytes;
+    return schema_object(schema, database, key, &bytes) ? bytes : SLICE_EMPTY;
+}
+
+/* TABLE-LOCK-GATE-4 */
+static bool is_current(const struct gate *gate, const struct table *table) {
+    const struct table_definition *planned = table->definition;
+    const struct table *now = schema_table(gate->newest, planned->database, planned->name);
+    if (now == NULL || now->definition->id != planned->id ||
+        now->definition->schema_version != planned->schema_version)
+        return false;
+    struct slice key = routine_key(gate->session->frame->arena, AST_TRIGGER, planned->name);
+    return slice_equal(triggers_in(gate->session->schema, planned->database, key),
+                       triggers_in(gate->newest, planned->database, key));
+}
+
+static void gate_use(struct gate *gate, const struct table *table, enum table_lock_mode mode) {
+    struct session *session = gate->session;
+    struct table_uses *uses = &session->table_uses;
+    const struct table_definition *definition = table->definition;
+    gate->writes |= mode == TABLE_LOCK_WRITE;
+    if (gate->locks != NULL) {
+        const struct table_access access = {definition->database, definition->name, mode};
+        gate_check(gate, &access, use_mode(uses, gate->kept_count, definition->id));
+    }
+    uint8_t used = use_mode(uses, uses->count, definition->id);
+    if (used >= mode) return;
+    if (used == 0 && gate->newest != session->schema && !is_current(gate, table))
+        gate->is_outdated = true;
+    uses->items =
+        array_grow(&session->arena, uses->items, uses->count, &uses->capacity, sizeof *uses->items);
+    uses->items[uses->count++] =
+        (struct table_use){definition->id, schema_version(gate->newest), (uint8_t)mode};
+}
+
+static bool action_writes(uint8_t action) {
+    return action == REFERENCE_CASCADE || action == REFERENCE_SET_NULL;
+}
+
+/* A change reads the parents of the table, and reads or changes its children. */
+static void gate_use_related(struct gate *gate, const struct table *table, uint32_t changes) {
+    const struct schema *schema = gate->session->schema;
+    const struct table_definition *definition = table->definition;
+    for (uint32_t i = 0; i < definition->reference_count && changes != NEED_DELETE; i++) {
+        const struct reference_definition *reference = &definition->references[i];
+        const struct table *parent = schema_table(schema, reference->database, reference->table);
+        if (parent != NULL) gate_use(gate, parent, TABLE_LOCK_READ);
+    }
+    for (uint32_t i = 0; i < table->referrer_count && changes != NEED_INSERT; i++) {
+        const struct table *child = schema_table_by_id(schema, table->referrers[i].table_id);
+        if (child == NULL || (child->definition->options & TABLE_HIDDEN) != 0) continue;
+        const struct reference_definition *reference =
+            &child->definition->references[table->referrers[i].reference];
+        bool writes = ((changes & NEED_DELETE) != 0 && action_writes(reference->on_delete)) ||
+                      ((changes & NEED_UPDATE) != 0 && action_writes(reference->on_update));
+        gate_use(gate, child, writes ? TABLE_LOCK_WRITE : TABLE_LOCK_READ);
+    }
+}
+
+static bool has_relations(const struct table *table) {
+    return table->definition->reference_count + table->referrer_count > 0;
+}
+
+/* Follows the actions of foreign keys breadth first. The list of uses is the queue. */
+static void gate_use_cascades(struct gate *gate, const struct bound_access *need) {
+    struct session *session = gate->session;
+    const struct table_uses *uses = &session->table_uses;
+    uint32_t next = uses->count;
+    gate_use_related(gate, need->base, need->privileges & NEED_CHANGE);
+    for (; next < uses->count; next++) {
+        if (uses->items[next].mode != TABLE_LOCK_WRITE) continue;
+        const struct table *child = schema_table_by_id(session->schema, uses->items[next].table_id);
+        gate_use_related(gate, child, NEED_CHANGE);
+    }
+}
+
+static void gate_use_all(struct gate *gate, const struct bound_statement *bound) {
+    bool follows_keys = bound->kind != BOUND_QUERY && gate->session->settings->checks_references;
+    for (uint32_t i = 0; i < bound->access_count; i++) {
+        const struct bound_access *need = &bound->accesses[i];
+        const struct table_access access = access_of(need);
+        if (need->base == NULL) { /* a view, which LOCK TABLES can name */
+            if (gate->locks != NULL && !catalog_is_virtual(need->schema) && gate->kept_count == 0)
+                gate_check(gate, &access, 0);
+            continue;
+        }
+        gate_use(gate, need->base, access.mode);
+        if (follows_keys && access.mode == TABLE_LOCK_WRITE && has_relations(need->base))
+            gate_use_cascades(gate, need);
+    }
+}
+
+/* OK: the uses are recorded. OLD_SCHEMA: the plan is outdated. BUSY: *blocker_out is in the way. */
+static enum status gate_pass(struct session *session, const struct bound_statement *bound,
+                             const struct table_lock **blocker_out) {
+    struct table_uses *uses = &session->table_uses;
+    struct gate gate = {.session = session,
+                        .newest = schema_current(session_cluster(session)),
+                        .locks = table_locks_of(session),
+                        .kept_count = uses->count};
+    gate_use_all(&gate, bound);
+    if (gate.blocker == NULL && !gate.is_outdated) {
+        uses->is_writing |= gate.writes;
+        return STATUS_OK;
+    }
+    uses->count = gate.kept_count; /* TABLE-LOCK-GATE-3 */
+    *blocker_out = gate.blocker;
+    return gate.is_outdated ? STATUS_OLD_SCHEMA : STATUS_BUSY;
+}
+
+/* (V5) DDL has not waited for the transactions of an incarnation that has ended. */
+static enum status check_incarnation(struct session *session) {
+    struct cluster *cluster = session_cluster(session);
+    struct table_uses *uses = &session->table_uses;
+    if (uses->count > 0 && uses->incarnation != cluster_incarnation(cluster)) {
+        if (!session->transaction->is_running) transaction_abort(session);
+        return diagnostics_status(session->frame->diagnostics, STATUS_ABORTED);
+    }
+    if (schema_current(cluster) == NULL) {
+        enum status status = cluster_wait_ready(cluster, session->waiter, REJOIN_US);
+        if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
+    }
+    uses->incarnation = cluster_incarnation(cluster);
+    return STATUS_OK;
+}
+
+/* The outer statements use the session's dictionary version, so an inner one waits with it. It
+ * does so only for a while, because the owner of the lock may be waiting for that version. */
+static enum status pass_inner(struct session *session, const struct bound_statement *bound,
+                              const struct table_lock *blocker) {
+    struct table_wait wait = table_wait_open(session);
+    enum status status = blocker == NULL ? STATUS_OLD_SCHEMA : STATUS_BUSY;
+    wait.until_us = MIN(wait.until_us, session->waiter->now_us + INNER_WAIT_US);
+    while (status == STATUS_BUSY) {
+        status = table_wait_for(session, &wait, blocker);
+        if (status == STATUS_OK) status = check_incarnation(session);
+        if (status == STATUS_OK) status = gate_pass(session, bound, &blocker);
+    }
+    session->wait_state = NULL;
+    if (status == STATUS_OK) return STATUS_OK;
+    session->table_locks->was_blocked = status == STATUS_TIMEOUT;
+    return diagnostics_status(session->frame->diagnostics,
+                              status == STATUS_TIMEOUT ? STATUS_OLD_SCHEMA : status);
+}
+
+/* The first lock of that session, or NULL if it has none or has changed its stage. */
+static const struct table_lock *lock_find(struct session *session, const struct table_lock *like) {
+    for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next)
+        if (lock->owner.incarnation == like->owner.incarnation &&
+            lock->owner.session_id == like->owner.session_id &&
+            lock->is_sealed == like->is_sealed && !lock->has_lapsed &&
+            table_accesses_conflict(&lock->access, &like->access))
+            return lock;
+    return NULL;
+}
+
+/* Waits until the blocker has gone or changed. All waits of one statement share the time limit,
+ * which is kept in the answer because the statement is planned again between them. */
+static enum status wait_for_blocker(struct session *session, const struct table_lock *blocker) {
+    struct answer *answer = session->frame->answer;
+    struct table_wait wait = table_wait_open(session);
+    struct table_lock like = *blocker;
+    like.access = (struct table_access){arena_copy(session->frame->arena, blocker->access.database),
+                                        arena_copy(session->frame->arena, blocker->access.table),
+                                        TABLE_LOCK_WRITE};
+    if (answer->lock_wait_until_us == 0) {
+        answer->lock_wait_until_us = wait.until_us;
+        session->counts.transactions.tables_waited++;
+    }
+    wait.until_us = answer->lock_wait_until_us;
+    enum status status = STATUS_OK;
+    for (; blocker != NULL && status == STATUS_OK; blocker = lock_find(session, &like))
+        status = table_wait_for(session, &wait, blocker);
+    session->wait_state = NULL;
+    return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
+}
+
+enum status table_lock_pass_accesses(struct session *session, const struct bound_statement *bound) {
+    if (bound->access_count == 0) return STATUS_OK;
+    const struct table_lock *blocker;
+    enum status status = check_incarnation(session);
+    if (status == STATUS_OK && session->table_locks->has_locks)
+        status = check_own_all(session, bound);
+    if (status != STATUS_OK) return status;
+    status = gate_pass(session, bound, &blocker);
+    if (status == STATUS_OK) {
+        session->counts.transactions.tables_passed += bound->access_count;
+        return STATUS_OK;
+    }
+    if (session->transaction->is_running) return pass_inner(session, bound, blocker);
+    status = blocker == NULL ? STATUS_OK : wait_for_blocker(session, blocker);
+    session_renew_schema(session);
+    return status == STATUS_OK ? STATUS_OLD_SCHEMA : status;
+}
+
+bool table_lock_take_blocked(struct session *session) {
+    bool was_blocked = session->table_locks->was_blocked;
+    session->table_locks->was_blocked = false;
+    return was_blocked;
+}
+
+enum status table_lock_pass(struct session *session, const struct table_access *access) {
+    enum status status = table_lock_check_own(session, access);
+    while (status == STATUS_OK) {
+        struct gate gate = {.session = session, .locks = table_locks_of(session)};
+        gate_check(&gate, access, 0);
+        if (gate.blocker == NULL) break;
+        status = wait_for_blocker(session, gate.blocker);
+    }
+    return status;
+}
+
+/* ---- commits ---- */
+
+static const struct table_lock *global_lock(struct session *session) {
+    for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next)
+        if (lock->access.mode == TABLE_LOCK_ALL_READ && lock->is_sealed &&
+            !table_lock_is_own(session, lock))
+            return lock;
+    return NULL;
+}
+
+enum status table_lock_pass_decision(struct session *session) {
+    const struct table_lock *lock = global_lock(session);
+    if (lock == NULL) return STATUS_OK;
+    struct table_wait wait = table_wait_open(session);
+    enum status status = STATUS_OK;
+    for (; lock != NULL && status == STATUS_OK; lock = global_lock(session)) {
+        bool is_over =
+            cluster_incarnation_is_over(session_cluster(session), lock->owner.incarnation);
+        status = is_over ? table_wait_for(session, &wait, lock)
+                         : table_wait_rest(session, &wait, WAITING_FOR_COMMIT);
+    }
+    session->wait_state = NULL;
+    return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
+}
+
+enum status table_lock_pass_commit(struct session *session) {
+    const struct txn *txn = session->transaction->txn;
+    if (session->table_uses.is_writing || !txn_has_written(txn) || txn_may_have_committed(txn))
+        return STATUS_OK;
+    enum status status = table_lock_pass_decision(session);
+    session->table_uses.is_writing = status == STATUS_OK;
+    return status;
+}

@@ -1,0 +1,233 @@
+/* table_lock_object.c: table locks as objects of the dictionary, and waiting for them.
+ *
+ * Every SQL daemon has the dictionary, so a statement finds the locks of the whole cluster without
+ * a message. While there are none, the search is a comparison of two version numbers.
+ *
+ *   name:   tablelock/<incarnation>-<session>
+ *   bytes:  | incarnation | session | stage | table id and version, if the stage has them |
+ *           then for each table | mode | database | table |
+ *
+ *   (TABLE-LOCK-OBJECT-1) The lock of a dead SQL daemon stays in force until a session that waits
+ *       for it has removed it. That session first makes sure that all shards refuse the daemon,
+ *       because a daemon that is only paused may still send writes that rely on the lock (V5).
+ */
+#include "sql/query/table_lock_private.h"
+
+#include "sql/catalog/catalog.h"
+#include "sql/query/transaction.h"
+
+#define OBJECT_PREFIX "tablelock/"
+#define REST_US_MIN   1000
+#define REST_US_MAX   32000
+
+/* The locks in one version of the dictionary, decoded once for all sessions. */
+struct table_lock_list {
+    struct arena arena;
+    uint32_t version; /* 0: none was decoded yet */
+    const struct table_lock *first;
+};
+
+struct table_lock_list *table_lock_list_open(struct arena *arena, struct chunk_source *source) {
+    struct table_lock_list *list = arena_new(arena, struct table_lock_list);
+    arena_open(&list->arena, source, 0);
+    return list;
+}
+
+void table_lock_list_close(struct table_lock_list *list) { arena_close(&list->arena); }
+
+void table_lock_open(struct session *session) {
+    session->table_locks = arena_new(&session->arena, struct table_lock_holder);
+    arena_open(&session->table_locks->scratch, session->server->source, 0);
+}
+
+void table_lock_close(struct session *session) { arena_close(&session->table_locks->scratch); }
+
+/* ---- reading ---- */
+
+static void decode(struct table_lock_list *list, const struct schema *schema, struct slice bytes) {
+    struct reader reader = reader_of(arena_copy(&list->arena, bytes));
+    struct table_lock common = {0};
+    common.owner.incarnation = reader_u32(&reader);
+    common.owner.session_id = reader_u64(&reader);
+    uint8_t stage = reader_u8(&reader);
+    common.is_sealed = stage != LOCK_QUEUED;
+    if (stage == LOCK_SEALED_UNTIL_CHANGE) {
+        const struct table *table = schema_table_by_id(schema, reader_u64(&reader));
+        uint32_t version = reader_u32(&reader);
+        common.has_lapsed = table == NULL || table->definition->schema_version != version;
+    }
+    while (!reader.failed && reader_left(&reader) > 0) {
+        struct table_lock *lock = arena_new(&list->arena, struct table_lock);
+        *lock = common;
+        lock->next = list->first;
+        lock->access.mode = (enum table_lock_mode)reader_u8(&reader);
+        lock->access.database = reader_slice(&reader);
+        lock->access.table = reader_slice(&reader);
+        if (!reader.failed) list->first = lock;
+    }
+}
+
+const struct table_lock *table_locks_of(struct session *session) {
+    struct table_lock_list *list = session->server->table_locks;
+    const struct schema *schema = schema_current(session_cluster(session));
+    if (schema == NULL || list->version == schema_version(schema)) return list->first;
+    const struct slice prefix = SLICE_LITERAL(OBJECT_PREFIX);
+    struct schema_cursor cursor = schema_seek_object(schema, SYSTEM_DATABASE, prefix);
+    struct slice name, bytes;
+    if (list->arena.used_bytes > 0) arena_reset(&list->arena);
+    list->version = schema_version(schema);
+    list->first = NULL;
+    while (schema_next_object(schema, SYSTEM_DATABASE, &cursor, &name, &bytes) &&
+           slice_equal(slice_part(name, 0, MIN(prefix.size, name.size)), prefix))
+        decode(list, schema, bytes);
+    return list->first;
+}
+
+bool table_lock_is_own(const struct session *session, const struct table_lock *lock) {
+    return lock->owner.session_id == session->id &&
+           lock->owner.incarnation == session->table_locks->incarnation;
+}
+
+bool table_accesses_conflict(const struct table_access *a, const struct table_access *b) {
+    if (a->mode != TABLE_LOCK_WRITE && b->mode != TABLE_LOCK_WRITE) return false;
+    return a->mode == TABLE_LOCK_ALL_READ || b->mode == TABLE_LOCK_ALL_READ ||
+           table_access_overlaps(a, b);
+}
+
+uint8_t table_lock_own_mode(struct session *session, const struct table_access *access) {
+    uint8_t mode = 0;
+    for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next) {
+        if (!table_lock_is_own(session, lock) || lock->access.mode == TABLE_LOCK_ALL_READ) continue;
+        if (!lock->has_lapsed && table_access_overlaps(&lock->access, access))
+            mode = MAX(mode, (uint8_t)lock->access.mode);
+    }
+    return mode;
+}
+
+/* ---- writing ---- */
+
+static struct ddl_change change_of(struct session *session, enum ddl_kind kind,
+                                   struct table_lock_owner owner) {
+    struct arena *scratch = &session->table_locks->scratch;
+    const char *name = arena_printf(scratch, OBJECT_PREFIX "%u-%llu", owner.incarnation,
+                                    (unsigned long long)owner.session_id);
+    return (struct ddl_change){
+        .kind = kind, .database = SYSTEM_DATABASE, .name = slice_of_text(name)};
+}
+
+static struct slice encode(struct table_lock_owner owner, const struct table_lock_request *request,
+                           struct arena *arena) {
+    size_t size = 25;
+    for (uint32_t i = 0; i < request->table_count; i++)
+        size += 21 + request->tables[i].database.size + request->tables[i].table.size;
+    struct writer writer = writer_of(arena_alloc(arena, size), size);
+    writer_u32(&writer, owner.incarnation);
+    writer_u64(&writer, owner.session_id);
+    writer_u8(&writer, (uint8_t)request->stage);
+    if (request->stage == LOCK_SEALED_UNTIL_CHANGE) {
+        writer_u64(&writer, request->changed_table_id);
+        writer_u32(&writer, request->changed_version);
+    }
+    for (uint32_t i = 0; i < request->table_count; i++) {
+        writer_u8(&writer, (uint8_t)request->tables[i].mode);
+        writer_slice(&writer, request->tables[i].database);
+        writer_slice(&writer, request->tables[i].table);
+    }
+    CHECK(!writer.failed);
+    return writer_written(&writer);
+}
+
+enum status table_lock_put(struct session *session, const struct table_lock_request *request) {
+    struct table_lock_holder *holder = session->table_locks;
+    struct cluster *cluster = session_cluster(session);
+    const struct table_lock_owner owner = {cluster_incarnation(cluster), session->id};
+    bool had_object = holder->incarnation != 0;
+    if (owner.incarnation == 0 || (had_object && holder->incarnation != owner.incarnation))
+        return STATUS_UNAVAILABLE;
+    struct ddl_change change = change_of(session, DDL_PUT_OBJECT, owner);
+    change.object = encode(owner, request, &holder->scratch);
+    change.wait_s = session->settings->table_lock_wait_s;
+    change.holds_lock = request->holds_lock;
+    change.outlasts_meta = 1; /* a request that is given up might still be carried out */
+    change.held = session->schema;
+    session->schema = NULL;
+    holder->incarnation = owner.incarnation;
+    enum status status = cluster_ddl(cluster, session->waiter, &change);
+    session->schema = schema_hold(cluster);
+    arena_reset(&holder->scratch);
+    if (status == STATUS_UNKNOWN_OUTCOME) return STATUS_UNAVAILABLE; /* the lock is not ours */
+    if (status != STATUS_OK && !had_object) holder->incarnation = 0;
+    return status;
+}
+
+/* No other session removes the lock of a live daemon, so this waits for meta without a limit. Meta
+ * ends the incarnation of a daemon that stays cut off, and that ends the wait too. */
+bool table_lock_drop(struct session *session) {
+    struct table_lock_holder *holder = session->table_locks;
+    struct cluster *cluster = session_cluster(session);
+    const struct table_lock_owner owner = {holder->incarnation, session->id};
+    enum status status = STATUS_UNAVAILABLE;
+    while (status != STATUS_OK && status != STATUS_NOT_FOUND && owner.incarnation != 0 &&
+           owner.incarnation == cluster_incarnation(cluster) &&
+           session->waiter->cancel != CANCEL_SHUTDOWN) {
+        struct ddl_change change = change_of(session, DDL_DROP_OBJECT, owner);
+        change.ignores_kill = 1;
+        status = cluster_ddl(cluster, session->waiter, &change);
+        arena_reset(&holder->scratch);
+    }
+    holder->incarnation = 0;
+    if (session->schema != NULL && owner.incarnation != 0) session_renew_schema(session);
+    return owner.incarnation == 0 || status == STATUS_OK || status == STATUS_NOT_FOUND;
+}
+
+/* ---- waiting ---- */
+
+struct table_wait table_wait_open(const struct session *session) {
+    uint64_t limit_us = (uint64_t)session->settings->table_lock_wait_s * 1000000;
+    return (struct table_wait){session->waiter->now_us + limit_us, REST_US_MIN};
+}
+
+/* The statement gives up its dictionary version while it rests, because the owner of the lock may
+ * be waiting for that version to end. A statement inside another has to keep it. */
+enum status table_wait_rest(struct session *session, struct table_wait *wait, const char *state) {
+    struct cluster *cluster = session_cluster(session);
+    struct waiter *waiter = session->waiter;
+    bool renews = session->schema != NULL && !session->transaction->is_running;
+    if (waiter->now_us >= wait->until_us) return STATUS_TIMEOUT;
+    if (renews) {
+        schema_release(cluster, session->schema);
+        session->schema = NULL;
+    }
+    session->wait_state = state;
+    uint64_t until_us = MIN(wait->until_us, waiter->now_us + wait->rest_us);
+    enum status status = cluster_wait_change(cluster, waiter, until_us);
+    wait->rest_us = MIN(2 * wait->rest_us, (uint64_t)REST_US_MAX);
+    if (renews) session->schema = schema_hold(cluster);
+    return status;
+}
+
+/* TABLE-LOCK-OBJECT-1. A failure needs no handling, because the caller finds the lock again. */
+static void remove_abandoned(struct session *session, struct table_lock_owner owner) {
+    struct cluster *cluster = session_cluster(session);
+    struct arena *scratch = &session->table_locks->scratch;
+    struct branch_table_list unused;
+    const struct ddl_change change = change_of(session, DDL_DROP_OBJECT, owner);
+    if (cluster_branch_tables(cluster, session->waiter, scratch, &unused) == STATUS_OK)
+        (void)!cluster_ddl(cluster, session->waiter, &change);
+    arena_reset(scratch);
+}
+
+enum status table_wait_for(struct session *session, struct table_wait *wait,
+                           const struct table_lock *lock) {
+    const char *state =
+        lock->access.mode == TABLE_LOCK_ALL_READ ? WAITING_FOR_GLOBAL : WAITING_FOR_TABLE;
+    if (cluster_incarnation_is_over(session_cluster(session), lock->owner.incarnation))
+        remove_abandoned(session, lock->owner);
+    return table_wait_rest(session, wait, state);
+}
+
+enum status table_lock_refused(struct session *session, enum status status) {
+    if (status == STATUS_TIMEOUT)
+        return diagnostics_error(session->frame->diagnostics, ER_LOCK_WAIT_TIMEOUT);
+    return diagnostics_status(session->frame->diagnostics, status);
+}

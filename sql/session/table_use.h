@@ -1,0 +1,60 @@
+/* sql/session/table_use.h: the tables that the open transaction of a session has used.
+ *
+ * A use is the shared half of a metadata lock (V4). It is recorded in the session alone, so it
+ * costs no message. A session that wants a table for itself asks every SQL daemon whether any of
+ * its sessions has a conflicting use (sql/query/table_lock_take.c).
+ */
+#ifndef SQL_SESSION_TABLE_USE_H
+#define SQL_SESSION_TABLE_USE_H
+
+#include "base/arena.h"
+#include "base/bytes.h"
+
+struct sql_server;
+
+/* The values are stored in the dictionary. */
+enum table_lock_mode { TABLE_LOCK_READ = 1, TABLE_LOCK_WRITE = 2, TABLE_LOCK_ALL_READ = 3 };
+
+/* A table that a statement wants to read, write or lock. An empty `table` stands for all tables of
+ * the database. Both names are empty with TABLE_LOCK_ALL_READ. */
+struct table_access {
+    struct slice database, table;
+    enum table_lock_mode mode;
+};
+
+/* Whether the two name a common table. Neither is a TABLE_LOCK_ALL_READ. */
+static inline bool table_access_overlaps(const struct table_access *a,
+                                         const struct table_access *b) {
+    return slice_equal(a->database, b->database) &&
+           (a->table.size == 0 || b->table.size == 0 || slice_equal(a->table, b->table));
+}
+
+struct table_use {
+    uint64_t table_id;
+    uint32_t since_version; /* the newest version of the dictionary when the use began */
+    uint8_t mode;           /* TABLE_LOCK_READ or TABLE_LOCK_WRITE */
+};
+
+/* sql/query/table_lock_gate.c writes it. A table that was read and then written is in it twice. */
+struct table_uses {
+    struct table_use *items; /* in the session's arena, reused by the next transaction */
+    uint32_t count, capacity;
+    uint32_t incarnation; /* of the SQL daemon when the first use began */
+    uint8_t is_writing;   /* a statement that writes, or the commit of writes, is under way */
+};
+
+/* Asks for the uses that conflict with these locks and began before a dictionary version. */
+struct table_use_question {
+    const struct table_access *locks;
+    uint32_t lock_count;
+    uint32_t before_version;
+    const struct table_uses *own; /* of the session that asks, which do not count; or NULL */
+};
+/* Whether any session of this SQL daemon has such a use. */
+bool table_use_exists(const struct sql_server *server, const struct table_use_question *question);
+void table_use_encode(const struct table_use_question *question, struct buffer *out);
+/* Answers an encoded question of another SQL daemon: BUSY if there is such a use, OK, CORRUPT. */
+MUST_USE enum status table_use_answer(const struct sql_server *server, struct reader *question,
+                                      struct arena *arena);
+
+#endif
