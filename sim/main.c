@@ -33,6 +33,8 @@ static const struct {
     [FAULT_SERVE_UNCONFIRMED] = {"serve-unconfirmed", FOUND_STALE},
     [FAULT_FORGET_OUTCOME] = {"forget-outcome", FOUND_GHOST},
     [FAULT_RAISE_TO_COMMIT] = {"raise-to-commit", FOUND_STALE},
+    [FAULT_KEEP_PLAN] = {"keep-plan", FOUND_CONSTRAINT},
+    [FAULT_IGNORE_USERS] = {"ignore-users", FOUND_TABLE_LOCK},
     [FAULT_OPEN_RANGES] = {"open-ranges", FOUND_TWICE},
     [FAULT_HIDE_HOSTS] = {"hide-hosts", FOUND_HOST},
     [FAULT_FALSE_WITNESS] = {"false-witness", FOUND_STALE},
@@ -64,6 +66,8 @@ struct totals {
     T(statements, "SQL statements")                                                                \
     T(errors, "SQL errors")                                                                        \
     T(changes, "schema changes")                                                                   \
+    T(table_locks, "table locks")                                                                  \
+    T(daemon_pauses, "paused daemons declared dead")                                               \
     T(comparisons, "index comparisons")                                                            \
     T(fulls, "refused for full memory")                                                            \
     T(stays, "nights booked")                                                                      \

@@ -1,6 +1,8 @@
 sim_sources = files(
     'checker.c',
     'config_store.c',
+    'daemon_pause.c',
+    'ddl_client.c',
     'depot.c',
     'disk.c',
     'history.c',

@@ -14,6 +14,7 @@
 
 #include <stdio.h>
 
+#include "sim/daemon_pause.h"
 #include "sim/trial.h"
 
 #define BUSY_US      1500000
@@ -31,7 +32,7 @@ struct run {
     struct town *town;
     struct sim *sim;
     struct random random;
-    uint64_t faults;
+    uint64_t faults, daemon_pauses;
     uint64_t copy_crashes[COPY_STAGES];
     uint64_t hosts;
 };
@@ -300,6 +301,8 @@ static void run_tell(const struct run *run, const struct trial_counts *trials,
                             .backup_reads = town_checker(run->town)->backup_reads,
                             .pieces_read = town_checker(run->town)->pieces_read,
                             .commits_held = town_checker(run->town)->commits_held,
+                            .table_locks = town_ddl_history(run->town)->lock_count,
+                            .daemon_pauses = run->daemon_pauses,
                             .checkpoints = counts->checkpoints,
                             .statements = history->statements,
                             .errors = history->errors,
@@ -351,6 +354,7 @@ void run_seed(const struct run_options *options, struct run_result *result_out) 
     for (uint32_t i = 0; i < town_process_count(run.town); i++)
         sim_disk_suffers(run.sim, i, SIM_DISK_HAS_ROOM);
     all_up(&run);
+    if (shape.has_ddl_clients) run.daemon_pauses += daemon_pause_run(run.town, &run.random);
     struct trial_counts trials = {0};
     trial_run(run.town, options->seed, &trials);
     wait_for_audit(&run);

@@ -21,6 +21,7 @@ struct run_result {
     uint64_t trace_hash, virtual_us;
     uint64_t faults, failovers, recoveries, commits, aborts, unknowns, reads, snapshots;
     uint64_t backup_reads, pledges;
+    uint64_t table_locks, daemon_pauses;
     uint64_t pieces_read, commits_held; /* for replicas that catch up */
     uint64_t copies, copy_parts, copy_crashes[COPY_STAGES], checkpoints;
     uint64_t statements, errors, changes, comparisons; /* SQL: of the schema, of indexes */

@@ -20,6 +20,16 @@ static void shape_storage(struct random *random, struct town_options *town) {
     town->log_held_bytes = (uint64_t)(8 * KIB) << random_below(&aside, 8);
 }
 
+/* Table locks and pauses of a SQL daemon need two daemons. The generator is a copy, so that the
+ * other choices of a seed stay what they are. */
+static void add_ddl_clients(struct random random, struct town_options *town) {
+    random_open(&random, random_u64(&random));
+    if (town->shop_client_count > 0 || !random_chance(&random, 0.15)) return;
+    town->has_ddl_clients = true;
+    town->front_count = 2;
+    town->client_count = 1;
+}
+
 /* Log-uniform: each doubling from `least` is as likely. */
 static uint32_t doubled(struct random *random, uint32_t least, uint32_t doublings) {
     return least << random_below(random, doublings + 1);
@@ -82,6 +92,7 @@ struct town_options shape_of(struct random *random, enum world world) {
     town.has_host_blocks = random_chance(&aside, 0.5);
     if (random_chance(&aside, 0.25)) town.step_effort = 256u << random_below(&aside, 6);
     town.faults.pledge_chance = 5000 * (uint32_t)random_below(&aside, 3);
+    if (world == WORLD_NARROW) add_ddl_clients(*random, &town);
     if (world == WORLD_WIDE) widen(random, &town);
     return town;
 }

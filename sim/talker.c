@@ -203,15 +203,30 @@ static void talker_run(struct fiber *fiber, void *argument) {
     }
 }
 
-void talker_open(struct talker *talker, const struct talker_options *options) {
+static void answerer_run(struct fiber *fiber, void *argument) {
+    (void)fiber;
+    struct talker *talker = argument;
+    sql_server_answer_fellows(talker->options.server, &talker->waiter);
+}
+
+static void talker_start(struct talker *talker, const struct talker_options *options,
+                         void (*run)(struct fiber *fiber, void *argument)) {
     const struct workload_options *common = &options->common;
     *talker = (struct talker){.options = *options};
     random_open(&talker->random, common->seed);
     arena_open(&talker->arena, common->source, 0);
     talker->stack = common->source->take(common->source, FIBER_STACK_BYTES);
-    fiber_open(&talker->fiber, talker->stack, FIBER_STACK_BYTES, talker_run, talker);
+    fiber_open(&talker->fiber, talker->stack, FIBER_STACK_BYTES, run, talker);
     waiter_open(&talker->waiter, common->queue, &talker->fiber);
     waiter_wake(&talker->waiter);
+}
+
+void talker_open(struct talker *talker, const struct talker_options *options) {
+    talker_start(talker, options, talker_run);
+}
+
+void talker_open_answerer(struct talker *talker, const struct talker_options *options) {
+    talker_start(talker, options, answerer_run);
 }
 
 void talker_forget(struct talker *talker) {

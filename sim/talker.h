@@ -44,6 +44,8 @@ struct talker {
 /* The owner keeps the talker inside a struct of its own, and may go on with `random` from the
  * seed. */
 void talker_open(struct talker *talker, const struct talker_options *options);
+/* A fiber without a session, which answers the questions of the other SQL daemons. */
+void talker_open_answerer(struct talker *talker, const struct talker_options *options);
 /* The fiber will not run again. */
 void talker_forget(struct talker *talker);
 /* Lets time pass; within a turn the session is idle meanwhile. */

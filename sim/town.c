@@ -27,6 +27,7 @@ struct town {
     struct town_options options;
     struct sim *sim;
     struct history history;
+    struct ddl_history ddl_history;
     struct shop_history shop_history;
     struct depot_history depot_history;
     struct checker checker;
@@ -139,6 +140,8 @@ struct front {
     struct workload_client clients[TOWN_CLIENTS_MAX];
     uint32_t client_count;
     struct sql_server *server; /* NULL: no client speaks SQL */
+    struct talker answerer;    /* of the other daemons' questions */
+    struct ddl_client ddl_clients[DDL_ROLE_COUNT];
     struct shop_client shop_clients[TOWN_CLIENTS_MAX];
     struct depot_client depot_clients[TOWN_CLIENTS_MAX];
     struct talker *talkers[2 * TOWN_CLIENTS_MAX]; /* those of both */
@@ -162,13 +165,22 @@ static struct talker_options talker_options(struct front *front,
 static void front_open_sql(struct front *front, const struct workload_options *common) {
     struct town *town = front->node->town;
     const struct town_options *options = &town->options;
-    if (options->shop_client_count + options->depot_client_count == 0) return;
+    if (options->shop_client_count + options->depot_client_count + options->has_ddl_clients == 0)
+        return;
     struct sql_server_options server = {.cluster = front->cluster,
                                         .source = common->source,
                                         .node = front->node->node,
                                         .version_comment = SLICE_LITERAL("sim"),
                                         .seed = common->seed};
+    server.ignores_table_uses = options->fault == FAULT_IGNORE_USERS;
     front->server = sql_server_open(&server);
+    talker_open_answerer(&front->answerer,
+                         &(struct talker_options){.common = *common, .server = front->server});
+    for (uint32_t i = 0; options->has_ddl_clients && i < DDL_ROLE_COUNT; i++) {
+        struct talker_options talker = talker_options(front, common, i);
+        ddl_client_open(&front->ddl_clients[i], &talker, &town->ddl_history, (enum ddl_role)i);
+        front->talkers[front->talker_count++] = &front->ddl_clients[i].talker;
+    }
     for (uint32_t i = 0; i < options->shop_client_count; i++) {
         struct talker_options talker = talker_options(front, common, i);
         shop_client_open(&front->shop_clients[i], &talker, &town->shop_history);
@@ -201,6 +213,7 @@ static void *front_open(void *context, struct chunk_source *source, uint64_t now
                                       .seed = seed,
                                       .row_bytes_max = node->town->options.row_bytes_max,
                                       .part_bytes = node->town->options.value_part_bytes};
+    options.keeps_old_plans = node->town->options.fault == FAULT_KEEP_PLAN;
     front->cluster = cluster_open(&options, now_us, out);
     wait_queue_open(&front->queue);
     front->client_count = node->town->options.client_count;
@@ -253,6 +266,7 @@ static void front_forget(void *machine) {
     struct front *front = machine;
     for (uint32_t i = 0; i < front->client_count; i++) workload_forget(&front->clients[i]);
     for (uint32_t i = 0; i < front->talker_count; i++) talker_forget(front->talkers[i]);
+    if (front->server != NULL) talker_forget(&front->answerer);
 }
 
 /* ---- the town ---- */
@@ -388,6 +402,13 @@ const struct checker *town_checker(const struct town *town) { return &town->chec
 enum inspect_copy town_copy_of(const struct town *town, uint32_t store) {
     const struct store *machine = sim_machine_of(town->sim, town->stores[store].node);
     return machine == NULL ? INSPECT_NONE : inspect_copy_of(machine);
+}
+
+const struct ddl_history *town_ddl_history(const struct town *town) { return &town->ddl_history; }
+
+const struct cluster *town_cluster(const struct town *town, uint32_t front) {
+    const struct front *machine = sim_machine_of(town->sim, town->fronts[front].node);
+    return machine == NULL ? NULL : machine->cluster;
 }
 
 const struct town_options *town_options(const struct town *town) { return &town->options; }

@@ -11,6 +11,7 @@
 #include "cluster/cluster.h"
 #include "meta/meta.h"
 #include "sim/checker.h"
+#include "sim/ddl_client.h"
 #include "sim/depot.h"
 #include "sim/history.h"
 #include "sim/shop.h"
@@ -30,6 +31,7 @@ struct town_options {
     uint16_t client_count, shop_client_count, depot_client_count; /* of each SQL daemon */
     enum durability durability;
     enum planted_fault fault;
+    bool has_ddl_clients; /* and a long pause of a SQL daemon */
     struct sim_faults faults;
     /* Of struct store_options. */
     size_t memory_bytes;
@@ -54,6 +56,9 @@ const struct depot_history *town_depot_history(const struct town *town);
 const struct checker *town_checker(const struct town *town);
 /* How far the copies of a running storage node are; INSPECT_NONE when it is down. */
 enum inspect_copy town_copy_of(const struct town *town, uint32_t store);
+const struct ddl_history *town_ddl_history(const struct town *town);
+/* The cluster handle of a SQL daemon; NULL when it is down. */
+const struct cluster *town_cluster(const struct town *town, uint32_t front);
 const struct town_options *town_options(const struct town *town);
 /* Everything is started; clients begin as soon as their daemon is ready. */
 void town_start(struct town *town);

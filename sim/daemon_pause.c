@@ -1,0 +1,64 @@
+/* sim/daemon_pause.c: a SQL daemon that stands still, is declared dead, and goes on.
+ *
+ * The daemon wakes up with statements half done, and with plans and locks that the cluster no
+ * longer honours. It learns of its death from the messages that have queued up for it. In some
+ * pauses these are lost, so that it acts for a while in an incarnation that has ended.
+ */
+#include "sim/daemon_pause.h"
+
+#define VERDICT_US   6000000 /* meta needs about five seconds for a silent daemon */
+#define LOOK_US      20000
+#define STRETCH_US   300000 /* the longest of the other phases */
+#define MOMENT_US    1000000
+#define META_PROCESS 0
+
+static void run_for(struct town *town, uint64_t us) {
+    uint64_t until_us = sim_now(town_sim(town)) + us;
+    while (sim_step(town_sim(town), until_us)) {}
+}
+
+static void run_a_while(struct town *town, struct random *random) {
+    run_for(town, random_range(random, STRETCH_US / 6, STRETCH_US));
+}
+
+/* The dangerous pause begins while no rule is in force, and ends just after one was added. */
+static void await_no_rule(struct town *town) {
+    uint64_t end_us = sim_now(town_sim(town)) + MOMENT_US;
+    while (town_ddl_history(town)->is_rule_watched && sim_step(town_sim(town), end_us)) {}
+}
+
+static void await_new_rule(struct town *town) {
+    uint64_t end_us = sim_now(town_sim(town)) + MOMENT_US;
+    uint32_t count = town_ddl_history(town)->rule_count;
+    while (town_ddl_history(town)->rule_count == count && sim_step(town_sim(town), end_us)) {}
+}
+
+bool daemon_pause_run(struct town *town, struct random *random) {
+    struct sim *sim = town_sim(town);
+    uint32_t front = random_chance(random, 0.8); /* daemon 1 has the clients that break rules */
+    uint32_t process = town_process_of_front(town, front);
+    run_a_while(town, random);
+    await_no_rule(town);
+    run_for(town, random_below(random, LOOK_US));
+    const struct cluster *paused = town_cluster(town, front), *other = town_cluster(town, !front);
+    if (paused == NULL || other == NULL || cluster_incarnation(paused) == 0) return false;
+    uint32_t incarnation = cluster_incarnation(paused);
+    bool loses_news = random_chance(random, 0.3);
+    sim_pause(sim, process);
+    if (loses_news) sim_cut(sim, META_PROCESS, process, SIM_CUT);
+    uint64_t end_us = sim_now(sim) + VERDICT_US;
+    while (!cluster_incarnation_is_over(other, incarnation) && sim_now(sim) < end_us)
+        run_for(town, LOOK_US);
+    bool is_dead = cluster_incarnation_is_over(other, incarnation);
+    if (front == 1)
+        await_new_rule(town);
+    else
+        run_a_while(town, random);
+    sim_resume(sim, process);
+    run_a_while(town, random);
+    if (!loses_news) return is_dead;
+    sim_cut(sim, META_PROCESS, process, SIM_HEAL);
+    sim_break_connections(sim, process);
+    run_a_while(town, random);
+    return is_dead;
+}

@@ -1,0 +1,203 @@
+/* sim/ddl_client.c: the statements and checks of the clients that sim/ddl_client.h describes. */
+#include "sim/ddl_client.h"
+
+#define PAUSE_US_MAX 20000
+#define HOLD_US_MAX  15000 /* that a lock or a transaction is kept open */
+#define RULE_LOOKS   6
+
+static struct history *told_of(const struct ddl_client *client) {
+    return client->talker.options.common.history;
+}
+
+/* One pause in ten outlasts the seal of a table lock, so that its owner has to step back. */
+static void hold(struct ddl_client *client) {
+    struct random *random = &client->talker.random;
+    uint64_t us = random_below(random, HOLD_US_MAX);
+    talker_rest(&client->talker, random_chance(random, 0.1) ? 10 * us : us);
+}
+
+/* ---- rules (DDL-CLIENT-1) ---- */
+
+struct rule {
+    const char *add, *drop;
+    int64_t broken_max; /* rows that the rule lets in nonetheless */
+};
+
+static const struct rule rules[] = {
+    {"ALTER TABLE readings ADD CONSTRAINT positive CHECK (value > 0)",
+     "ALTER TABLE readings DROP CHECK positive", 0},
+    {"ALTER TABLE readings ADD CONSTRAINT known FOREIGN KEY (unit) REFERENCES units (id)",
+     "ALTER TABLE readings DROP FOREIGN KEY known", 0},
+    {"CREATE UNIQUE INDEX once ON readings (value)", "DROP INDEX once ON readings", 1},
+    {"CREATE TRIGGER mend BEFORE INSERT ON readings FOR EACH ROW SET NEW.value = 1",
+     "DROP TRIGGER mend", 0},
+};
+#define RULE_TRIGGER (&rules[3])
+
+static void break_rules(struct ddl_client *client) {
+    struct answer answer = answer_to(&client->talker);
+    uint32_t id = ++client->history->row_count;
+    bool is_explicit = random_chance(&client->talker.random, 0.7) && say(&answer, "BEGIN");
+    (void)say(&answer, "INSERT INTO readings VALUES (%u, SLEEP(0.0%02u) - 1, 7)", id,
+              (unsigned)random_range(&client->talker.random, 10, 60));
+    if (is_explicit) (void)say(&answer, "COMMIT");
+    note(&client->talker, fate_of(&answer));
+}
+
+static void watch_rule(struct ddl_client *client, const struct rule *rule) {
+    struct answer answer = answer_to(&client->talker);
+    if (rule->broken_max == 1 &&
+        !say(&answer, "INSERT INTO readings VALUES (%u, -1, NULL)", ++client->history->row_count))
+        return;
+    for (uint32_t i = 0; i < RULE_LOOKS; i++) {
+        hold(client);
+        if (!say(&answer, "SELECT COUNT(*) FROM readings WHERE value + 0 < 0")) return;
+        if (answer.numbers[0] > rule->broken_max)
+            history_violation(told_of(client), FOUND_CONSTRAINT, "sql: %ld rows break \"%s\"",
+                              (long)answer.numbers[0], rule->add);
+    }
+}
+
+/* A rule that an earlier turn left behind makes its ADD fail, and is dropped then. */
+static void change_rule(struct ddl_client *client) {
+    const struct rule *rule = &rules[random_below(&client->talker.random, ARRAY_COUNT(rules))];
+    struct answer answer = answer_to(&client->talker);
+    (void)say(&answer, "DELETE FROM readings");
+    bool is_in_force = say(&answer, "%s", rule->add);
+    if (is_in_force && rule == RULE_TRIGGER) is_in_force = say(&answer, "DELETE FROM readings");
+    told_of(client)->changes += is_in_force;
+    client->history->rule_count += is_in_force;
+    client->history->is_rule_watched = is_in_force;
+    if (is_in_force) watch_rule(client, rule);
+    client->history->is_rule_watched = false;
+    (void)say(&answer, "%s", rule->drop);
+    hold(client);
+}
+
+/* ---- the tally (DDL-CLIENT-2, DDL-CLIENT-3) ---- */
+
+static bool read_tally(struct ddl_client *client, struct answer *answer, const char *suffix) {
+    uint64_t acknowledged = client->history->increment_count;
+    if (!say(answer, "SELECT n FROM tally WHERE id = 1 %s", suffix) || answer->row_count != 1)
+        return false;
+    told_of(client)->reads++;
+    if ((uint64_t)answer->numbers[0] < acknowledged)
+        history_violation(told_of(client), FOUND_TABLE_LOCK,
+                          "sql: the tally is %ld after %lu increments", (long)answer->numbers[0],
+                          (unsigned long)acknowledged);
+    return true;
+}
+
+static bool increment(struct ddl_client *client, struct answer *answer, const char *suffix) {
+    if (!read_tally(client, answer, suffix)) return false;
+    long next = (long)answer->numbers[0] + 1;
+    hold(client);
+    return say(answer, "UPDATE tally SET n = %ld WHERE id = 1", next);
+}
+
+static void increment_under_row_lock(struct ddl_client *client) {
+    struct answer answer = answer_to(&client->talker);
+    if (!say(&answer, "BEGIN") || !increment(client, &answer, "FOR UPDATE")) {
+        give_up(&answer);
+        return;
+    }
+    client->history->increment_count += say(&answer, "COMMIT");
+    note(&client->talker, fate_of(&answer));
+}
+
+static void increment_under_table_lock(struct ddl_client *client) {
+    struct answer answer = answer_to(&client->talker);
+    if (!say(&answer, "LOCK TABLES tally WRITE")) return;
+    client->history->lock_count++;
+    client->history->increment_count += increment(client, &answer, "");
+    (void)say(&answer, "UNLOCK TABLES");
+}
+
+static void read_twice(struct ddl_client *client) {
+    struct answer answer = answer_to(&client->talker);
+    bool is_global = random_chance(&client->talker.random, 0.3);
+    if (!say(&answer, is_global ? "FLUSH TABLES WITH READ LOCK" : "LOCK TABLES tally READ")) return;
+    client->history->lock_count++;
+    bool is_read = read_tally(client, &answer, "");
+    int64_t first = answer.numbers[0];
+    hold(client);
+    is_read = is_read && read_tally(client, &answer, "");
+    int64_t second = answer.numbers[0];
+    if (say(&answer, "UNLOCK TABLES") && is_read && first != second)
+        history_violation(told_of(client), FOUND_TABLE_LOCK,
+                          "sql: the tally went from %ld to %ld under a read lock", (long)first,
+                          (long)second);
+}
+
+static void copy_tally(struct ddl_client *client) {
+    struct answer answer = answer_to(&client->talker);
+    const char *type = random_chance(&client->talker.random, 0.5) ? "INT" : "BIGINT";
+    told_of(client)->changes += say(&answer, "ALTER TABLE tally MODIFY n %s", type);
+}
+
+/* ---- pairs (DDL-CLIENT-4) ---- */
+
+static void insert_pair(struct ddl_client *client) {
+    struct answer answer = answer_to(&client->talker);
+    bool is_whole = say(&answer, "BEGIN");
+    for (uint32_t i = 0; i < 2 && is_whole; i++) {
+        is_whole = say(&answer, "INSERT INTO pairs VALUES (%u)", ++client->history->row_count);
+        if (i == 0) hold(client);
+    }
+    if (!is_whole) {
+        give_up(&answer);
+        return;
+    }
+    (void)say(&answer, "COMMIT");
+    note(&client->talker, fate_of(&answer));
+}
+
+static void truncate_pairs(struct ddl_client *client) {
+    struct answer answer = answer_to(&client->talker);
+    if (say(&answer, "SELECT COUNT(*) FROM pairs") && answer.numbers[0] % 2 != 0)
+        history_violation(told_of(client), FOUND_TABLE_LOCK, "sql: half of a pair among %ld rows",
+                          (long)answer.numbers[0]);
+    told_of(client)->changes += say(&answer, "TRUNCATE TABLE pairs");
+}
+
+/* ---- the client ---- */
+
+static void make_tables(struct ddl_client *client) {
+    struct answer answer = answer_to(&client->talker);
+    bool is_made =
+        say(&answer, "CREATE DATABASE IF NOT EXISTS locks") && say(&answer, "USE locks") &&
+        say(&answer, "CREATE TABLE IF NOT EXISTS units (id INT PRIMARY KEY)") &&
+        say(&answer, "CREATE TABLE IF NOT EXISTS readings (id INT PRIMARY KEY, value INT, "
+                     "unit INT, KEY (unit))") &&
+        say(&answer, "CREATE TABLE IF NOT EXISTS tally (id INT PRIMARY KEY, n INT)") &&
+        say(&answer, "CREATE TABLE IF NOT EXISTS pairs (id INT PRIMARY KEY)");
+    if (!is_made) return;
+    (void)say(&answer, "INSERT INTO tally VALUES (1, 0)");
+    client->talker.is_at_home = answer.error == 0 || answer.error == ER_DUP_ENTRY;
+}
+
+static void ddl_turn(struct talker *talker) {
+    static void (*const lockers[])(struct ddl_client * client) = {
+        increment_under_table_lock, increment_under_table_lock, read_twice, copy_tally,
+        truncate_pairs};
+    struct ddl_client *client = CONTAINER_OF(talker, struct ddl_client, talker);
+    const struct workload_options *options = &talker->options.common;
+    if (*options->phase == WORKLOAD_AUDIT) return;
+    if (!talker->is_at_home)
+        make_tables(client);
+    else if (client->role == DDL_ROLE_LOCKS)
+        lockers[random_below(&talker->random, ARRAY_COUNT(lockers))](client);
+    else if (client->role == DDL_ROLE_TRANSACTIONS)
+        (random_chance(&talker->random, 0.6) ? increment_under_row_lock : insert_pair)(client);
+    else
+        (options->makes_tables ? change_rule : break_rules)(client);
+}
+
+void ddl_client_open(struct ddl_client *client, const struct talker_options *options,
+                     struct ddl_history *history, enum ddl_role role) {
+    *client = (struct ddl_client){.history = history, .role = role};
+    struct talker_options own = *options;
+    own.pause_us_max = PAUSE_US_MAX;
+    own.turn = ddl_turn;
+    talker_open(&client->talker, &own);
+}
