@@ -21,29 +21,34 @@ static void run_a_while(struct town *town, struct random *random) {
     run_for(town, random_range(random, STRETCH_US / 6, STRETCH_US));
 }
 
-/* The dangerous pause begins while no rule is in force, and ends just after one was added. */
-static void await_no_rule(struct town *town) {
-    uint64_t end_us = sim_now(town_sim(town)) + MOMENT_US;
-    while (town_ddl_history(town)->is_rule_watched && sim_step(town_sim(town), end_us)) {}
+static bool is_dangerous(const struct ddl_history *history) {
+    return !history->has_rule && history->inserter != NULL &&
+           history->inserter->waiter.reason == WAIT_DEADLINE;
 }
 
-static void await_new_rule(struct town *town) {
+/* The dangerous pause begins while an INSERT sleeps that was planned without a rule, and ends just
+ * after a rule was added. */
+static void await_danger(struct town *town) {
     uint64_t end_us = sim_now(town_sim(town)) + MOMENT_US;
-    uint32_t count = town_ddl_history(town)->rule_count;
+    while (!is_dangerous(town_ddl_history(town)) && sim_step(town_sim(town), end_us)) {}
+}
+
+static void await_new_rule(struct town *town, uint32_t count) {
+    uint64_t end_us = sim_now(town_sim(town)) + MOMENT_US;
     while (town_ddl_history(town)->rule_count == count && sim_step(town_sim(town), end_us)) {}
 }
 
 bool daemon_pause_run(struct town *town, struct random *random) {
     struct sim *sim = town_sim(town);
-    uint32_t front = random_chance(random, 0.8); /* daemon 1 has the clients that break rules */
+    uint32_t front = random_chance(random, 0.85); /* daemon 1 has the clients that break rules */
     uint32_t process = town_process_of_front(town, front);
     run_a_while(town, random);
-    await_no_rule(town);
-    run_for(town, random_below(random, LOOK_US));
+    if (front == 1) await_danger(town);
     const struct cluster *paused = town_cluster(town, front), *other = town_cluster(town, !front);
     if (paused == NULL || other == NULL || cluster_incarnation(paused) == 0) return false;
     uint32_t incarnation = cluster_incarnation(paused);
-    bool loses_news = random_chance(random, 0.3);
+    bool loses_news = random_chance(random, 0.2);
+    uint32_t rule_count = town_ddl_history(town)->rule_count;
     sim_pause(sim, process);
     if (loses_news) sim_cut(sim, META_PROCESS, process, SIM_CUT);
     uint64_t end_us = sim_now(sim) + VERDICT_US;
@@ -51,7 +56,7 @@ bool daemon_pause_run(struct town *town, struct random *random) {
         run_for(town, LOOK_US);
     bool is_dead = cluster_incarnation_is_over(other, incarnation);
     if (front == 1)
-        await_new_rule(town);
+        await_new_rule(town, rule_count);
     else
         run_a_while(town, random);
     sim_resume(sim, process);

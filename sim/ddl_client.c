@@ -3,6 +3,7 @@
 
 #define PAUSE_US_MAX 20000
 #define HOLD_US_MAX  15000 /* that a lock or a transaction is kept open */
+#define OVERDUE_US   3000000
 #define RULE_LOOKS   6
 
 static struct history *told_of(const struct ddl_client *client) {
@@ -38,10 +39,20 @@ static void break_rules(struct ddl_client *client) {
     struct answer answer = answer_to(&client->talker);
     uint32_t id = ++client->history->row_count;
     bool is_explicit = random_chance(&client->talker.random, 0.7) && say(&answer, "BEGIN");
+    client->history->inserter = &client->talker;
+    client->history->insert_since_us = client->talker.waiter.now_us;
     (void)say(&answer, "INSERT INTO readings VALUES (%u, SLEEP(0.0%02u) - 1, 7)", id,
               (unsigned)random_range(&client->talker.random, 10, 60));
     if (is_explicit) (void)say(&answer, "COMMIT");
+    client->history->inserter = NULL;
     note(&client->talker, fate_of(&answer));
+}
+
+/* A rule is kept until the INSERT of a paused daemon has had its chance to break it. */
+static bool is_insert_overdue(const struct ddl_client *client) {
+    const struct ddl_history *history = client->history;
+    return history->inserter != NULL && *client->talker.options.common.phase == WORKLOAD_BUSY &&
+           client->talker.waiter.now_us > history->insert_since_us + OVERDUE_US;
 }
 
 static void watch_rule(struct ddl_client *client, const struct rule *rule) {
@@ -49,7 +60,7 @@ static void watch_rule(struct ddl_client *client, const struct rule *rule) {
     if (rule->broken_max == 1 &&
         !say(&answer, "INSERT INTO readings VALUES (%u, -1, NULL)", ++client->history->row_count))
         return;
-    for (uint32_t i = 0; i < RULE_LOOKS; i++) {
+    for (uint32_t i = 0; i < RULE_LOOKS; i += !is_insert_overdue(client)) {
         hold(client);
         if (!say(&answer, "SELECT COUNT(*) FROM readings WHERE value + 0 < 0")) return;
         if (answer.numbers[0] > rule->broken_max)
@@ -67,10 +78,10 @@ static void change_rule(struct ddl_client *client) {
     if (is_in_force && rule == RULE_TRIGGER) is_in_force = say(&answer, "DELETE FROM readings");
     told_of(client)->changes += is_in_force;
     client->history->rule_count += is_in_force;
-    client->history->is_rule_watched = is_in_force;
+    client->history->has_rule = is_in_force;
     if (is_in_force) watch_rule(client, rule);
-    client->history->is_rule_watched = false;
     (void)say(&answer, "%s", rule->drop);
+    client->history->has_rule = false;
     hold(client);
 }
 
@@ -197,6 +208,7 @@ void ddl_client_open(struct ddl_client *client, const struct talker_options *opt
                      struct ddl_history *history, enum ddl_role role) {
     *client = (struct ddl_client){.history = history, .role = role};
     struct talker_options own = *options;
+    if (role == DDL_ROLE_RULES && !options->common.makes_tables) history->inserter = NULL;
     own.pause_us_max = PAUSE_US_MAX;
     own.turn = ddl_turn;
     talker_open(&client->talker, &own);

@@ -26,8 +26,11 @@ struct ddl_history {
     uint64_t increment_count; /* that were acknowledged */
     uint64_t lock_count;      /* LOCK TABLES and FLUSH TABLES WITH READ LOCK that were granted */
     uint32_t rule_count;      /* rules that were added */
-    bool is_rule_watched;     /* the last of them is in force, and is being checked */
-    uint32_t row_count;       /* ids that were given out */
+    bool has_rule;            /* from the end of its ADD to the end of its DROP */
+    /* The client that breaks rules, while it is in an INSERT. Valid while its daemon runs. */
+    const struct talker *inserter;
+    uint64_t insert_since_us;
+    uint32_t row_count; /* ids that were given out */
 };
 
 struct ddl_client {
