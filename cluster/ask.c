@@ -272,6 +272,19 @@ enum status asks_wait(const struct ask *asks, uint32_t count, struct waiter *wai
     return result == WAIT_CANCELLED ? STATUS_CANCELLED : STATUS_OK;
 }
 
+enum status ask_wait_until(struct cluster *cluster, struct ask *ask, uint64_t until_us) {
+    struct waiter *waiter = ask->waiter;
+    uint64_t deadline_before = waiter->deadline_us;
+    enum wait_result result = WAIT_WOKEN;
+    waiter->deadline_us = MIN(deadline_before, until_us);
+    while (ask->state == ASK_SENT && result == WAIT_WOKEN && cluster->now_us < until_us)
+        result = waiter_wait(waiter, WAIT_CLUSTER);
+    waiter->deadline_us = deadline_before;
+    if (ask->state == ASK_ANSWERED) return STATUS_OK;
+    ask_forget(cluster, ask);
+    return result == WAIT_CANCELLED ? STATUS_CANCELLED : STATUS_UNAVAILABLE;
+}
+
 enum status ask_status(const struct ask *ask) {
     CHECK(ask->state == ASK_ANSWERED);
     const struct message *answer = &ask->answer;

@@ -25,7 +25,14 @@ struct route_shard;
 
 enum ask_state { ASK_IDLE, ASK_SENT, ASK_ANSWERED, ASK_LOST };
 /* Whom the end of an ask concerns; cluster.c hands it on. */
-enum ask_owner { ASK_OF_FIBER, ASK_OF_ENDING, ASK_OF_SNAPSHOT, ASK_OF_REPORT, ASK_OF_STATISTICS };
+enum ask_owner {
+    ASK_OF_FIBER,
+    ASK_OF_ENDING,
+    ASK_OF_SNAPSHOT,
+    ASK_OF_REPORT,
+    ASK_OF_STATISTICS,
+    ASK_OF_NAMED_LOCK
+};
 
 struct ask {
     uint64_t id;
@@ -88,6 +95,8 @@ MUST_USE enum status ask_wait(struct cluster *cluster, struct ask *ask);
  * timeout_ms. Returns OK or CANCELLED. The caller forgets the requests afterwards. */
 MUST_USE enum status asks_wait(const struct ask *asks, uint32_t count, struct waiter *waiter,
                                uint32_t timeout_ms);
+/* (fiber) Like ask_wait, but forgets the ask and returns UNAVAILABLE at `until_us`. */
+MUST_USE enum status ask_wait_until(struct cluster *cluster, struct ask *ask, uint64_t until_us);
 /* What the answer's status field says. */
 MUST_USE enum status ask_status(const struct ask *ask);
 

@@ -1,7 +1,8 @@
 /* branch.c: how does a transaction become somebody else's to decide (X13), and who tells shards?
  *
  *   txn_enter_branch: BRANCH --> (its work) --> txn_prepare: PREPARE to all (ending.c) --> freed
- *   cluster_branches: BRANCHES to all shards --> cluster_branch_decide: DECIDE to the first one
+ *   cluster_branches: BRANCHES to all shards --> cluster_branch_decide: DECIDE to the first one,
+ *                                                then COMPLETE to the others
  *
  * The name chooses the shard that decides: so two who take the same name meet, and who looks for
  * one asks there first. Whoever decides needs no daemon that has ever heard of the transaction.
@@ -94,6 +95,8 @@ static void branches_add(struct buffer *branches, uint16_t shard, struct slice l
             .incarnation = reader_u32(&reader), .txn_number = reader_u64(&reader), .shard = shard};
         uint8_t size = reader_u8(&reader);
         branch.name = reader_take(&reader, size);
+        uint16_t participants_size = reader_u16(&reader);
+        branch.participants = reader_take(&reader, participants_size);
         if (reader.failed) return;
         buffer_append(branches, slice_of(&branch, sizeof branch));
     }
@@ -181,29 +184,76 @@ static enum status branch_raise_floor(struct cluster *cluster, struct waiter *wa
     return status;
 }
 
+/* Repeats the DECIDE until the first shard answers it. After one DECIDE has gone unanswered, only
+ * an outcome is a certain answer: the shard may have carried it out and then forgotten the branch. */
+static enum status decide_in_first(struct cluster *cluster, struct ask *ask, uint16_t shard,
+                                   const struct decide *decide) {
+    uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
+    bool is_in_doubt = false;
+    for (;;) {
+        ask_shard(cluster, ask, MESSAGE_DECIDE, shard)->decide = *decide;
+        bool is_sent = ask->state == ASK_SENT;
+        enum status status = ask_wait(cluster, ask);
+        if (status == STATUS_OK) status = ask_status(ask);
+        if (status == STATUS_OK) return status;
+        if (status == STATUS_NOT_FOUND) return is_in_doubt ? STATUS_UNKNOWN_OUTCOME : status;
+        is_in_doubt |= is_sent;
+        if (status != STATUS_CANCELLED)
+            status = cluster->now_us >= until_us
+                         ? STATUS_UNAVAILABLE
+                         : cluster_wait_change(cluster, ask->waiter, cluster->now_us + RETRY_US);
+        if (status != STATUS_OK) return is_in_doubt ? STATUS_UNKNOWN_OUTCOME : status;
+    }
+}
+
+/* WRONG_ORDER means that the participant is releasing the locks already, or was never prepared. */
+static bool complete_is_acknowledged(const struct ask *ask) {
+    if (ask->state != ASK_ANSWERED) return false;
+    return ask_status(ask) == STATUS_OK || ask_status(ask) == STATUS_WRONG_ORDER;
+}
+
+/* Tells the other participants the outcome and waits for them, so that the client finds the rows
+ * unlocked even if the first shard cannot reach them. A participant that this daemon does not reach
+ * either keeps asking the first shard. */
+static void complete_in_others(struct cluster *cluster, struct waiter *waiter,
+                               const struct prepared_branch *branch, uint64_t timestamp) {
+    uint64_t until_us = cluster->now_us + BRANCH_COMPLETE_TIMEOUT_US;
+    uint32_t count = (uint32_t)(branch->participants.size / sizeof(uint16_t));
+    struct call_arena *call = call_arena_take(cluster);
+    struct ask *asks = arena_array(&call->arena, struct ask, count + 1);
+    uint32_t left = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        uint16_t shard = load_le16(branch->participants.data + i * sizeof(uint16_t));
+        if (shard != branch->shard)
+            asks[left++] = (struct ask){.owner = ASK_OF_FIBER, .waiter = waiter, .shard = shard};
+    }
+    while (left > 0 && cluster->now_us < until_us) {
+        for (uint32_t i = 0; i < left; i++)
+            ask_shard(cluster, &asks[i], MESSAGE_COMPLETE, asks[i].shard)->complete =
+                (struct complete){branch->incarnation, branch->txn_number, timestamp};
+        count = left;
+        left = 0;
+        for (uint32_t i = 0; i < count; i++) {
+            bool is_answered = ask_wait_until(cluster, &asks[i], until_us) == STATUS_OK;
+            if (!is_answered || !complete_is_acknowledged(&asks[i])) asks[left++] = asks[i];
+        }
+        if (left > 0 &&
+            cluster_wait_change(cluster, waiter, cluster->now_us + RETRY_US) != STATUS_OK)
+            break;
+    }
+    call_arena_give(cluster, call);
+}
+
 enum status cluster_branch_decide(struct cluster *cluster, struct waiter *waiter,
                                   const struct prepared_branch *branch,
                                   enum branch_decision decision) {
-    if (decision == BRANCH_COMMIT) {
-        enum status raised = branch_raise_floor(cluster, waiter);
-        if (raised != STATUS_OK) return raised;
-    }
-    uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
-    for (;;) {
-        struct ask ask = {.owner = ASK_OF_FIBER, .waiter = waiter};
-        struct message *message = ask_shard(cluster, &ask, MESSAGE_DECIDE, branch->shard);
-        message->decide =
-            (struct decide){branch->incarnation, branch->txn_number, decision == BRANCH_COMMIT};
-        enum status status = ask_wait(cluster, &ask);
-        if (status == STATUS_OK) status = ask_status(&ask);
-        if (status == STATUS_OK) {
-            cluster->shown = MAX(cluster->shown, ask.answer.done.timestamp);
-            endings_on_decided(cluster, branch->incarnation, branch->txn_number);
-            return decided_status(&ask, decision);
-        }
-        if (status == STATUS_CANCELLED || status == STATUS_NOT_FOUND) return status;
-        if (cluster->now_us >= until_us) return STATUS_UNAVAILABLE;
-        status = cluster_wait_change(cluster, waiter, cluster->now_us + RETRY_US);
-        if (status != STATUS_OK) return status;
-    }
+    struct decide decide = {branch->incarnation, branch->txn_number, decision == BRANCH_COMMIT};
+    struct ask ask = {.owner = ASK_OF_FIBER, .waiter = waiter};
+    enum status status = decide.is_commit ? branch_raise_floor(cluster, waiter) : STATUS_OK;
+    if (status == STATUS_OK) status = decide_in_first(cluster, &ask, branch->shard, &decide);
+    if (status != STATUS_OK) return status;
+    cluster->shown = MAX(cluster->shown, ask.answer.done.timestamp);
+    complete_in_others(cluster, waiter, branch, ask.answer.done.timestamp);
+    endings_on_decided(cluster, branch->incarnation, branch->txn_number);
+    return decided_status(&ask, decision);
 }

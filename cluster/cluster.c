@@ -48,6 +48,7 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     schemas_open(&cluster->schemas, options->source);
     snapshots_open(&cluster->snapshots);
     marks_open(&cluster->marks);
+    name_claims_open(&cluster->name_claims, options->source);
     struct list *lists[] = {&cluster->open_calls,     &cluster->free_calls,   &cluster->open_scans,
                             &cluster->txns,           &cluster->free_txns,    &cluster->free_scans,
                             &cluster->free_parts,     &cluster->free_endings, &cluster->endings,
@@ -68,6 +69,7 @@ void cluster_close(struct cluster *cluster) {
     scans_close(cluster);
     endings_close(cluster);
     statistics_close(cluster);
+    name_claims_close(&cluster->name_claims);
     map_close(&cluster->sequences);
     schemas_close(&cluster->schemas);
     spread_close(&cluster->spread);
@@ -208,6 +210,7 @@ void cluster_on_ask_ended(struct cluster *cluster, struct ask *ask) {
     case ASK_OF_ENDING: ending_on_answer(ask); return;
     case ASK_OF_SNAPSHOT: snapshot_on_answer(cluster); return;
     case ASK_OF_REPORT: snapshot_on_reported(cluster); return;
+    case ASK_OF_NAMED_LOCK: name_claims_on_answer(cluster, ask); return;
     case ASK_OF_STATISTICS: statistics_on_answer(cluster, ask); return;
     }
     UNREACHABLE();
@@ -276,6 +279,7 @@ static void cluster_begin_anew(struct cluster *cluster) {
     endings_forget(cluster);
     snapshot_forget(cluster);
     sequences_forget(cluster);
+    name_claims_lose(cluster);
     cluster->schemas.reported_version = 0;
     cluster_register(cluster);
 }
@@ -361,6 +365,7 @@ static void on_deadline(struct cluster *cluster) {
     if (cluster->retry_at_us <= cluster->now_us) {
         cluster->retry_at_us = UINT64_MAX;
         endings_on_deadline(cluster);
+        name_claims_retry(cluster);
     }
     if (cluster->witnesses.look_at_us <= cluster->now_us) witness_review(cluster);
     snapshot_on_deadline(cluster);

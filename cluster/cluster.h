@@ -280,6 +280,7 @@ struct prepared_branch {
     uint64_t txn_number;
     uint16_t shard; /* that decides for it */
     struct slice name;
+    struct slice participants; /* shard numbers, packed u16 */
 };
 struct prepared_branches {
     struct prepared_branch *items;
@@ -303,8 +304,14 @@ struct branch_table_list {
 MUST_USE enum status cluster_branch_tables(struct cluster *cluster, struct waiter *waiter,
                                            struct arena *arena, struct branch_table_list *list_out);
 enum branch_decision { BRANCH_ROLL_BACK, BRANCH_COMMIT };
-/* (fiber) OK: so it is. ABORTED: it was rolled back. NOT_FOUND: it is prepared no more, or was
- * committed. CANCELLED, UNAVAILABLE: nobody knows. */
+#define BRANCH_COMPLETE_TIMEOUT_US 10000000
+/* (fiber) Commits or rolls back a prepared branch. Returns
+ *   OK               done; all participants have released the branch's locks, except those that
+ *                    were unreachable for BRANCH_COMPLETE_TIMEOUT_US
+ *   ABORTED          the branch was to be committed, but had been rolled back
+ *   NOT_FOUND        another session has ended the branch
+ *   UNKNOWN_OUTCOME  in doubt; the caller must close the connection
+ *   UNAVAILABLE, CANCELLED  this call has not changed the branch */
 MUST_USE enum status cluster_branch_decide(struct cluster *cluster, struct waiter *waiter,
                                            const struct prepared_branch *branch,
                                            enum branch_decision decision);
@@ -464,20 +471,34 @@ void cluster_sequence_forget(struct cluster *cluster, const struct table *table)
 MUST_USE enum status cluster_sequence_peek(struct cluster *cluster, struct waiter *waiter,
                                            const struct table *table, uint64_t *next_out);
 
-struct named_lock_request {
-    enum named_lock_kind kind;
-    uint64_t owner; /* session */
-    uint32_t wait_ms;
-    struct slice name;
+/* A session as the holder of named locks (X14). It must not move, and cluster_named_lock_forget
+ * must be called before it is freed. Names are compared as bytes. */
+struct named_lock_owner {
+    uint64_t id; /* unique among the sessions of the cluster */
+    struct waiter *waiter;
+    struct list claims;
+    /* The daemon was declared dead while the session held a lock. The waiter has been cancelled
+     * with CANCEL_CONNECTION, and the session must not run another statement. */
+    bool has_lost;
 };
-/* GET: OK, LOCK_TIMEOUT, DEADLOCK. RELEASE: OK; NOT_FOUND: nobody holds it; DENIED: another does.
- * IS_FREE: OK, or BUSY. IS_USED: OK with the owner in holder_out, or NOT_FOUND. */
-MUST_USE enum status cluster_named_lock(struct cluster *cluster, struct waiter *waiter,
-                                        const struct named_lock_request *request,
-                                        uint64_t *holder_out);
-
-/* An owner that is gone gives back all that it holds; nobody waits for the answer. */
-void cluster_named_lock_forget(struct cluster *cluster, uint64_t owner);
+void named_lock_owner_open(struct named_lock_owner *owner, uint64_t id, struct waiter *waiter);
+/* (fiber) Takes the lock, or takes it once more. A wait_ms of UINT32_MAX waits without a limit.
+ * Returns OK, LOCK_TIMEOUT, DEADLOCK, FULL, UNAVAILABLE or CANCELLED. Only OK takes the lock. */
+MUST_USE enum status cluster_named_lock_get(struct cluster *cluster, struct named_lock_owner *owner,
+                                            struct slice name, uint32_t wait_ms);
+/* (fiber) Undoes one cluster_named_lock_get. Returns OK, DENIED if another session holds the lock,
+ * or NOT_FOUND if none does. A holder's release completes even if the fiber is cancelled. */
+MUST_USE enum status cluster_named_lock_release(struct cluster *cluster,
+                                                struct named_lock_owner *owner, struct slice name);
+/* (fiber) Undoes all of the owner's cluster_named_lock_get calls, and counts them. */
+MUST_USE enum status cluster_named_lock_release_all(struct cluster *cluster,
+                                                    struct named_lock_owner *owner,
+                                                    uint64_t *count_out);
+/* Releases all of the owner's locks in the background. */
+void cluster_named_lock_forget(struct cluster *cluster, struct named_lock_owner *owner);
+/* (fiber) Returns OK with the id of the lock's holder, or NOT_FOUND if the lock is free. */
+MUST_USE enum status cluster_named_lock_holder(struct cluster *cluster, struct waiter *waiter,
+                                               struct slice name, uint64_t *owner_id_out);
 
 /* Keys of an index in one shard: the first, the last, and some between with as many entries from
  * one to the next. */

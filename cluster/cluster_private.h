@@ -7,6 +7,7 @@
 #include "cluster/cluster.h"
 #include "cluster/dictionary/schema.h"
 #include "cluster/mark.h"
+#include "cluster/named_lock.h"
 #include "cluster/route.h"
 #include "cluster/snapshot.h"
 #include "cluster/spread.h"
@@ -33,6 +34,7 @@ struct cluster {
     struct schemas schemas;
     struct snapshots snapshots;
     struct marks marks;
+    struct name_claims name_claims;
     struct list txns; /* all open */
     struct list free_txns, free_scans, free_parts, free_endings;
     struct list open_scans, open_calls, free_calls;

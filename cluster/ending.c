@@ -121,8 +121,18 @@ void endings_close(struct cluster *cluster) {
 void endings_leave(struct cluster *cluster, struct ending_result *result) {
     LIST_EACH(link, &cluster->endings) {
         struct ending *ending = CONTAINER_OF(link, struct ending, link);
-        if (ending->result == result) ending->result = NULL;
+        if (ending->result != result) continue;
+        ending->result = NULL;
+        ending->left_by = result->waiter;
     }
+}
+
+bool endings_have_left_commit(const struct cluster *cluster, const struct waiter *waiter) {
+    LIST_EACH(link, &cluster->endings) {
+        const struct ending *ending = CONTAINER_OF(link, struct ending, link);
+        if (ending->left_by == waiter && ending->machine.state <= ENDING_RESOLVING) return true;
+    }
+    return false;
 }
 
 /* ---- asking ---- */

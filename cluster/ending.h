@@ -65,6 +65,7 @@ struct ending {
     struct ending_shard *shards;
     uint32_t shard_count;
     struct ending_result *result; /* NULL: nobody waits (ENDING-1) */
+    const struct waiter *left_by; /* of a fiber that stopped waiting; never dereferenced */
     struct arena ending_arena;
 };
 
@@ -77,6 +78,8 @@ void ending_abort(struct txn *txn);
 
 /* The fiber does not wait any longer (ENDING-1). */
 void endings_leave(struct cluster *cluster, struct ending_result *result);
+/* Returns whether a fiber with this waiter has left a commit whose outcome is still unknown. */
+bool endings_have_left_commit(const struct cluster *cluster, const struct waiter *waiter);
 /* A session of this daemon has decided for it. */
 void endings_on_decided(struct cluster *cluster, uint32_t incarnation, uint64_t txn_number);
 /* An ask of an ending was answered or lost. */

@@ -225,6 +225,8 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
         return;
     case MESSAGE_VICTIM: wait_report_on_victim(shard, message, out); return;
     case MESSAGE_HORIZON: shard_on_horizon(shard, message); return;
+    case MESSAGE_AWAIT_REVISION: system_on_await_revision(shard, message, out); return;
+    case MESSAGE_HAS_REVISION: system_on_has_revision(shard, &message->has_revision); return;
     case MESSAGE_FENCED: shard_on_fenced(shard, message, out); return;
     case MESSAGE_VOUCH: proof_on_vouch(shard, message, out); return;
     case MESSAGE_COVERED: backup_read_on_covered(shard, message); return;
@@ -299,7 +301,7 @@ void shard_on_peer(struct shard *shard, const struct peer *peer, struct effects 
     if (peer->peer_state == PEER_OPEN) system_on_peer_open(shard);
     if (peer->peer_state == PEER_OPEN || peer->incarnation == 0) return;
     participant_on_daemon_gone(shard, peer->incarnation, out);
-    system_on_daemon_gone(shard, peer->incarnation, out);
+    system_on_daemon_gone(shard, peer->incarnation);
 }
 
 uint64_t shard_deadline(const struct shard *shard) {

@@ -93,6 +93,9 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
     case RECORD_SEQUENCE:
         system_apply_sequence(shard, record->sequence.table_id, record->sequence.next_value);
         return STATUS_OK;
+    case RECORD_NAMED_LOCK:
+        return system_apply_named_lock(shard, record->named_lock.name,
+                                       record->named_lock.incarnation, record->named_lock.owner);
     case RECORD_DURABILITY:
         redo_set_durability(shard->store->redo, shard->id,
                             (enum durability)record->durability.durability);

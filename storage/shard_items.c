@@ -1,6 +1,6 @@
 /* shard_items.c: a shard as items, for a checkpoint's file or a learner (D4), and back.
  *
- *   SHARD | TERM* | MARK, ENDED, OUTCOME* | COUNTER, SEQUENCE* |
+ *   SHARD | TERM* | MARK, ENDED, OUTCOME* | COUNTER, SEQUENCE*, NAMED_LOCK* |
  *   (PART* PREPARED?)* | (TABLE ROW*)* | SHARD_END
  *
  * Everything but rows and prepared records is taken in the first call, so it is of one moment; the
@@ -357,6 +357,9 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
     case ITEM_SEQUENCE:
         system_apply_sequence(shard, item->sequence.table_id, item->sequence.next_value);
         return STATUS_OK;
+    case ITEM_NAMED_LOCK:
+        return system_apply_named_lock(shard, item->named_lock.name, item->named_lock.incarnation,
+                                       item->named_lock.owner);
     case ITEM_HEAD:
     case ITEM_FLOOR:
     case ITEM_TAIL:

@@ -269,7 +269,7 @@ void shard_on_configuration(struct shard *shard, const struct cluster_configurat
     }
     if (shard_leads(shard)) {
         replica_on_nodes(shard, configuration, out);
-        system_on_configuration(shard, configuration, out);
+        system_on_configuration(shard, configuration);
     }
     shard_end_incarnations(shard, configuration, out);
 }

@@ -37,6 +37,11 @@
 #define FETCH_FIELDS(F)  F(u16, from_shard)
 #define FENCED_FIELDS(F) F(u8, status) F(u64, counter) F(u64, fence)
 
+/* AWAIT_REVISION: system shard -> shard, repeated until the shard answers with HAS_REVISION that
+ * it has a configuration of at least this revision (X14). */
+#define AWAIT_REVISION_FIELDS(F) F(u64, revision)
+#define HAS_REVISION_FIELDS(F)   F(u16, from_shard) F(u64, revision)
+
 MESSAGE_STRUCT(inquire, INQUIRE_FIELDS)
 MESSAGE_STRUCT(inquired, INQUIRED_FIELDS)
 MESSAGE_STRUCT(edges, EDGES_FIELDS)
@@ -45,5 +50,7 @@ MESSAGE_STRUCT(horizon, HORIZON_FIELDS)
 MESSAGE_STRUCT(fence, FENCE_FIELDS)
 MESSAGE_STRUCT(fetch, FETCH_FIELDS)
 MESSAGE_STRUCT(fenced, FENCED_FIELDS)
+MESSAGE_STRUCT(await_revision, AWAIT_REVISION_FIELDS)
+MESSAGE_STRUCT(has_revision, HAS_REVISION_FIELDS)
 
 #endif

@@ -60,6 +60,8 @@
     M(45, FENCE, fence, FENCE_FIELDS)                                                              \
     M(46, FETCH, fetch, FETCH_FIELDS)                                                              \
     M(47, FENCED, fenced, FENCED_FIELDS)                                                           \
+    M(48, AWAIT_REVISION, await_revision, AWAIT_REVISION_FIELDS)                                   \
+    M(49, HAS_REVISION, has_revision, HAS_REVISION_FIELDS)                                         \
     M(60, APPEND, append, APPEND_FIELDS)                                                           \
     M(61, CONFIRM, confirm, CONFIRM_FIELDS)                                                        \
     M(64, JOIN, join, JOIN_FIELDS)                                                                 \

@@ -215,13 +215,14 @@ enum outcome_state {
  * incarnation, u64 txn_number, u32 table_id. The status is BUSY until the shard has the
  * configuration `revision` (V5). */
 #define BRANCH_TABLES_FIELDS(F) F(u64, revision)
-/* BRANCHES: which branches that this shard decides for are prepared? name: only that one, unless it
- * is empty. Answer: BRANCH_LIST: of each u32 incarnation, u64 txn_number, u8 size and bytes of its
- * name. */
+/* BRANCHES: lists the prepared branches that this shard decides for, or only the one called `name`
+ * if that is not empty. The answer is BRANCH_LIST, which has for each branch: u32 incarnation, u64
+ * txn_number, u8 size and bytes of its name, u16 size and bytes of its participants (u16 each). */
 #define BRANCHES_FIELDS(F)    F(bytes, name)
 #define BRANCH_LIST_FIELDS(F) F(u8, status) F(bytes, list)
-/* DECIDE: the manager's word for a prepared branch, to the same shard. Answer: DONE, once it is
- * decided; timestamp 0: it is rolled back. NOT_FOUND. BUSY: somebody decides it now. */
+/* DECIDE: commits or rolls back a prepared branch, in the same shard. The answer is DONE, once the
+ * decision is confirmed: OK with the commit timestamp, or with 0 after a rollback; NOT_FOUND; or BUSY
+ * while another DECIDE is in progress. */
 #define DECIDE_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u8, is_commit)
 
 /* LOCK_WAITS: SQL daemon -> primary, for the process list. The answer, LOCK_WAIT_LIST, names at
@@ -253,21 +254,19 @@ enum outcome_state {
  * rising) are known and acknowledged everywhere (X5). No answer. */
 #define MARK_FIELDS(F) F(u32, incarnation) F(u64, mark) F(bytes, exceptions)
 
-/* NAMED_LOCK: GET_LOCK and its kin, at the system shard. owner is the session within the daemon;
- * wait_ms UINT32_MAX: for ever. Answer: DONE. GET: OK, LOCK_TIMEOUT, DEADLOCK. RELEASE: OK, DENIED
- * (another's), NOT_FOUND. RELEASE_ALL: OK, timestamp: how many. IS_FREE: OK, BUSY. IS_USED: OK,
- * timestamp: its owner; NOT_FOUND. CANCEL: undoes the owner's last GET of the name, whose answer
- * nobody hears any more. A daemon's locks die with it. */
-enum named_lock_kind {
-    NAMED_LOCK_GET = 1,
-    NAMED_LOCK_RELEASE = 2,
-    NAMED_LOCK_RELEASE_ALL = 3,
-    NAMED_LOCK_IS_FREE = 4,
-    NAMED_LOCK_IS_USED = 5,
-    NAMED_LOCK_CANCEL = 6
-};
+/* NAMED_LOCK: SQL daemon -> system shard (X14). `owner` identifies the session within the daemon.
+ * A wait_ms of UINT32_MAX waits without a limit. `sequence` rises with each request of a daemon.
+ * All kinds are idempotent. The answer is DONE:
+ *   GET      OK (the owner holds the lock), LOCK_TIMEOUT, DEADLOCK or FULL
+ *   RELEASE  OK (the owner neither holds the lock nor waits for it)
+ *   IS_USED  OK, with the holder's `owner` in `timestamp`, or NOT_FOUND
+ *   any      BUSY (send it again), or ABORTED (meta has ended the incarnation) */
+#define NAMED_LOCK_BYTES_MAX 256
+#define NAMED_LOCKS_MAX      65536 /* in the cluster */
+enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS_USED = 3 };
 #define NAMED_LOCK_FIELDS(F)                                                                       \
-    F(u32, incarnation) F(u64, owner) F(u8, named_lock_kind) F(u32, wait_ms) F(bytes, name)
+    F(u32, incarnation)                                                                            \
+    F(u64, owner) F(u8, named_lock_kind) F(u32, wait_ms) F(bytes, name) F(u64, sequence)
 
 /* STATISTICS: rows, bytes, distinct counts and some keys of a table's fragments, for the planner
  * and SHOW TABLE STATUS. COUNTED.distinct: packed u64, one an index in the order of the definition.

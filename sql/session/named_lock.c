@@ -15,8 +15,11 @@
 #define FOREVER_MS          UINT32_MAX
 #define OWNER_ID_BITS       48
 
-uint64_t named_lock_owner(const struct session *session) {
-    return (uint64_t)session->server->options.node << OWNER_ID_BITS | session->id;
+static_assert(4 * LOCK_NAME_CHARS_MAX <= NAMED_LOCK_BYTES_MAX, "every name fits in a request");
+
+void named_lock_open(struct session *session) {
+    uint64_t id = (uint64_t)session->server->options.node << OWNER_ID_BITS | session->id;
+    named_lock_owner_open(&session->lock_owner, id, session->waiter);
 }
 
 /* SELECT SLEEP (n) that is interrupted goes on and gives 1; in a query of tables it is the query
@@ -74,26 +77,16 @@ static enum status lock_name(struct session *session, const struct value *arg,
     return STATUS_OK;
 }
 
-static enum status ask(struct session *session, struct named_lock_request *request,
-                       uint64_t *holder_out) {
-    request->owner = named_lock_owner(session);
-    return cluster_named_lock(session_cluster(session), session->waiter, request, holder_out);
-}
-
 static enum status call_get_lock(struct session *session, const struct waiting_call *call,
                                  struct slice name, struct value *out) {
     double seconds = 0;
-    uint64_t holder;
     if (!value_is_null(&call->args[1]) && value_to_double(&call->args[1], &seconds) != STATUS_OK)
         seconds = 0;
     bool is_forever = seconds < 0 || seconds * 1000 > FOREVER_MS;
-    struct named_lock_request request = {.kind = NAMED_LOCK_GET,
-                                         .name = name,
-                                         .wait_ms =
-                                             is_forever ? FOREVER_MS : (uint32_t)(seconds * 1000)};
-    enum status status = ask(session, &request, &holder);
+    uint32_t wait_ms = is_forever ? FOREVER_MS : (uint32_t)(seconds * 1000);
+    enum status status =
+        cluster_named_lock_get(session_cluster(session), &session->lock_owner, name, wait_ms);
     *out = value_of_int(status == STATUS_OK);
-    if (status == STATUS_OK) session->named_lock_count++;
     if (status == STATUS_OK || status == STATUS_LOCK_TIMEOUT) return STATUS_OK;
     if (status == STATUS_DEADLOCK)
         return diagnostics_error(session->frame->diagnostics, ER_USER_LOCK_DEADLOCK);
@@ -101,11 +94,9 @@ static enum status call_get_lock(struct session *session, const struct waiting_c
 }
 
 static enum status call_release(struct session *session, struct slice name, struct value *out) {
-    uint64_t holder = 0;
-    struct named_lock_request request = {.kind = NAMED_LOCK_RELEASE, .name = name};
-    enum status status = ask(session, &request, &holder);
+    enum status status =
+        cluster_named_lock_release(session_cluster(session), &session->lock_owner, name);
     *out = value_of_int(status == STATUS_OK);
-    if (status == STATUS_OK && session->named_lock_count > 0) session->named_lock_count--;
     if (status == STATUS_NOT_FOUND) *out = value_null();
     bool is_answer = status == STATUS_OK || status == STATUS_NOT_FOUND || status == STATUS_DENIED;
     if (is_answer) return STATUS_OK;
@@ -117,13 +108,11 @@ enum question { IS_FREE, IS_USED };
 static enum status call_question(struct session *session, struct slice name, enum question question,
                                  struct value *out) {
     uint64_t holder = 0;
-    struct named_lock_request request = {
-        .kind = question == IS_FREE ? NAMED_LOCK_IS_FREE : NAMED_LOCK_IS_USED, .name = name};
-    enum status status = ask(session, &request, &holder);
-    enum status other = question == IS_FREE ? STATUS_BUSY : STATUS_NOT_FOUND;
-    if (status != STATUS_OK && status != other)
+    enum status status =
+        cluster_named_lock_holder(session_cluster(session), session->waiter, name, &holder);
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND)
         return diagnostics_status(session->frame->diagnostics, status);
-    bool is_used = question == IS_FREE ? status == STATUS_BUSY : status == STATUS_OK;
+    bool is_used = status == STATUS_OK;
     uint64_t id = holder & (((uint64_t)1 << OWNER_ID_BITS) - 1);
     if (question == IS_FREE)
         *out = value_of_int(!is_used);
@@ -133,15 +122,12 @@ static enum status call_question(struct session *session, struct slice name, enu
 }
 
 static enum status call_release_all(struct session *session, struct value *out) {
-    uint64_t holder = 0;
-    struct named_lock_request request = {.kind = NAMED_LOCK_RELEASE_ALL};
-    *out = value_of_uint(session->named_lock_count);
-    if (session->named_lock_count == 0) return STATUS_OK;
-    enum status status = ask(session, &request, &holder);
-    if (status != STATUS_OK && status != STATUS_NOT_FOUND)
-        return diagnostics_status(session->frame->diagnostics, status);
-    session->named_lock_count = 0;
-    return STATUS_OK;
+    uint64_t count;
+    enum status status =
+        cluster_named_lock_release_all(session_cluster(session), &session->lock_owner, &count);
+    *out = value_of_uint(count);
+    return status == STATUS_OK ? STATUS_OK
+                               : diagnostics_status(session->frame->diagnostics, status);
 }
 
 enum status named_lock_call(void *context, const struct waiting_call *call, struct value *out) {
@@ -164,7 +150,5 @@ enum status named_lock_call(void *context, const struct waiting_call *call, stru
 }
 
 void named_lock_release_all(struct session *session) {
-    if (session->named_lock_count > 0)
-        cluster_named_lock_forget(session_cluster(session), named_lock_owner(session));
-    session->named_lock_count = 0;
+    cluster_named_lock_forget(session_cluster(session), &session->lock_owner);
 }

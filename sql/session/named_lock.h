@@ -7,8 +7,7 @@
 
 struct session;
 
-/* As whom the session holds named locks. */
-uint64_t named_lock_owner(const struct session *session);
+void named_lock_open(struct session *session);
 MUST_USE enum status named_lock_call(void *session, const struct waiting_call *call,
                                      struct value *out);
 void named_lock_release_all(struct session *session);

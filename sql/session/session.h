@@ -94,7 +94,7 @@ struct session {
     uint32_t accounts_version;
     struct account_use *use; /* catalog/limit.c: NULL: its account has no limits */
     uint8_t must_change_password;
-    uint32_t named_lock_count; /* named_lock.c */
+    struct named_lock_owner lock_owner; /* named_lock.c */
     struct user_variables *user_variables;
     struct locals *locals;           /* catalog/temporary.c: temporary tables; NULL: none so far */
     uint32_t locals_version;         /* of their names and definitions */

@@ -92,6 +92,7 @@ struct session *session_open(struct sql_server *server, const struct session_opt
     transaction_open_part(session);
     table_lock_open(session);
     charset_sink_open(session);
+    named_lock_open(session);
     state_open(session);
     session->must_change_password = options->must_change_password;
     use_first(session, options->database);
@@ -249,7 +250,9 @@ enum status session_kill(struct session *killer, uint64_t connection_id, enum ki
     return fellow_kill(killer, &order);
 }
 
-bool session_must_close(const struct session *session) { return session->must_close != 0; }
+bool session_must_close(const struct session *session) {
+    return session->must_close != 0 || session->lock_owner.has_lost;
+}
 
 bool session_is_in_doubt(const struct session *session) { return session->is_in_doubt != 0; }
 

@@ -241,6 +241,8 @@ enum status statement_check_password(struct session *session, enum ast_kind kind
 }
 
 enum status statement_admit(struct session *session) {
+    if (session->lock_owner.has_lost) /* X14 */
+        return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
     (void)role_holders(session); /* whose limits may have changed */
     return limit_count(session, LIMITED_QUERIES);
 }

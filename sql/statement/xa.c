@@ -105,9 +105,10 @@ static enum status end_prepared(struct session *session, const struct ast_xa *xa
         cluster_branch_decide(session_cluster(session), session->waiter, &list.items[0], decision);
     if (status == STATUS_NOT_FOUND) return refuse(session, ER_XAER_NOTA);
     if (status == STATUS_ABORTED) return refuse(session, ER_XA_RBROLLBACK);
-    if (status == STATUS_OK) return STATUS_OK;
-    session_doubt(session); /* the decision may have reached its shard */
-    return diagnostics_status(session->frame->diagnostics, STATUS_UNKNOWN_OUTCOME);
+    if (status == STATUS_UNAVAILABLE) return refuse(session, ER_XAER_RMERR);
+    if (status == STATUS_UNKNOWN_OUTCOME) session_doubt(session);
+    return status == STATUS_OK ? STATUS_OK
+                               : diagnostics_status(session->frame->diagnostics, status);
 }
 
 static void recover_columns(struct session *session) {

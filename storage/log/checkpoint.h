@@ -53,9 +53,10 @@
 #define ITEM_MARK_FIELDS(F)  F(u32, incarnation) F(u64, mark) F(bytes, exceptions)
 #define ITEM_ENDED_FIELDS(F) F(u32, incarnation) F(u8, is_forgotten)
 /* TERM: an entry of the term history: first_position is the TERM record's. */
-#define ITEM_TERM_FIELDS(F)     F(u32, term) F(u64, first_position)
-#define ITEM_COUNTER_FIELDS(F)  F(u64, reserved_below) F(u64, fence_count)
-#define ITEM_SEQUENCE_FIELDS(F) F(u32, table_id) F(u64, next_value)
+#define ITEM_TERM_FIELDS(F)       F(u32, term) F(u64, first_position)
+#define ITEM_COUNTER_FIELDS(F)    F(u64, reserved_below) F(u64, fence_count)
+#define ITEM_SEQUENCE_FIELDS(F)   F(u32, table_id) F(u64, next_value)
+#define ITEM_NAMED_LOCK_FIELDS(F) F(u32, incarnation) F(u64, owner) F(bytes, name)
 /* REVISION: as the record of that name; of shard 0, so outside of SHARD and SHARD_END. */
 #define ITEM_REVISION_FIELDS(F) F(u64, revision) F(bytes, configuration)
 
@@ -76,7 +77,8 @@
     I(13, SEQUENCE, sequence, ITEM_SEQUENCE_FIELDS)                                                \
     I(14, REVISION, revision, ITEM_REVISION_FIELDS)                                                \
     I(15, FLOOR, floor, ITEM_FLOOR_FIELDS)                                                         \
-    I(16, PART, part, ITEM_PART_FIELDS)
+    I(16, PART, part, ITEM_PART_FIELDS)                                                            \
+    I(17, NAMED_LOCK, named_lock, ITEM_NAMED_LOCK_FIELDS)
 
 #define ITEM_ENUM(number, NAME, name, FIELDS) ITEM_##NAME = (number),
 enum item_kind { ITEM_LIST(ITEM_ENUM) };
@@ -93,6 +95,7 @@ MESSAGE_STRUCT(item_mark, ITEM_MARK_FIELDS)
 MESSAGE_STRUCT(item_ended, ITEM_ENDED_FIELDS)
 MESSAGE_STRUCT(item_term, ITEM_TERM_FIELDS)
 MESSAGE_STRUCT(item_counter, ITEM_COUNTER_FIELDS)
+MESSAGE_STRUCT(item_named_lock, ITEM_NAMED_LOCK_FIELDS)
 MESSAGE_STRUCT(item_sequence, ITEM_SEQUENCE_FIELDS)
 MESSAGE_STRUCT(item_revision, ITEM_REVISION_FIELDS)
 MESSAGE_STRUCT(item_floor, ITEM_FLOOR_FIELDS)

@@ -65,6 +65,9 @@
 /* SEQUENCE: system shard: AUTO_INCREMENT values of the table below next_value may be handed out
  * (X11). */
 #define RECORD_SEQUENCE_FIELDS(F) F(u32, table_id) F(u64, next_value)
+/* NAMED_LOCK: system shard: the session `owner` of that SQL daemon now holds the named lock (X14).
+ * Incarnation 0 frees the lock. */
+#define RECORD_NAMED_LOCK_FIELDS(F) F(u32, incarnation) F(u64, owner) F(bytes, name)
 /* DURABILITY: enum durability of wire/configuration.h is in force from here on (R7). */
 #define RECORD_DURABILITY_FIELDS(F) F(u8, durability)
 /* REVISION: the configuration that the node serves (R6); configuration (wire/configuration.h) may
@@ -105,6 +108,7 @@ enum part_state {
     R(12, REVISION, revision, RECORD_REVISION_FIELDS)                                              \
     R(13, EMPTY, empty, RECORD_NOTHING_FIELDS)                                                     \
     R(14, PART, part, RECORD_PART_FIELDS)                                                          \
+    R(16, NAMED_LOCK, named_lock, RECORD_NAMED_LOCK_FIELDS)                                        \
     R(64, CONFIRMED, confirmed, RECORD_NOTHING_FIELDS)                                             \
     R(65, CUT, cut, RECORD_NOTHING_FIELDS)                                                         \
     R(66, RESET, reset, RECORD_RESET_FIELDS)                                                       \
@@ -124,6 +128,7 @@ MESSAGE_STRUCT(record_ended, RECORD_ENDED_FIELDS)
 MESSAGE_STRUCT(record_term_begin, RECORD_TERM_FIELDS)
 MESSAGE_STRUCT(record_counter, RECORD_COUNTER_FIELDS)
 MESSAGE_STRUCT(record_sequence, RECORD_SEQUENCE_FIELDS)
+MESSAGE_STRUCT(record_named_lock, RECORD_NAMED_LOCK_FIELDS)
 MESSAGE_STRUCT(record_durability, RECORD_DURABILITY_FIELDS)
 MESSAGE_STRUCT(record_revision, RECORD_REVISION_FIELDS)
 MESSAGE_STRUCT(record_empty, RECORD_NOTHING_FIELDS)

@@ -68,6 +68,7 @@ static void proof_want(struct shard *shard) {
 /* Says no to whom the answer was for. */
 static void proof_refuse(struct shard *shard, const struct message_header *answer,
                          enum status status, struct effects *out) {
+    if (answer->kind == MESSAGE_INQUIRED) return; /* the asking shard repeats its question */
     struct message request = {.header = *answer};
     request.header.from_node = answer->to_node;
     request.header.to_node = answer->from_node;

@@ -4,19 +4,26 @@
 #include "storage/state/refusal.h"
 #include "storage/state/state.h"
 
+struct message_header shard_header(const struct shard *shard, enum message_kind kind,
+                                   uint16_t to_node, uint16_t to_shard) {
+    bool is_own = to_shard == shard->id;
+    CHECK(to_node != 0);
+    return (struct message_header){.kind = (uint8_t)kind,
+                                   .wire_version = WIRE_VERSION,
+                                   .shard = to_shard,
+                                   .from_node = shard->store->options.node,
+                                   .to_node = to_node,
+                                   .from_incarnation = shard->store->incarnation,
+                                   .term = is_own ? shard->term : 0,
+                                   .config_version = is_own ? shard->version : 0,
+                                   .shown = shard->times.decided_max,
+                                   .fence = shard->times.fence_known};
+}
+
 struct message *shard_message(struct shard *shard, enum message_kind kind, uint16_t to_node,
                               uint16_t to_shard, struct effects *out) {
     struct message *message = effects_message(out, kind);
-    bool is_own = to_shard == shard->id;
-    message->header.shard = to_shard;
-    message->header.from_node = shard->store->options.node;
-    message->header.to_node = to_node;
-    message->header.from_incarnation = shard->store->incarnation;
-    message->header.term = is_own ? shard->term : 0;
-    message->header.config_version = is_own ? shard->version : 0;
-    message->header.shown = shard->times.decided_max;
-    message->header.fence = shard->times.fence_known;
-    CHECK(to_node != 0);
+    message->header = shard_header(shard, kind, to_node, to_shard);
     return message;
 }
 

@@ -22,5 +22,8 @@ void shard_refuse(struct shard *shard, const struct message *request, enum statu
 /* The same, where the kind of the answer is known. */
 void shard_refuse_kind(struct shard *shard, const struct message *request,
                        enum message_kind answer_kind, enum status status, struct effects *out);
+/* Returns the header that shard_message would write, for a message that is sent later. */
+struct message_header shard_header(const struct shard *shard, enum message_kind kind,
+                                   uint16_t to_node, uint16_t to_shard);
 
 #endif

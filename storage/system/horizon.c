@@ -120,22 +120,12 @@ static bool incarnation_is_live(const struct cluster_configuration *configuratio
     return false;
 }
 
-bool horizon_drop_ended(struct system_shard *system,
-                        const struct cluster_configuration *configuration,
-                        uint32_t *incarnation_out) {
-    struct system_horizon *horizon = &system->horizon;
-    for (uint32_t i = horizon->daemon_count; i > 0; i--) {
-        *incarnation_out = horizon->daemons[i - 1].incarnation;
-        if (incarnation_is_live(configuration, *incarnation_out)) continue;
-        daemon_remove(system, i - 1);
-        return true;
-    }
-    return false;
-}
-
 void horizon_on_configuration(struct shard *shard,
                               const struct cluster_configuration *configuration) {
     struct system_horizon *horizon = &shard->system->horizon;
+    for (uint32_t i = horizon->daemon_count; i > 0; i--)
+        if (!incarnation_is_live(configuration, horizon->daemons[i - 1].incarnation))
+            daemon_remove(shard->system, i - 1);
     for (uint32_t i = 0; i < configuration->node_count; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
         if (node->role != ROLE_SQL || !node->is_live || node->incarnation == 0) continue;

@@ -3,6 +3,7 @@ sources = files(
     'deadlock.c',
     'horizon.c',
     'named_lock.c',
+    'named_lock_expel.c',
     'sequence.c',
     'system_shard.c',
     'wait_edges.c',

@@ -1,239 +1,413 @@
-/* named_lock.c: GET_LOCK and its kin (SYSTEM-SHARD-6).
+/* named_lock.c: the replicated table of named locks (GET_LOCK), rule X14.
  *
- * An owner is a session of a SQL daemon; it may take a lock several times and must release it as
- * often. Waiters of one name are served in the order in which they came. Names are few, so lists
- * are searched. Nothing is logged.
+ * Every change of a name's holder is a record in the system shard's log, so a lock survives a
+ * fail-over. Waiters exist only in the primary's memory, in arrival order; their SQL daemons ask
+ * the next primary again. A daemon counts nested GET_LOCKs itself, so all requests are idempotent.
  *
- * Whoever would wait for itself over names alone is refused at once (X10). A circle that also goes
- * over row locks ends by a time-out, as in MySQL: sessions wait for names, transactions for rows,
- * and neither knows the other here.
+ *   (NAMED-LOCK-1) The primary decides from `holder`, which includes unconfirmed records. An answer
+ *       is therefore held until all records before it are confirmed. An answer that has no record
+ *       of its own also needs a leadership check (T10).
+ *   (NAMED-LOCK-2) The requests of one daemon run at most once, in the order of sending. A GET
+ *       that the network delayed past its RELEASE would otherwise take a lock that is never freed.
+ *   (NAMED-LOCK-3) A session that would wait for itself through named locks alone is refused (X10).
+ *       A cycle that includes a row lock ends by a time-out, as in MySQL.
+ *
+ * named_lock_expel.c frees the locks of dead daemons.
  */
+#include "base/hash.h"
 #include "storage/system/private.h"
+
+/* A request that waits for its lock, or an answer that waits for the log. */
+struct named_request {
+    struct list_link link; /* in the lock's `waiters`, or in `answers` */
+    struct message_header header;
+    struct named_holder from;
+    struct named_lock_entry *lock; /* while the request waits */
+    struct deadline deadline;
+    struct done answer;
+    uint64_t position; /* the answer is sent when the log is applied up to here */
+    enum answer_proof proof;
+};
+
+/* What the primary knows about one incarnation of a SQL daemon. */
+struct named_daemon {
+    struct list_link link;
+    uint32_t incarnation;
+    uint64_t sequence_max; /* NAMED-LOCK-2 */
+    struct map waiters;    /* owner -> struct named_request; a session waits for one name */
+};
 
 void named_locks_open(struct named_locks *named, struct chunk_source *source) {
     CHECK(source != NULL);
     pool_open(&named->locks, source, sizeof(struct named_lock_entry), NAMED_LOCKS_MAX);
-    pool_open(&named->waiters, source, sizeof(struct named_lock_waiter), NAMED_LOCKS_MAX);
+    pool_open(&named->requests, source, sizeof(struct named_request), 2 * NAMED_LOCKS_MAX);
+    pool_open(&named->daemon_pool, source, sizeof(struct named_daemon), 2 * SQL_NODES_MAX);
+    map_open(&named->by_hash, source);
     list_open(&named->held);
-    list_open(&named->waiting);
+    list_open(&named->abandoned);
+    list_open(&named->answers);
+    list_open(&named->daemons);
     deadline_open(&named->deadlines, source);
+    named->expel_at_us = UINT64_MAX;
 }
 
 void named_locks_close(struct named_locks *named) {
+    LIST_EACH(link, &named->daemons)
+    map_close(&CONTAINER_OF(link, struct named_daemon, link)->waiters);
     deadline_close(&named->deadlines);
+    map_close(&named->by_hash);
     pool_abandon(&named->locks);
-    pool_abandon(&named->waiters);
+    pool_abandon(&named->requests);
+    pool_abandon(&named->daemon_pool);
 }
 
-static struct slice name_of(const struct slice_of_name *name) {
-    CHECK(name->size <= sizeof name->bytes);
-    return slice_of(name->bytes, name->size);
+/* ---- the table ---- */
+
+static struct slice name_of(const struct named_lock_entry *lock) {
+    return slice_of(lock->name, lock->name_size);
 }
 
-static struct named_lock_entry *named_find(struct named_locks *named, struct slice name) {
-    LIST_EACH(link, &named->held) {
-        struct named_lock_entry *lock = CONTAINER_OF(link, struct named_lock_entry, link);
-        if (slice_equal_nocase(name_of(&lock->name), name)) return lock;
-    }
-    return NULL;
+static bool holder_equal(struct named_holder a, struct named_holder b) {
+    return a.incarnation == b.incarnation && a.owner == b.owner;
 }
 
-static void named_answer(struct shard *shard, const struct message_header *header,
-                         enum status status, uint64_t value, struct effects *out) {
-    struct message request = {.header = *header};
-    struct message answer;
-    shard_answer_open(shard, &request, MESSAGE_DONE, &answer);
-    answer.done = (struct done){.status = (uint8_t)status, .timestamp = value};
-    proof_answer(shard, &answer, ANSWER_NOW, out);
+static struct named_lock_entry *entry_find(const struct named_locks *named, struct slice name) {
+    struct named_lock_entry *lock = map_find(&named->by_hash, hash_bytes(name));
+    while (lock != NULL && !slice_equal(name_of(lock), name)) lock = lock->next_hash;
+    return lock;
 }
 
-/* FULL: too many. */
-static enum status named_take(struct named_locks *named, struct slice name, uint32_t incarnation,
-                              uint64_t owner) {
-    CHECK(named_find(named, name) == NULL);
+/* Returns NULL if the table is full. */
+static struct named_lock_entry *entry_add(struct named_locks *named, struct slice name) {
     struct named_lock_entry *lock = pool_take(&named->locks);
-    if (lock == NULL) return STATUS_FULL;
-    lock->name.size = (uint32_t)name.size;
-    memcpy(lock->name.bytes, name.data, name.size);
-    lock->incarnation = incarnation;
-    lock->owner = owner;
-    lock->count = 1;
+    if (lock == NULL) return NULL;
+    CHECK(name.size > 0 && name.size <= sizeof lock->name);
+    memcpy(lock->name, name.data, name.size);
+    lock->name_size = (uint32_t)name.size;
+    lock->next_hash = map_put(&named->by_hash, hash_bytes(name), lock);
+    list_open(&lock->waiters);
     list_push_last(&named->held, &lock->link);
+    return lock;
+}
+
+static void entry_remove(struct named_locks *named, struct named_lock_entry *lock) {
+    CHECK(list_is_empty(&lock->waiters));
+    uint64_t hash = hash_bytes(name_of(lock));
+    struct named_lock_entry *first = map_remove(&named->by_hash, hash), **at = &first;
+    while (*at != lock) at = &(*at)->next_hash;
+    *at = lock->next_hash;
+    if (first != NULL) map_put(&named->by_hash, hash, first);
+    list_remove(&lock->link);
+    pool_give(&named->locks, lock);
+}
+
+/* ---- the log ---- */
+
+static void entry_set_holder(struct shard *shard, struct named_lock_entry *lock,
+                             struct named_holder holder, struct effects *out) {
+    struct named_locks *named = &shard->system->named;
+    struct record record = {.kind = RECORD_NAMED_LOCK,
+                            .named_lock = {holder.incarnation, holder.owner, name_of(lock)}};
+    lock->holder = holder;
+    lock->position = named->position = replica_append(shard, &record, out);
+    list_remove(&lock->link); /* it may have been abandoned */
+    list_push_last(&named->held, &lock->link);
+}
+
+enum status named_lock_apply(struct shard *shard, struct slice name, struct named_holder holder) {
+    struct named_locks *named = &shard->system->named;
+    bool is_own_record = system_is_serving(shard);
+    if (name.size == 0 || name.size > NAMED_LOCK_BYTES_MAX) return STATUS_CORRUPT;
+    if (!is_own_record && store_has_fault(shard->store, FAULT_FORGET_NAMED_LOCKS)) return STATUS_OK;
+    struct named_lock_entry *lock = entry_find(named, name);
+    if (lock == NULL) lock = entry_add(named, name);
+    if (lock == NULL) return STATUS_CORRUPT; /* no primary logs more locks than its table holds */
+    lock->applied_holder = holder;
+    if (!is_own_record) lock->holder = holder;
+    bool is_last_record = lock->position <= shard->log.applied + 1;
+    if (holder.incarnation == 0 && is_last_record) entry_remove(named, lock);
     return STATUS_OK;
 }
 
-static void named_waiter_end(struct shard *shard, struct named_lock_waiter *waiter,
-                             enum status status, struct effects *out) {
-    CHECK(list_holds(&waiter->link));
-    struct named_locks *named = &shard->system->named;
-    named_answer(shard, &waiter->header, status, 0, out);
-    deadline_disarm(&named->deadlines, &waiter->deadline);
-    list_remove(&waiter->link);
-    pool_give(&named->waiters, waiter);
-}
-
-static void named_free(struct shard *shard, struct named_lock_entry *lock, struct effects *out) {
-    CHECK(list_holds(&lock->link));
-    struct named_locks *named = &shard->system->named;
-    struct slice_of_name name = lock->name;
-    list_remove(&lock->link);
-    pool_give(&named->locks, lock);
-    LIST_EACH(link, &named->waiting) {
-        struct named_lock_waiter *waiter = CONTAINER_OF(link, struct named_lock_waiter, link);
-        if (!slice_equal_nocase(name_of(&waiter->name), name_of(&name))) continue;
-        enum status status = named_take(named, name_of(&name), waiter->incarnation, waiter->owner);
-        named_waiter_end(shard, waiter, status, out);
-        return;
+static void items_append_list(const struct list *list, struct buffer *items) {
+    LIST_EACH(link, list) {
+        const struct named_lock_entry *lock = CONTAINER_OF(link, struct named_lock_entry, link);
+        const struct named_holder *holder = &lock->applied_holder;
+        struct item item = {.kind = ITEM_NAMED_LOCK,
+                            .named_lock = {holder->incarnation, holder->owner, name_of(lock)}};
+        if (holder->incarnation != 0) item_append(items, &item);
     }
 }
 
-/* The lock that an owner waits for; NULL: none. */
-static struct named_lock_entry *named_awaited(struct named_locks *named, uint32_t incarnation,
-                                              uint64_t owner) {
-    LIST_EACH(link, &named->waiting) {
-        struct named_lock_waiter *waiter = CONTAINER_OF(link, struct named_lock_waiter, link);
-        if (waiter->incarnation == incarnation && waiter->owner == owner)
-            return named_find(named, name_of(&waiter->name));
+void named_lock_items(const struct named_locks *named, struct buffer *items) {
+    items_append_list(&named->held, items);
+    items_append_list(&named->abandoned, items);
+}
+
+void named_lock_forget(struct named_locks *named) {
+    LIST_EACH(link, &named->held)
+    entry_remove(named, CONTAINER_OF(link, struct named_lock_entry, link));
+}
+
+/* ---- answers ---- */
+
+/* NAMED-LOCK-1 */
+static void request_answer(struct named_locks *named, struct named_request *request,
+                           enum status status, enum answer_proof proof) {
+    request->answer.status = (uint8_t)status;
+    request->position = named->position;
+    request->proof = proof;
+    list_push_last(&named->answers, &request->link);
+}
+
+static bool answer_is_due(const struct shard *shard) {
+    const struct list_link *link = list_first(&shard->system->named.answers);
+    return link != NULL &&
+           CONTAINER_OF(link, struct named_request, link)->position <= shard->log.applied;
+}
+
+static void answers_send(struct shard *shard, struct effects *out) {
+    struct named_locks *named = &shard->system->named;
+    while (answer_is_due(shard)) {
+        struct named_request *request =
+            CONTAINER_OF(list_pop_first(&named->answers), struct named_request, link);
+        struct message asked = {.header = request->header}, answer;
+        shard_answer_open(shard, &asked, MESSAGE_DONE, &answer);
+        answer.done = request->answer;
+        proof_answer(shard, &answer, request->proof, out);
+        pool_give(&named->requests, request);
+    }
+}
+
+/* ---- waiters ---- */
+
+static struct named_daemon *daemon_find(const struct named_locks *named, uint32_t incarnation) {
+    LIST_EACH(link, &named->daemons) {
+        struct named_daemon *daemon = CONTAINER_OF(link, struct named_daemon, link);
+        if (daemon->incarnation == incarnation) return daemon;
     }
     return NULL;
 }
 
-/* Would whoever asks wait for itself? A session waits for one name at a time, so the way from
- * holder to holder has no forks; and it ends, since nobody who closes a circle is let in. */
-static bool named_is_circle(struct named_locks *named, const struct named_lock_entry *lock,
-                            const struct named_lock *ask) {
-    for (uint32_t steps = 0; lock != NULL && steps < NAMED_LOCKS_MAX; steps++) {
-        if (lock->incarnation == ask->incarnation && lock->owner == ask->owner) return true;
-        lock = named_awaited(named, lock->incarnation, lock->owner);
+/* Returns NULL if there are too many daemons. */
+static struct named_daemon *daemon_of(struct named_locks *named, uint32_t incarnation) {
+    struct named_daemon *daemon = daemon_find(named, incarnation);
+    if (daemon != NULL) return daemon;
+    daemon = pool_take(&named->daemon_pool);
+    if (daemon == NULL) return NULL;
+    daemon->incarnation = incarnation;
+    map_open(&daemon->waiters, named->by_hash.source);
+    list_push_last(&named->daemons, &daemon->link);
+    return daemon;
+}
+
+static struct named_request *waiter_find(const struct named_locks *named,
+                                         struct named_holder session) {
+    const struct named_daemon *daemon = daemon_find(named, session.incarnation);
+    return daemon == NULL ? NULL : map_find(&daemon->waiters, session.owner);
+}
+
+static void waiter_end(struct named_locks *named, struct named_request *waiter, enum status status,
+                       enum answer_proof proof) {
+    map_remove(&daemon_find(named, waiter->from.incarnation)->waiters, waiter->from.owner);
+    deadline_disarm(&named->deadlines, &waiter->deadline);
+    list_remove(&waiter->link);
+    request_answer(named, waiter, status, proof);
+}
+
+/* Tells all waiters of the daemon to ask again. */
+static void daemon_end_waiters(struct named_locks *named, struct named_daemon *daemon) {
+    struct map waiters = daemon->waiters;
+    uint64_t cursor = 0;
+    map_open(&daemon->waiters, waiters.source); /* a map must not change during a walk */
+    for (struct named_request *waiter; (waiter = map_next(&waiters, &cursor, NULL)) != NULL;)
+        waiter_end(named, waiter, STATUS_UNAVAILABLE, ANSWER_NOW);
+    map_close(&waiters);
+}
+
+static void daemon_remove(struct named_locks *named, struct named_daemon *daemon) {
+    daemon_end_waiters(named, daemon);
+    list_remove(&daemon->link);
+    pool_give(&named->daemon_pool, daemon);
+}
+
+void named_lock_pass_on(struct shard *shard, struct named_lock_entry *lock, struct effects *out) {
+    struct list_link *link = list_first(&lock->waiters);
+    if (link == NULL) {
+        entry_set_holder(shard, lock, (struct named_holder){0}, out);
+        return;
+    }
+    struct named_request *waiter = CONTAINER_OF(link, struct named_request, link);
+    entry_set_holder(shard, lock, waiter->from, out);
+    waiter_end(&shard->system->named, waiter, STATUS_OK, ANSWER_NOW);
+}
+
+/* NAMED-LOCK-3. A session waits for one name at a time, so the wait-for graph has no branches. */
+static bool would_wait_for_itself(const struct named_locks *named,
+                                  const struct named_lock_entry *lock,
+                                  struct named_holder session) {
+    for (uint32_t steps = 0; steps < NAMED_LOCKS_MAX; steps++) {
+        if (holder_equal(lock->holder, session)) return true;
+        const struct named_request *waiter = waiter_find(named, lock->holder);
+        if (waiter == NULL) break;
+        lock = waiter->lock;
     }
     return false;
 }
 
-static void named_get(struct shard *shard, const struct message *message, struct effects *out) {
-    CHECK(message->named_lock.named_lock_kind == NAMED_LOCK_GET);
-    const struct named_lock *ask = &message->named_lock;
+/* A request that repeats an earlier one after a broken connection keeps its place in the queue. */
+static void waiter_begin(struct shard *shard, struct named_request *request,
+                         struct named_lock_entry *lock, uint32_t wait_ms) {
     struct named_locks *named = &shard->system->named;
-    struct named_lock_entry *lock = named_find(named, ask->name);
+    struct named_request *earlier = waiter_find(named, request->from);
+    if (earlier != NULL && earlier->lock == lock)
+        list_insert_after(&earlier->link, &request->link);
+    else
+        list_push_last(&lock->waiters, &request->link);
+    if (earlier != NULL) waiter_end(named, earlier, STATUS_CANCELLED, ANSWER_NOW);
+    request->lock = lock;
+    map_put(&daemon_find(named, request->from.incarnation)->waiters, request->from.owner, request);
+    if (wait_ms != UINT32_MAX)
+        deadline_arm(&named->deadlines, &request->deadline,
+                     shard->store->now_us + (uint64_t)wait_ms * 1000);
+}
+
+/* ---- requests ---- */
+
+static void on_get(struct shard *shard, struct named_request *request, const struct named_lock *ask,
+                   struct effects *out) {
+    struct named_locks *named = &shard->system->named;
+    struct named_lock_entry *lock = entry_find(named, ask->name);
+    if (lock == NULL) lock = entry_add(named, ask->name);
+    bool is_taken = lock != NULL && lock->holder.incarnation != 0;
+    if (is_taken && ask->wait_ms != 0 && !would_wait_for_itself(named, lock, request->from)) {
+        waiter_begin(shard, request, lock, ask->wait_ms);
+        return;
+    }
+    struct named_request *earlier = waiter_find(named, request->from);
+    if (earlier != NULL) waiter_end(named, earlier, STATUS_CANCELLED, ANSWER_NOW);
     if (lock == NULL) {
-        enum status status = named_take(named, ask->name, ask->incarnation, ask->owner);
-        named_answer(shard, &message->header, status, 0, out);
-        return;
+        request_answer(named, request, STATUS_FULL, ANSWER_PROVEN);
+    } else if (!is_taken) {
+        entry_set_holder(shard, lock, request->from, out);
+        request_answer(named, request, STATUS_OK, ANSWER_NOW);
+    } else if (holder_equal(lock->holder, request->from)) {
+        request_answer(named, request, STATUS_OK, ANSWER_PROVEN);
+    } else {
+        request_answer(named, request, ask->wait_ms == 0 ? STATUS_LOCK_TIMEOUT : STATUS_DEADLOCK,
+                       ANSWER_PROVEN);
     }
-    if (lock->incarnation == ask->incarnation && lock->owner == ask->owner) {
-        lock->count++;
-        named_answer(shard, &message->header, STATUS_OK, 0, out);
-        return;
-    }
-    if (ask->wait_ms != 0 && named_is_circle(named, lock, ask)) {
-        named_answer(shard, &message->header, STATUS_DEADLOCK, 0, out);
-        return;
-    }
-    struct named_lock_waiter *waiter = ask->wait_ms == 0 ? NULL : pool_take(&named->waiters);
-    if (waiter == NULL) {
-        named_answer(shard, &message->header, STATUS_LOCK_TIMEOUT, 0, out);
-        return;
-    }
-    waiter->header = message->header;
-    waiter->name = lock->name;
-    waiter->incarnation = ask->incarnation;
-    waiter->owner = ask->owner;
-    list_push_last(&named->waiting, &waiter->link);
-    if (ask->wait_ms != UINT32_MAX)
-        deadline_arm(&named->deadlines, &waiter->deadline,
-                     shard->store->now_us + (uint64_t)ask->wait_ms * 1000);
 }
 
-static void named_release(struct shard *shard, const struct message *message, struct effects *out) {
-    CHECK(message->named_lock.named_lock_kind == NAMED_LOCK_RELEASE);
-    const struct named_lock *ask = &message->named_lock;
-    struct named_lock_entry *lock = named_find(&shard->system->named, ask->name);
-    enum status status = STATUS_OK;
-    if (lock == NULL)
-        status = STATUS_NOT_FOUND;
-    else if (lock->incarnation != ask->incarnation || lock->owner != ask->owner)
-        status = STATUS_DENIED;
-    else if (--lock->count == 0)
-        named_free(shard, lock, out);
-    named_answer(shard, &message->header, status, 0, out);
-}
-
-/* The last GET of this name by this owner was given up before its answer came: it still waits, or
- * it holds the lock once more than its owner knows, or it was refused. */
-static void named_cancel(struct shard *shard, const struct message *message, struct effects *out) {
-    CHECK(message->named_lock.named_lock_kind == NAMED_LOCK_CANCEL);
-    const struct named_lock *ask = &message->named_lock;
+static void on_release(struct shard *shard, struct named_request *request, struct slice name,
+                       struct effects *out) {
     struct named_locks *named = &shard->system->named;
-    LIST_EACH(link, &named->waiting) {
-        struct named_lock_waiter *waiter = CONTAINER_OF(link, struct named_lock_waiter, link);
-        if (waiter->incarnation != ask->incarnation || waiter->owner != ask->owner) continue;
-        named_waiter_end(shard, waiter, STATUS_CANCELLED, out);
-        named_answer(shard, &message->header, STATUS_OK, 0, out);
-        return;
-    }
-    struct named_lock_entry *lock = named_find(named, ask->name);
-    bool is_own =
-        lock != NULL && lock->incarnation == ask->incarnation && lock->owner == ask->owner;
-    if (is_own && --lock->count == 0) named_free(shard, lock, out);
-    named_answer(shard, &message->header, STATUS_OK, 0, out);
+    struct named_lock_entry *lock = entry_find(named, name);
+    struct named_request *waiter = waiter_find(named, request->from);
+    if (waiter != NULL && waiter->lock == lock)
+        waiter_end(named, waiter, STATUS_CANCELLED, ANSWER_NOW);
+    bool is_holder = lock != NULL && holder_equal(lock->holder, request->from);
+    if (is_holder) named_lock_pass_on(shard, lock, out);
+    request_answer(named, request, STATUS_OK, is_holder ? ANSWER_NOW : ANSWER_PROVEN);
 }
 
-static void named_release_all(struct shard *shard, const struct message *message,
-                              struct effects *out) {
-    CHECK(message->named_lock.named_lock_kind == NAMED_LOCK_RELEASE_ALL);
+static void on_is_used(struct named_locks *named, struct named_request *request,
+                       struct slice name) {
+    const struct named_lock_entry *lock = entry_find(named, name);
+    bool is_used = lock != NULL && lock->holder.incarnation != 0;
+    if (is_used) request->answer.timestamp = lock->holder.owner;
+    request_answer(named, request, is_used ? STATUS_OK : STATUS_NOT_FOUND, ANSWER_PROVEN);
+}
+
+/* Returns OK if the request is to run, END if it is a duplicate of the last one, or a refusal. */
+static enum status request_admit(struct shard *shard, const struct message *message) {
     const struct named_lock *ask = &message->named_lock;
-    uint64_t released = 0;
-    LIST_EACH(link, &shard->system->named.held) {
-        struct named_lock_entry *lock = CONTAINER_OF(link, struct named_lock_entry, link);
-        if (lock->incarnation != ask->incarnation || lock->owner != ask->owner) continue;
-        released += lock->count;
-        named_free(shard, lock, out); /* what it grants goes to the end of the list */
-    }
-    named_answer(shard, &message->header, STATUS_OK, released, out);
+    if (ask->name.size == 0 || ask->name.size > NAMED_LOCK_BYTES_MAX || ask->incarnation == 0 ||
+        ask->named_lock_kind < NAMED_LOCK_GET || ask->named_lock_kind > NAMED_LOCK_IS_USED)
+        return STATUS_INVALID;
+    if (named_lock_daemon_is_dead(shard, ask->incarnation)) return STATUS_ABORTED;
+    struct named_daemon *daemon = daemon_of(&shard->system->named, ask->incarnation);
+    if (daemon == NULL || ask->sequence < daemon->sequence_max)
+        return STATUS_BUSY; /* NAMED-LOCK-2 */
+    if (ask->sequence == daemon->sequence_max) return STATUS_END;
+    daemon->sequence_max = ask->sequence;
+    return STATUS_OK;
 }
 
 void named_lock_on_ask(struct shard *shard, const struct message *message, struct effects *out) {
-    CHECK(shard->system != NULL);
+    struct named_locks *named = &shard->system->named;
     const struct named_lock *ask = &message->named_lock;
-    struct named_lock_entry *lock = named_find(&shard->system->named, ask->name);
-    if (ask->name.size > sizeof((struct slice_of_name *)NULL)->bytes) {
-        named_answer(shard, &message->header, STATUS_TOO_LARGE, 0, out);
+    enum status status = request_admit(shard, message);
+    if (status == STATUS_END) return;
+    /* Waiters leave half of the pool free, or they could keep out the RELEASE that they wait for. */
+    bool has_room = ask->wait_ms == 0 || named->requests.count < NAMED_LOCKS_MAX;
+    struct named_request *request =
+        status == STATUS_OK && has_room ? pool_take(&named->requests) : NULL;
+    if (request == NULL) {
+        shard_refuse(shard, message, status == STATUS_OK ? STATUS_BUSY : status, out);
         return;
     }
+    request->header = message->header;
+    request->from = (struct named_holder){ask->incarnation, ask->owner};
     switch ((enum named_lock_kind)ask->named_lock_kind) {
-    case NAMED_LOCK_GET: named_get(shard, message, out); return;
-    case NAMED_LOCK_RELEASE: named_release(shard, message, out); return;
-    case NAMED_LOCK_RELEASE_ALL: named_release_all(shard, message, out); return;
-    case NAMED_LOCK_CANCEL: named_cancel(shard, message, out); return;
-    case NAMED_LOCK_IS_FREE:
-        named_answer(shard, &message->header, lock == NULL ? STATUS_OK : STATUS_BUSY, 0, out);
-        return;
-    case NAMED_LOCK_IS_USED:
-        named_answer(shard, &message->header, lock == NULL ? STATUS_NOT_FOUND : STATUS_OK,
-                     lock == NULL ? 0 : lock->owner, out);
-        return;
+    case NAMED_LOCK_GET: on_get(shard, request, ask, out); break;
+    case NAMED_LOCK_RELEASE: on_release(shard, request, ask->name, out); break;
+    case NAMED_LOCK_IS_USED: on_is_used(named, request, ask->name); break;
     }
-    named_answer(shard, &message->header, STATUS_INVALID, 0, out);
+    answers_send(shard, out);
+}
+
+/* ---- time, daemons and roles ---- */
+
+uint64_t named_lock_deadline(const struct shard *shard) {
+    const struct named_locks *named = &shard->system->named;
+    if (answer_is_due(shard)) return shard->store->now_us;
+    return MIN(named->expel_at_us, deadline_earliest_us(&named->deadlines));
 }
 
 void named_lock_on_deadline(struct shard *shard, struct effects *out) {
-    CHECK(shard->system != NULL);
     struct named_locks *named = &shard->system->named;
     struct deadline *deadline;
     while ((deadline = deadline_pop(&named->deadlines, shard->store->now_us)) != NULL)
-        named_waiter_end(shard, CONTAINER_OF(deadline, struct named_lock_waiter, deadline),
-                         STATUS_LOCK_TIMEOUT, out);
+        waiter_end(named, CONTAINER_OF(deadline, struct named_request, deadline),
+                   STATUS_LOCK_TIMEOUT, ANSWER_PROVEN);
+    if (shard->store->now_us >= named->expel_at_us) named_lock_expel(shard, out);
+    answers_send(shard, out);
 }
 
-void named_lock_forget(struct shard *shard, uint32_t incarnation, struct effects *out) {
-    CHECK(shard->system != NULL);
+void named_lock_on_disconnect(struct named_locks *named, uint32_t incarnation) {
+    struct named_daemon *daemon = daemon_find(named, incarnation);
+    if (daemon != NULL) daemon_end_waiters(named, daemon);
+}
+
+void named_lock_on_configuration(struct shard *shard) {
     struct named_locks *named = &shard->system->named;
-    LIST_EACH(link, &named->waiting) {
-        struct named_lock_waiter *waiter = CONTAINER_OF(link, struct named_lock_waiter, link);
-        if (incarnation == 0 || waiter->incarnation == incarnation)
-            named_waiter_end(shard, waiter, STATUS_UNAVAILABLE, out);
+    LIST_EACH(link, &named->daemons) {
+        struct named_daemon *daemon = CONTAINER_OF(link, struct named_daemon, link);
+        if (named_lock_daemon_is_dead(shard, daemon->incarnation)) daemon_remove(named, daemon);
     }
+    named_lock_find_abandoned(shard);
+}
+
+/* The unconfirmed records stay in the log. If they survive, this replica applies them later. */
+void named_lock_step_down(struct shard *shard, struct effects *out) {
+    struct named_locks *named = &shard->system->named;
+    LIST_EACH(link, &named->daemons)
+    daemon_remove(named, CONTAINER_OF(link, struct named_daemon, link));
+    LIST_EACH(link, &named->answers) {
+        struct named_request *request = CONTAINER_OF(link, struct named_request, link);
+        struct message asked = {.header = request->header};
+        shard_refuse(shard, &asked, STATUS_WRONG_PRIMARY, out);
+        list_remove(link);
+        pool_give(&named->requests, request);
+    }
+    list_append(&named->held, &named->abandoned);
     LIST_EACH(link, &named->held) {
         struct named_lock_entry *lock = CONTAINER_OF(link, struct named_lock_entry, link);
-        if (incarnation == 0 || lock->incarnation == incarnation) named_free(shard, lock, out);
+        lock->holder = lock->applied_holder;
+        lock->position = 0;
+        if (lock->holder.incarnation == 0) entry_remove(named, lock);
     }
+    named->position = 0;
+    named->expel_at_us = UINT64_MAX;
 }

@@ -12,7 +12,6 @@
 
 #define SYSTEM_DAEMONS_MAX   SQL_NODES_MAX
 #define SYSTEM_SNAPSHOTS_MAX 4096 /* live ones of a daemon */
-#define NAMED_LOCKS_MAX      65536
 
 /* A SQL daemon as V1 sees it. */
 struct system_daemon {
@@ -53,30 +52,36 @@ struct system_deadlock {
     uint64_t work_count; /* waits, holders and arcs looked at, ever */
 };
 
-struct named_lock_entry {
-    struct slice_of_name {
-        uint8_t bytes[256];
-        uint32_t size;
-    } name;
-    struct list_link link;
+/* A session of a SQL daemon. Incarnation 0 means "no holder". */
+struct named_holder {
     uint32_t incarnation;
     uint64_t owner;
-    uint32_t count; /* times taken by its owner */
 };
 
-struct named_lock_waiter {
-    struct list_link link; /* first come first served */
-    struct deadline deadline;
-    struct message_header header;
-    struct slice_of_name name;
-    uint32_t incarnation;
-    uint64_t owner;
+struct named_lock_entry {
+    struct list_link link; /* in `held` or `abandoned` */
+    struct named_lock_entry *next_hash;
+    struct named_holder holder;         /* by the last record that was appended (NAMED-LOCK-1) */
+    struct named_holder applied_holder; /* by the last one that was applied; checkpoints use it */
+    uint64_t position;                  /* of this primary's last record for the name, or 0 */
+    struct list waiters;
+    uint32_t name_size;
+    uint8_t name[NAMED_LOCK_BYTES_MAX];
 };
 
 struct named_locks {
-    struct pool locks, waiters;
-    struct list held, waiting;
-    struct deadline_heap deadlines;
+    struct pool locks;
+    struct map by_hash; /* hash of the name -> chain of entries */
+    struct list held;
+    /* Only the primary uses the remaining fields. */
+    struct pool requests, daemon_pool;
+    struct list answers, daemons;
+    struct deadline_heap deadlines; /* of waiters */
+    uint64_t position;              /* of the last record of any named lock */
+    struct list abandoned;          /* locks whose holder's daemon is dead */
+    uint64_t expel_revision;        /* of a configuration that ends all of those daemons */
+    uint64_t expel_at_us; /* when named_lock_expel runs next; UINT64_MAX: no lock is abandoned */
+    bool has_revision[SHARDS_TOTAL_MAX + 1]; /* by shard */
 };
 
 struct system_clock {
@@ -137,10 +142,6 @@ void sequence_on_confirmed(struct shard *shard, struct effects *out);
 void horizon_on_live(struct shard *shard, const struct message *message, struct effects *out);
 void horizon_on_configuration(struct shard *shard,
                               const struct cluster_configuration *configuration);
-/* Forgets a daemon that is not live any more; false: there is none. */
-bool horizon_drop_ended(struct system_shard *system,
-                        const struct cluster_configuration *configuration,
-                        uint32_t *incarnation_out);
 /* Whether its daemon waits for no answer to this SNAPSHOT any more: one that came late, or twice,
  * would hold X for as long as the daemon is idle. */
 bool horizon_is_forgotten(const struct shard *shard, const struct message *message);
@@ -165,7 +166,23 @@ void named_locks_open(struct named_locks *named, struct chunk_source *source);
 void named_locks_close(struct named_locks *named);
 void named_lock_on_ask(struct shard *shard, const struct message *message, struct effects *out);
 void named_lock_on_deadline(struct shard *shard, struct effects *out);
-/* All locks and waits of a daemon that is gone; 0: of everybody. */
-void named_lock_forget(struct shard *shard, uint32_t incarnation, struct effects *out);
+uint64_t named_lock_deadline(const struct shard *shard);
+MUST_USE enum status named_lock_apply(struct shard *shard, struct slice name,
+                                      struct named_holder holder);
+void named_lock_items(const struct named_locks *named, struct buffer *items);
+/* Empties the table before a checkpoint or a copy is loaded. */
+void named_lock_forget(struct named_locks *named);
+void named_lock_step_down(struct shard *shard, struct effects *out);
+void named_lock_on_configuration(struct shard *shard);
+/* Ends the waits of a daemon whose connection has closed. The daemon keeps its locks. */
+void named_lock_on_disconnect(struct named_locks *named, uint32_t incarnation);
+/* Gives the lock to its first waiter, or frees it. */
+void named_lock_pass_on(struct shard *shard, struct named_lock_entry *lock, struct effects *out);
+
+/* named_lock_expel.c */
+bool named_lock_daemon_is_dead(const struct shard *shard, uint32_t incarnation);
+void named_lock_find_abandoned(struct shard *shard);
+/* Frees some abandoned locks, or asks the shards that may still accept their holders' writes. */
+void named_lock_expel(struct shard *shard, struct effects *out);
 
 #endif

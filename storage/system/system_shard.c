@@ -42,16 +42,24 @@ void system_drop_sequence(struct shard *shard, uint32_t table_id) {
     sequence_drop(&shard->system->sequences, table_id);
 }
 
+enum status system_apply_named_lock(struct shard *shard, struct slice name, uint32_t incarnation,
+                                    uint64_t owner) {
+    if (shard->system == NULL) return STATUS_CORRUPT;
+    return named_lock_apply(shard, name, (struct named_holder){incarnation, owner});
+}
+
 void system_items(const struct shard *shard, struct buffer *items) {
     if (shard->system == NULL) return;
     clock_item(&shard->system->clock, items);
     sequence_items(&shard->system->sequences, items);
+    named_lock_items(&shard->system->named, items);
 }
 
 void system_forget(struct shard *shard) {
     if (shard->system == NULL) return;
     clock_forget(&shard->system->clock);
     sequence_forget(&shard->system->sequences);
+    named_lock_forget(&shard->system->named);
 }
 
 /* ---- roles ---- */
@@ -69,7 +77,7 @@ void system_step_down(struct shard *shard, struct effects *out) {
     if (shard->system == NULL) return;
     clock_step_down(shard, out);
     sequence_step_down(shard, out);
-    named_lock_forget(shard, 0, out);
+    named_lock_step_down(shard, out);
     horizon_reset(shard->system);
     deadlock_reset(shard->system);
 }
@@ -77,7 +85,7 @@ void system_step_down(struct shard *shard, struct effects *out) {
 static void system_on_range(struct shard *shard, struct effects *out) {
     if (!system_is_serving(shard)) {
         clock_begin(shard);
-        system_on_configuration(shard, shard->store->configuration, out);
+        system_on_configuration(shard, shard->store->configuration);
     }
     clock_serve_waiting(shard, out);
 }
@@ -109,23 +117,21 @@ void system_on_message(struct shard *shard, const struct message *message, struc
     UNREACHABLE();
 }
 
-void system_on_configuration(struct shard *shard, const struct cluster_configuration *configuration,
-                             struct effects *out) {
+void system_on_configuration(struct shard *shard,
+                             const struct cluster_configuration *configuration) {
     if (shard->system == NULL) return;
-    uint32_t incarnation;
-    while (horizon_drop_ended(shard->system, configuration, &incarnation))
-        if (incarnation != 0) named_lock_forget(shard, incarnation, out);
     horizon_on_configuration(shard, configuration);
+    if (system_is_serving(shard)) named_lock_on_configuration(shard);
 }
 
 void system_on_peer_open(struct shard *shard) {
     if (shard->system != NULL && system_is_serving(shard)) horizon_want_again(shard);
 }
 
-void system_on_daemon_gone(struct shard *shard, uint32_t incarnation, struct effects *out) {
+void system_on_daemon_gone(struct shard *shard, uint32_t incarnation) {
     if (shard->system == NULL) return;
     CHECK(incarnation != 0);
-    named_lock_forget(shard, incarnation, out);
+    named_lock_on_disconnect(&shard->system->named, incarnation);
 }
 
 void system_on_deadline(struct shard *shard, struct effects *out) {
@@ -138,5 +144,5 @@ void system_on_deadline(struct shard *shard, struct effects *out) {
 uint64_t system_deadline(const struct shard *shard) {
     if (shard->system == NULL || !system_is_serving(shard)) return UINT64_MAX;
     return MIN(MIN(shard->system->horizon.publish_us, shard->system->deadlock.due_us),
-               deadline_earliest_us(&shard->system->named.deadlines));
+               named_lock_deadline(shard));
 }

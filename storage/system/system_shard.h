@@ -12,7 +12,8 @@
  *       this primary; what was given to a daemon and is not covered by its report bounds it (V1).
  *   (SYSTEM-SHARD-5) The graph of waits is the sum of the shards' last lists; a cycle's lightest
  *       waiter is the victim, and it is ended after the shards have confirmed every edge (X10).
- *   (SYSTEM-SHARD-6) Named locks die with their daemon, and with this primary.
+ *   (SYSTEM-SHARD-6) The holders of named locks are in the log. A lock ends when it is released, or
+ *       when meta has declared its daemon dead (X14).
  */
 #ifndef STORAGE_SYSTEM_SYSTEM_SHARD_H
 #define STORAGE_SYSTEM_SYSTEM_SHARD_H
@@ -31,7 +32,10 @@ void system_apply_counter(struct shard *shard, uint64_t reserved_below, uint64_t
 void system_apply_sequence(struct shard *shard, uint32_t table_id, uint64_t next_value);
 /* Its table is dropped; its id is never used again. */
 void system_drop_sequence(struct shard *shard, uint32_t table_id);
-/* COUNTER and SEQUENCE items, as applied (D4). */
+/* A record or an item says who holds a named lock. Returns CORRUPT if no primary can have logged it. */
+MUST_USE enum status system_apply_named_lock(struct shard *shard, struct slice name,
+                                             uint32_t incarnation, uint64_t owner);
+/* COUNTER, SEQUENCE and NAMED_LOCK items, as applied (D4). */
 void system_items(const struct shard *shard, struct buffer *items);
 /* Forgets what records brought: another checkpoint follows. */
 void system_forget(struct shard *shard);
@@ -41,10 +45,14 @@ void system_take_over(struct shard *shard, struct effects *out);
 bool system_is_serving(const struct shard *shard);
 void system_step_down(struct shard *shard, struct effects *out);
 /* SQL daemons came or went. */
-void system_on_configuration(struct shard *shard, const struct cluster_configuration *configuration,
-                             struct effects *out);
+void system_on_configuration(struct shard *shard,
+                             const struct cluster_configuration *configuration);
 void system_on_peer_open(struct shard *shard);
-void system_on_daemon_gone(struct shard *shard, uint32_t incarnation, struct effects *out);
+void system_on_daemon_gone(struct shard *shard, uint32_t incarnation);
+/* Any shard answers AWAIT_REVISION, and the system shard receives the answer (X14). */
+void system_on_await_revision(struct shard *shard, const struct message *message,
+                              struct effects *out);
+void system_on_has_revision(struct shard *shard, const struct has_revision *answer);
 void system_on_deadline(struct shard *shard, struct effects *out);
 uint64_t system_deadline(const struct shard *shard);
 /* C now, as the floor of a commit in the system shard itself (T4). */

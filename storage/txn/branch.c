@@ -70,13 +70,17 @@ void branch_on_list(struct shard *shard, const struct message *message, struct e
     struct slice name = message->branches.name;
     LIST_EACH(link, &shard->participants->transactions) {
         const struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
-        bool is_here = transaction_is_branch(txn) && txn->first_shard == shard->id &&
-                       txn->machine.state == TXN_PREPARED;
+        /* A fail-over can still take back a decision that is not confirmed (BRANCH-4). */
+        bool is_prepared =
+            txn->machine.state == TXN_PREPARED || txn->machine.state == TXN_COMPLETING;
+        bool is_here = is_prepared && branch_is_decided_here(shard, txn);
         if (!is_here || (name.size > 0 && !slice_equal(name, txn->branch))) continue;
         pack_u32(&list, txn->id.incarnation);
         pack_u64(&list, txn->id.txn_number);
         buffer_append_byte(&list, (uint8_t)txn->branch.size);
         buffer_append(&list, txn->branch);
+        pack_u16(&list, (uint16_t)txn->participant_list.size);
+        buffer_append(&list, txn->participant_list);
     }
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_BRANCH_LIST, &answer);
@@ -144,7 +148,7 @@ void branch_on_decide(struct shard *shard, const struct message *message, struct
     const struct decide *decide = &message->decide;
     const struct writer_id id = {decide->incarnation, decide->txn_number};
     struct transaction *txn = id.txn_number == 0 ? NULL : participant_find(shard, id);
-    bool is_branch = txn != NULL && transaction_is_branch(txn) && txn->first_shard == shard->id;
+    bool is_branch = txn != NULL && branch_is_decided_here(shard, txn);
     if (!is_branch || txn->machine.state == TXN_STAMPING) {
         answer_ended(shard, message, id, out);
         return;

@@ -10,6 +10,10 @@
  *   (BRANCH-2) Its record says so in every shard, so no primary finishes it by itself.
  *   (BRANCH-3) Plain readers pass over its rows: the first shard promises them that the commit will
  *       be above their snapshot, by raising its own M to it, as if they read there (T2, T3).
+ *       The promise lives only in memory, so it is sent after a leadership check (T10). A later
+ *       primary then starts with an M that is at least as high (T9).
+ *   (BRANCH-4) The decision exists only when its record is confirmed. Until then the first shard
+ *       tells no participant of it, and lists the branch as prepared.
  *   - A name is a lock in the first shard, of no table; a prepare keeps it like every other (X6).
  */
 #ifndef STORAGE_TXN_BRANCH_H
@@ -30,6 +34,11 @@ void branch_on_decide(struct shard *shard, const struct message *message, struct
 
 static inline bool transaction_is_branch(const struct transaction *txn) {
     return txn->branch.size > 0;
+}
+/* Returns whether the transaction is a branch whose first shard is this one. */
+static inline bool branch_is_decided_here(const struct shard *shard,
+                                          const struct transaction *txn) {
+    return transaction_is_branch(txn) && txn->first_shard == shard->id;
 }
 /* Another shard decides for it. */
 static inline bool branch_is_elsewhere(const struct shard *shard, const struct transaction *txn) {

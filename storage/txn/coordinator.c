@@ -133,18 +133,26 @@ static void orphan_note_prepared(struct orphan *orphan, uint16_t shard_id, uint6
     orphan->timestamp = MAX(orphan->timestamp, timestamp);
 }
 
-/* COORDINATOR-2: decided, and the others hear it; they would find it themselves. */
+static void tell_outcome(struct shard *shard, const struct transaction *txn, uint16_t participant,
+                         uint64_t timestamp, struct effects *out) {
+    uint16_t node = store_primary_of(shard->store, participant);
+    if (participant == shard->id || node == 0) return;
+    struct message *message = shard_message(shard, MESSAGE_COMPLETE, node, participant, out);
+    message->complete = (struct complete){txn->id.incarnation, txn->id.txn_number, timestamp};
+}
+
+void coordinator_announce(struct shard *shard, const struct transaction *txn, struct effects *out) {
+    for (size_t at = 0; at + 2 <= txn->participant_list.size; at += 2)
+        tell_outcome(shard, txn, load_le16(txn->participant_list.data + at), txn->timestamp, out);
+}
+
+/* COORDINATOR-2. The outcome follows from confirmed records, so the others may hear it at once. */
 static void orphan_decide(struct shard *shard, struct transaction *txn, uint64_t timestamp,
                           struct effects *out) {
     CHECK(txn->orphan != NULL && txn->machine.state == TXN_PREPARED);
     const struct orphan *orphan = txn->orphan;
-    for (uint32_t i = 0; i < orphan->shard_count; i++) {
-        uint16_t participant = orphan->shards[i].shard;
-        uint16_t node = store_primary_of(shard->store, participant);
-        if (participant == shard->id || node == 0) continue;
-        struct message *message = shard_message(shard, MESSAGE_COMPLETE, node, participant, out);
-        message->complete = (struct complete){txn->id.incarnation, txn->id.txn_number, timestamp};
-    }
+    for (uint32_t i = 0; i < orphan->shard_count; i++)
+        tell_outcome(shard, txn, orphan->shards[i].shard, timestamp, out);
     participant_complete(shard, txn, timestamp, out);
 }
 
@@ -180,11 +188,8 @@ static struct orphan *orphan_of(struct shard *shard, struct transaction *txn) {
 
 void coordinator_decide(struct shard *shard, struct transaction *txn, uint64_t timestamp,
                         struct effects *out) {
-    const struct orphan *orphan = orphan_of(shard, txn);
-    if (orphan == NULL)
-        participant_complete(shard, txn, timestamp, out); /* the others ask */
-    else
-        orphan_decide(shard, txn, timestamp == 0 ? 0 : MAX(timestamp, orphan->timestamp), out);
+    if (timestamp != 0) timestamp = MAX(timestamp, txn->orphan->timestamp); /* it is whole */
+    participant_complete(shard, txn, timestamp, out);
 }
 
 void coordinator_finish(struct shard *shard, struct transaction *txn, struct effects *out) {
@@ -263,7 +268,8 @@ void coordinator_on_inquired(struct shard *shard, const struct message *message,
 
 struct verdict {
     enum outcome_state state;
-    bool must_wait; /* appended, not confirmed (COORDINATOR-3) */
+    bool must_wait;  /* appended, not confirmed (COORDINATOR-3) */
+    bool is_promise; /* the branch will not commit below `timestamp` (BRANCH-3) */
     uint64_t timestamp;
     struct slice participants;
     uint32_t matched, changed; /* of struct outcome_entry */
@@ -279,7 +285,8 @@ static bool tombstone_is_placing(const struct shard *shard, struct writer_id id)
     return false;
 }
 
-static struct verdict verdict_of_transaction(const struct transaction *txn) {
+static struct verdict verdict_of_transaction(const struct shard *shard,
+                                             const struct transaction *txn) {
     struct verdict verdict = {.state = OUTCOME_ACTIVE};
     switch ((enum transaction_state)txn->machine.state) {
     case TXN_FLOOR: /* PARTICIPANT-COMMIT-2 */
@@ -292,6 +299,7 @@ static struct verdict verdict_of_transaction(const struct transaction *txn) {
     case TXN_COMPLETING: verdict.must_wait = true; return verdict;
     case TXN_PREPARED:
         verdict = (struct verdict){.state = OUTCOME_PREPARED,
+                                   .is_promise = branch_is_decided_here(shard, txn),
                                    .timestamp = txn->timestamp,
                                    .participants = txn->participant_list};
         return verdict;
@@ -311,23 +319,31 @@ static struct verdict verdict_of(const struct shard *shard, struct writer_id id)
                                 .changed = outcome->changed};
     if (tombstone_is_placing(shard, id)) return (struct verdict){.must_wait = true};
     const struct transaction *txn = participant_find(shard, id);
-    if (txn != NULL) return verdict_of_transaction(txn);
+    if (txn != NULL) return verdict_of_transaction(shard, txn);
     return (struct verdict){.state = OUTCOME_UNKNOWN};
+}
+
+/* All verdicts but one come from confirmed records, so even a deposed primary may give them. The
+ * exception is the first shard's promise that a branch will commit above a timestamp (BRANCH-3). */
+static enum answer_proof verdict_proof(const struct shard *shard, const struct verdict *verdict) {
+    bool is_checked = verdict->is_promise && !store_has_fault(shard->store, FAULT_UNPROVEN_PROMISE);
+    return is_checked ? ANSWER_PROVEN : ANSWER_NOW;
 }
 
 static void verdict_send(struct shard *shard, const struct message *request,
                          const struct verdict *verdict, struct effects *out) {
     CHECK(!verdict->must_wait);
     if (request->header.kind == MESSAGE_INQUIRE) {
-        struct message *answer = shard_message(shard, MESSAGE_INQUIRED, request->header.from_node,
-                                               request->inquire.asking_shard, out);
-        answer->inquired =
-            (struct inquired){.incarnation = request->inquire.incarnation,
-                              .txn_number = request->inquire.txn_number,
-                              .answering_shard = shard->id,
-                              .state = (uint8_t)verdict->state,
-                              .timestamp = verdict->timestamp,
-                              .participants = arena_copy(out->arena, verdict->participants)};
+        struct message answer = {
+            .header = shard_header(shard, MESSAGE_INQUIRED, request->header.from_node,
+                                   request->inquire.asking_shard),
+            .inquired = {.incarnation = request->inquire.incarnation,
+                         .txn_number = request->inquire.txn_number,
+                         .answering_shard = shard->id,
+                         .state = (uint8_t)verdict->state,
+                         .timestamp = verdict->timestamp,
+                         .participants = arena_copy(out->arena, verdict->participants)}};
+        proof_answer(shard, &answer, verdict_proof(shard, verdict), out);
         return;
     }
     struct message *answer = shard_answer(shard, request, MESSAGE_OUTCOME, out);
@@ -412,7 +428,7 @@ void coordinator_on_inquire(struct shard *shard, const struct message *message,
     if (id.txn_number == 0 || shard->role.state < SHARD_FENCING) return;
     struct transaction *txn = participant_find(shard, id);
     bool is_held = txn != NULL && txn->machine.state == TXN_PREPARED && txn->slot != WRITER_NONE &&
-                   transaction_is_branch(txn) && txn->first_shard == shard->id;
+                   branch_is_decided_here(shard, txn);
     if (is_held) branch_promise(shard, txn, inquire->snapshot); /* BRANCH-3 */
     coordinator_answer(shard, message, id, burial_of(inquire->place_tombstone), out);
 }

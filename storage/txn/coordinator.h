@@ -34,6 +34,8 @@ void coordinator_finish(struct shard *shard, struct transaction *txn, struct eff
 /* The manager of a branch has: this shard is its first one (X13). timestamp 0: an abort. */
 void coordinator_decide(struct shard *shard, struct transaction *txn, uint64_t timestamp,
                         struct effects *out);
+/* Tells the other participants of a branch its outcome, once that is confirmed here (BRANCH-4). */
+void coordinator_announce(struct shard *shard, const struct transaction *txn, struct effects *out);
 void coordinator_on_inquire(struct shard *shard, const struct message *message,
                             struct effects *out);
 void coordinator_on_inquired(struct shard *shard, const struct message *message,

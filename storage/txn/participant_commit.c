@@ -447,6 +447,8 @@ struct run_end participant_on_complete(struct run *run) {
         return run_done();
     }
     if (run->message->header.request_id != 0) {
+        /* Several daemons may complete a branch at once. The earlier one is told to ask again. */
+        txn_reply(run->shard, txn, STATUS_BUSY, run->out);
         txn->reply = run->message->header;
         txn->reply_kind = MESSAGE_DONE;
     }
@@ -499,6 +501,7 @@ static void on_complete_confirmed(struct shard *shard, struct transaction *txn,
                      txn->timestamp != 0 ? OUTCOME_KIND_COMMITTED : OUTCOME_KIND_ABORTED,
                      txn->timestamp);
     txn_reply(shard, txn, STATUS_OK, out);
+    if (branch_is_decided_here(shard, txn)) coordinator_announce(shard, txn, out);
     struct writer_id id = txn->id;
     txn_stamp_begin(shard, txn);
     coordinator_on_outcome(shard, id, out);

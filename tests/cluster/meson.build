@@ -9,6 +9,7 @@ cluster_tests = [
     'exchange',
     'fellow',
     'local',
+    'named_lock',
     'overflow',
     'refusal',
     'restart',

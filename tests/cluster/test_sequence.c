@@ -45,30 +45,6 @@ Test(sequence, values_are_consecutive_for_a_daemon_and_never_given_twice) {
     realm_close(realm);
 }
 
-static enum status named(struct realm_fiber *fiber, enum named_lock_kind kind, uint64_t owner,
-                         uint64_t *holder_out) {
-    struct named_lock_request request = {
-        .kind = kind, .owner = owner, .wait_ms = 100, .name = SLICE_LITERAL("job")};
-    return cluster_named_lock(fiber->cluster, &fiber->waiter, &request, holder_out);
-}
-
-static void lock_by_name(struct realm_fiber *fiber) {
-    uint64_t holder;
-    CHECK(named(fiber, NAMED_LOCK_GET, 7, &holder) == STATUS_OK);
-    CHECK(named(fiber, NAMED_LOCK_GET, 8, &holder) == STATUS_LOCK_TIMEOUT);
-    CHECK(named(fiber, NAMED_LOCK_IS_USED, 8, &holder) == STATUS_OK && holder == 7);
-    CHECK(named(fiber, NAMED_LOCK_RELEASE, 8, &holder) == STATUS_DENIED);
-    CHECK(named(fiber, NAMED_LOCK_RELEASE, 7, &holder) == STATUS_OK);
-    CHECK(named(fiber, NAMED_LOCK_IS_FREE, 8, &holder) == STATUS_OK);
-    CHECK(named(fiber, NAMED_LOCK_GET, 8, &holder) == STATUS_OK);
-}
-
-Test(sequence, a_named_lock_has_one_owner) {
-    struct realm *realm = realm_open(&twin);
-    realm_call(realm, NODE_SQL_FIRST, lock_by_name, NULL);
-    realm_close(realm);
-}
-
 /* Keys below a number, by the sample of the index. */
 static void expect_share(struct realm_fiber *fiber, const struct table *table, uint32_t index,
                          int64_t below, double expected) {

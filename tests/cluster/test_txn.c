@@ -336,12 +336,9 @@ Test(txn, a_write_over_shards_that_a_fail_over_interrupts_does_not_meet_itself) 
 static void hold_until_closed(struct realm_fiber *fiber) {
     const struct table *table = realm_table(fiber->cluster, "t");
     struct txn *txn = realm_begin(fiber, TXN_EXPLICIT);
-    uint64_t floor, holder;
+    uint64_t floor;
     int64_t value;
-    const struct named_lock_request request = {
-        .kind = NAMED_LOCK_GET, .owner = 1, .name = SLICE_LITERAL("name")};
     CHECK(realm_lock(fiber, txn, table, 1, &value) == STATUS_OK);
-    CHECK(cluster_named_lock(fiber->cluster, &fiber->waiter, &request, &holder) == STATUS_OK);
     fiber->waiter.deadline_us = fiber->waiter.now_us + 5000000;
     CHECK(waiter_wait(&fiber->waiter, WAIT_DEADLINE) == WAIT_WOKEN);
     fiber->waiter.deadline_us = UINT64_MAX;
@@ -356,13 +353,6 @@ static void wait_for_row(struct realm_fiber *fiber) {
     CHECK(realm_commit(txn) == STATUS_OK);
 }
 
-static void wait_for_name(struct realm_fiber *fiber) {
-    uint64_t holder;
-    const struct named_lock_request request = {
-        .kind = NAMED_LOCK_GET, .owner = 2, .wait_ms = 4000, .name = SLICE_LITERAL("name")};
-    CHECK(cluster_named_lock(fiber->cluster, &fiber->waiter, &request, &holder) == STATUS_OK);
-}
-
 /* X10: metad or not; and nobody else has to stir the shard. */
 Test(txn, locks_of_a_closed_connection_come_at_once_to_who_waits) {
     struct realm *realm = realm_open(&wide);
@@ -371,15 +361,13 @@ Test(txn, locks_of_a_closed_connection_come_at_once_to_who_waits) {
     realm_spawn(realm, NODE_SQL_FIRST + 1, hold_until_closed, NULL);
     realm_run_for(realm, 100000);
     struct realm_fiber *row = realm_spawn(realm, NODE_SQL_FIRST, wait_for_row, NULL);
-    struct realm_fiber *name = realm_spawn(realm, NODE_SQL_FIRST, wait_for_name, NULL);
     realm_run_for(realm, 100000);
     realm_kill(realm, NODE_META_FIRST);
-    cr_assert(!row->is_done && !name->is_done);
+    cr_assert(!row->is_done);
     for (uint16_t i = 0; i < wide.storage_nodes; i++)
         realm_reconnect(realm, NODE_SQL_FIRST + 1, (uint16_t)(NODE_STORAGE_FIRST + i));
     realm_run_for(realm, 100000);
     cr_assert(row->is_done);
-    cr_assert(name->is_done);
     realm_run_fibers(realm, 10000000);
     realm_close(realm);
 }

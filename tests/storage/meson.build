@@ -36,6 +36,7 @@ shard_tests = {
     'replica/replica': 'replica/test_replica.c',
     'rows/outcome': 'rows/test_outcome.c',
     'system/deadlock': 'system/test_deadlock.c',
+    'system/named_lock': 'system/test_named_lock.c',
     'system/system_shard': 'system/test_system_shard.c',
     'txn/branch': 'txn/test_branch.c',
     'txn/chain': 'txn/test_chain.c',

@@ -61,7 +61,7 @@ static size_t list_size(struct world *world) {
 Test(branch, is_finished_by_nobody_but_its_manager) {
     struct world *world = world_with_branch(2);
     world_run_for(world, 5000000);
-    cr_assert_eq(list_size(world), 4 + 8 + 1 + NAME.size);
+    cr_assert_eq(list_size(world), 4 + 8 + 1 + NAME.size + 2 + 4);
     uint64_t before = world_snapshot(world);
     cr_assert_eq(world_read(world, 2, 2, before), 20); /* BRANCH-3 */
     struct done done = decide(world, 5, 1);
@@ -107,5 +107,70 @@ Test(branch, that_is_prepared_in_one_shard_alone_is_an_orphan) {
     cr_assert_eq(prepare(world, 2, 5), STATUS_ABORTED);
     struct done done = decide(world, 5, 1);
     cr_assert_eq(done.timestamp, 0);
+    world_close(world);
+}
+
+/* ---- a first shard whose primary may have been replaced ---- */
+
+static bool drops_appends_of_first(struct world *world, const struct message *message) {
+    (void)world;
+    return message->header.kind == MESSAGE_APPEND && message->header.shard == 1;
+}
+
+Test(branch, readers_do_not_pass_on_the_word_of_an_unconfirmed_primary) { /* BRANCH-3 */
+    struct world *world = world_with_branch(2);
+    world_run_for(world, 1000000);
+    (void)world_snapshot(world); /* the earlier promise covers this one */
+    struct message *read = world_read_message(world, 2, 2, world_snapshot(world));
+    world->drops = drops_appends_of_first;
+    world_send(world, read);
+    world_run_for(world, 50000);
+    cr_assert_eq(world_read_result(world, read), WORLD_NO_ANSWER);
+    world_close(world);
+}
+
+Test(branch, an_unconfirmed_decision_reaches_no_participant) { /* BRANCH-4 */
+    struct world *world = world_with_branch(2);
+    world_run_for(world, 1000000);
+    uint32_t primary = (uint32_t)world_primary(world, 1);
+    world->drops = drops_appends_of_first;
+    struct message *commit = world_request(world, MESSAGE_DECIDE, 1);
+    commit->decide = (struct decide){WORLD_INCARNATION, 5, 1};
+    world_send(world, commit);
+    world_run_for(world, 50000);
+    world_kill(world, primary);
+    world->drops = NULL;
+    world_run_for(world, 1000000);
+    cr_assert_gt(list_size(world), 0);
+    cr_assert_eq(decide(world, 5, 0).timestamp, 0);
+    world_run_for(world, 100000);
+    cr_assert_eq(world_read(world, 2, 2, 0), 20);
+    world_close(world);
+}
+
+Test(branch, is_listed_until_its_decision_is_confirmed) { /* BRANCH-4 */
+    struct world *world = world_with_branch(2);
+    world_run_for(world, 1000000);
+    world->drops = drops_appends_of_first;
+    struct message *commit = world_request(world, MESSAGE_DECIDE, 1);
+    commit->decide = (struct decide){WORLD_INCARNATION, 5, 1};
+    world_send(world, commit);
+    struct message *list = world_request(world, MESSAGE_BRANCHES, 1);
+    list->header.is_witnessed = 1; /* the leadership check succeeds without the backup */
+    list->header.config_version = world->shards[0].version;
+    cr_assert_gt(world_ask(world, list)->branch_list.list.size, 0);
+    world_close(world);
+}
+
+Test(branch, two_daemons_that_complete_it_at_once_both_get_an_answer) {
+    struct world *world = world_with_branch(2);
+    struct message *completes[2];
+    for (int i = 0; i < 2; i++) {
+        completes[i] = world_request(world, MESSAGE_COMPLETE, 2);
+        completes[i]->complete = (struct complete){WORLD_INCARNATION, 5, 0};
+        world_send(world, completes[i]);
+    }
+    world_run_for(world, 100000);
+    for (int i = 0; i < 2; i++) cr_assert_not_null(world_answer(world, completes[i]));
     world_close(world);
 }

@@ -1,0 +1,121 @@
+/* test_named_lock.c: named locks as the sessions of SQL daemons see them (X14). */
+#include <criterion/criterion.h>
+
+#include "tests/cluster/realm.h"
+
+#define NAME SLICE_LITERAL("job")
+
+static const struct realm_options pair = {
+    .storage_nodes = 2, .replicas = 2, .shards_per_node = 1, .sql_nodes = 2};
+
+static void count_and_release(struct realm_fiber *fiber) {
+    struct cluster *cluster = fiber->cluster;
+    struct named_lock_owner first, second;
+    uint64_t number;
+    named_lock_owner_open(&first, 7, &fiber->waiter);
+    named_lock_owner_open(&second, 8, &fiber->waiter);
+    for (int i = 0; i < 3; i++)
+        CHECK(cluster_named_lock_get(cluster, &first, NAME, 0) == STATUS_OK);
+    CHECK(cluster_named_lock_get(cluster, &second, NAME, 100) == STATUS_LOCK_TIMEOUT);
+    CHECK(cluster_named_lock_release(cluster, &second, NAME) == STATUS_DENIED);
+    CHECK(cluster_named_lock_release(cluster, &first, NAME) == STATUS_OK);
+    CHECK(cluster_named_lock_holder(cluster, &fiber->waiter, NAME, &number) == STATUS_OK);
+    CHECK(number == 7);
+    CHECK(cluster_named_lock_release_all(cluster, &first, &number) == STATUS_OK);
+    CHECK(number == 2);
+    CHECK(cluster_named_lock_release(cluster, &first, NAME) == STATUS_NOT_FOUND);
+    CHECK(cluster_named_lock_get(cluster, &second, NAME, 0) == STATUS_OK);
+    cluster_named_lock_forget(cluster, &second);
+    CHECK(cluster_named_lock_get(cluster, &first, NAME, 0) == STATUS_OK);
+    cluster_named_lock_forget(cluster, &first);
+}
+
+Test(named_lock, has_one_owner_and_is_counted) {
+    struct realm *realm = realm_open(&pair);
+    realm_call(realm, NODE_SQL_FIRST, count_and_release, NULL);
+    realm_close(realm);
+}
+
+/* Holds the lock until its waiter is cancelled. */
+static void hold(struct realm_fiber *fiber) {
+    struct named_lock_owner *owner = fiber->argument;
+    named_lock_owner_open(owner, 7, &fiber->waiter);
+    CHECK(cluster_named_lock_get(fiber->cluster, owner, NAME, 0) == STATUS_OK);
+    while (waiter_wait(&fiber->waiter, WAIT_CLIENT) == WAIT_WOKEN) {}
+    cluster_named_lock_forget(fiber->cluster, owner);
+}
+
+static void wait_for_lock(struct realm_fiber *fiber) {
+    struct named_lock_owner owner;
+    named_lock_owner_open(&owner, 8, &fiber->waiter);
+    CHECK(cluster_named_lock_get(fiber->cluster, &owner, NAME, UINT32_MAX) == STATUS_OK);
+    cluster_named_lock_forget(fiber->cluster, &owner);
+}
+
+struct contest {
+    struct realm *realm;
+    struct named_lock_owner owner;
+    struct realm_fiber *holder, *waiter;
+};
+
+static void contest_open(struct contest *contest) {
+    contest->realm = realm_open(&pair);
+    contest->holder = realm_spawn(contest->realm, NODE_SQL_FIRST, hold, &contest->owner);
+    realm_run_for(contest->realm, 100000);
+    contest->waiter = realm_spawn(contest->realm, NODE_SQL_FIRST + 1, wait_for_lock, NULL);
+    realm_run_for(contest->realm, 100000);
+}
+
+static void reconnect_holder(struct realm *realm) {
+    for (uint16_t i = 0; i < pair.storage_nodes; i++)
+        realm_reconnect(realm, NODE_SQL_FIRST, (uint16_t)(NODE_STORAGE_FIRST + i));
+}
+
+Test(named_lock, is_kept_over_broken_connections_and_fail_overs) {
+    struct contest contest;
+    contest_open(&contest);
+    reconnect_holder(contest.realm);
+    for (uint16_t i = 0; i < pair.storage_nodes; i++) {
+        realm_kill(contest.realm, (uint16_t)(NODE_STORAGE_FIRST + i));
+        realm_run_for(contest.realm, 1000000);
+        realm_start(contest.realm, (uint16_t)(NODE_STORAGE_FIRST + i));
+        realm_run_for(contest.realm, 1000000);
+    }
+    cr_assert(!contest.holder->is_done && !contest.waiter->is_done);
+    waiter_cancel(&contest.holder->waiter, CANCEL_CONNECTION);
+    realm_run_fibers(contest.realm, 1000000);
+    cr_assert(!contest.owner.has_lost);
+    realm_close(contest.realm);
+}
+
+static bool drops_requests(struct realm *realm, const struct message *message) {
+    (void)realm;
+    return message->header.kind == MESSAGE_NAMED_LOCK;
+}
+
+Test(named_lock, a_lost_release_is_repeated_after_its_session_has_ended) {
+    struct contest contest;
+    contest_open(&contest);
+    contest.realm->drops = drops_requests;
+    waiter_cancel(&contest.holder->waiter, CANCEL_CONNECTION);
+    realm_run_for(contest.realm, 100000);
+    cr_assert(contest.holder->is_done && !contest.waiter->is_done);
+    contest.realm->drops = NULL;
+    reconnect_holder(contest.realm);
+    realm_run_fibers(contest.realm, 1000000);
+    realm_close(contest.realm);
+}
+
+static bool drops_beats_of_holder(struct realm *realm, const struct message *message) {
+    (void)realm;
+    return message->header.kind == MESSAGE_BEAT && message->header.from_node == NODE_SQL_FIRST;
+}
+
+Test(named_lock, a_holder_whose_daemon_is_declared_dead_is_cancelled) {
+    struct contest contest;
+    contest_open(&contest);
+    contest.realm->drops = drops_beats_of_holder;
+    realm_run_fibers(contest.realm, 10000000);
+    cr_assert(contest.owner.has_lost);
+    realm_close(contest.realm);
+}
