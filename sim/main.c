@@ -42,6 +42,10 @@ static const struct {
     [FAULT_PASS_PREPARES] = {"pass-prepares", FOUND_SNAPSHOT},
     [FAULT_KEEP_PLEDGE] = {"keep-pledge", FOUND_STALE},
     [FAULT_OLD_FLOOR] = {"old-floor", FOUND_FUTURE},
+    [FAULT_UNPROVEN_PROMISE] = {"unproven-promise", FOUND_SNAPSHOT},
+    [FAULT_ANNOUNCE_EARLY] = {"announce-early", FOUND_SNAPSHOT},
+    [FAULT_FORGET_NAMED_LOCKS] = {"forget-named-locks", FOUND_TWICE},
+    [FAULT_UNFENCED_HOLDER] = {"unfenced-holder", FOUND_TWICE},
 };
 
 struct totals {
@@ -71,6 +75,9 @@ struct totals {
     T(comparisons, "index comparisons")                                                            \
     T(fulls, "refused for full memory")                                                            \
     T(stays, "nights booked")                                                                      \
+    T(branches, "XA branches decided")                                                             \
+    T(named_locks, "named locks granted")                                                          \
+    T(link_cuts, "lasting link cuts")                                                              \
     T(prizes, "compared and set")                                                                  \
     T(waves, "large commits")                                                                      \
     T(undone, "large undos")                                                                       \

@@ -6,6 +6,8 @@ sim_sources = files(
     'depot.c',
     'disk.c',
     'history.c',
+    'link_cut.c',
+    'lock_client.c',
     'node_memory.c',
     'run.c',
     'shape.c',
@@ -15,6 +17,7 @@ sim_sources = files(
     'town.c',
     'trial.c',
     'workload.c',
+    'xa_client.c',
 )
 
 sim_below = [sql_dep, cluster_dep, meta_dep, storage_dep, wire_dep, row_dep, base_dep]

@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #include "sim/daemon_pause.h"
+#include "sim/link_cut.h"
 #include "sim/trial.h"
 
 #define BUSY_US      1500000
@@ -35,6 +36,7 @@ struct run {
     uint64_t faults, daemon_pauses;
     uint64_t copy_crashes[COPY_STAGES];
     uint64_t hosts;
+    struct link_cuts link_cuts;
 };
 
 /* ---- faults with a time of their own ---- */
@@ -247,12 +249,15 @@ static void some_up(struct run *run) {
 
 static void busy(struct run *run) {
     uint64_t end_us = sim_now(run->sim) + BUSY_US;
+    link_cuts_open(&run->link_cuts, run->town);
     while (sim_now(run->sim) < end_us) {
         run_until(run, sim_now(run->sim) + random_range(&run->random, 5000, 150000));
+        link_cuts_step(&run->link_cuts);
         one_fault(run);
         run_until(run, sim_now(run->sim) + random_range(&run->random, 1000, 100000));
         some_up(run);
     }
+    link_cuts_heal_all(&run->link_cuts);
 }
 
 /* ---- phases ---- */
@@ -310,6 +315,9 @@ static void run_tell(const struct run *run, const struct trial_counts *trials,
                             .comparisons = history->comparisons,
                             .fulls = history->fulls,
                             .stays = history->stays,
+                            .branches = town_xa_history(run->town)->decided_count,
+                            .named_locks = town_lock_history(run->town)->grant_count,
+                            .link_cuts = run->link_cuts.count,
                             .prizes = depot->prizes,
                             .waves = depot->waves,
                             .undone = depot->undone,

@@ -28,6 +28,7 @@ struct run_result {
     uint64_t stays;                                    /* SHOP-8 */
     uint64_t fulls, prizes, waves, undone, emptied;    /* of the depot (sim/depot.h) */
     uint64_t proofs, rots, wipes, full_disks, orphan_changes, events;
+    uint64_t branches, named_locks, link_cuts;
     uint64_t alone, alone_undecided, empty; /* of last trials: sim/trial.c */
     uint64_t hosts, hosts_lost;             /* ended all at once; with their disks */
 };

@@ -58,6 +58,21 @@ static void widen(struct random *random, struct town_options *town) {
     town->value_part_bytes = MAX(drawn_bytes, (uint32_t)(town->memory_bytes / 500));
 }
 
+/* XA and named locks need two SQL daemons. With two replicas they also get two node groups,
+ * because only then can a shard outlast the fail-over of another one that it depends on. */
+static void add_xa_and_locks(struct random *random, struct town_options *town) {
+    town->has_link_cuts = random_chance(random, 0.25);
+    if (town->shop_client_count > 0 || !random_chance(random, 0.3)) return;
+    town->has_xa_clients = random_chance(random, 0.6);
+    town->has_lock_clients = !town->has_xa_clients || random_chance(random, 0.2);
+    town->has_link_cuts = random_chance(random, 0.8);
+    town->front_count = 2;
+    town->client_count = 1;
+    if (town->replica_count != 2) return;
+    town->store_count = 4;
+    town->shards_per_group = MAX(town->shards_per_group, 2);
+}
+
 struct town_options shape_of(struct random *random, enum world world) {
     struct town_options town = {.memory_bytes = (size_t)8 << 20, .log_segment_bytes = 256 << 10};
     uint32_t kind = (uint32_t)random_below(random, 10);
@@ -93,6 +108,9 @@ struct town_options shape_of(struct random *random, enum world world) {
     if (random_chance(&aside, 0.25)) town.step_effort = 256u << random_below(&aside, 6);
     town.faults.pledge_chance = 5000 * (uint32_t)random_below(&aside, 3);
     if (world == WORLD_NARROW) add_ddl_clients(*random, &town);
-    if (world == WORLD_WIDE) widen(random, &town);
+    if (world == WORLD_WIDE)
+        widen(random, &town);
+    else
+        add_xa_and_locks(&aside, &town);
     return town;
 }

@@ -221,7 +221,7 @@ static void tell_processes(struct sim *sim, uint32_t a, uint32_t b, enum peer_st
     }
 }
 
-static void link_break(struct sim *sim, uint32_t a, uint32_t b) {
+void sim_break_link(struct sim *sim, uint32_t a, uint32_t b) {
     sim->counts.breaks++;
     sim->epochs[a][b]++;
     sim->epochs[b][a]++;
@@ -233,14 +233,14 @@ static void link_break(struct sim *sim, uint32_t a, uint32_t b) {
 
 void sim_break_connections(struct sim *sim, uint32_t process) {
     for (uint32_t other = 0; other < SIM_PROCESSES_MAX; other++) {
-        if (other != process && sim->states[other] != SIM_DOWN) link_break(sim, process, other);
+        if (other != process && sim->states[other] != SIM_DOWN) sim_break_link(sim, process, other);
     }
 }
 
 static void send_between(struct sim *sim, const struct message *message, uint32_t from,
                          uint32_t to) {
     if (sim_chance(sim, sim->faults.break_chance)) {
-        link_break(sim, from, to);
+        sim_break_link(sim, from, to);
         return;
     }
     struct sim_event event = frame_event(sim, message, from);

@@ -87,6 +87,8 @@ enum sim_cut { SIM_HEAL, SIM_CUT };
 void sim_cut(struct sim *sim, uint32_t from_process, uint32_t to_process, enum sim_cut cut);
 /* Whether the nodes' processes run and what `from_node` sends gets to `to_node`. */
 bool sim_is_heard(const struct sim *sim, uint16_t from_node, uint16_t to_node);
+/* The connection between two processes breaks, and opens again if both run. */
+void sim_break_link(struct sim *sim, uint32_t a, uint32_t b);
 /* Every connection of the process breaks and opens again. */
 void sim_break_connections(struct sim *sim, uint32_t process);
 /* The disk of a process's nodes: no room for anything new; a bit of what was synced is another one;

@@ -155,18 +155,21 @@ void talker_rest(struct talker *talker, uint64_t us) {
     }
 }
 
+/* A server closes such a connection at once, even if its client is idle. */
+static void close_if_asked(struct talker *talker) {
+    if (talker->session == NULL || !session_must_close(talker->session)) return;
+    waiter_clear_cancel(&talker->waiter);
+    session_close(talker->session);
+    talker->session = NULL;
+    talker->is_at_home = false;
+}
+
 /* The daemon's first client reads the accounts for all. */
 static bool has_session(struct talker *talker) {
     const struct talker_options *options = &talker->options;
     if (!*options->is_open) {
         *options->is_open = sql_server_bootstrap(options->server, &talker->waiter) == STATUS_OK;
         if (!*options->is_open) return false;
-    }
-    if (talker->session != NULL && session_must_close(talker->session)) {
-        session_close(talker->session);
-        talker->session = NULL;
-        talker->is_at_home = false;
-        waiter_clear_cancel(&talker->waiter);
     }
     if (talker->session != NULL) return true;
     struct sql_account account;
@@ -188,6 +191,7 @@ static void talker_run(struct fiber *fiber, void *argument) {
     (void)fiber;
     struct talker *talker = argument;
     for (;;) {
+        close_if_asked(talker);
         enum workload_phase phase = *talker->options.common.phase;
         bool may_talk = phase == WORKLOAD_BUSY || phase == WORKLOAD_AUDIT;
         if (!may_talk) {

@@ -30,6 +30,8 @@ struct town {
     struct ddl_history ddl_history;
     struct shop_history shop_history;
     struct depot_history depot_history;
+    struct xa_history xa_history;
+    struct lock_history lock_history;
     struct checker checker;
     struct town_node meta, stores[TOWN_STORES_MAX], fronts[TOWN_FRONTS_MAX];
     enum workload_phase phases[TOWN_FRONTS_MAX];
@@ -144,7 +146,9 @@ struct front {
     struct ddl_client ddl_clients[DDL_ROLE_COUNT];
     struct shop_client shop_clients[TOWN_CLIENTS_MAX];
     struct depot_client depot_clients[TOWN_CLIENTS_MAX];
-    struct talker *talkers[2 * TOWN_CLIENTS_MAX]; /* those of both */
+    struct xa_client xa_clients[XA_ROLE_COUNT];
+    struct lock_client lock_clients[LOCK_CLIENT_COUNT];
+    struct talker *talkers[3 * TOWN_CLIENTS_MAX]; /* of all clients that speak SQL */
     uint32_t talker_count;
     bool is_open; /* for sessions */
 };
@@ -165,8 +169,8 @@ static struct talker_options talker_options(struct front *front,
 static void front_open_sql(struct front *front, const struct workload_options *common) {
     struct town *town = front->node->town;
     const struct town_options *options = &town->options;
-    if (options->shop_client_count + options->depot_client_count + options->has_ddl_clients == 0)
-        return;
+    bool has_others = options->has_ddl_clients || options->has_xa_clients || options->has_lock_clients;
+    if (options->shop_client_count + options->depot_client_count == 0 && !has_others) return;
     struct sql_server_options server = {.cluster = front->cluster,
                                         .source = common->source,
                                         .node = front->node->node,
@@ -194,6 +198,16 @@ static void front_open_sql(struct front *front, const struct workload_options *c
                                       .only_writes = options->only_writes};
         depot_client_open(&front->depot_clients[i], &depot);
         front->talkers[front->talker_count++] = &front->depot_clients[i].talker;
+    }
+    for (uint32_t i = 0; options->has_xa_clients && i < XA_ROLE_COUNT; i++) {
+        struct talker_options talker = talker_options(front, common, i);
+        xa_client_open(&front->xa_clients[i], &talker, &town->xa_history, (enum xa_role)i);
+        front->talkers[front->talker_count++] = &front->xa_clients[i].talker;
+    }
+    for (uint32_t i = 0; options->has_lock_clients && i < LOCK_CLIENT_COUNT; i++) {
+        struct talker_options talker = talker_options(front, common, i);
+        lock_client_open(&front->lock_clients[i], &talker, &town->lock_history);
+        front->talkers[front->talker_count++] = &front->lock_clients[i].talker;
     }
 }
 
@@ -322,6 +336,7 @@ static void count_deaths(struct town *town, const struct effects *effects) {
         town->deaths += live < town->live_stores;
         town->live_stores = live;
         town->revision = configuration->revision;
+        lock_history_on_configuration(&town->lock_history, configuration);
         arena_close(&arena);
     }
 }
@@ -394,6 +409,10 @@ struct sim *town_sim(struct town *town) {
 const struct depot_history *town_depot_history(const struct town *town) {
     return &town->depot_history;
 }
+const struct xa_history *town_xa_history(const struct town *town) { return &town->xa_history; }
+const struct lock_history *town_lock_history(const struct town *town) {
+    return &town->lock_history;
+}
 struct history *town_history(struct town *town) {
     return &town->history;
 }
@@ -447,6 +466,8 @@ void town_work(struct town *town, uint32_t front) { town->phases[front] = WORKLO
 void town_quiet(struct town *town) { town_set_phase(town, WORKLOAD_QUIET); }
 void town_audit(struct town *town) { town_set_phase(town, WORKLOAD_AUDIT); }
 bool town_is_audited(const struct town *town) {
+    if (town->options.has_xa_clients && !town->xa_history.is_audited) return false;
+    if (town->options.has_lock_clients && !town->lock_history.is_audited) return false;
     bool is_shop_audited = town->options.shop_client_count == 0 || town->shop_history.is_audited;
     bool is_depot_audited = town->options.depot_client_count == 0 || town->depot_history.is_audited;
     return town->is_audited && is_shop_audited && is_depot_audited;

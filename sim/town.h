@@ -14,8 +14,10 @@
 #include "sim/ddl_client.h"
 #include "sim/depot.h"
 #include "sim/history.h"
+#include "sim/lock_client.h"
 #include "sim/shop.h"
 #include "sim/sim.h"
+#include "sim/xa_client.h"
 #include "storage/inspect.h"
 #include "storage/storage.h"
 
@@ -29,6 +31,8 @@ struct town_options {
     uint16_t host_count;  /* 1: nobody says which; the first one has meta */
     bool has_host_blocks; /* neighbours are on one host, else they take turns */
     uint16_t client_count, shop_client_count, depot_client_count; /* of each SQL daemon */
+    bool has_xa_clients, has_lock_clients;
+    bool has_link_cuts; /* sim/link_cut.h */
     enum durability durability;
     enum planted_fault fault;
     bool has_ddl_clients; /* and a long pause of a SQL daemon */
@@ -52,6 +56,8 @@ void town_close(struct town *town);
 struct sim *town_sim(struct town *town);
 struct history *town_history(struct town *town);
 const struct depot_history *town_depot_history(const struct town *town);
+const struct xa_history *town_xa_history(const struct town *town);
+const struct lock_history *town_lock_history(const struct town *town);
 /* What messages have shown so far. */
 const struct checker *town_checker(const struct town *town);
 /* How far the copies of a running storage node are; INSPECT_NONE when it is down. */

@@ -1,0 +1,25 @@
+/* sim/link_cut.h: cuts of single network links that last while other faults come and go.
+ *
+ * A cut link drops messages silently in both directions, and its connection stays open. The two
+ * processes still reach all others, so they can disagree for seconds about who leads a shard or
+ * whether a SQL daemon is alive.
+ */
+#ifndef SIM_LINK_CUT_H
+#define SIM_LINK_CUT_H
+
+#include "sim/town.h"
+
+struct link_cuts {
+    struct town *town;
+    struct random random;
+    uint64_t heal_at_us[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX]; /* lower process first; 0: not cut */
+    uint64_t count;                                            /* of links that were cut */
+};
+
+void link_cuts_open(struct link_cuts *cuts, struct town *town);
+/* Heals the links whose time is over and may cut others. Some combinations of cuts only matter if
+ * no other fault disturbs them, so this may also let the simulation run for some seconds. */
+void link_cuts_step(struct link_cuts *cuts);
+void link_cuts_heal_all(struct link_cuts *cuts);
+
+#endif

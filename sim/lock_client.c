@@ -1,0 +1,159 @@
+/* sim/lock_client.c: the GET_LOCK workload and its checkers. The invariants are in lock_client.h.
+ */
+#include "sim/lock_client.h"
+
+#define PAUSE_US_MAX 20000
+#define WORK_US_MAX  30000 /* between a holder's read and its write */
+#define ROUNDS_MAX   16    /* increments under one lock */
+#define COUNTER_ROWS 4     /* for each name, so that its writes go to several shards */
+
+static struct lock_client *lock_client_of(struct talker *talker) {
+    return CONTAINER_OF(talker, struct lock_client, talker);
+}
+
+static struct history *verdict_of(const struct lock_client *client) {
+    return client->talker.options.common.history;
+}
+
+void lock_history_on_configuration(struct lock_history *history,
+                                   const struct cluster_configuration *configuration) {
+    uint32_t count = 0;
+    memset(history->live_incarnations, 0, sizeof history->live_incarnations);
+    for (uint32_t i = 0; i < configuration->node_count; i++) {
+        const struct configuration_node *node = &configuration->nodes[i];
+        if (node->role == ROLE_SQL && node->is_live)
+            history->live_incarnations[count++] = node->incarnation;
+    }
+}
+
+static bool holder_is_live(const struct lock_history *history, const struct lock_holder *holder) {
+    for (uint32_t i = 0; i < SQL_NODES_MAX && history->live_incarnations[i] != 0; i++)
+        if (history->live_incarnations[i] == holder->incarnation) return true;
+    return false;
+}
+
+static struct lock_holder holder_of(const struct lock_client *client) {
+    const struct talker_options *options = &client->talker.options;
+    return (struct lock_holder){cluster_incarnation(options->common.cluster),
+                                options->connection_id};
+}
+
+/* LOCK-CLIENT-1. A daemon that was declared dead may still read a grant that was sent earlier. */
+static void note_granted(struct lock_client *client, uint32_t name, const struct lock_holder *own) {
+    struct lock_history *history = client->history;
+    struct lock_holder *holder = &history->holders[name];
+    history->grant_count++;
+    if (!holder_is_live(history, own)) return;
+    if (holder_is_live(history, holder))
+        history_violation(verdict_of(client), FOUND_TWICE,
+                          "named lock %u is held in the incarnations %u and %u", name,
+                          holder->incarnation, own->incarnation);
+    *holder = *own;
+}
+
+static void note_released(struct lock_client *client, uint32_t name,
+                          const struct lock_holder *own) {
+    struct lock_holder *holder = &client->history->holders[name];
+    if (holder->incarnation == own->incarnation && holder->connection_id == own->connection_id)
+        *holder = (struct lock_holder){0};
+}
+
+/* (LOCK-CLIENT-2), (LOCK-CLIENT-3) */
+static void increment(struct lock_client *client, uint32_t name, const struct lock_holder *own) {
+    struct talker *talker = &client->talker;
+    struct answer answer = answer_to(talker);
+    uint32_t row = name * COUNTER_ROWS + (uint32_t)random_below(&talker->random, COUNTER_ROWS);
+    if (!say(&answer, "SELECT value FROM guarded WHERE id = %u", row)) return;
+    long value = (long)answer.numbers[0];
+    talker_rest(talker, random_below(&talker->random, WORK_US_MAX));
+    bool is_lost = holder_of(client).incarnation != own->incarnation;
+    if (!say(&answer, "UPDATE guarded SET value = value + 1 WHERE id = %u AND value = %ld", row,
+             value))
+        return;
+    if (is_lost)
+        history_violation(verdict_of(client), FOUND_TWICE,
+                          "a session has lost named lock %u and still writes", name);
+    if (answer.affected != 1)
+        history_violation(verdict_of(client), FOUND_TWICE,
+                          "another session wrote under named lock %u", name);
+}
+
+/* Runs a statement that must return 1 to the holder of a lock, if it succeeds. */
+static bool expect_held(struct lock_client *client, const char *function, uint32_t name,
+                        const char *rest) {
+    struct answer answer = answer_to(&client->talker);
+    if (!say(&answer, "SELECT %s('name%u'%s", function, name, rest)) return false;
+    if (answer.numbers[0] != 1)
+        history_violation(verdict_of(client), FOUND_LOST,
+                          "%s says that the holder of named lock %u does not hold it", function,
+                          name);
+    return true;
+}
+
+static void release(struct lock_client *client, uint32_t name) {
+    struct answer answer = answer_to(&client->talker);
+    uint64_t way = random_below(&client->talker.random, 8);
+    if (way < 6 && expect_held(client, "RELEASE_LOCK", name, ")")) return;
+    if (way == 6 && say(&answer, "DO RELEASE_ALL_LOCKS()")) return;
+    (void)say(&answer, "ROLLBACK RELEASE"); /* closes the connection */
+}
+
+static void lock_and_work(struct lock_client *client) {
+    struct random *random = &client->talker.random;
+    struct answer answer = answer_to(&client->talker);
+    uint32_t name = (uint32_t)random_below(random, LOCK_CLIENT_NAMES);
+    if (!say(&answer, "SELECT GET_LOCK('name%u', %d)", name, (int)random_below(random, 2))) return;
+    if (answer.numbers[0] != 1) return;
+    const struct lock_holder own = holder_of(client);
+    note_granted(client, name, &own);
+    for (uint64_t rounds = random_below(random, ROUNDS_MAX); rounds > 0; rounds--)
+        increment(client, name, &own);
+    bool is_nested = random_chance(random, 0.2) && expect_held(client, "GET_LOCK", name, ", 0)");
+    if (is_nested && !expect_held(client, "RELEASE_LOCK", name, ")"))
+        (void)say(&answer, "ROLLBACK RELEASE");
+    note_released(client, name, &own);
+    release(client, name);
+}
+
+static void make_tables(struct lock_client *client) {
+    struct answer answer = answer_to(&client->talker);
+    struct buffer insert = buffer_of(&client->talker.arena);
+    buffer_printf(&insert, "INSERT INTO guarded VALUES (0, 0)");
+    for (uint32_t row = 1; row < LOCK_CLIENT_NAMES * COUNTER_ROWS; row++)
+        buffer_printf(&insert, ", (%u, 0)", row);
+    bool is_made =
+        say(&answer, "CREATE DATABASE IF NOT EXISTS locks") && say(&answer, "USE locks") &&
+        say(&answer, "CREATE TABLE IF NOT EXISTS guarded (id INT PRIMARY KEY, value INT)") &&
+        say(&answer, "SELECT id FROM guarded LIMIT 1");
+    if (!is_made) return;
+    client->talker.is_at_home = answer.row_count > 0 || say_text(&answer, buffer_slice(&insert));
+}
+
+/* LOCK-CLIENT-4. A name that stays locked keeps the audit from finishing, which is a violation. */
+static void audit(struct lock_client *client) {
+    struct answer answer = answer_to(&client->talker);
+    for (uint32_t name = 0; name < LOCK_CLIENT_NAMES; name++)
+        if (!say(&answer, "SELECT IS_FREE_LOCK('name%u')", name) || answer.numbers[0] != 1) return;
+    client->history->is_audited = true;
+}
+
+static void lock_turn(struct talker *talker) {
+    struct lock_client *client = lock_client_of(talker);
+    const struct workload_options *options = &talker->options.common;
+    if (*options->phase == WORKLOAD_AUDIT) {
+        if (options->audits && !client->history->is_audited) audit(client);
+    } else if (talker->is_at_home) {
+        lock_and_work(client);
+    } else {
+        make_tables(client);
+    }
+}
+
+void lock_client_open(struct lock_client *client, const struct talker_options *options,
+                      struct lock_history *history) {
+    *client = (struct lock_client){.history = history};
+    struct talker_options own = *options;
+    own.pause_us_max = PAUSE_US_MAX;
+    own.turn = lock_turn;
+    talker_open(&client->talker, &own);
+}

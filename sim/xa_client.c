@@ -1,0 +1,277 @@
+/* sim/xa_client.c: the XA workload and its checkers. The invariants are in xa_client.h. */
+#include "sim/xa_client.h"
+
+#define PAUSE_US_MAX  20000
+#define PURSE_ROWS    64
+#define LINGER_US_MAX 1500000
+#define LINGERING_MAX 12
+#define RECENT_COUNT  24
+
+static struct xa_client *xa_client_of(struct talker *talker) {
+    return CONTAINER_OF(talker, struct xa_client, talker);
+}
+
+static struct history *verdict_of(const struct xa_client *client) {
+    return client->talker.options.common.history;
+}
+
+static void note_ended(struct xa_history *history, struct xa_branch *branch) {
+    if (branch->ended_tick == 0) branch->ended_tick = ++history->tick;
+}
+
+static bool branch_is_pending(const struct xa_branch *branch) {
+    return branch->prepared_tick != 0 && branch->ended_tick == 0;
+}
+
+/* XA-CLIENT-2 */
+static void note_fate(struct xa_client *client, uint32_t number, enum fate fate) {
+    struct xa_branch *branch = &client->history->branches[number];
+    if (branch->fate != FATE_NONE && branch->fate != fate)
+        history_violation(verdict_of(client), fate == FATE_DONE ? FOUND_GHOST : FOUND_LOST,
+                          "xa: branch %u is both committed and rolled back", number);
+    branch->fate = fate;
+}
+
+/* ---- the manager ---- */
+
+/* XA-CLIENT-3. No other client locks a row of the journal exclusively. */
+static void check_unlocked(struct xa_client *client, uint32_t number) {
+    struct answer answer = answer_to(&client->talker);
+    (void)say(&answer, "SELECT branch FROM journal WHERE branch = %u FOR SHARE NOWAIT", number);
+    if (answer.error == ER_LOCK_NOWAIT)
+        history_violation(verdict_of(client), FOUND_REST,
+                          "xa: branch %u has ended, and its row is still locked", number);
+}
+
+static void decide(struct xa_client *client, uint32_t number) {
+    struct xa_branch *branch = &client->history->branches[number];
+    struct answer answer = answer_to(&client->talker);
+    bool commits = random_chance(&client->talker.random, 0.75);
+    bool was_prepared = branch->prepared_tick != 0;
+    uint64_t since_us = client->talker.waiter.now_us;
+    branch->is_commit_sent |= commits;
+    branch->is_rollback_sent |= !commits;
+    (void)say(&answer, "XA %s '%u', '', %u", commits ? "COMMIT" : "ROLLBACK", number, number);
+    if (answer.error == ER_XA_RBROLLBACK) note_fate(client, number, FATE_ABSENT);
+    if (answer.error == ER_XAER_NOTA && was_prepared) note_ended(client->history, branch);
+    if (answer.error != 0) return;
+    note_fate(client, number, commits ? FATE_DONE : FATE_ABSENT);
+    note_ended(client->history, branch);
+    client->history->decided_count++;
+    /* The statement stops waiting for a participant that stays unreachable. */
+    bool is_timely = client->talker.waiter.now_us - since_us < BRANCH_COMPLETE_TIMEOUT_US;
+    if (was_prepared && is_timely) check_unlocked(client, number);
+}
+
+static void note_listed(struct talker *talker, const int64_t *numbers) {
+    struct xa_client *client = xa_client_of(talker);
+    if (numbers[0] < 0 || numbers[0] >= client->history->branch_count)
+        history_violation(verdict_of(client), FOUND_GHOST, "xa: branch %ld was never started",
+                          (long)numbers[0]);
+    else
+        client->is_listed[numbers[0]] = true;
+}
+
+/* Runs a statement whose first column holds numbers of branches, and fills `is_listed`. */
+static bool list_branches(struct xa_client *client, const char *statement) {
+    struct answer answer = answer_to(&client->talker);
+    answer.visit = note_listed;
+    memset(client->is_listed, 0, sizeof client->is_listed);
+    return say(&answer, "%s", statement);
+}
+
+/* XA-CLIENT-4 */
+static bool recover(struct xa_client *client) {
+    struct xa_history *history = client->history;
+    uint64_t begin_tick = ++history->tick;
+    if (!list_branches(client, "XA RECOVER")) return false;
+    for (uint32_t number = 0; number < history->branch_count; number++) {
+        struct xa_branch *branch = &history->branches[number];
+        if (client->is_listed[number]) {
+            if (branch->ended_tick != 0 && branch->ended_tick < begin_tick)
+                history_violation(verdict_of(client), FOUND_GHOST,
+                                  "xa: branch %u had ended and is prepared again", number);
+        } else if (branch->prepared_tick != 0 && branch->prepared_tick < begin_tick) {
+            if (!branch->is_commit_sent && !branch->is_rollback_sent)
+                history_violation(verdict_of(client), FOUND_LOST,
+                                  "xa: XA RECOVER omits the prepared branch %u", number);
+            note_ended(history, branch);
+        }
+    }
+    return true;
+}
+
+/* A manager that recovers also finds the branches whose application never heard the answer to XA
+ * PREPARE. Two managers may decide the same branch at once, and in opposite ways. */
+static void manage(struct xa_client *client) {
+    const struct xa_history *history = client->history;
+    bool has_list = random_chance(&client->talker.random, 0.05) && recover(client);
+    for (uint32_t number = 0; number < history->branch_count; number++) {
+        const struct xa_branch *branch = &history->branches[number];
+        bool is_open = has_list ? client->is_listed[number] : branch_is_pending(branch);
+        if (!is_open || branch->decide_at_us > client->talker.waiter.now_us) continue;
+        if (random_chance(&client->talker.random, 0.7)) decide(client, number);
+    }
+}
+
+/* ---- the application ---- */
+
+static bool move_money(struct answer *answer, uint32_t row, int amount) {
+    return say(answer, "UPDATE purse SET money = money + %d, moves = moves + 1 WHERE id = %u",
+               amount, row % PURSE_ROWS);
+}
+
+static uint64_t draw_linger_us(struct xa_client *client) {
+    const struct xa_history *history = client->history;
+    uint32_t pending_count = 0;
+    for (uint32_t number = 0; number < history->branch_count; number++)
+        pending_count += branch_is_pending(&history->branches[number]);
+    if (pending_count >= LINGERING_MAX || random_chance(&client->talker.random, 0.4)) return 0;
+    return random_below(&client->talker.random, LINGER_US_MAX);
+}
+
+static void prepare_branch(struct xa_client *client) {
+    struct xa_history *history = client->history;
+    struct random *random = &client->talker.random;
+    if (history->branch_count == XA_BRANCHES_MAX) return;
+    uint32_t number = history->branch_count++, row = (uint32_t)random_below(random, PURSE_ROWS / 2);
+    struct xa_branch *branch = &history->branches[number];
+    struct answer answer = answer_to(&client->talker);
+    int amount = (int)random_range(random, 1, 20);
+    branch->decide_at_us = client->talker.waiter.now_us + draw_linger_us(client);
+    if (!say(&answer, "XA START '%u', '', %u", number, number)) return;
+    bool is_whole = say(&answer, "SELECT id FROM purse WHERE id = %u FOR UPDATE NOWAIT", 2 * row) &&
+                    move_money(&answer, 2 * row, -amount) &&
+                    move_money(&answer, 2 * row + 1, amount) &&
+                    say(&answer, "INSERT INTO journal VALUES (%u)", number);
+    is_whole = say(&answer, "XA END '%u', '', %u", number, number) && is_whole;
+    if (!is_whole) {
+        (void)say(&answer, "XA ROLLBACK '%u', '', %u", number, number);
+    } else if (say(&answer, "XA PREPARE '%u', '', %u", number, number)) {
+        branch->prepared_tick = ++history->tick;
+    } else if (answer.error == ER_XA_RBROLLBACK) {
+        note_fate(client, number, FATE_ABSENT);
+    }
+}
+
+/* ---- the reader ---- */
+
+struct purse_sums {
+    int64_t money, moves;
+};
+
+static bool sum_purse(struct answer *answer, struct purse_sums *sums_out) {
+    if (!say(answer, "SELECT CAST(SUM(money) AS SIGNED), CAST(SUM(moves) AS SIGNED) FROM purse"))
+        return false;
+    *sums_out = (struct purse_sums){answer->numbers[0], answer->numbers[1]};
+    return true;
+}
+
+/* XA-CLIENT-1 */
+static void check_snapshot(struct xa_client *client) {
+    struct history *verdict = verdict_of(client);
+    struct answer answer = answer_to(&client->talker);
+    struct purse_sums first, second;
+    bool is_read = say(&answer, "BEGIN") && sum_purse(&answer, &first) &&
+                   say(&answer, "SELECT COUNT(*) FROM journal");
+    if (is_read && (first.money != 0 || first.moves != 2 * answer.numbers[0]))
+        history_violation(verdict, FOUND_SNAPSHOT,
+                          "xa: a snapshot has %ld branches, %ld moves and a sum of %ld",
+                          (long)answer.numbers[0], (long)first.moves, (long)first.money);
+    if (is_read && sum_purse(&answer, &second) && second.moves != first.moves)
+        history_violation(verdict, FOUND_SNAPSHOT, "xa: a snapshot has %ld moves, then %ld",
+                          (long)first.moves, (long)second.moves);
+    verdict->snapshots += is_read;
+    give_up(&answer);
+}
+
+/* XA-CLIENT-2. `fate_before` is what clients knew when the read started. */
+static void check_visible(struct xa_client *client, uint32_t number, enum fate fate_before,
+                          uint64_t row_count) {
+    const struct xa_branch *branch = &client->history->branches[number];
+    if (row_count == 0 && fate_before == FATE_DONE)
+        history_violation(verdict_of(client), FOUND_STALE,
+                          "xa: branch %u is committed and not visible", number);
+    if (row_count == 0) return;
+    if (!branch->is_commit_sent)
+        history_violation(verdict_of(client), FOUND_GHOST,
+                          "xa: branch %u is visible without an XA COMMIT", number);
+    note_fate(client, number, FATE_DONE);
+}
+
+static void look_up_branch(struct xa_client *client) {
+    const struct xa_history *history = client->history;
+    if (history->branch_count == 0) return;
+    uint64_t back = random_below(&client->talker.random, MIN(history->branch_count, RECENT_COUNT));
+    uint32_t number = history->branch_count - 1 - (uint32_t)back;
+    enum fate fate_before = history->branches[number].fate;
+    struct answer answer = answer_to(&client->talker);
+    if (!say(&answer, "SELECT branch FROM journal WHERE branch = %u", number)) return;
+    verdict_of(client)->reads++;
+    check_visible(client, number, fate_before, answer.row_count);
+}
+
+/* ---- the client ---- */
+
+static void make_tables(struct xa_client *client) {
+    struct answer answer = answer_to(&client->talker);
+    struct buffer insert = buffer_of(&client->talker.arena);
+    buffer_printf(&insert, "INSERT INTO purse (id) VALUES (0)");
+    for (uint32_t row = 1; row < PURSE_ROWS; row++) buffer_printf(&insert, ", (%u)", row);
+    bool is_made = say(&answer, "CREATE DATABASE IF NOT EXISTS xa") && say(&answer, "USE xa") &&
+                   say(&answer, "CREATE TABLE IF NOT EXISTS journal (branch INT PRIMARY KEY)") &&
+                   say(&answer, "CREATE TABLE IF NOT EXISTS purse (id INT PRIMARY KEY, "
+                                "money INT NOT NULL DEFAULT 0, moves INT NOT NULL DEFAULT 0)") &&
+                   say(&answer, "SET innodb_lock_wait_timeout = 1") &&
+                   say(&answer, "SELECT id FROM purse LIMIT 1");
+    if (!is_made) return;
+    client->talker.is_at_home = answer.row_count > 0 || say_text(&answer, buffer_slice(&insert));
+}
+
+/* Ends all branches that are left, then compares the journal with what clients were told. */
+static void audit(struct xa_client *client) {
+    struct xa_history *history = client->history;
+    bool has_prepared = false;
+    if (!recover(client)) return;
+    for (uint32_t number = 0; number < history->branch_count; number++) {
+        has_prepared |= client->is_listed[number];
+        if (client->is_listed[number]) decide(client, number);
+    }
+    if (has_prepared || !list_branches(client, "SELECT branch FROM journal")) return;
+    for (uint32_t number = 0; number < history->branch_count; number++) {
+        const struct xa_branch *branch = &history->branches[number];
+        bool must_be_there = branch->prepared_tick != 0 && !branch->is_rollback_sent;
+        check_visible(client, number, must_be_there ? FATE_DONE : branch->fate,
+                      client->is_listed[number]);
+    }
+    check_snapshot(client);
+    history->is_audited = true;
+}
+
+static void xa_turn(struct talker *talker) {
+    struct xa_client *client = xa_client_of(talker);
+    const struct workload_options *options = &talker->options.common;
+    bool audits = *options->phase == WORKLOAD_AUDIT;
+    if (audits && (!options->audits || client->history->is_audited)) return;
+    if (!talker->is_at_home)
+        make_tables(client);
+    else if (audits)
+        audit(client);
+    else if (client->role == XA_MANAGER)
+        manage(client);
+    else if (client->role == XA_APPLICATION)
+        prepare_branch(client);
+    else if (random_chance(&talker->random, 0.5))
+        check_snapshot(client);
+    else
+        look_up_branch(client);
+}
+
+void xa_client_open(struct xa_client *client, const struct talker_options *options,
+                    struct xa_history *history, enum xa_role role) {
+    *client = (struct xa_client){.history = history, .role = role};
+    struct talker_options own = *options;
+    own.pause_us_max = PAUSE_US_MAX;
+    own.turn = xa_turn;
+    talker_open(&client->talker, &own);
+}

@@ -1,0 +1,52 @@
+/* sim/xa_client.h: simulated clients of XA transactions, and the checkers of rule X13.
+ *
+ * Each branch moves money between two rows of `purse` and inserts its own number into `journal`.
+ * Every SQL daemon has three clients. The application prepares branches. The manager commits or
+ * rolls back the branches of all daemons, some of them only after a second. The reader takes
+ * snapshots while branches are prepared.
+ *
+ *   (XA-CLIENT-1) Every snapshot contains each branch entirely or not at all, and is repeatable.
+ *   (XA-CLIENT-2) A branch is visible to every read that starts after XA COMMIT has returned OK. It
+ *       is never visible before a client has sent XA COMMIT, or if a client was told of a rollback.
+ *   (XA-CLIENT-3) When XA COMMIT or XA ROLLBACK has returned OK, the branch's rows are unlocked.
+ *   (XA-CLIENT-4) XA RECOVER lists every prepared branch. A branch that it has omitted, or that XA
+ *       COMMIT did not find, has ended and is never listed again.
+ */
+#ifndef SIM_XA_CLIENT_H
+#define SIM_XA_CLIENT_H
+
+#include "sim/talker.h"
+
+#define XA_BRANCHES_MAX 2000
+
+enum xa_role { XA_MANAGER, XA_APPLICATION, XA_READER, XA_ROLE_COUNT };
+
+/* What clients have sent and been told about one branch. Ticks order these events; 0 is "never". */
+struct xa_branch {
+    uint64_t prepared_tick; /* XA PREPARE returned OK */
+    uint64_t ended_tick;    /* an answer showed that the branch is no longer prepared */
+    uint64_t decide_at_us;  /* managers leave the branch alone until then */
+    enum fate fate;         /* FATE_DONE, FATE_ABSENT, or FATE_NONE while no client knows */
+    bool is_commit_sent, is_rollback_sent;
+};
+
+struct xa_history {
+    struct xa_branch branches[XA_BRANCHES_MAX];
+    uint32_t branch_count;
+    uint64_t tick;
+    uint64_t decided_count; /* XA COMMITs and XA ROLLBACKs of prepared branches that returned OK */
+    bool is_audited;
+};
+
+struct xa_client {
+    struct talker talker;
+    struct xa_history *history;
+    enum xa_role role;
+    bool is_listed[XA_BRANCHES_MAX]; /* by the last XA RECOVER, or the last scan of the journal */
+};
+
+/* Overrides the pause and the turn of `options`. */
+void xa_client_open(struct xa_client *client, const struct talker_options *options,
+                    struct xa_history *history, enum xa_role role);
+
+#endif
