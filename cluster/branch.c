@@ -185,7 +185,7 @@ static enum status branch_raise_floor(struct cluster *cluster, struct waiter *wa
 }
 
 /* Repeats the DECIDE until the first shard answers it. After one DECIDE has gone unanswered, only
- * an outcome is a certain answer: the shard may have carried it out and then forgotten the branch. */
+ * an outcome is certain: the shard may have carried it out and then forgotten the branch. */
 static enum status decide_in_first(struct cluster *cluster, struct ask *ask, uint16_t shard,
                                    const struct decide *decide) {
     uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;

@@ -5,8 +5,8 @@
  *
  *   (LOCK-CLIENT-1) A name has at most one holder among the SQL daemons that meta has not declared
  *       dead.
- *   (LOCK-CLIENT-2) No write comes between a holder's read and its write, not even one of an earlier
- *       holder that was declared dead.
+ *   (LOCK-CLIENT-2) No write comes between a holder's read and its write, not even one of an
+ *       earlier holder that was declared dead.
  *   (LOCK-CLIENT-3) A session that has lost its lock runs no further statement.
  *   (LOCK-CLIENT-4) All names are free when all clients have finished.
  */

@@ -151,8 +151,9 @@ void talker_rest(struct talker *talker, uint64_t us) {
     uint64_t until = talker->waiter.now_us + us;
     while (talker->waiter.now_us < until) {
         talker->waiter.deadline_us = until;
-        if (waiter_wait(&talker->waiter, WAIT_DEADLINE) == WAIT_CANCELLED) return;
+        if (waiter_wait(&talker->waiter, WAIT_DEADLINE) == WAIT_CANCELLED) break;
     }
+    talker->waiter.deadline_us = UINT64_MAX;
 }
 
 /* A server closes such a connection at once, even if its client is idle. */

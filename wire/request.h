@@ -221,8 +221,8 @@ enum outcome_state {
 #define BRANCHES_FIELDS(F)    F(bytes, name)
 #define BRANCH_LIST_FIELDS(F) F(u8, status) F(bytes, list)
 /* DECIDE: commits or rolls back a prepared branch, in the same shard. The answer is DONE, once the
- * decision is confirmed: OK with the commit timestamp, or with 0 after a rollback; NOT_FOUND; or BUSY
- * while another DECIDE is in progress. */
+ * decision is confirmed: OK with the commit timestamp, or with 0 after a rollback; NOT_FOUND; or
+ * BUSY while another DECIDE is in progress. */
 #define DECIDE_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u8, is_commit)
 
 /* LOCK_WAITS: SQL daemon -> primary, for the process list. The answer, LOCK_WAIT_LIST, names at

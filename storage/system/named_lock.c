@@ -339,7 +339,7 @@ void named_lock_on_ask(struct shard *shard, const struct message *message, struc
     const struct named_lock *ask = &message->named_lock;
     enum status status = request_admit(shard, message);
     if (status == STATUS_END) return;
-    /* Waiters leave half of the pool free, or they could keep out the RELEASE that they wait for. */
+    /* Waiters leave half of the pool free, so that there is room for the holder's RELEASE. */
     bool has_room = ask->wait_ms == 0 || named->requests.count < NAMED_LOCKS_MAX;
     struct named_request *request =
         status == STATUS_OK && has_room ? pool_take(&named->requests) : NULL;

@@ -32,7 +32,7 @@ void system_apply_counter(struct shard *shard, uint64_t reserved_below, uint64_t
 void system_apply_sequence(struct shard *shard, uint32_t table_id, uint64_t next_value);
 /* Its table is dropped; its id is never used again. */
 void system_drop_sequence(struct shard *shard, uint32_t table_id);
-/* A record or an item says who holds a named lock. Returns CORRUPT if no primary can have logged it. */
+/* Applies a NAMED_LOCK record or item. Returns CORRUPT if no primary can have logged it. */
 MUST_USE enum status system_apply_named_lock(struct shard *shard, struct slice name,
                                              uint32_t incarnation, uint64_t owner);
 /* COUNTER, SEQUENCE and NAMED_LOCK items, as applied (D4). */
