@@ -2,11 +2,13 @@
  * choice would hardly ever produce. See link_cut.h. */
 #include "sim/link_cut.h"
 
-#define META_PROCESS  0
-#define CUT_US_MIN    300000
-#define CUT_US_MAX    5000000
-#define DEPOSED_US    1500000 /* meta replaces a silent storage node well within this time */
-#define DEAD_FRONT_US 5000000 /* and declares a silent SQL daemon dead within this time */
+#define META_PROCESS 0
+#define CUT_US_MIN   300000
+#define CUT_US_MAX   5000000
+#define WARM_UP_US   400000  /* clients create their tables and prepare some branches */
+#define VERDICT_US   4500000 /* meta declares any silent process dead within this time */
+#define TAKE_OVER_US 50000
+#define UNNOTICED_US 800000
 
 void link_cuts_open(struct link_cuts *cuts, struct town *town) {
     *cuts = (struct link_cuts){.town = town};
@@ -38,15 +40,17 @@ static void heal_until(struct link_cuts *cuts, uint64_t until_us) {
 
 void link_cuts_heal_all(struct link_cuts *cuts) { heal_until(cuts, UINT64_MAX); }
 
-static void run_and_heal(struct link_cuts *cuts, uint64_t us) {
+static void run_for(struct link_cuts *cuts, uint64_t us) {
     struct sim *sim = town_sim(cuts->town);
     uint64_t end_us = sim_now(sim) + us;
     while (sim_step(sim, end_us)) {}
-    heal_until(cuts, end_us);
 }
 
-static uint32_t some_store(struct link_cuts *cuts) {
-    return (uint32_t)random_below(&cuts->random, town_options(cuts->town)->store_count);
+/* `stores` is a set of storage nodes as bits, and is not empty. */
+static uint32_t some_process_of(struct link_cuts *cuts, uint64_t stores) {
+    uint64_t skip = random_below(&cuts->random, (uint64_t)__builtin_popcountll(stores));
+    for (; skip > 0; skip--) stores &= stores - 1;
+    return town_process_of_store(cuts->town, (uint32_t)__builtin_ctzll(stores));
 }
 
 static uint32_t some_front_process(struct link_cuts *cuts) {
@@ -54,51 +58,63 @@ static uint32_t some_front_process(struct link_cuts *cuts) {
     return town_process_of_front(cuts->town, (uint32_t)front);
 }
 
-/* One storage node is replaced and does not learn of it. A node of the other group keeps its own
- * shards but misses the news too, so it goes on asking the deposed primary. */
+/* One storage node is replaced and does not learn of it. A node of the other group misses the news
+ * too, so it goes on asking the deposed primary. A little later that node stops hearing the new
+ * primary and one SQL daemon, so it also misses the outcomes of their transactions. */
 static void depose_unnoticed(struct link_cuts *cuts) {
     struct town *town = cuts->town;
-    uint32_t deposed = some_store(cuts), asker = some_store(cuts);
-    uint64_t group = town_group(town, 0);
-    if ((group & BIT(deposed)) == 0) group = town_group(town, 1);
-    if ((group & BIT(deposed)) == 0 || (group & BIT(asker)) != 0) return;
-    deposed = town_process_of_store(town, deposed);
-    asker = town_process_of_store(town, asker);
-    for (uint32_t store = 0; store < town_options(town)->store_count; store++) {
-        uint32_t successor = town_process_of_store(town, store);
-        if ((group & BIT(store)) == 0 || successor == deposed) continue;
-        link_cut(cuts, deposed, successor, DEPOSED_US);
-        link_cut(cuts, asker, successor, DEPOSED_US);
-    }
-    link_cut(cuts, deposed, META_PROCESS, DEPOSED_US);
-    link_cut(cuts, asker, META_PROCESS, DEPOSED_US);
-    if (random_chance(&cuts->random, 0.7))
-        link_cut(cuts, asker, some_front_process(cuts), DEPOSED_US);
-    run_and_heal(cuts, DEPOSED_US);
+    struct sim *sim = town_sim(town);
+    uint32_t side = (uint32_t)random_below(&cuts->random, 2), deaths = town_deaths(town);
+    uint64_t group = town_group(town, side), other_group = town_group(town, 1 - side);
+    if (__builtin_popcountll(group) != 2 || other_group == 0) return;
+    uint32_t deposed = some_process_of(cuts, group), asker = some_process_of(cuts, other_group);
+    uint32_t successor = deposed;
+    while (successor == deposed) successor = some_process_of(cuts, group);
+    link_cut(cuts, deposed, successor, CUT_US_MAX);
+    link_cut(cuts, deposed, META_PROCESS, CUT_US_MAX);
+    uint64_t end_us = sim_now(sim) + VERDICT_US;
+    while (town_deaths(town) == deaths && sim_step(sim, end_us)) {}
+    link_cut(cuts, asker, META_PROCESS, CUT_US_MAX);
+    run_for(cuts, random_below(&cuts->random, TAKE_OVER_US));
+    link_cut(cuts, asker, successor, CUT_US_MAX);
+    link_cut(cuts, asker, some_front_process(cuts), CUT_US_MAX);
+    run_for(cuts, UNNOTICED_US);
+    link_cuts_heal_all(cuts);
 }
 
-/* A SQL daemon is declared dead and does not learn of it. Often a storage node misses the news too,
- * so it goes on accepting the daemon's writes. */
+/* A SQL daemon is declared dead and does not learn of it. Most storage nodes miss the news too, so
+ * they go on accepting the daemon's writes. */
 static void declare_dead_unnoticed(struct link_cuts *cuts) {
-    link_cut(cuts, some_front_process(cuts), META_PROCESS, DEAD_FRONT_US);
-    if (random_chance(&cuts->random, 0.7))
-        link_cut(cuts, town_process_of_store(cuts->town, some_store(cuts)), META_PROCESS,
-                 DEAD_FRONT_US);
-    run_and_heal(cuts, DEAD_FRONT_US);
+    struct town *town = cuts->town;
+    struct sim *sim = town_sim(town);
+    const struct lock_history *history = town_lock_history(town);
+    uint32_t live_count = history->live_count;
+    link_cut(cuts, some_front_process(cuts), META_PROCESS, CUT_US_MAX);
+    uint64_t end_us = sim_now(sim) + VERDICT_US;
+    while (history->live_count >= live_count && sim_step(sim, end_us)) {}
+    for (uint32_t store = 0; store < town_options(town)->store_count; store++) {
+        bool is_system = NODE_STORAGE_FIRST + store == town_checker(town)->system_node;
+        if (random_chance(&cuts->random, is_system ? 0.1 : 0.9))
+            link_cut(cuts, town_process_of_store(town, store), META_PROCESS, CUT_US_MAX);
+    }
+    run_for(cuts, UNNOTICED_US);
+    link_cuts_heal_all(cuts);
+}
+
+void link_cuts_begin(struct link_cuts *cuts) {
+    const struct town_options *options = town_options(cuts->town);
+    if (!options->has_link_cuts || !(options->has_xa_clients || options->has_lock_clients)) return;
+    run_for(cuts, WARM_UP_US);
+    if (options->has_xa_clients) depose_unnoticed(cuts);
+    if (options->has_lock_clients && random_chance(&cuts->random, 0.5))
+        declare_dead_unnoticed(cuts);
 }
 
 void link_cuts_step(struct link_cuts *cuts) {
-    const struct town_options *options = town_options(cuts->town);
     struct random *random = &cuts->random;
     heal_until(cuts, sim_now(town_sim(cuts->town)));
-    if (!options->has_link_cuts) return;
-    if (options->has_xa_clients && random_chance(random, 0.4)) {
-        depose_unnoticed(cuts);
-    } else if (options->has_lock_clients && random_chance(random, 0.1)) {
-        declare_dead_unnoticed(cuts);
-    } else if (random_chance(random, 0.4)) {
-        uint32_t a = (uint32_t)random_below(random, town_process_count(cuts->town));
-        uint32_t b = (uint32_t)random_below(random, town_process_count(cuts->town));
-        link_cut(cuts, a, b, random_range(random, CUT_US_MIN, CUT_US_MAX));
-    }
+    if (!town_options(cuts->town)->has_link_cuts || !random_chance(random, 0.4)) return;
+    uint32_t a = (uint32_t)random_below(random, town_process_count(cuts->town));
+    uint32_t b = (uint32_t)random_below(random, town_process_count(cuts->town));
+    link_cut(cuts, a, b, random_range(random, CUT_US_MIN, CUT_US_MAX));
 }

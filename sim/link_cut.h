@@ -17,8 +17,10 @@ struct link_cuts {
 };
 
 void link_cuts_open(struct link_cuts *cuts, struct town *town);
-/* Heals the links whose time is over and may cut others. Some combinations of cuts only matter if
- * no other fault disturbs them, so this may also let the simulation run for some seconds. */
+/* Runs the combinations of cuts that endanger XA and named locks, which takes some seconds. The
+ * cluster should be healthy, because other faults would only stop the clients. */
+void link_cuts_begin(struct link_cuts *cuts);
+/* Heals the links whose time is over, and may cut another one. */
 void link_cuts_step(struct link_cuts *cuts);
 void link_cuts_heal_all(struct link_cuts *cuts);
 

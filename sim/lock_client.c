@@ -5,7 +5,7 @@
 #define PAUSE_US_MAX 20000
 #define WORK_US_MAX  30000 /* between a holder's read and its write */
 #define ROUNDS_MAX   16    /* increments under one lock */
-#define COUNTER_ROWS 4     /* for each name, so that its writes go to several shards */
+#define COUNTER_ROWS 2     /* for each name, so that its writes go to several shards */
 
 static struct lock_client *lock_client_of(struct talker *talker) {
     return CONTAINER_OF(talker, struct lock_client, talker);
@@ -17,17 +17,16 @@ static struct history *verdict_of(const struct lock_client *client) {
 
 void lock_history_on_configuration(struct lock_history *history,
                                    const struct cluster_configuration *configuration) {
-    uint32_t count = 0;
-    memset(history->live_incarnations, 0, sizeof history->live_incarnations);
+    history->live_count = 0;
     for (uint32_t i = 0; i < configuration->node_count; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
         if (node->role == ROLE_SQL && node->is_live)
-            history->live_incarnations[count++] = node->incarnation;
+            history->live_incarnations[history->live_count++] = node->incarnation;
     }
 }
 
 static bool holder_is_live(const struct lock_history *history, const struct lock_holder *holder) {
-    for (uint32_t i = 0; i < SQL_NODES_MAX && history->live_incarnations[i] != 0; i++)
+    for (uint32_t i = 0; i < history->live_count; i++)
         if (history->live_incarnations[i] == holder->incarnation) return true;
     return false;
 }

@@ -25,7 +25,8 @@ struct lock_holder {
 
 struct lock_history {
     struct lock_holder holders[LOCK_CLIENT_NAMES];
-    uint32_t live_incarnations[SQL_NODES_MAX]; /* as meta has last decided; 0 ends the list */
+    uint32_t live_incarnations[SQL_NODES_MAX]; /* as meta has last decided */
+    uint32_t live_count;
     uint64_t grant_count;
     bool is_audited;
 };

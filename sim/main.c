@@ -5,6 +5,7 @@
  *   tessera-sim --seed SEED [--trace]                    one seed, twice: the same trace hash, or
  *                                                        it says so
  *               --world wide                             sizes up to the limits (sim/shape.h)
+ *               --world xa, --world named-locks          those clients in every seed
  *               --only CHECKER                           what others find does not count
  *
  * Seeds run in a child process: a broken CHECK of a machine ends it, counts as a violation, and
@@ -25,6 +26,7 @@
 static const struct {
     const char *name;
     enum found found;
+    enum world world; /* in which it is looked for, unless --world names another one */
 } faults[FAULT_COUNT] = {
     [FAULT_NONE] = {"none", FOUND_NOTHING},
     [FAULT_SKIP_SYNC] = {"skip-sync", FOUND_LOST},
@@ -42,10 +44,10 @@ static const struct {
     [FAULT_PASS_PREPARES] = {"pass-prepares", FOUND_SNAPSHOT},
     [FAULT_KEEP_PLEDGE] = {"keep-pledge", FOUND_STALE},
     [FAULT_OLD_FLOOR] = {"old-floor", FOUND_FUTURE},
-    [FAULT_UNPROVEN_PROMISE] = {"unproven-promise", FOUND_SNAPSHOT},
-    [FAULT_ANNOUNCE_EARLY] = {"announce-early", FOUND_SNAPSHOT},
-    [FAULT_FORGET_NAMED_LOCKS] = {"forget-named-locks", FOUND_TWICE},
-    [FAULT_UNFENCED_HOLDER] = {"unfenced-holder", FOUND_TWICE},
+    [FAULT_UNPROVEN_PROMISE] = {"unproven-promise", FOUND_SNAPSHOT, WORLD_XA},
+    [FAULT_ANNOUNCE_EARLY] = {"announce-early", FOUND_SNAPSHOT, WORLD_XA},
+    [FAULT_FORGET_NAMED_LOCKS] = {"forget-named-locks", FOUND_TWICE, WORLD_NAMED_LOCKS},
+    [FAULT_UNFENCED_HOLDER] = {"unfenced-holder", FOUND_TWICE, WORLD_NAMED_LOCKS},
 };
 
 struct totals {
@@ -220,6 +222,8 @@ static enum found found_of(const char *name) {
 
 static enum world world_of(const char *name) {
     if (strcmp(name, "wide") == 0) return WORLD_WIDE;
+    if (strcmp(name, "xa") == 0) return WORLD_XA;
+    if (strcmp(name, "named-locks") == 0) return WORLD_NAMED_LOCKS;
     if (strcmp(name, "narrow") == 0) return WORLD_NARROW;
     return (enum world)no_such("world", name);
 }
@@ -248,13 +252,14 @@ int main(int argc, char **argv) {
         case 'p':
             options.fault = fault_of(optarg);
             options.only = faults[options.fault].found;
+            if (options.world == WORLD_NARROW) options.world = faults[options.fault].world;
             break;
         case 'o': options.only = found_of(optarg); break;
         case 'w': options.world = world_of(optarg); break;
         case 't': options.prints_events = true; break;
         default:
             printf("usage: tessera-sim [--seeds N] [--from SEED] [--fault NAME] | --seed SEED "
-                   "[--trace]\n       [--world wide] [--only CHECKER]\n");
+                   "[--trace]\n       [--world wide|xa|named-locks] [--only CHECKER]\n");
             return name == 'h' ? 0 : 2;
         }
     }

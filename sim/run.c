@@ -248,8 +248,9 @@ static void some_up(struct run *run) {
 }
 
 static void busy(struct run *run) {
-    uint64_t end_us = sim_now(run->sim) + BUSY_US;
     link_cuts_open(&run->link_cuts, run->town);
+    link_cuts_begin(&run->link_cuts);
+    uint64_t end_us = sim_now(run->sim) + BUSY_US;
     while (sim_now(run->sim) < end_us) {
         run_until(run, sim_now(run->sim) + random_range(&run->random, 5000, 150000));
         link_cuts_step(&run->link_cuts);

@@ -58,16 +58,19 @@ static void widen(struct random *random, struct town_options *town) {
     town->value_part_bytes = MAX(drawn_bytes, (uint32_t)(town->memory_bytes / 500));
 }
 
-/* XA and named locks need two SQL daemons. With two replicas they also get two node groups,
- * because only then can a shard outlast the fail-over of another one that it depends on. */
-static void add_xa_and_locks(struct random *random, struct town_options *town) {
+/* XA and named locks need two SQL daemons. With two replicas they also get two node groups, because
+ * only then can a shard outlast the fail-over of another one that it depends on. */
+static void add_xa_and_locks(struct random *random, enum world world, struct town_options *town) {
     town->has_link_cuts = random_chance(random, 0.25);
-    if (town->shop_client_count > 0 || !random_chance(random, 0.3)) return;
-    town->has_xa_clients = random_chance(random, 0.6);
-    town->has_lock_clients = !town->has_xa_clients || random_chance(random, 0.2);
-    town->has_link_cuts = random_chance(random, 0.8);
+    bool is_chosen = town->shop_client_count == 0 && random_chance(random, 0.25);
+    if (world == WORLD_NARROW && !is_chosen) return;
+    town->has_xa_clients = world == WORLD_NARROW ? random_chance(random, 0.6) : world == WORLD_XA;
+    town->has_lock_clients = !town->has_xa_clients || random_chance(random, 0.1);
+    town->has_link_cuts = random_chance(random, 0.9);
     town->front_count = 2;
     town->client_count = 1;
+    town->shop_client_count = 0;
+    if (world == WORLD_XA) town->replica_count = 2;
     if (town->replica_count != 2) return;
     town->store_count = 4;
     town->shards_per_group = MAX(town->shards_per_group, 2);
@@ -111,6 +114,6 @@ struct town_options shape_of(struct random *random, enum world world) {
     if (world == WORLD_WIDE)
         widen(random, &town);
     else
-        add_xa_and_locks(&aside, &town);
+        add_xa_and_locks(&aside, world, &town);
     return town;
 }

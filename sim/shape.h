@@ -10,6 +10,9 @@ enum world {
     WORLD_NARROW, /* small rows, memory without an end */
     /* sizes up to the limits, which are scaled down; memory, disks and tables that run out */
     WORLD_WIDE,
+    /* Narrow, but every seed has the clients that only some seeds of the narrow world have. */
+    WORLD_XA,
+    WORLD_NAMED_LOCKS,
 };
 
 /* All but the seed and the planted fault. */

@@ -118,7 +118,7 @@ static void manage(struct xa_client *client) {
 
 static bool move_money(struct answer *answer, uint32_t row, int amount) {
     return say(answer, "UPDATE purse SET money = money + %d, moves = moves + 1 WHERE id = %u",
-               amount, row % PURSE_ROWS);
+               amount, row);
 }
 
 static uint64_t draw_linger_us(struct xa_client *client) {
@@ -134,15 +134,15 @@ static void prepare_branch(struct xa_client *client) {
     struct xa_history *history = client->history;
     struct random *random = &client->talker.random;
     if (history->branch_count == XA_BRANCHES_MAX) return;
-    uint32_t number = history->branch_count++, row = (uint32_t)random_below(random, PURSE_ROWS / 2);
+    uint32_t number = history->branch_count++;
     struct xa_branch *branch = &history->branches[number];
+    uint32_t row = branch->first_row = 2 * (uint32_t)random_below(random, PURSE_ROWS / 2);
     struct answer answer = answer_to(&client->talker);
     int amount = (int)random_range(random, 1, 20);
     branch->decide_at_us = client->talker.waiter.now_us + draw_linger_us(client);
     if (!say(&answer, "XA START '%u', '', %u", number, number)) return;
-    bool is_whole = say(&answer, "SELECT id FROM purse WHERE id = %u FOR UPDATE NOWAIT", 2 * row) &&
-                    move_money(&answer, 2 * row, -amount) &&
-                    move_money(&answer, 2 * row + 1, amount) &&
+    bool is_whole = say(&answer, "SELECT id FROM purse WHERE id = %u FOR UPDATE NOWAIT", row) &&
+                    move_money(&answer, row, -amount) && move_money(&answer, row + 1, amount) &&
                     say(&answer, "INSERT INTO journal VALUES (%u)", number);
     is_whole = say(&answer, "XA END '%u', '', %u", number, number) && is_whole;
     if (!is_whole) {
@@ -211,6 +211,24 @@ static void look_up_branch(struct xa_client *client) {
     check_visible(client, number, fate_before, answer.row_count);
 }
 
+/* XA-CLIENT-1, for the rows of the branches that are being decided. Unlike a scan of all rows, these
+ * reads do not wait for other branches whose first shard is unreachable. */
+static void check_branches_in_decision(struct xa_client *client) {
+    const struct xa_history *history = client->history;
+    struct answer answer = answer_to(&client->talker);
+    for (uint32_t number = 0; number < history->branch_count; number++) {
+        const struct xa_branch *branch = &history->branches[number];
+        if (!branch->is_commit_sent || !branch_is_pending(branch)) continue;
+        if (!say(&answer, "SELECT CAST(SUM(money) AS SIGNED) FROM purse WHERE id IN (%u, %u)",
+                 branch->first_row, branch->first_row + 1))
+            continue;
+        verdict_of(client)->snapshots++;
+        if (answer.numbers[0] != 0)
+            history_violation(verdict_of(client), FOUND_SNAPSHOT,
+                              "xa: a snapshot has half of branch %u", number);
+    }
+}
+
 /* ---- the client ---- */
 
 static void make_tables(struct xa_client *client) {
@@ -261,6 +279,8 @@ static void xa_turn(struct talker *talker) {
         manage(client);
     else if (client->role == XA_APPLICATION)
         prepare_branch(client);
+    else if (client->role == XA_WATCHER)
+        check_branches_in_decision(client);
     else if (random_chance(&talker->random, 0.5))
         check_snapshot(client);
     else

@@ -1,9 +1,9 @@
 /* sim/xa_client.h: simulated clients of XA transactions, and the checkers of rule X13.
  *
  * Each branch moves money between two rows of `purse` and inserts its own number into `journal`.
- * Every SQL daemon has three clients. The application prepares branches. The manager commits or
+ * Every SQL daemon has four clients. The application prepares branches. The manager commits or
  * rolls back the branches of all daemons, some of them only after a second. The reader takes
- * snapshots while branches are prepared.
+ * snapshots while branches are prepared, and the watcher reads those that are being committed.
  *
  *   (XA-CLIENT-1) Every snapshot contains each branch entirely or not at all, and is repeatable.
  *   (XA-CLIENT-2) A branch is visible to every read that starts after XA COMMIT has returned OK. It
@@ -19,13 +19,14 @@
 
 #define XA_BRANCHES_MAX 2000
 
-enum xa_role { XA_MANAGER, XA_APPLICATION, XA_READER, XA_ROLE_COUNT };
+enum xa_role { XA_MANAGER, XA_APPLICATION, XA_READER, XA_WATCHER, XA_ROLE_COUNT };
 
 /* What clients have sent and been told about one branch. Ticks order these events; 0 is "never". */
 struct xa_branch {
     uint64_t prepared_tick; /* XA PREPARE returned OK */
     uint64_t ended_tick;    /* an answer showed that the branch is no longer prepared */
     uint64_t decide_at_us;  /* managers leave the branch alone until then */
+    uint32_t first_row;     /* of its two rows in `purse` */
     enum fate fate;         /* FATE_DONE, FATE_ABSENT, or FATE_NONE while no client knows */
     bool is_commit_sent, is_rollback_sent;
 };

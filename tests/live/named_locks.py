@@ -24,11 +24,10 @@ def value(connection, expression):
 
 def system_shard(c):
     """Returns the name of the system shard's primary, and the number of its in-sync replicas."""
-    for node in c.status():
-        for shard in node.get("shards", ()):
-            if node["name"].startswith("store") and shard["id"] == 1 and shard["role"] == "primary":
-                return node["name"], len(shard["in_sync"])
-    return None, 0
+    nodes = {node["name"]: node for node in c.status()}
+    meta = nodes["meta1"]["detail"]["meta"]
+    names = {node["node"]: node["name"] for node in meta["nodes"]}
+    return names.get(meta["shards"][0]["primary"]), len(meta["shards"][0]["in_sync"])
 
 
 @contextlib.contextmanager
