@@ -77,6 +77,13 @@ static void check_leader(struct checker *checker, const struct message_header *h
                       *node, header->from_node, header->shard, header->term);
 }
 
+static void count_xa_commit(struct checker *checker, const struct message *received) {
+    const struct message_header *header = &received->header;
+    if (header->kind != MESSAGE_DECIDE || !received->decide.is_commit || header->term == 1) return;
+    checker->xa_commits++;
+    checker->xa_commit_from = header->from_node;
+}
+
 static void count_message(struct checker *checker, const struct message *sent) {
     if (sent->header.kind == MESSAGE_PREPARED && sent->prepared.status == STATUS_OK) {
         checker->prepared++;
@@ -160,6 +167,7 @@ void checker_observe(void *context, uint16_t node, const struct message *message
                      const struct effects *effects) {
     struct checker *checker = context;
     if (node < NODE_STORAGE_FIRST || node >= NODE_SQL_FIRST) return;
+    if (message != NULL) count_xa_commit(checker, message);
     for (uint32_t i = 0; i < effects->count; i++) {
         check_size(checker, node, &effects->list[i]);
         if (effects->list[i].kind == EFFECT_STOP)

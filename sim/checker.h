@@ -53,6 +53,8 @@ struct checker {
     uint64_t failovers;          /* terms but the first that somebody has led */
     uint64_t prepared;           /* PREPAREDs that said yes */
     uint16_t prepared_to;        /* the SQL daemon that the last one went to */
+    uint64_t xa_commits;         /* DECIDEs that ask a primary of a later term to commit */
+    uint16_t xa_commit_from;     /* the SQL daemon that sent the last one */
     uint64_t copies, copy_parts; /* full copies begun; their parts */
     uint64_t backup_reads;       /* T11 */
     uint64_t pieces_read;        /* of logs on disk, for replicas that catch up */

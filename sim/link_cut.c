@@ -7,7 +7,6 @@
 #define CUT_US_MAX   5000000
 #define WARM_UP_US   400000  /* clients create their tables and prepare some branches */
 #define VERDICT_US   4500000 /* meta declares any silent process dead within this time */
-#define TAKE_OVER_US 50000
 #define UNNOTICED_US 800000
 
 void link_cuts_open(struct link_cuts *cuts, struct town *town) {
@@ -59,8 +58,8 @@ static uint32_t some_front_process(struct link_cuts *cuts) {
 }
 
 /* One storage node is replaced and does not learn of it. A node of the other group misses the news
- * too, so it goes on asking the deposed primary. A little later that node stops hearing the new
- * primary and one SQL daemon, so it also misses the outcomes of their transactions. */
+ * too, so it goes on asking the deposed primary. When the new primary is told to commit a
+ * branch, that node loses its links to both sides of the decision, so it misses the outcome too. */
 static void depose_unnoticed(struct link_cuts *cuts) {
     struct town *town = cuts->town;
     struct sim *sim = town_sim(town);
@@ -75,9 +74,15 @@ static void depose_unnoticed(struct link_cuts *cuts) {
     uint64_t end_us = sim_now(sim) + VERDICT_US;
     while (town_deaths(town) == deaths && sim_step(sim, end_us)) {}
     link_cut(cuts, asker, META_PROCESS, CUT_US_MAX);
-    run_for(cuts, random_below(&cuts->random, TAKE_OVER_US));
-    link_cut(cuts, asker, successor, CUT_US_MAX);
-    link_cut(cuts, asker, some_front_process(cuts), CUT_US_MAX);
+    const struct checker *checker = town_checker(town);
+    uint64_t commits = checker->xa_commits;
+    end_us = sim_now(sim) + UNNOTICED_US;
+    while (checker->xa_commits == commits && sim_step(sim, end_us)) {}
+    if (checker->xa_commits != commits) {
+        uint32_t front = checker->xa_commit_from - NODE_SQL_FIRST;
+        link_cut(cuts, asker, successor, CUT_US_MAX);
+        link_cut(cuts, asker, town_process_of_front(town, front), CUT_US_MAX);
+    }
     run_for(cuts, UNNOTICED_US);
     link_cuts_heal_all(cuts);
 }

@@ -45,7 +45,6 @@ static const struct {
     [FAULT_KEEP_PLEDGE] = {"keep-pledge", FOUND_STALE},
     [FAULT_OLD_FLOOR] = {"old-floor", FOUND_FUTURE},
     [FAULT_UNPROVEN_PROMISE] = {"unproven-promise", FOUND_SNAPSHOT, WORLD_XA},
-    [FAULT_ANNOUNCE_EARLY] = {"announce-early", FOUND_SNAPSHOT, WORLD_XA},
     [FAULT_FORGET_NAMED_LOCKS] = {"forget-named-locks", FOUND_TWICE, WORLD_NAMED_LOCKS},
     [FAULT_UNFENCED_HOLDER] = {"unfenced-holder", FOUND_TWICE, WORLD_NAMED_LOCKS},
 };

@@ -169,7 +169,8 @@ static struct talker_options talker_options(struct front *front,
 static void front_open_sql(struct front *front, const struct workload_options *common) {
     struct town *town = front->node->town;
     const struct town_options *options = &town->options;
-    bool has_others = options->has_ddl_clients || options->has_xa_clients || options->has_lock_clients;
+    bool has_others =
+        options->has_ddl_clients || options->has_xa_clients || options->has_lock_clients;
     if (options->shop_client_count + options->depot_client_count == 0 && !has_others) return;
     struct sql_server_options server = {.cluster = front->cluster,
                                         .source = common->source,
