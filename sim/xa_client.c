@@ -211,8 +211,8 @@ static void look_up_branch(struct xa_client *client) {
     check_visible(client, number, fate_before, answer.row_count);
 }
 
-/* XA-CLIENT-1, for the rows of the branches that are being decided. Unlike a scan of all rows, these
- * reads do not wait for other branches whose first shard is unreachable. */
+/* XA-CLIENT-1, for the rows of the branches that are being decided. Unlike a scan of all rows,
+ * these reads do not wait for other branches whose first shard is unreachable. */
 static void check_branches_in_decision(struct xa_client *client) {
     const struct xa_history *history = client->history;
     struct answer answer = answer_to(&client->talker);

@@ -278,21 +278,41 @@ void shard_on_statistics(struct shard *shard, const struct message *message, str
                                        .sample_rows = buffer_slice(&rows)};
 }
 
+/* Copies the live snapshots of `news` and returns how many it has kept. A snapshot that an earlier
+ * horizon has left out may have lost versions, so it never returns (V1). It can be listed again
+ * when a SQL daemon that was declared dead goes on reporting it. `kept` may be the earlier list. */
+static uint32_t horizon_keep_live(const struct fragment_horizon *earlier, struct slice news,
+                                  uint64_t *kept) {
+    uint32_t count = 0, at = 0;
+    uint64_t last = 0;
+    for (size_t i = 0; i < news.size; i += sizeof(uint64_t)) {
+        uint64_t snapshot = load_le64(news.data + i);
+        if (snapshot <= last) continue; /* the list should be rising */
+        last = snapshot;
+        if (snapshot < earlier->complete_below) {
+            while (at < earlier->snapshot_count && earlier->snapshots[at] < snapshot) at++;
+            if (at == earlier->snapshot_count || earlier->snapshots[at] != snapshot) continue;
+        }
+        kept[count++] = snapshot;
+    }
+    return count;
+}
+
 void shard_on_horizon(struct shard *shard, const struct message *message) {
     const struct horizon *horizon = &message->horizon;
     struct chunk_source *source = shard->store->options.source;
-    uint32_t count = (uint32_t)(horizon->snapshots.size / 8);
+    uint32_t count = (uint32_t)(horizon->snapshots.size / 8), capacity = shard->horizon_capacity;
     if (horizon->snapshots.size % 8 != 0) return;
     if (horizon->complete_below < shard->horizon.complete_below) return; /* late */
     if (horizon->complete_below > TIMESTAMP_MAX) return;
     uint64_t *snapshots = (uint64_t *)(uintptr_t)shard->horizon.snapshots;
-    if (count > shard->horizon_capacity) {
-        if (shard->horizon_capacity > 0)
-            source->give(source, snapshots, shard->horizon_capacity * sizeof(uint64_t));
-        shard->horizon_capacity = MAX(2 * count, 64u);
-        snapshots = source->take(source, shard->horizon_capacity * sizeof(uint64_t));
+    if (count > capacity) {
+        capacity = MAX(2 * count, 64u);
+        snapshots = source->take(source, capacity * sizeof(uint64_t));
     }
-    for (uint32_t i = 0; i < count; i++) snapshots[i] = load_le64(horizon->snapshots.data + 8 * i);
+    count = horizon_keep_live(&shard->horizon, horizon->snapshots, snapshots);
+    if (capacity != shard->horizon_capacity) shard_free_horizon(shard);
+    shard->horizon_capacity = capacity;
     shard->horizon = (struct fragment_horizon){horizon->complete_below, snapshots, count};
     shard->is_collect_due = true;
     store_want_turn_end(shard->store);

@@ -256,3 +256,24 @@ Test(system_shard, the_counter_rises_under_writes_alone) {
     }
     world_close(world);
 }
+
+static void tell_horizon(struct world *world, uint64_t complete_below, uint64_t live_snapshot) {
+    struct buffer live = buffer_of(&world->arena);
+    if (live_snapshot != 0) pack_u64(&live, live_snapshot);
+    struct message *message = world_request(world, MESSAGE_HORIZON, 1);
+    message->horizon = (struct horizon){complete_below, buffer_slice(&live)};
+    world_send(world, message);
+    world_run(world);
+}
+
+Test(system_shard, a_snapshot_that_has_ended_does_not_return) { /* V1 */
+    struct world *world = world_open(1, 1);
+    world_create_table(world);
+    uint64_t snapshot = world_snapshot(world);
+    tell_horizon(world, snapshot + 10, snapshot);
+    cr_assert_eq(world_read(world, 1, 1, snapshot), WORLD_ABSENT);
+    tell_horizon(world, snapshot + 20, 0);
+    tell_horizon(world, snapshot + 30, snapshot);
+    cr_assert_eq(world_read(world, 1, 1, snapshot), WORLD_REFUSED);
+    world_close(world);
+}
