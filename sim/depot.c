@@ -190,11 +190,13 @@ static bool crowd_look(struct depot_client *client, struct answer *answer, int64
 }
 
 /* Undoes a second and perhaps a third change of all rows, and keeps the first. The read that
- * follows at once must not see any row of the undone waves. */
+ * follows at once must not see any row of the undone waves. The snapshot is taken first, because
+ * waiting for it would give the undo time to finish. */
 static bool crowd_undo_half(struct depot_client *client, struct answer *answer) {
     static const char change[] = "UPDATE crowd SET wave = wave + 1000, pad = REPEAT('z', 20)";
     int64_t wave;
-    bool is_whole = say(answer, "SAVEPOINT half") && say(answer, change);
+    bool is_whole =
+        crowd_look(client, answer, &wave) && say(answer, "SAVEPOINT half") && say(answer, change);
     if (is_whole && random_chance(&client->talker.random, 0.3))
         is_whole =
             say(answer, "SAVEPOINT more") && say(answer, change) && say(answer, "ROLLBACK TO more");
