@@ -31,7 +31,8 @@ enum ask_owner {
     ASK_OF_SNAPSHOT,
     ASK_OF_REPORT,
     ASK_OF_STATISTICS,
-    ASK_OF_NAMED_LOCK
+    ASK_OF_NAMED_LOCK,
+    ASK_OF_SEQUENCE
 };
 
 struct ask {

@@ -54,7 +54,7 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
                             &cluster->free_parts,     &cluster->free_endings, &cluster->endings,
                             &cluster->change_waiters, &cluster->consultations};
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) list_open(lists[i]);
-    map_open(&cluster->sequences, options->source);
+    map_open(&cluster->sequences.counters, options->source);
     map_open(&cluster->statistics, options->source);
     cluster_register(cluster);
     effects_deadline(out, cluster->register_at_us);
@@ -70,7 +70,7 @@ void cluster_close(struct cluster *cluster) {
     endings_close(cluster);
     statistics_close(cluster);
     name_claims_close(&cluster->name_claims);
-    map_close(&cluster->sequences);
+    map_close(&cluster->sequences.counters);
     schemas_close(&cluster->schemas);
     spread_close(&cluster->spread);
     witnesses_close(&cluster->witnesses);
@@ -212,6 +212,7 @@ void cluster_on_ask_ended(struct cluster *cluster, struct ask *ask) {
     case ASK_OF_REPORT: snapshot_on_reported(cluster); return;
     case ASK_OF_NAMED_LOCK: name_claims_on_answer(cluster, ask); return;
     case ASK_OF_STATISTICS: statistics_on_answer(cluster, ask); return;
+    case ASK_OF_SEQUENCE: sequences_on_answer(cluster, ask); return;
     }
     UNREACHABLE();
 }
@@ -299,6 +300,7 @@ static void on_configuration(struct cluster *cluster, const struct message *mess
     if (cluster->incarnation != 0 && cluster_incarnation_is_over(cluster, cluster->incarnation)) {
         cluster_begin_anew(cluster);
     } else {
+        sequences_on_configuration(cluster);
         cluster_lose_outdated(cluster);
         witness_review(cluster);
         snapshot_on_configuration(cluster);
@@ -394,6 +396,7 @@ void cluster_bind(struct cluster *cluster, struct effects *out, uint64_t now_us)
     cluster->out = out;
     cluster->now_us = now_us;
     snapshot_on_turn(cluster);
+    sequences_on_turn(&cluster->sequences);
     witnesses_on_turn(&cluster->witnesses);
     cluster_set_deadline(cluster);
 }

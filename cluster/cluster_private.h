@@ -9,6 +9,7 @@
 #include "cluster/mark.h"
 #include "cluster/named_lock.h"
 #include "cluster/route.h"
+#include "cluster/sequence.h"
 #include "cluster/snapshot.h"
 #include "cluster/spread.h"
 #include "cluster/witness.h"
@@ -35,6 +36,7 @@ struct cluster {
     struct snapshots snapshots;
     struct marks marks;
     struct name_claims name_claims;
+    struct sequences sequences;
     struct list txns; /* all open */
     struct list free_txns, free_scans, free_parts, free_endings;
     struct list open_scans, open_calls, free_calls;
@@ -43,7 +45,6 @@ struct cluster {
     struct list consultations;  /* what other SQL daemons ask, until it is taken */
     uint32_t consultation_count;
     struct waiter *consulted;          /* who takes them; NULL: nobody waits */
-    struct map sequences;              /* counter's name -> struct counter */
     struct map statistics;             /* table id -> struct statistics_entry */
     uint32_t statistics_asked;         /* shards that have not answered yet, of all tables */
     uint64_t statistics_hand;          /* where the next one of a dropped table is looked for */
@@ -74,6 +75,8 @@ struct call_arena {
 struct call_arena *call_arena_take(struct cluster *cluster);
 void call_arena_give(struct cluster *cluster, struct call_arena *call);
 
+/* Whether the configuration lists another live SQL daemon. */
+bool fellow_is_any(const struct cluster *cluster);
 /* CONSULT came. */
 void fellow_on_question(struct cluster *cluster, const struct message *message);
 
@@ -89,7 +92,5 @@ void statistics_close(struct cluster *cluster);
 
 /* An ask of the statistics' cache was answered or lost. */
 void statistics_on_answer(struct cluster *cluster, struct ask *ask);
-/* A new incarnation draws new ranges. */
-void sequences_forget(struct cluster *cluster);
 
 #endif

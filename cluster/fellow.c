@@ -22,6 +22,13 @@ static bool is_fellow(const struct cluster *cluster, const struct configuration_
     return node->role == ROLE_SQL && node->is_live && node->node != cluster->options.node;
 }
 
+bool fellow_is_any(const struct cluster *cluster) {
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    for (uint32_t i = 0; i < configuration->node_count; i++)
+        if (is_fellow(cluster, &configuration->nodes[i])) return true;
+    return false;
+}
+
 static bool sees_fellows(const struct cluster *cluster) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
     for (uint32_t i = 0; i < configuration->node_count; i++) {
@@ -77,7 +84,21 @@ enum status cluster_consult(struct cluster *cluster, struct waiter *waiter,
 
 /* ---- being asked ---- */
 
+static void answer_send(struct cluster *cluster, const struct message_header *asked,
+                        enum status status, struct slice text) {
+    struct message *answer = cluster_message(cluster, MESSAGE_CONSULTED, asked->from_node);
+    answer->header.to_incarnation = asked->from_incarnation;
+    answer->header.request_id = asked->request_id;
+    answer->consulted.status = (uint8_t)status;
+    answer->consulted.text = arena_copy(cluster->out->arena, text);
+}
+
 void fellow_on_question(struct cluster *cluster, const struct message *message) {
+    if (message->consult.topic == SEQUENCE_TOPIC) {
+        sequences_on_announcement(cluster, message->consult.text);
+        answer_send(cluster, &message->header, STATUS_OK, SLICE_EMPTY);
+        return;
+    }
     if (cluster->consultation_count >= QUESTIONS_MAX) return; /* FELLOW-1 */
     struct call_arena *memory = call_arena_take(cluster);
     struct consultation *consultation = arena_new(&memory->arena, struct consultation);
@@ -104,11 +125,6 @@ struct consultation *cluster_next_consultation(struct cluster *cluster, struct w
 
 void cluster_answer(struct cluster *cluster, struct consultation *consultation, enum status status,
                     struct slice text) {
-    const struct message_header *asked = &consultation->message->header;
-    struct message *answer = cluster_message(cluster, MESSAGE_CONSULTED, asked->from_node);
-    answer->header.to_incarnation = asked->from_incarnation;
-    answer->header.request_id = asked->request_id;
-    answer->consulted.status = (uint8_t)status;
-    answer->consulted.text = arena_copy(cluster->out->arena, text);
+    answer_send(cluster, &consultation->message->header, status, text);
     call_arena_give(cluster, consultation->memory);
 }

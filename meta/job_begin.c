@@ -71,6 +71,7 @@ static enum status truncate_begin(struct decision *decision, const struct messag
         dictionary_table(&decision->state->dictionary, ddl->database, ddl->name);
     if (table == NULL) return STATUS_NOT_FOUND;
     struct table_definition *definition = job_definition(table->definition_bytes, decision->arena);
+    definition->auto_increment = 0; /* As in InnoDB, TRUNCATE forgets the table option, too. */
     new_table_begin(decision, request, definition, table->id);
     return STATUS_OK;
 }

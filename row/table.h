@@ -221,6 +221,8 @@ struct table_definition {
     uint64_t auto_increment; /* first value, 0: 1 */
     uint64_t created_epoch_s;
     uint32_t options; /* enum table_option */
+    /* AUTO_ID_CACHE: a SQL daemon caches this many values of a counter. 0 is the default. */
+    uint32_t auto_id_cache;
     uint16_t collation;
     uint16_t collation_weights_version;
     uint16_t column_count;

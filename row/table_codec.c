@@ -134,6 +134,7 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     put_varint(out, table->index_count);
     for (uint32_t i = 0; i < table->index_count; i++) put_index(out, &table->indexes[i]);
     put_partitioning(out, table);
+    if (table->auto_id_cache != 0) put_varint(out, table->auto_id_cache);
 }
 
 /* --- reading --- */
@@ -300,6 +301,13 @@ static void take_partitioning(struct decoder *decoder, struct table_definition *
         take_partition(decoder, table, items, i);
 }
 
+/* The field is last and is written only when it is not 0, so other tables keep their bytes. */
+static void take_auto_id_cache(struct decoder *decoder, struct table_definition *table) {
+    if (reader_left(&decoder->reader) == 0) return;
+    table->auto_id_cache = (uint32_t)take_number(decoder, UINT32_MAX);
+    if (table->auto_id_cache == 0) reader_fail(&decoder->reader);
+}
+
 static void take_head(struct decoder *decoder, struct table_definition *table, uint64_t format) {
     table->id = take_number(decoder, UINT64_MAX);
     table->schema_version = take_number(decoder, UINT64_MAX);
@@ -368,6 +376,7 @@ enum status table_decode(struct slice bytes, struct arena *arena, struct table_d
     }
     table->indexes = indexes;
     if (format >= 4) take_partitioning(&decoder, table);
+    if (format >= 4) take_auto_id_cache(&decoder, table);
     if (decoder.reader.failed || reader_left(&decoder.reader) > 0) return STATUS_CORRUPT;
     if (table_check(table) != STATUS_OK) return STATUS_CORRUPT;
     *out = table;

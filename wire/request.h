@@ -239,9 +239,11 @@ enum outcome_state {
 #define GIVEN_FIELDS(F)    F(u8, status) F(u64, snapshot) F(u64, fence)
 
 /* SEQUENCE: draw `count` values of an AUTO_INCREMENT counter from the system shard, or raise it to
- * at_least (X11). Answer: DRAWN: the values first .. first + count - 1 are the caller's. */
-#define SEQUENCE_FIELDS(F) F(u32, table_id) F(u64, count) F(u64, at_least)
-#define DRAWN_FIELDS(F)    F(u8, status) F(u64, first) F(u64, count)
+ * at_least (X11). Answer: DRAWN: the values first .. first + count - 1 are the caller's. A
+ * table's counter of hidden row ids has SEQUENCE_ROW_ID_BIT in its table_id. */
+#define SEQUENCE_ROW_ID_BIT 0x80000000u
+#define SEQUENCE_FIELDS(F)  F(u32, table_id) F(u64, count) F(u64, at_least)
+#define DRAWN_FIELDS(F)     F(u8, status) F(u64, first) F(u64, count)
 
 /* LIVE: SQL daemon -> system shard: the snapshots that it still reads at (packed u64, rising),
  * complete (V1) below that value, or, when it waits for no answer to a SNAPSHOT, LIVE_IS_ALL: what

@@ -14,6 +14,9 @@
  *       the row and can tell its value. A new CHECK or FOREIGN KEY is online, too, when only
  *       others of these and ordinary keys come with it, or when no row can break it.
  *   (ALTER-3) A definition that changed under us (OLD_SCHEMA) is looked at again from the start.
+ *   (ALTER-4) AUTO_INCREMENT = n below the counter sets it back to n, or to the value after the
+ *       largest one in the table. A counter never falls, because statements and caches of all SQL
+ *       daemons hold values of it. So the rows are copied into a table with a new counter.
  */
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/ddl.h"
@@ -136,7 +139,9 @@ static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *
     case AST_ALTER_RENAME_KEY:
     case AST_ALTER_KEY_VISIBLE: return change_index(alter, action);
     case AST_ALTER_RENAME_TABLE: alter->rename_to = &action->table; return STATUS_OK;
-    case AST_ALTER_OPTION: return ddl_table_option(&alter->table, &action->option);
+    case AST_ALTER_OPTION:
+        alter->names_counter |= action->option.kind == AST_OPTION_AUTO_INCREMENT;
+        return ddl_table_option(&alter->table, &action->option);
     case AST_ALTER_FORCE: /* nothing is out of order that a rebuild would put right */
     case AST_ALTER_ENABLE_KEYS:
     case AST_ALTER_DISABLE_KEYS: return STATUS_OK; /* as InnoDB: dumps write it around their rows */
@@ -210,7 +215,8 @@ static enum status check_renames(const struct ddl_alter *alter) {
 static enum status check_copy(const struct ddl_alter *alter, const struct alter_wish *wish) {
     struct session *session = alter->table.session;
     /* MySQL calls it INPLACE when it builds the words' index, and lets nobody write meanwhile. */
-    bool is_in_place = alter->changes_words && !alter->needs_copy && wish->way == WAY_INPLACE;
+    bool is_in_place = (alter->changes_words || alter->lowers_counter) && !alter->needs_copy &&
+                       wish->way == WAY_INPLACE;
     bool is_refused = !is_in_place && (wish->way == WAY_INSTANT || wish->way == WAY_INPLACE);
     if (wish->way == WAY_INPLACE && alter->adds_reference)
         return diagnostics_error(session->frame->diagnostics,
@@ -375,6 +381,23 @@ static enum status alter_temporary(struct ddl_alter *alter, struct table_definit
     return STATUS_OK;
 }
 
+/* ALTER-4 */
+static enum status note_lowered_counter(struct ddl_alter *alter) {
+    struct session *session = alter->table.session;
+    const struct table_definition *old = alter->old;
+    if (!alter->names_counter || table_auto_increment_column(old) < 0) return STATUS_OK;
+    const struct table *table = ddl_is_temporary(old)
+                                    ? temporary_find(session, old->database, old->name)
+                                    : schema_table_by_id(session->schema, old->id);
+    if (table == NULL) return STATUS_OLD_SCHEMA;
+    uint64_t next;
+    enum status status =
+        cluster_sequence_peek(session_cluster(session), session->waiter, table, &next);
+    if (status != STATUS_OK) return diagnostics_status(alter->table.diagnostics, status);
+    alter->lowers_counter = MAX(alter->table.definition.auto_increment, (uint64_t)1) < next;
+    return STATUS_OK;
+}
+
 static enum status alter_send(struct ddl_alter *alter, const struct alter_wish *wish) {
     struct session *session = alter->table.session;
     struct table_definition *definition;
@@ -382,14 +405,15 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_wish *
     if (status == STATUS_OK) status = ddl_invisible_key_check(alter);
     if (status == STATUS_OK) status = ddl_expressions_check(&alter->table, alter->old);
     if (status == STATUS_OK) status = ddl_table_finish(&alter->table, &definition);
+    if (status == STATUS_OK) status = note_lowered_counter(alter);
     if (status != STATUS_OK) return status;
-    if (is_same(alter, definition)) return STATUS_OK;
+    if (is_same(alter, definition) && !alter->lowers_counter) return STATUS_OK;
     if (ddl_is_temporary(alter->old)) return alter_temporary(alter, definition);
     const struct table_definition coming = ddl_proof_wanted(alter, definition);
     bool needs_proof = table_has_constraint(&coming, CONSTRAINT_UNPROVEN);
     bool is_too_slow = wish->way == WAY_INSTANT && (needs_proof || alter->adds_reference);
     bool is_copy = alter->needs_copy || alter->changes_words || wish->way == WAY_COPY ||
-                   is_too_slow || is_mixed(alter, &coming);
+                   alter->lowers_counter || is_too_slow || is_mixed(alter, &coming);
     if (!is_copy && needs_proof) return alter_by_proof(alter, &coming);
     if (!is_copy) {
         struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, &coming);
@@ -502,6 +526,8 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
     status = alter_actions(&alter, &ast->actions);
     if (status == STATUS_OK) status = check_new_name(&alter);
     if (status == STATUS_OK) status = alter_send(&alter, &wish);
+    bool is_mysql_copy = alter.needs_copy || wish.way == WAY_COPY || ddl_is_temporary(alter.old);
+    if (alter.lowers_counter && !is_mysql_copy) session->frame->answer->affected_rows = 0;
     if (status == STATUS_OK && alter.rename_to != NULL) status = alter_rename(&alter, &ast->table);
     return status;
 }

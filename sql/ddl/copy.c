@@ -69,8 +69,7 @@ static enum status carry_counter(struct session *session, const struct table *ol
                     table_auto_increment_column(copy->definition) >= 0;
     uint64_t next;
     if (!has_both) return STATUS_OK;
-    struct sequence_draw draw = {.table = old, .kind = SEQUENCE_AUTO_INCREMENT, .count = 1};
-    enum status status = cluster_sequence_next(cluster, session->waiter, &draw, &next);
+    enum status status = cluster_sequence_peek(cluster, session->waiter, old, &next);
     if (status == STATUS_OK && next > 1)
         status = cluster_sequence_raise(cluster, session->waiter, copy, next - 1);
     return status == STATUS_OK ? STATUS_OK
@@ -123,7 +122,7 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
     enum status status = copy_run(session, statement, &pieces);
     if (status != STATUS_OK) return tell_null(session, status);
     *row_count_out = pieces.row_count;
-    return carry_counter(session, old, copy);
+    return alter->lowers_counter ? STATUS_OK : carry_counter(session, old, copy); /* ALTER-4 */
 }
 
 enum status ddl_copy_alike(struct session *session, const struct table *from,

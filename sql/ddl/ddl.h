@@ -82,6 +82,8 @@ struct ddl_alter {
     int32_t *sources;                   /* by column: its place in `old`; -1: a new one */
     bool needs_copy;                    /* rows have to be written anew; see NOTES: ALTER by copy */
     bool changes_words;                 /* a FULLTEXT key comes or goes, which is a copy, too */
+    bool names_counter;                 /* the statement has the option AUTO_INCREMENT */
+    bool lowers_counter;                /* that value is below the counter (ALTER-4) */
     bool adds_reference;                /* a foreign key, for which rows are checked */
     bool
         renames_referred; /* a column that other tables refer to: they follow what stays in place */

@@ -145,6 +145,7 @@ static enum status truncate_temporary(struct session *session, const struct tabl
     table_encode(table->definition, &bytes);
     enum status status = table_decode(buffer_slice(&bytes), session->frame->arena, &definition);
     CHECK(status == STATUS_OK);
+    definition->auto_increment = 0;
     temporary_drop(session, table);
     return temporary_create(session, definition, &empty);
 }

@@ -107,11 +107,20 @@ static enum status option_collation(struct ddl_table *table, const struct ast_op
     return ddl_database_collation(table->session, &one, &table->definition.collation);
 }
 
+static enum status option_auto_id_cache(struct ddl_table *table, uint64_t size) {
+    if (size > UINT32_MAX)
+        return diagnostics_error(table->diagnostics, ER_WRONG_VALUE, "AUTO_ID_CACHE",
+                                 arena_printf(table->arena, "%llu", (unsigned long long)size));
+    table->definition.auto_id_cache = (uint32_t)size;
+    return STATUS_OK;
+}
+
 enum status ddl_table_option(struct ddl_table *table, const struct ast_option *option) {
     struct table_definition *definition = &table->definition;
     switch (option->kind) {
     case AST_OPTION_ENGINE: return option_engine(table, option->value);
     case AST_OPTION_AUTO_INCREMENT: definition->auto_increment = option->number; return STATUS_OK;
+    case AST_OPTION_AUTO_ID_CACHE: return option_auto_id_cache(table, option->number);
     case AST_OPTION_CHARSET:
     case AST_OPTION_COLLATE: return option_collation(table, option);
     case AST_OPTION_COMMENT:

@@ -110,6 +110,16 @@ static bool enter_executable(struct lexer *lexer) {
     return true;
 }
 
+/* SHOW CREATE TABLE writes AUTO_ID_CACHE in TiDB's feature comment, which MySQL ignores. */
+static bool enter_feature_comment(struct lexer *lexer) {
+    const struct slice mark = SLICE_LITERAL("T![auto_id_cache]");
+    if ((size_t)(lexer->end - lexer->at) < mark.size) return false;
+    if (!slice_equal(slice_of(lexer->at, mark.size), mark)) return false;
+    lexer->at += mark.size;
+    lexer->saw_executable = lexer->in_executable = true;
+    return true;
+}
+
 static bool takes_hint(uint16_t kind) {
     return kind == TOKEN_SELECT || kind == TOKEN_INSERT || kind == TOKEN_REPLACE ||
            kind == TOKEN_UPDATE || kind == TOKEN_DELETE;
@@ -120,6 +130,7 @@ static bool skip_comment(struct lexer *lexer) {
     lexer->saw_comment = true;
     lexer->at += 2;
     if (peek(lexer, 0) == '!' && !lexer->in_executable) return enter_executable(lexer);
+    if (!lexer->in_executable && enter_feature_comment(lexer)) return true;
     if (peek(lexer, 0) == 'M' && peek(lexer, 1) == '!') lexer->saw_executable = true;
     return skip_block(lexer, false);
 }

@@ -213,6 +213,9 @@ static void put_options(struct buffer *out, const struct table_definition *defin
     buffer_printf(out, " DEFAULT CHARSET=%s", charset->name);
     if (!collation->is_default || charset->id == CHARSET_UTF8MB4)
         buffer_printf(out, " COLLATE=%s", collation->name);
+    if (definition->auto_id_cache != 0)
+        buffer_printf(out, " /*T![auto_id_cache] AUTO_ID_CACHE=%u */",
+                      (unsigned)definition->auto_id_cache);
     if (definition->comment.size == 0) return;
     append(out, " COMMENT=");
     append_string(out, definition->comment);

@@ -98,8 +98,9 @@ struct system_clock {
 
 struct system_sequences {
     struct pool pool, draws;
-    struct map by_table; /* table id -> struct number_sequence */
-    struct list drawing; /* draws that wait */
+    struct map by_table;   /* table id -> struct number_sequence */
+    struct list drawing;   /* draws that wait */
+    uint64_t sweep_cursor; /* in by_table (SYSTEM-SEQUENCE-2) */
 };
 
 struct system_shard {
@@ -132,7 +133,7 @@ void sequence_open(struct system_sequences *sequences, struct chunk_source *sour
 void sequence_close(struct system_sequences *sequences);
 void sequence_forget(struct system_sequences *sequences);
 void sequence_apply(struct shard *shard, uint32_t table_id, uint64_t next_value);
-void sequence_drop(struct system_sequences *sequences, uint32_t table_id);
+void sequence_drop(struct shard *shard, uint32_t table_id);
 void sequence_items(const struct system_sequences *sequences, struct buffer *items);
 void sequence_step_down(struct shard *shard, struct effects *out);
 void sequence_on_draw(struct shard *shard, const struct message *message, struct effects *out);

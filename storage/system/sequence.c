@@ -2,19 +2,28 @@
  *
  *   | given | next .. limit (confirmed) .. appended |
  *
- * A draw that goes beyond the limit waits for the record that raises it.
+ * Most draws only move `next` in memory. A draw that goes beyond the limit waits for a record that
+ * raises the limit well beyond it. A new primary continues at the limit.
+ *
+ *   (SYSTEM-SEQUENCE-1) An answer needs the leader check of T10. A deposed primary would hand out
+ *       values that are unique, but lower than those that its successor has already given.
+ *   (SYSTEM-SEQUENCE-2) A table's two counters are removed with the table. A late request can
+ *       create one again, so each removal also examines a few other counters.
  */
 #include "storage/system/private.h"
 
-#define SEQUENCE_RANGE_MIN 64
-#define SEQUENCES_MAX      FRAGMENTS_MAX /* one of each table; they go with it */
-#define DRAWS_MAX          65536
+#define RESERVE_MIN   64
+#define RESERVE_MAX   8192
+#define SEQUENCES_MAX (4 * FRAGMENTS_MAX) /* two for each table, and as many of dropped ones */
+#define SWEEP_COUNT   16                  /* SYSTEM-SEQUENCE-2 */
+#define DRAWS_MAX     65536
 
 struct number_sequence {
     uint32_t table_id;
     uint64_t next;     /* to be drawn next */
     uint64_t limit;    /* values below it may be given: confirmed */
     uint64_t appended; /* limit of the last record appended */
+    uint64_t reserve;  /* the last record reached this far beyond `next`; grows with use */
 };
 
 /* An answer that waits for the limit of its sequence. */
@@ -62,9 +71,26 @@ void sequence_apply(struct shard *shard, uint32_t table_id, uint64_t next_value)
     if (!system_is_serving(shard)) sequence->next = sequence->limit; /* SYSTEM-SHARD-3 */
 }
 
-void sequence_drop(struct system_sequences *sequences, uint32_t table_id) {
-    struct number_sequence *sequence = map_remove(&sequences->by_table, table_id);
+static void sequence_remove(struct system_sequences *sequences, uint32_t name) {
+    struct number_sequence *sequence = map_remove(&sequences->by_table, name);
     if (sequence != NULL) pool_give(&sequences->pool, sequence);
+}
+
+/* SYSTEM-SEQUENCE-2. The system shard has a fragment of every table, so it knows which exist. */
+void sequence_drop(struct shard *shard, uint32_t table_id) {
+    struct system_sequences *sequences = &shard->system->sequences;
+    sequence_remove(sequences, table_id);
+    sequence_remove(sequences, table_id | SEQUENCE_ROW_ID_BIT);
+    for (uint32_t i = 0; i < SWEEP_COUNT; i++) {
+        const struct number_sequence *other =
+            map_next(&sequences->by_table, &sequences->sweep_cursor, NULL);
+        if (other == NULL) {
+            sequences->sweep_cursor = 0;
+            return;
+        }
+        if (schema_peek(&shard->schema, other->table_id & ~SEQUENCE_ROW_ID_BIT) == NULL)
+            sequence_remove(sequences, other->table_id);
+    }
 }
 
 void sequence_items(const struct system_sequences *sequences, struct buffer *items) {
@@ -107,16 +133,19 @@ static void sequence_answer(struct shard *shard, const struct message_header *he
     struct message answer;
     shard_answer_open(shard, &request, MESSAGE_DRAWN, &answer);
     answer.drawn = (struct drawn){STATUS_OK, first, count};
-    proof_answer(shard, &answer, ANSWER_NOW, out);
+    proof_answer(shard, &answer, ANSWER_PROVEN, out); /* SYSTEM-SEQUENCE-1 */
 }
 
-/* The limit rises by a record, beyond what is asked for. */
+/* Raises the limit by a record. The reserve doubles each time, so that a fail-over skips few values
+ * of a quiet table and a busy table writes few records. */
 static void sequence_reserve(struct shard *shard, struct number_sequence *sequence,
                              struct draw_wait *draw, struct effects *out) {
-    CHECK(sequence->next > sequence->appended);
-    uint64_t spare = MAX(draw->count, (uint64_t)SEQUENCE_RANGE_MIN);
-    sequence->appended = sequence->next > UINT64_MAX - spare ? UINT64_MAX : sequence->next + spare;
-    if (draw->count == 0) sequence->appended = sequence->next; /* raised only: no range is wanted */
+    uint64_t spare = 0; /* An explicit value reserves nothing, so a restart leaves no gap. */
+    if (draw->count > 0) {
+        sequence->reserve = MIN(MAX(2 * sequence->reserve, RESERVE_MIN), RESERVE_MAX);
+        spare = MIN(sequence->reserve, UINT64_MAX - sequence->next);
+    }
+    sequence->appended = sequence->next + spare;
     struct record record = {.kind = RECORD_SEQUENCE,
                             .sequence = {sequence->table_id, sequence->appended}};
     replica_append(shard, &record, out);

@@ -39,7 +39,7 @@ void system_apply_sequence(struct shard *shard, uint32_t table_id, uint64_t next
 
 void system_drop_sequence(struct shard *shard, uint32_t table_id) {
     if (shard->system == NULL) return;
-    sequence_drop(&shard->system->sequences, table_id);
+    sequence_drop(shard, table_id);
 }
 
 enum status system_apply_named_lock(struct shard *shard, struct slice name, uint32_t incarnation,

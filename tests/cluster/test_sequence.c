@@ -45,6 +45,86 @@ Test(sequence, values_are_consecutive_for_a_daemon_and_never_given_twice) {
     realm_close(realm);
 }
 
+static void draw_one(struct realm_fiber *fiber) {
+    *(uint64_t *)fiber->argument = draw(fiber, SEQUENCE_AUTO_INCREMENT, 1);
+}
+
+static uint64_t draw_at(struct realm *realm, uint16_t node) {
+    uint64_t value = 0;
+    realm_call(realm, node, draw_one, &value);
+    return value;
+}
+
+static bool count_draws(struct realm *realm, const struct message *message) {
+    *(uint32_t *)realm->drops_argument += message->header.kind == MESSAGE_SEQUENCE;
+    return false;
+}
+
+Test(sequence, values_rise_across_daemons_and_fail_overs) {
+    struct realm *realm = realm_open(&twin);
+    realm_call(realm, NODE_SQL_FIRST, create_plain, NULL);
+    for (uint16_t i = 1; i <= 100; i++) cr_assert_eq(draw_at(realm, NODE_SQL_FIRST + i % 2), i);
+    realm_kill(realm, NODE_STORAGE_FIRST);
+    uint64_t first = draw_at(realm, NODE_SQL_FIRST);
+    cr_assert_gt(first, 100);
+    cr_assert_eq(draw_at(realm, NODE_SQL_FIRST + 1), first + 1);
+    realm_close(realm);
+}
+
+Test(sequence, draws_of_one_turn_share_a_request) {
+    struct realm *realm = realm_open(&twin);
+    uint32_t request_count = 0;
+    uint64_t values[8];
+    realm_call(realm, NODE_SQL_FIRST, create_plain, NULL);
+    cr_assert_eq(draw_at(realm, NODE_SQL_FIRST), 1);
+    realm->drops_argument = &request_count;
+    realm->drops = count_draws;
+    for (size_t i = 0; i < ARRAY_COUNT(values); i++)
+        realm_spawn(realm, NODE_SQL_FIRST, draw_one, &values[i]);
+    realm_run_fibers(realm, 1000000);
+    for (size_t i = 0; i < ARRAY_COUNT(values); i++) cr_expect_eq(values[i], i + 2);
+    cr_expect_eq(request_count, 1);
+    realm_close(realm);
+}
+
+Test(sequence, the_only_daemon_caches_values_until_a_second_one_starts) {
+    struct realm *realm = realm_open(&twin);
+    uint32_t request_count = 0;
+    realm_call(realm, NODE_SQL_FIRST, create_plain, NULL);
+    realm_kill(realm, NODE_SQL_FIRST + 1);
+    realm_run_for(realm, 10000000);
+    realm->drops_argument = &request_count;
+    realm->drops = count_draws;
+    for (uint64_t i = 1; i <= 100; i++) cr_assert_eq(draw_at(realm, NODE_SQL_FIRST), i);
+    cr_expect_lt(request_count, 10);
+    realm_start(realm, NODE_SQL_FIRST + 1);
+    realm_run_for(realm, 100000);
+    uint64_t second = draw_at(realm, NODE_SQL_FIRST + 1);
+    cr_assert_gt(second, 100);
+    cr_assert_eq(draw_at(realm, NODE_SQL_FIRST), second + 1);
+    realm_close(realm);
+}
+
+static bool hide_configuration(struct realm *realm, const struct message *message) {
+    (void)realm;
+    return message->header.kind == MESSAGE_CONFIGURATION &&
+           message->header.to_node == NODE_SQL_FIRST;
+}
+
+Test(sequence, a_new_daemon_ends_the_cache_of_one_that_has_not_heard_of_it) {
+    struct realm *realm = realm_open(&twin);
+    realm_call(realm, NODE_SQL_FIRST, create_plain, NULL);
+    realm_kill(realm, NODE_SQL_FIRST + 1);
+    realm_run_for(realm, 10000000);
+    cr_assert_eq(draw_at(realm, NODE_SQL_FIRST), 1);
+    realm->drops = hide_configuration;
+    realm_start(realm, NODE_SQL_FIRST + 1);
+    realm_run_for(realm, 100000);
+    uint64_t second = draw_at(realm, NODE_SQL_FIRST + 1);
+    cr_assert_eq(draw_at(realm, NODE_SQL_FIRST), second + 1);
+    realm_close(realm);
+}
+
 /* Keys below a number, by the sample of the index. */
 static void expect_share(struct realm_fiber *fiber, const struct table *table, uint32_t index,
                          int64_t below, double expected) {

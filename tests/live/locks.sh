@@ -37,7 +37,7 @@ wait
 fact "it is committed when the lock is gone" gives 3 "$one" 'SELECT COUNT(*) FROM t'
 
 # Values of AUTO_INCREMENT: each daemon keeps a range, and one takes a value out of the other's by its name.
-sql "$one" 'CREATE TABLE n (id INT AUTO_INCREMENT PRIMARY KEY, a INT)'
+sql "$one" 'CREATE TABLE n (id INT AUTO_INCREMENT PRIMARY KEY, a INT) AUTO_ID_CACHE = 16'
 sql "$one" 'INSERT INTO n (a) VALUES (1)'
 next=$(sql "$two" 'INSERT INTO n (a) VALUES (2); SELECT LAST_INSERT_ID() + 1')
 fact "a value of the other daemon's range may be named" sql "$one" "INSERT INTO n VALUES ($next, 3), ($next + 2, 3)"

@@ -30,6 +30,46 @@ Test(system_shard, values_of_a_sequence_are_given_once) {
     world_close(world);
 }
 
+/* A counter that was removed begins at 1 again. Table ids are never reused, so only a test can see
+ * that. */
+Test(system_shard, counters_go_with_their_table) {
+    struct world *world = world_open(1, 1);
+    const uint32_t names[] = {WORLD_TABLE, WORLD_TABLE | SEQUENCE_ROW_ID_BIT, WORLD_TABLE + 100};
+    world_create_table(world);
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) draw(world, names[i], 5, 0);
+    cr_assert_eq(world_change_schema(world, SCHEMA_DROP, WORLD_TABLE, 2), STATUS_OK);
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        cr_expect_eq(draw(world, names[i], 1, 0)->first, 1, "counter %zu", i);
+    world_close(world);
+}
+
+static bool drop_confirms(struct world *world, const struct message *message) {
+    (void)world;
+    return message->header.kind == MESSAGE_CONFIRM;
+}
+
+Test(system_shard, a_draw_is_not_answered_without_a_leader_check) {
+    struct world *world = world_open(2, 1);
+    cr_assert_eq(draw(world, 3, 1, 0)->first, 1);
+    world->drops = drop_confirms;
+    struct message *request = world_request(world, MESSAGE_SEQUENCE, SHARD_SYSTEM);
+    request->sequence = (struct sequence){3, 1, 0};
+    cr_assert_null(world_ask(world, request));
+    world->drops = NULL;
+    world_run_for(world, 300000);
+    cr_assert_eq(world_answer(world, request)->drawn.first, 2);
+    world_close(world);
+}
+
+Test(system_shard, few_draws_write_a_record) {
+    struct world *world = world_open(1, 1);
+    const struct shard *shard = world_shard(world, 0, SHARD_SYSTEM);
+    uint64_t before = shard->log.appended;
+    for (uint64_t i = 1; i <= 1000; i++) cr_assert_eq(draw(world, 3, 1, 0)->first, i);
+    cr_expect_lt(shard->log.appended - before, 6);
+    world_close(world);
+}
+
 Test(system_shard, snapshots_rise_over_restarts) {
     struct world *world = world_open(1, 2);
     uint64_t last = 0;
