@@ -268,6 +268,13 @@ MUST_USE enum status txn_rollback_to(struct txn *txn, uint32_t savepoint);
 MUST_USE enum status txn_commit(struct txn *txn, uint64_t *session_floor_out);
 void txn_rollback(struct txn *txn, uint64_t *session_floor_out);
 
+/* A lock attempt is a part of a statement whose writes can be undone. Its locks stay. Attempts do
+ * not nest. Ending or undoing does nothing outside of an attempt. */
+bool txn_is_in_attempt(const struct txn *txn);
+void txn_begin_attempt(struct txn *txn);
+void txn_end_attempt(struct txn *txn);
+void txn_undo_attempt(struct txn *txn);
+
 /* Branches of distributed transactions, which others decide (X13). */
 /* (fiber) The transaction, which has done nothing yet, is the branch of this name. LOCK_NOWAIT:
  * another one is, open or prepared. */
@@ -398,6 +405,25 @@ MUST_USE enum status scan_open(struct txn *txn, const struct scan_spec *spec, st
 MUST_USE enum status scan_next(struct scan *scan, struct scan_batch *batch_out);
 void scan_close(struct scan *scan);
 
+/* Whether txn_lock_entries serves the index: it is unique and not multi-valued, and the table is
+ * not a temporary one. */
+bool table_has_entries(const struct table *table, uint32_t index);
+struct entry_spec {
+    const struct table *table;
+    uint32_t index;
+    const struct slice *rows; /* in the table's layout, without a NULL in the key */
+    uint32_t count;
+    enum lock_mode lock_mode;
+    enum wait_policy wait_policy;
+    uint8_t flags; /* enum read_flags */
+    /* For each row, the primary key of the row that holds its key. Empty if the key is free. */
+    struct slice *primary_keys_out;
+};
+/* Locks the keys that the rows have in a unique index, whether they are taken or free. It locks
+ * the entries of the index's hidden table, not the rows that hold the keys. */
+MUST_USE enum status txn_lock_entries(struct txn *txn, const struct entry_spec *spec,
+                                      struct arena *arena);
+
 /* ---- writing ---- */
 
 enum row_write_kind {
@@ -408,6 +434,7 @@ enum row_write_kind {
 struct row_write {
     enum row_write_kind kind;
     struct slice row, old_row; /* in the table's layout; old_row as read with an exclusive lock */
+    bool needs_counter;        /* for sql/: the row's AUTO_INCREMENT value is yet to be generated */
 };
 enum write_extent {
     WRITE_PART,
@@ -450,8 +477,9 @@ MUST_USE enum status txn_change(struct txn *txn, const struct change_spec *spec,
 
 /* ---- counters, locks, statistics ---- */
 
-/* The next `count` values of the table's AUTO_INCREMENT counter; they are handed out from a range
- * that this daemon has drawn. CLUSTER_SEQUENCE_ROW_ID is the hidden row id's. */
+/* Draws `count` consecutive values of the table's AUTO_INCREMENT counter or of its hidden row id.
+ * They are larger than all values drawn before the call by any daemon, unless the table has an
+ * AUTO_ID_CACHE. Returns OUT_OF_RANGE when the counter is exhausted. */
 enum sequence_kind { SEQUENCE_AUTO_INCREMENT, SEQUENCE_ROW_ID };
 struct sequence_draw {
     const struct table *table;

@@ -10,6 +10,7 @@ cluster_sources = files(
     'dictionary/shelf.c',
     'dictionary/statistics.c',
     'ending.c',
+    'entry.c',
     'fellow.c',
     'local.c',
     'local_index.c',

@@ -271,6 +271,24 @@ enum status txn_rollback_to(struct txn *txn, uint32_t savepoint) {
     return STATUS_OK;
 }
 
+/* ---- lock attempts ---- */
+
+bool txn_is_in_attempt(const struct txn *txn) { return txn->attempt_savepoint != 0; }
+
+void txn_begin_attempt(struct txn *txn) {
+    CHECK(txn->attempt_savepoint == 0);
+    txn->has_batch = true; /* The attempt's writes get numbers of their own. */
+    txn->attempt_savepoint = txn_savepoint(txn);
+}
+
+void txn_end_attempt(struct txn *txn) { txn->attempt_savepoint = 0; }
+
+void txn_undo_attempt(struct txn *txn) {
+    if (txn->attempt_savepoint == 0) return;
+    txn_undo_from(txn, txn->attempt_savepoint);
+    txn_end_attempt(txn);
+}
+
 /* ---- refusals ---- */
 
 void txn_abandon(struct txn *txn) {

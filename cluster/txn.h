@@ -47,6 +47,7 @@ struct txn {
     struct ticket ticket;
     uint32_t statement, statement_first; /* TXN-3 */
     bool has_batch;                      /* of this statement: the first has its number */
+    uint32_t attempt_savepoint;          /* of the lock attempt under way; 0: there is none */
     struct txn_shard *shards;            /* TXN-1 */
     uint32_t shard_count, shard_capacity;
     struct txn_shard shards_inline[4];

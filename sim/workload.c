@@ -245,9 +245,12 @@ static void transfer(struct workload_client *client) {
         act.status = STATUS_NOT_FOUND;
     }
     if (act.status == STATUS_OK) {
-        struct row_write writes[2] = {
-            {ROW_UPDATE, row_of(&act, ACCOUNT, from, a.value - amount), a.row},
-            {ROW_UPDATE, row_of(&act, ACCOUNT, to, b.value + amount), b.row}};
+        struct row_write writes[2] = {{.kind = ROW_UPDATE,
+                                       .row = row_of(&act, ACCOUNT, from, a.value - amount),
+                                       .old_row = a.row},
+                                      {.kind = ROW_UPDATE,
+                                       .row = row_of(&act, ACCOUNT, to, b.value + amount),
+                                       .old_row = b.row}};
         txn_begin_statement(act.txn);
         act_write(&act, ACCOUNT, writes, 2, WRITE_PART);
     }
@@ -261,7 +264,8 @@ static void increment(struct workload_client *client) {
     if (!act_open(&act, client, &repeatable)) return;
     struct found_row have = act_read(&act, COUNTER, id, LOCK_EXCLUSIVE, SCAN_PART);
     if (act.status == STATUS_OK && have.row.size == 0) act.status = STATUS_NOT_FOUND;
-    struct row_write write = {ROW_UPDATE, row_of(&act, COUNTER, id, have.value + 1), have.row};
+    struct row_write write = {
+        .kind = ROW_UPDATE, .row = row_of(&act, COUNTER, id, have.value + 1), .old_row = have.row};
     act_write(&act, COUNTER, &write, 1, WRITE_PART);
     if (act.status != STATUS_OK) {
         act_close(&act);

@@ -374,7 +374,8 @@ struct bound_insert {
     uint32_t new_row_slot;
     struct bound_assignment *on_duplicate;
     uint32_t on_duplicate_count;
-    uint8_t names_source; /* on_duplicate reads columns of the query's tables */
+    uint8_t names_source;  /* on_duplicate reads columns of the query's tables */
+    uint8_t hides_counter; /* `named` is a view without the table's AUTO_INCREMENT column */
     struct bound_checks checks;
     struct bound_view_check view_check;
     struct bound_subquery **subqueries;

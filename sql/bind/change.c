@@ -383,12 +383,24 @@ static bool reads_under_alias(const struct bound_insert *insert) {
     return is_plain && reader != NULL && reader->kind == BOUND_BASE && !reader->has_own_name;
 }
 
+static bool hides_counter(const struct bound_insert *insert) {
+    if (insert->named->kind != BOUND_VIEW) return false;
+    int32_t counter = table_auto_increment_column(insert->table->base->definition);
+    for (uint32_t i = 0; i < insert->named->column_count; i++) {
+        const struct expr *item = bind_view_item(insert->named, i);
+        bool is_of_table = item != NULL && item->table == insert->table;
+        if (is_of_table && (int32_t)item->column == counter) return false;
+    }
+    return true;
+}
+
 static enum status bind_insert_parts(struct binder *binder, const struct ast_insert *ast,
                                      struct bound_insert *insert) {
     struct scope *scope = binder->scope;
     enum status status = bind_columns(binder, ast, insert);
     if (status != STATUS_OK) return status;
     insert->table->lock_mode = LOCK_EXCLUSIVE;
+    insert->hides_counter = hides_counter(insert);
     bind_need_target(binder, insert->named, insert->table,
                      NEED_INSERT | (ast->is_replace ? NEED_DELETE : 0));
     status =

@@ -1,7 +1,7 @@
 /* dml/batch.c: how do many rows get written, when some of them are there already?
  *
  * The cluster writes a batch all or none, and says which write met a duplicate first. Where that is
- * not the statement's end, the writes before it are sent alone, the one is ignored or settled, and
+ * not the statement's end, the writes before it are sent alone, the one is ignored, and
  * the rest goes on in pieces that grow again:
  *
  *   | written | duplicate | rest |        a batch without duplicates is one request
@@ -20,6 +20,7 @@
 #define BATCH_BYTES_MAX       ((size_t)1 << 20)
 #define BATCH_LISTS_BYTES_MAX ((size_t)1 << 17) /* with a full-text or multi-valued index */
 #define PIECE_FIRST           8                 /* rows that are tried behind a duplicate */
+#define TAG_NEEDS_COUNTER     4u                /* beside the kind of a write that is put off */
 
 void dml_batch_open(struct dml_batch *batch, struct execution *execution,
                     const struct table *table) {
@@ -53,12 +54,12 @@ static bool has_key_lists(const struct table *table) {
     return false;
 }
 
-static uint32_t batch_rows_max(const struct dml_batch *batch) {
+uint32_t dml_batch_rows_max(const struct dml_batch *batch) {
     return cluster_batch_rows(batch->execution->context->cluster, BATCH_ROWS_MAX);
 }
 
 bool dml_batch_is_full(const struct dml_batch *batch) {
-    if (batch->count >= batch_rows_max(batch) || batch->bytes >= BATCH_BYTES_MAX) return true;
+    if (batch->count >= dml_batch_rows_max(batch) || batch->bytes >= BATCH_BYTES_MAX) return true;
     return batch->bytes >= BATCH_LISTS_BYTES_MAX && has_key_lists(batch->table);
 }
 
@@ -74,8 +75,9 @@ enum status dml_batch_put_off(struct dml_batch *batch) {
         const struct value rows[] = {value_of_string(write->row, COLLATION_BINARY),
                                      value_of_string(write->old_row, COLLATION_BINARY)};
         const struct arena_mark mark = arena_mark(batch->arena);
+        uint32_t tag = write->kind | (write->needs_counter ? TAG_NEEDS_COUNTER : 0);
         status = spill_add(execution, batch->later,
-                           row_pack(execution, batch->arena, rows, ARRAY_COUNT(rows), write->kind));
+                           row_pack(execution, batch->arena, rows, ARRAY_COUNT(rows), tag));
         arena_release(batch->arena, &mark);
         if (status == STATUS_OK) status = exec_pause(execution);
     }
@@ -91,7 +93,8 @@ static enum status resume_one(struct dml_batch *batch) {
     if (status != STATUS_OK) return status;
     struct waiter *waiter = batch->execution->context->waiter;
     const struct row_write write = {
-        .kind = (enum row_write_kind)row->tag,
+        .kind = (enum row_write_kind)(row->tag & ~TAG_NEEDS_COUNTER),
+        .needs_counter = (row->tag & TAG_NEEDS_COUNTER) != 0,
         .row = lengthy_keep(waiter, batch->arena, value_slice(&row->values[0])),
         .old_row = lengthy_keep(waiter, batch->arena, value_slice(&row->values[1]))};
     dml_batch_add(batch, &write);
@@ -152,6 +155,13 @@ enum status dml_duplicate_error(struct execution *execution, const struct txn_er
                                   duplicate_text(execution, error, shown));
 }
 
+void dml_duplicate_warn(struct execution *execution, const struct txn_error *error) {
+    struct diagnostics *diagnostics = execution->eval->diagnostics;
+    bool is_kept = diagnostics->count < diagnostics->count_max; /* Else it is only counted. */
+    diagnostics_warn_text(diagnostics, ER_DUP_ENTRY, "%s",
+                          is_kept ? duplicate_text(execution, error, SLICE_EMPTY) : "");
+}
+
 void dml_count_rows(struct execution *execution, enum row_write_kind kind, uint64_t count) {
     struct exec_counts *counts = execution->context->counts;
     if (counts == NULL) return;
@@ -168,7 +178,8 @@ static enum status batch_write(struct dml_batch *batch, const struct write_spec 
     const struct arena_mark mark = arena_mark(arena);
     enum status status = dml_send(&sending, spec);
     if (arena != batch->execution->arena) arena_release(arena, &mark); /* the requests */
-    if (status == STATUS_OK) dml_count_rows(batch->execution, spec->writes[0].kind, spec->count);
+    for (uint32_t i = 0; i < spec->count && status == STATUS_OK; i++)
+        dml_count_rows(batch->execution, spec->writes[i].kind, 1);
     return status;
 }
 
@@ -179,18 +190,26 @@ static enum status filter(struct dml_batch *batch, struct row_write *writes, uin
     return dml_relations_filter(batch->relations, writes, count_io);
 }
 
-enum status dml_write_one(struct dml_batch *batch, const struct row_write *write) {
+/* Returns END if IGNORE would leave one of the writes out. */
+static enum status check_unfiltered(struct dml_batch *batch, const struct write_spec *spec) {
+    if (batch->relations == NULL) return STATUS_OK;
+    uint32_t kept = spec->count;
+    struct row_write *copy = arena_array(batch->execution->eval->arena, struct row_write, kept);
+    memcpy(copy, spec->writes, kept * sizeof *copy);
+    enum status status = filter(batch, copy, &kept);
+    return status == STATUS_OK && kept < spec->count ? STATUS_END : status;
+}
+
+enum status dml_write(struct dml_batch *batch, struct write_spec *spec) {
     struct execution *execution = batch->execution;
-    struct row_write own = *write;
-    struct write_spec spec = {
-        .table = batch->table, .writes = &own, .count = 1, .extent = WRITE_PART};
+    spec->table = batch->table;
     if (exec_refuses(execution)) return STATUS_INVALID;
-    enum status status = filter(batch, &own, &spec.count);
+    enum status status = check_unfiltered(batch, spec);
     if (status != STATUS_OK) return status;
-    if (spec.count == 0) return STATUS_END;
-    status = batch_write(batch, &spec, execution->eval->arena);
-    if (status == STATUS_OK || status == STATUS_DUPLICATE) return status;
-    return exec_refused(execution, status);
+    status = batch_write(batch, spec, execution->eval->arena);
+    bool is_passed_on =
+        status == STATUS_OK || status == STATUS_DUPLICATE || status == STATUS_LOCK_NOWAIT;
+    return is_passed_on ? status : exec_refused(execution, status);
 }
 
 static enum status batch_duplicate(struct dml_batch *batch, uint32_t at) {
@@ -200,11 +219,9 @@ static enum status batch_duplicate(struct dml_batch *batch, uint32_t at) {
     switch (batch->on_duplicate) {
     case DUPLICATE_ERROR: return dml_duplicate_error(execution, error, SLICE_EMPTY);
     case DUPLICATE_IGNORE:
-        diagnostics_warn_text(execution->eval->diagnostics, ER_DUP_ENTRY, "%s",
-                              duplicate_text(execution, error, SLICE_EMPTY));
+        dml_duplicate_warn(execution, error);
         batch->ignored++;
         return STATUS_OK;
-    case DUPLICATE_SETTLE: return batch->settle(batch, at, error->index);
     }
     UNREACHABLE();
 }
@@ -263,7 +280,7 @@ static uint32_t portion(const struct dml_batch *batch, uint32_t at, uint32_t mos
 }
 
 enum status dml_batch_send(struct dml_batch *batch, enum write_extent extent) {
-    uint32_t most = batch->is_one_change ? batch->count : batch_rows_max(batch);
+    uint32_t most = batch->is_one_change ? batch->count : dml_batch_rows_max(batch);
     uint32_t at = 0, piece = most, clean = 0;
     bool was_refused = false;
     struct exec_copy *copy = batch->execution->context->copy;

@@ -1,4 +1,4 @@
-/* dml/counter.c: which value does a new row get in its AUTO_INCREMENT column?
+/* dml/counter.c: the AUTO_INCREMENT values and hidden row ids of new rows.
  *
  *   - AUTO_INCREMENT values of one VALUES list follow each other: they are drawn at once.
  *   (DML-COUNTER-1) A generated value above the column's largest becomes that, which 1062 answers
@@ -6,7 +6,10 @@
  *       up (2^64 - 1) is 1467.
  *   (DML-COUNTER-2) A generated value that is there already was taken out of this daemon's range by
  *       somebody who named it, through another daemon: the rows at hand get new ones (CORE X11).
+ *   (DML-COUNTER-3) Rows that are taken back and settled again (DML-SETTLE-1) get the same values.
+ *       The statement keeps its draws for that, and uses them again before it draws anew.
  */
+#include "base/grow.h"
 #include "row/convert.h"
 #include "sql/dml/insert.h"
 
@@ -22,33 +25,79 @@ static bool is_zero(const struct value *value) {
 }
 
 enum status insertion_raise_counter(struct insertion *insertion) {
-    if (insertion->raise_to == 0) return STATUS_OK;
+    if (insertion->counter.raise_to == 0) return STATUS_OK;
     struct exec_context *context = insertion->execution->context;
     enum status status = cluster_sequence_raise(context->cluster, context->waiter, insertion->table,
-                                                insertion->raise_to);
-    insertion->raise_to = 0;
+                                                insertion->counter.raise_to);
+    insertion->counter.raise_to = 0;
     return status == STATUS_OK ? STATUS_OK : exec_refused(insertion->execution, status);
 }
 
-/* Values are drawn for as many rows as are known to come, times the step between them. */
-static enum status counter_draw(struct insertion *insertion) {
+/* How many rows a draw is for. As in InnoDB, a statement's first draw is for all rows of its VALUES
+ * list, also those before the row at hand. The draws of INSERT .. SELECT double. */
+static uint64_t rows_to_draw(const struct insertion *insertion) {
+    const struct counter_state *counter = &insertion->counter;
+    if (insertion->plan->query != NULL) return counter->draw_size;
+    uint64_t done = counter->drawn.end == 0 ? 0 : insertion->row_at;
+    return MAX(insertion->plan->row_count - done, (uint64_t)1);
+}
+
+static enum status range_draw(struct insertion *insertion, enum sequence_kind kind, uint64_t count,
+                              struct drawn_range *range_out) {
     struct exec_context *context = insertion->execution->context;
-    uint64_t rows = insertion->plan->row_count - insertion->row_at;
-    if (insertion->plan->query != NULL) rows = insertion->draw_next;
-    insertion->draw_next = MIN((uint64_t)SELECT_DRAW_MAX, insertion->draw_next * 2);
-    uint64_t step = MAX(context->auto_increment_increment, (uint64_t)1);
-    struct sequence_draw draw = {.table = insertion->table,
-                                 .kind = SEQUENCE_AUTO_INCREMENT,
-                                 .count = MAX(rows, (uint64_t)1) * step};
+    const struct sequence_draw draw = {.table = insertion->table, .kind = kind, .count = count};
     enum status status =
-        insertion_raise_counter(insertion); /* what is drawn is above explicit values */
-    if (status != STATUS_OK) return status;
-    status =
-        cluster_sequence_next(context->cluster, context->waiter, &draw, &insertion->drawn_next);
+        cluster_sequence_next(context->cluster, context->waiter, &draw, &range_out->next);
     if (status == STATUS_OUT_OF_RANGE)
         return diagnostics_error(insertion->execution->eval->diagnostics, ER_AUTOINC_READ_FAILED);
     if (status != STATUS_OK) return exec_refused(insertion->execution, status);
-    insertion->drawn_end = insertion->drawn_next + draw.count;
+    range_out->end = range_out->next + count;
+    return STATUS_OK;
+}
+
+/* Values up to an explicit one are not used any more. */
+static void skip_drawn(struct drawn_range *drawn, uint64_t explicit) {
+    if (drawn->end > 0 && explicit >= drawn->next) drawn->next = MIN(explicit, drawn->end - 1) + 1;
+}
+
+static enum status counter_draw(struct insertion *insertion) {
+    struct counter_state *counter = &insertion->counter;
+    uint64_t step = MAX(insertion->execution->context->auto_increment_increment, (uint64_t)1);
+    uint64_t count = rows_to_draw(insertion) * step;
+    counter->draw_size = MIN((uint64_t)SELECT_DRAW_MAX, counter->draw_size * 2);
+    if (counter->draws_used < insertion->draw_count) { /* DML-COUNTER-3 */
+        counter->drawn = insertion->draws[counter->draws_used++];
+        skip_drawn(&counter->drawn, counter->explicit_max);
+        return STATUS_OK;
+    }
+    enum status status = insertion_raise_counter(insertion); /* Draws lie above explicit values. */
+    if (status == STATUS_OK)
+        status = range_draw(insertion, SEQUENCE_AUTO_INCREMENT, count, &counter->drawn);
+    if (status != STATUS_OK || insertion->piece_rows <= 1) return status;
+    insertion->draws =
+        array_grow(insertion->execution->arena, insertion->draws, insertion->draw_count,
+                   &insertion->draw_capacity, sizeof *insertion->draws);
+    insertion->draws[insertion->draw_count++] = counter->drawn;
+    counter->draws_used++;
+    return STATUS_OK;
+}
+
+void insertion_forget_draws(struct insertion *insertion) {
+    if (insertion->counter.draws_used == insertion->draw_count)
+        insertion->counter.draws_used = insertion->draw_count = 0;
+}
+
+enum status insertion_fill_row_id(struct insertion *insertion) {
+    struct drawn_range *ids = &insertion->row_ids;
+    if (insertion->row_id_column < 0) return STATUS_OK;
+    if (ids->next == ids->end) {
+        uint64_t count = insertion->plan->query != NULL
+                             ? MIN(insertion->row_at + 1, (uint64_t)SELECT_DRAW_MAX)
+                             : insertion->plan->row_count - insertion->row_at;
+        enum status status = range_draw(insertion, SEQUENCE_ROW_ID, count, ids);
+        if (status != STATUS_OK) return status;
+    }
+    insertion->values[insertion->row_id_column] = value_of_uint(ids->next++);
     return STATUS_OK;
 }
 
@@ -58,18 +107,19 @@ static enum status counter_next(struct insertion *insertion, uint64_t *out) {
     uint64_t step = MAX(context->auto_increment_increment, (uint64_t)1);
     uint64_t offset = context->auto_increment_offset % step;
     if (context->insert_id != 0) { /* the statement's values follow it */
-        *out = insertion->first_generated == 0
+        *out = insertion->counter.first_generated == 0
                    ? context->insert_id
-                   : insertion->drawn_next + (offset + step - insertion->drawn_next % step) % step;
-        insertion->drawn_next = *out + 1;
-        insertion->raise_to = MAX(insertion->raise_to, *out);
+                   : insertion->counter.drawn.next +
+                         (offset + step - insertion->counter.drawn.next % step) % step;
+        insertion->counter.drawn.next = *out + 1;
+        insertion->counter.raise_to = MAX(insertion->counter.raise_to, *out);
         return STATUS_OK;
     }
     for (;;) {
-        uint64_t ahead = (offset + step - insertion->drawn_next % step) % step;
-        if (insertion->drawn_next + ahead < insertion->drawn_end) {
-            *out = insertion->drawn_next + ahead;
-            insertion->drawn_next = *out + 1;
+        uint64_t ahead = (offset + step - insertion->counter.drawn.next % step) % step;
+        if (insertion->counter.drawn.next + ahead < insertion->counter.drawn.end) {
+            *out = insertion->counter.drawn.next + ahead;
+            insertion->counter.drawn.next = *out + 1;
             return STATUS_OK;
         }
         enum status status = counter_draw(insertion);
@@ -86,7 +136,7 @@ static enum status fit_generated(struct insertion *insertion, uint64_t generated
     struct convert_options options = {0};
     enum status status = value_convert(&value, &column->type, &options, execution->eval->arena,
                                        &insertion->values[insertion->counter_column]);
-    bool is_first = insertion->first_generated == 0;
+    bool is_first = insertion->counter.first_generated == 0;
     bool is_strict =
         (execution->eval->mode & EVAL_STRICT) != 0 && (execution->eval->mode & EVAL_IGNORE) == 0;
     if (status == STATUS_OK || is_first || !is_strict) return STATUS_OK;
@@ -100,28 +150,95 @@ static enum status fill_generated(struct insertion *insertion) {
     enum status status = counter_next(insertion, &generated);
     if (status == STATUS_OK) status = fit_generated(insertion, generated);
     if (status != STATUS_OK) return status;
-    if (insertion->first_generated == 0) insertion->first_generated = generated;
+    if (insertion->counter.first_generated == 0) insertion->counter.first_generated = generated;
+    insertion->counter.generated = generated;
     return STATUS_OK;
+}
+
+/* Returns 0 for a value that does not raise the counter. */
+static uint64_t positive_number(const struct value *value) {
+    uint64_t number;
+    if (value->kind == VALUE_INT && value->i <= 0) return 0;
+    return value_to_uint(value, &number) == STATUS_OK ? number : 0;
+}
+
+bool insertion_needs_counter(const struct insertion *insertion, const struct value *given) {
+    if (insertion->counter_column < 0) return false;
+    bool keeps_zero = insertion->execution->context->no_auto_value_on_zero;
+    return given == NULL || value_is_null(given) ||
+           (is_zero(&insertion->values[insertion->counter_column]) && !keeps_zero);
+}
+
+void insertion_note_last_counter(struct insertion *insertion, const struct value *values) {
+    if (insertion->counter_column < 0) return;
+    const struct value *own = &values[insertion->counter_column];
+    insertion->counter.last_value = own->kind == VALUE_INT ? own->u : positive_number(own);
+}
+
+static void note_explicit(struct counter_state *counter, uint64_t number) {
+    counter->explicit_max = MAX(counter->explicit_max, number);
+    counter->raise_to = MAX(counter->raise_to, number);
+    skip_drawn(&counter->drawn, number);
 }
 
 enum status insertion_fill_counter(struct insertion *insertion, const struct value *given) {
     if (insertion->counter_column < 0) return STATUS_OK;
-    bool keeps_zero = insertion->execution->context->no_auto_value_on_zero;
-    struct value *own = &insertion->values[insertion->counter_column];
-    bool is_asked = given == NULL || value_is_null(given) || (is_zero(own) && !keeps_zero);
-    if (is_asked) return fill_generated(insertion);
-    uint64_t number;
-    bool is_positive =
-        !(own->kind == VALUE_INT && own->i <= 0) && value_to_uint(own, &number) == STATUS_OK;
-    insertion->has_explicit = true;
-    if (!is_positive) return STATUS_OK;
-    insertion->explicit_max = MAX(insertion->explicit_max, number);
-    insertion->raise_to = MAX(insertion->raise_to, number);
-    if (number >= insertion->drawn_next &&
-        insertion->drawn_end > 0) { /* drawn ones below it are not used any more */
-        insertion->drawn_next = MIN(number, insertion->drawn_end - 1) + 1;
+    enum status status = STATUS_OK;
+    if (insertion_needs_counter(insertion, given)) {
+        status = fill_generated(insertion);
+    } else {
+        insertion->counter.has_explicit = true;
+        insertion->counter.generated = 0;
+        note_explicit(&insertion->counter,
+                      positive_number(&insertion->values[insertion->counter_column]));
     }
-    return STATUS_OK;
+    if (status == STATUS_OK) insertion_note_last_counter(insertion, insertion->values);
+    return status;
+}
+
+/* ---- rows that meet a duplicate (DML-SETTLE-6) ---- */
+
+bool insertion_counter_is_fresh(const struct insertion *insertion) {
+    const struct column_type *type =
+        &insertion->table->definition->columns[insertion->counter_column].type;
+    if (insertion->execution->context->insert_id != 0) return false;
+    return !column_kind_is_integer(type->kind) ||
+           insertion->counter.generated < column_type_int_max(type); /* DML-COUNTER-1 */
+}
+
+void insertion_give_back_counter(struct insertion *insertion) {
+    struct counter_state *counter = &insertion->counter;
+    const struct counter_state *before = &insertion->counter_before;
+    counter->first_generated = before->first_generated;
+    if (counter->generated != 0) {
+        counter->drawn.next = counter->generated;
+        return;
+    }
+    counter->drawn = before->drawn;
+    counter->explicit_max = before->explicit_max;
+    /* In INSERT .. SELECT, InnoDB raises its counter for such a row all the same. */
+    if (insertion->plan->query == NULL) counter->raise_to = before->raise_to;
+}
+
+void insertion_note_updated_counter(struct insertion *insertion, const struct value *values) {
+    struct counter_state *counter = &insertion->counter;
+    for (uint32_t i = 0; i < insertion->plan->on_duplicate_count; i++) {
+        if ((int32_t)insertion->plan->on_duplicate[i].column != insertion->counter_column) continue;
+        uint64_t number = positive_number(&values[insertion->counter_column]);
+        counter->raise_to = MAX(counter->raise_to, number);
+        if (number < counter->drawn.end) skip_drawn(&counter->drawn, number);
+    }
+}
+
+bool insertion_discard_counter(struct insertion *insertion) {
+    struct counter_state *counter = &insertion->counter;
+    if (insertion->redraw_count == REDRAWS_MAX) return false;
+    insertion->redraw_count++;
+    cluster_sequence_forget(insertion->execution->context->cluster, insertion->table);
+    counter->first_generated = insertion->counter_before.first_generated;
+    counter->drawn.next = counter->drawn.end;
+    counter->draws_used = insertion->draw_count;
+    return true;
 }
 
 /* ---- generated values that are taken (DML-COUNTER-2) ---- */
@@ -130,8 +247,8 @@ static bool may_redraw(const struct insertion *insertion, uint32_t index) {
     const struct index_definition *key = &insertion->table->definition->indexes[index];
     bool is_of_counter =
         key->part_count == 1 && (int32_t)key->parts[0].column == insertion->counter_column;
-    return is_of_counter && !insertion->has_explicit && insertion->redraw_count < REDRAWS_MAX &&
-           insertion->execution->context->insert_id == 0;
+    return is_of_counter && !insertion->counter.has_explicit &&
+           insertion->redraw_count < REDRAWS_MAX && insertion->execution->context->insert_id == 0;
 }
 
 /* Whether the column takes it as it is: DML-COUNTER-1. */
@@ -151,7 +268,7 @@ static enum status redraw_row(struct insertion *insertion, struct row_write *wri
     enum status status = counter_next(insertion, &generated);
     if (status == STATUS_OK) status = fit_generated(insertion, generated);
     if (status != STATUS_OK) return status;
-    insertion->last_counter = generated;
+    insertion->counter.last_value = generated;
     return insertion_encode(insertion, &write->row);
 }
 
@@ -166,16 +283,16 @@ enum status insertion_redraw(struct dml_batch *batch, uint32_t at, uint32_t inde
     struct sequence_draw draw = {.table = insertion->table,
                                  .kind = SEQUENCE_AUTO_INCREMENT,
                                  .count = (batch->count - at) * step};
-    enum status status =
-        cluster_sequence_next(context->cluster, context->waiter, &draw, &insertion->drawn_next);
+    enum status status = cluster_sequence_next(context->cluster, context->waiter, &draw,
+                                               &insertion->counter.drawn.next);
     if (status == STATUS_OUT_OF_RANGE) return STATUS_END;
     if (status != STATUS_OK) return exec_refused(insertion->execution, status);
-    insertion->drawn_end = insertion->drawn_next + draw.count;
-    if (!generated_fits(insertion, insertion->drawn_end - 1)) return STATUS_END;
+    insertion->counter.drawn.end = insertion->counter.drawn.next + draw.count;
+    if (!generated_fits(insertion, insertion->counter.drawn.end - 1)) return STATUS_END;
     bool has_first = at == 0 && batch->first_row == 1;
     for (uint32_t i = at; i < batch->count && status == STATUS_OK; i++) {
         status = redraw_row(insertion, &batch->writes[i]);
-        if (has_first && i == 0) insertion->first_generated = insertion->last_counter;
+        if (has_first && i == 0) insertion->counter.first_generated = insertion->counter.last_value;
     }
     return status;
 }

@@ -3,14 +3,16 @@
  *   VALUES, SET, SELECT --> values of all columns --> row bytes --> dml_batch --> txn_write
  *                           defaults, AUTO_INCREMENT (dml/counter.c)
  *
- *   (DML-INSERT-1) LAST_INSERT_ID() is the first value generated; the OK packet's is that or,
- *       without one, the last row's own.
+ *   (DML-INSERT-1) LAST_INSERT_ID() is the first generated value of a row that was inserted. The OK
+ *       packet has that value, or else the argument of LAST_INSERT_ID(expr), or else the last row's
+ *       own value if any row was inserted or changed.
  *   (DML-INSERT-2) INSERT .. SELECT from its own target reads everything before it writes anything.
  *   (DML-INSERT-3) Affected rows: each row inserted or replaced counts 1, each row deleted by
  *       REPLACE or changed by ON DUPLICATE KEY UPDATE 1 more; a row found and left as it is counts
  *       only with CLIENT_FOUND_ROWS.
- *   (DML-INSERT-5) ON DUPLICATE KEY UPDATE that names columns of the SELECT finds them in the slots
- *       while the row is at hand: each row is written before the next one is read.
+ *   (DML-INSERT-5) ON DUPLICATE KEY UPDATE that names columns of the SELECT finds them in the
+ *       slots. They are saved with each row (dml/source.c). If subqueries or variables are
+ *       involved, each row is written before the next one is read instead.
  *   (DML-INSERT-6) Rows are made one after the other, and nothing of them stays behind the flush of
  *       their batch; results of subqueries, which lie beside them, do.
  */
@@ -73,18 +75,6 @@ static enum status fill_default(struct insertion *insertion, uint32_t column) {
                     expressions != NULL ? expressions[column] : NULL, &insertion->values[column]);
     publish(insertion, column);
     return status;
-}
-
-static enum status fill_row_id(struct insertion *insertion) {
-    int32_t column = insertion->row_id_column;
-    if (column < 0) return STATUS_OK;
-    struct exec_context *context = insertion->execution->context;
-    struct sequence_draw draw = {.table = insertion->table, .kind = SEQUENCE_ROW_ID, .count = 1};
-    uint64_t number;
-    enum status status = cluster_sequence_next(context->cluster, context->waiter, &draw, &number);
-    if (status != STATUS_OK) return exec_refused(insertion->execution, status);
-    insertion->values[column] = value_of_uint(number);
-    return STATUS_OK;
 }
 
 static bool may_get_value_later(const struct insertion *insertion, uint32_t column) {
@@ -215,6 +205,21 @@ enum status insertion_encode(struct insertion *insertion, struct slice *row_out)
     return status == STATUS_OK ? STATUS_OK : exec_refused(insertion->execution, status);
 }
 
+/* The row gets its value when it is settled (DML-SETTLE-6). */
+static enum status propose_row(struct insertion *insertion, const struct value *counter) {
+    struct row_write write = {.kind = ROW_INSERT,
+                              .needs_counter = insertion_needs_counter(insertion, counter)};
+    int32_t column = insertion->counter_column;
+    if (write.needs_counter)
+        insertion->values[column] =
+            column_type_zero(&insertion->table->definition->columns[column].type);
+    enum status status = insertion_encode(insertion, &write.row);
+    if (status != STATUS_OK) return status;
+    insertion_source_save(insertion);
+    dml_batch_add(&insertion->batch, &write);
+    return STATUS_OK;
+}
+
 static enum status finish_row(struct insertion *insertion) {
     bool is_given =
         insertion->counter_column >= 0 && insertion->is_given[insertion->counter_column];
@@ -226,18 +231,12 @@ static enum status finish_row(struct insertion *insertion) {
     const struct value *counter = is_given ? &insertion->counter_given : NULL;
     if (status == STATUS_OK) status = check_row(insertion, counter);
     if (status == STATUS_END) return STATUS_OK; /* left out */
-    if (status == STATUS_OK) {
-        status = insertion_fill_counter(insertion, counter);
-    }
-    if (status == STATUS_OK) status = fill_row_id(insertion);
+    if (status == STATUS_OK) status = insertion_fill_row_id(insertion);
     if (status != STATUS_OK) return status;
-    if (insertion->counter_column >= 0) {
-        uint64_t number;
-        const struct value *own = &insertion->values[insertion->counter_column];
-        if (value_to_uint(own, &number) == STATUS_OK) insertion->last_counter = number;
-    }
+    if (insertion->settles) return propose_row(insertion, counter);
     struct row_write write = {.kind = ROW_INSERT};
-    status = insertion_encode(insertion, &write.row);
+    status = insertion_fill_counter(insertion, counter);
+    if (status == STATUS_OK) status = insertion_encode(insertion, &write.row);
     if (status != STATUS_OK) return status;
     status = dml_check_partition(insertion->execution, insertion->plan->table, write.row);
     if (status == STATUS_OK) dml_batch_add(&insertion->batch, &write);
@@ -246,17 +245,23 @@ static enum status finish_row(struct insertion *insertion) {
 
 /* ---- all rows ---- */
 
-static enum status flush(struct insertion *insertion, enum write_extent extent) {
+static enum status send_batch(struct insertion *insertion, enum write_extent extent) {
+    if (insertion->settles) return insertion_settle(insertion, extent);
     enum status status = insertion_raise_counter(insertion);
-    return status == STATUS_OK ? dml_batch_flush(&insertion->batch, extent) : status;
+    return status == STATUS_OK ? dml_batch_send(&insertion->batch, extent) : status;
+}
+
+static enum status flush(struct insertion *insertion, enum write_extent extent) {
+    enum status status = send_batch(insertion, extent);
+    if (status == STATUS_OK) dml_batch_forget(&insertion->batch);
+    return status;
 }
 
 /* The row alone, and AFTER INSERT if it became one. */
 static enum status send_row(struct insertion *insertion) {
-    uint64_t before = insertion->batch.written + insertion->replaced;
-    enum status status = insertion_raise_counter(insertion);
-    if (status == STATUS_OK) status = dml_batch_send(&insertion->batch, WRITE_PART);
-    bool is_there = insertion->batch.written + insertion->replaced > before;
+    uint64_t before = insertion->batch.written;
+    enum status status = send_batch(insertion, WRITE_PART);
+    bool is_there = insertion->batch.written > before;
     return status == STATUS_OK && is_there ? fire(insertion, AST_AFTER) : status;
 }
 
@@ -297,7 +302,8 @@ static enum status after_row(struct insertion *insertion) {
     if (insertion->reads_target) return dml_batch_put_off(&insertion->batch);
     if (dml_has_triggers(insertion->execution))
         status = send_row(insertion);
-    else if (insertion->plan->names_source || dml_batch_is_full(&insertion->batch))
+    else if ((insertion->plan->names_source && insertion->source == NULL) ||
+             dml_batch_is_full(&insertion->batch))
         status = flush(insertion, WRITE_PART); /* DML-INSERT-5 */
     else
         return STATUS_OK;
@@ -469,7 +475,8 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
         .counter_column = table_auto_increment_column(table->definition),
         .row_id_column = table_row_id_column(table->definition),
         .on_null = dml_null_of(execution, plan->query != NULL ? 2 : plan->row_count),
-        .draw_next = 1,
+        .counter.draw_size = 1,
+        .settles = plan->is_replace || plan->is_ignore || plan->on_duplicate_count > 0,
         .reads_target = plan->query != NULL && query_reads(plan->query, table),
         .view = {.check = &plan->view_check,
                  .applies = execution->context->plan->view_applies,
@@ -481,8 +488,7 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
     struct dml_relations *relations = dml_relations_open(execution, table, NULL);
     insertion->batch.relations = relations;
     insertion->batch.is_one_change = relations != NULL && dml_relations_are_own(relations);
-    insertion->batch.on_duplicate = insertion_on_duplicate(plan);
-    insertion->batch.settle = insertion_settle;
+    if (insertion->settles) insertion_settle_open(insertion);
     insertion->batch.context = insertion;
     if (insertion->counter_column >= 0) insertion->batch.redraw = insertion_redraw;
     bool has_batches = plan->query != NULL || plan->row_count > 1;
@@ -496,27 +502,38 @@ static void insertion_result(const struct insertion *insertion, struct exec_resu
     struct execution *execution = insertion->execution;
     const struct bound_insert *plan = insertion->plan;
     bool counts_found = (execution->context->capabilities & CLIENT_FOUND_ROWS) != 0;
-    uint64_t copied = insertion->batch.written + insertion->replaced;
+    uint64_t copied = insertion->batch.written + insertion->updated;
     uint64_t changed = counts_found ? insertion->touched : insertion->updated;
-    result->affected_rows = copied + insertion->updated + insertion->deleted;
-    if (plan->on_duplicate_count > 0) {
-        result->affected_rows = copied + insertion->updated + changed;
-    }
-    uint64_t generated = copied > 0 ? insertion->first_generated : 0; /* drawn, but for no row */
-    result->generated_id = generated;
-    result->last_insert_id = generated;
-    bool has_own = generated == 0 && copied + insertion->updated > 0;
-    if (has_own) result->last_insert_id = insertion->last_counter;
-    if (execution->eval->has_last_insert_id_set && generated == 0) {
-        result->last_insert_id = execution->eval->last_insert_id_set;
-    }
+    result->affected_rows = copied + insertion->deleted + changed;
+    result->generated_id = insertion->batch.written > 0 ? insertion->counter.first_generated : 0;
+    result->last_insert_id = result->generated_id;
+    /* MySQL's INSERT .. SELECT has reset its row buffer by then in these two cases. */
+    bool tells_own =
+        plan->query == NULL || (plan->on_duplicate_count == 0 && !dml_has_triggers(execution));
+    if (result->generated_id == 0 && copied > 0 && tells_own)
+        result->last_insert_id = insertion->counter.last_value;
     if (plan->query == NULL && plan->row_count <= 1) return;
-    uint64_t duplicates =
-        plan->is_ignore ? insertion->row_at - copied : insertion->deleted + insertion->updated;
+    uint64_t duplicates = insertion->deleted + (plan->query == NULL ? changed : insertion->updated);
+    if (plan->is_ignore) duplicates = insertion->row_at - copied;
     result->info = slice_of_text(
         arena_printf(execution->arena, "Records: %llu  Duplicates: %llu  Warnings: %u",
                      (unsigned long long)insertion->row_at, (unsigned long long)duplicates,
                      (unsigned)execution->eval->diagnostics->warning_count));
+}
+
+/* Runs the subqueries of VALUES and ON DUPLICATE KEY UPDATE. */
+static enum status insertion_subqueries(struct insertion *insertion) {
+    struct execution *execution = insertion->execution;
+    for (uint32_t i = 0; i < insertion->plan->subquery_count; i++) {
+        const struct bound_subquery *subquery = insertion->plan->subqueries[i];
+        if (execution->context->plan->subquery_plans[i] == NULL) continue; /* of an assignment */
+        struct stage *root;
+        enum status status =
+            stage_open(execution, execution->context->plan->subquery_plans[i]->root, &root);
+        if (status == STATUS_OK) status = exec_subquery(execution, subquery, root);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
 }
 
 enum status dml_insert(struct execution *execution, struct exec_result *result) {

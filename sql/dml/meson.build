@@ -2,6 +2,7 @@ sources = files(
     'array.c',
     'batch.c',
     'check.c',
+    'conflict.c',
     'copy.c',
     'counter.c',
     'dml.c',
@@ -11,5 +12,6 @@ sources = files(
     'reference.c',
     'row.c',
     'settle.c',
+    'source.c',
     'trigger.c',
 )

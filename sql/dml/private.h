@@ -113,7 +113,7 @@ MUST_USE enum status dml_fire_write(struct execution *execution, const struct ta
 
 /* ---- rows on their way to the cluster (dml/batch.c) ---- */
 
-enum dml_duplicate { DUPLICATE_ERROR, DUPLICATE_IGNORE, DUPLICATE_SETTLE };
+enum dml_duplicate { DUPLICATE_ERROR, DUPLICATE_IGNORE };
 
 struct dml_relations; /* sql/dml/reference.h */
 
@@ -122,13 +122,10 @@ struct dml_batch {
     const struct table *table;
     struct dml_relations *relations;
     enum dml_duplicate on_duplicate;
-    /* SETTLE: a row of that index has the key of writes[at] already; the callee writes what is to
-     * be written instead. */
-    enum status (*settle)(struct dml_batch *batch, uint32_t at, uint32_t index);
     /* Whatever duplicates are to the statement: the writes from `at` on may get other keys. END:
      * they keep them. NULL: nobody does that. */
     enum status (*redraw)(struct dml_batch *batch, uint32_t at, uint32_t index);
-    void *context;       /* settle's and redraw's */
+    void *context;       /* redraw's */
     struct arena *arena; /* of the writes' bytes */
     struct row_write *writes;
     uint32_t count, capacity;
@@ -143,6 +140,7 @@ void dml_batch_open(struct dml_batch *batch, struct execution *execution,
                     const struct table *table);
 /* The write's bytes are borrowed until the flush. */
 void dml_batch_add(struct dml_batch *batch, const struct row_write *write);
+uint32_t dml_batch_rows_max(const struct dml_batch *batch);
 /* Enough for one request? */
 bool dml_batch_is_full(const struct dml_batch *batch);
 /* Afterwards the batch is empty; the bytes of its writes stay until dml_batch_forget. */
@@ -160,9 +158,12 @@ static inline bool dml_batch_is_empty(const struct dml_batch *batch) {
 }
 /* Of one that is not empty: could one of its writes, sent alone, change the row of another? */
 bool dml_batch_is_inseparable(const struct dml_batch *batch);
-/* One write beside those of the batch; DUPLICATE is passed on, other refusals are in the
- * diagnostics. END: IGNORE has left it out. */
-MUST_USE enum status dml_write_one(struct dml_batch *batch, const struct row_write *write);
+/* Writes beside those of the batch, all or none. The spec's table is filled in. Returns DUPLICATE
+ * and LOCK_NOWAIT as they are, and END if IGNORE would leave a write out, with a warning. Other
+ * refusals are in the diagnostics. */
+MUST_USE enum status dml_write(struct dml_batch *batch, struct write_spec *spec);
+/* The warning that IGNORE makes of ER_DUP_ENTRY. */
+void dml_duplicate_warn(struct execution *execution, const struct txn_error *error);
 /* 1062 for a transaction's last refusal; `shown` is the table's name in the message, empty: its
  * own. */
 MUST_USE enum status dml_duplicate_error(struct execution *execution, const struct txn_error *error,

@@ -193,6 +193,19 @@ static void key_add(struct wanted_keys *keys, struct slice key, uint32_t write,
     keys->items[keys->count++] = (struct wanted_key){key, write};
 }
 
+/* InnoDB compares bytes here, so a change from 'gb' to 'GB' reaches the children even though the
+ * collation makes both the same key. */
+static bool has_same_strings(const struct key_source *source, const struct row_write *write,
+                             struct arena *arena) {
+    for (uint16_t i = 0; i < source->count; i++) {
+        struct value before = row_value(source->layout, write->old_row, source->columns[i], arena);
+        struct value after = row_value(source->layout, write->row, source->columns[i], arena);
+        if (before.kind == VALUE_STRING && !slice_equal(value_slice(&before), value_slice(&after)))
+            return false;
+    }
+    return true;
+}
+
 static bool is_same_key(const struct key_source *source, const struct row_write *write,
                         struct arena *arena) {
     struct slice before, after;
@@ -200,7 +213,8 @@ static bool is_same_key(const struct key_source *source, const struct row_write 
     enum status old_status = key_between(source, write->old_row, arena, &before);
     enum status new_status = key_between(source, write->row, arena, &after);
     if (old_status != new_status) return false;
-    return old_status != STATUS_OK || slice_equal(before, after);
+    if (old_status != STATUS_OK) return true;
+    return slice_equal(before, after) && has_same_strings(source, write, arena);
 }
 
 /* ---- parents ---- */
@@ -244,6 +258,11 @@ static void parent_keys(const struct write_spec *spec, struct parent_question *q
     keys_finish(&question->keys, POSITION_POINTS, arena);
 }
 
+/* The checks for a write that does not wait do not wait either (DML-SETTLE-1). */
+static enum wait_policy wait_policy_of(const struct txn *txn) {
+    return txn_is_in_attempt(txn) ? WAIT_NOWAIT : WAIT_TIMEOUT;
+}
+
 static enum status parent_open(struct txn *txn, struct parent_question *question,
                                enum lock_mode lock_mode, struct arena *arena) {
     struct wanted_keys *keys = &question->keys;
@@ -255,6 +274,7 @@ static enum status parent_open(struct txn *txn, struct parent_question *question
                                    .positions = keys->positions,
                                    .position_count = keys->position_count,
                                    .lock_mode = lock_mode,
+                                   .wait_policy = wait_policy_of(txn),
                                    .flags = READ_KEYS_ONLY};
     return scan_open(txn, &spec, arena, &question->scan);
 }
@@ -384,6 +404,8 @@ static enum status children_open(struct dml_relations *relations, const struct r
                                    .positions = keys->positions,
                                    .position_count = keys->position_count,
                                    .lock_mode = lock_mode,
+                                   .wait_policy =
+                                       wait_policy_of(relations->execution->context->txn),
                                    .flags = lock_mode == LOCK_SHARED ? READ_KEYS_ONLY : 0,
                                    .sees_statement = 1};
     return scan_open(relations->execution->context->txn, &spec, relations->arena, scan_out);
@@ -582,7 +604,8 @@ enum status dml_relations_filter(struct dml_relations *relations, struct row_wri
         kept += piece.count;
     }
     *count_io = kept;
-    return status == STATUS_OK ? STATUS_OK : exec_refused(relations->execution, status);
+    if (status == STATUS_OK || status == STATUS_LOCK_NOWAIT) return status;
+    return exec_refused(relations->execution, status);
 }
 
 bool dml_relations_are_own(const struct dml_relations *relations) {
@@ -664,6 +687,7 @@ static enum status send_related(const struct dml_sending *sending, const struct 
         status = parents_follow(relations, sending, &piece, at == 0 ? &whole : NULL);
         arena_reset(relations->arena);
     }
+    if (status == STATUS_OK) txn_end_attempt(sending->txn); /* Referential actions may wait. */
     for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
         const struct write_spec piece = piece_at(spec, at);
         status = children_follow(relations, &piece);

@@ -129,9 +129,12 @@ static void push_limit(struct plan_node *root, const struct bound_query *query,
     scan->offset_in_limit = query->offset;
 }
 
-/* Above a sort only the items are read. */
+/* Above a sort only the items are read, unless ON DUPLICATE KEY UPDATE reads the query's tables. */
 static void sort_keep_items(struct planner *planner, struct plan_node *sort,
                             const struct bound_query *query) {
+    const struct bound_statement *bound = planner->input->bound;
+    if (bound->kind == BOUND_INSERT && bound->insert->query == query && bound->insert->names_source)
+        return;
     uint64_t *slots = slots_new(planner);
     for (uint32_t i = 0; i < query->column_count; i++) slots_set(slots, query->items[i].slot);
     node_set_slots(planner, sort, slots);

@@ -88,20 +88,33 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
     };
 }
 
+/* DML-INSERT-1. As in MySQL, only INSERT and UPDATE report the argument of LAST_INSERT_ID(expr). */
+static void insert_id_keep(const struct attempt *attempt, const struct eval_context *eval) {
+    const struct bound_statement *bound = attempt->entry->bound;
+    struct frame *frame = attempt->session->frame;
+    uint64_t generated_id = attempt->result.generated_id;
+    bool is_insert = bound->kind == BOUND_INSERT;
+    if (generated_id != 0) {
+        if (!bound->insert->hides_counter) frame->recall->last_insert_id = generated_id;
+    } else if (eval->has_last_insert_id_set) {
+        frame->recall->last_insert_id = eval->last_insert_id_set;
+        bool is_update = bound->kind == BOUND_MODIFY && !bound->modify->is_delete;
+        if (is_insert || is_update) frame->answer->last_insert_id = eval->last_insert_id_set;
+    }
+    if (is_insert && frame->recall->insert_id_next != 0 &&
+        table_auto_increment_column(bound->insert->table->base->definition) >= 0)
+        frame->recall->insert_id_next = 0;
+}
+
 static void result_keep(struct attempt *attempt, const struct eval_context *eval) {
     struct session *session = attempt->session;
     const struct exec_result *result = &attempt->result;
     session->frame->answer->affected_rows = result->affected_rows;
     session->frame->answer->last_insert_id = result->last_insert_id;
     session->frame->answer->info = result->info;
-    if (result->generated_id != 0) session->frame->recall->last_insert_id = result->generated_id;
-    if (eval->has_last_insert_id_set) {
-        session->frame->recall->last_insert_id = eval->last_insert_id_set;
-        session->frame->answer->last_insert_id = eval->last_insert_id_set;
-    }
+    insert_id_keep(attempt, eval);
     if (attempt->entry->plan->kind == BOUND_QUERY)
         session->frame->recall->found_rows = result->found_rows;
-    session->frame->recall->insert_id_next = 0;
 }
 
 static const struct ast_into *into_of(const struct attempt *attempt) {

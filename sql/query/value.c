@@ -134,6 +134,8 @@ enum status query_eval(struct session *session, const struct ast_expr *ast,
     context.parameters = session->frame->parameters;
     context.parameter_count = session->frame->parameter_count;
     status = expr_eval(expr, &context, value_out);
+    if (context.has_last_insert_id_set)
+        session->frame->recall->last_insert_id = context.last_insert_id_set;
     if (status != STATUS_OK || !arena_over_budget(arena)) return status;
     return diagnostics_over_budget(session->frame->diagnostics);
 }

@@ -1,0 +1,333 @@
+/* dml/conflict.c: look-ups of unique keys for ON DUPLICATE KEY UPDATE, REPLACE and INSERT IGNORE.
+ *
+ * Keys are looked up before anything is written, in InnoDB's order: the primary key first, then the
+ * unique indexes. A unique key leads over its entry in the index's hidden table to the row.
+ *
+ *   (DML-CONFLICT-1) A statement never waits for a row while it holds that row's entry. UPDATE and
+ *       DELETE lock the row first and the entry second, so the opposite order would deadlock with
+ *       them. When the row is locked, the entry is given back. The row's lock alone is enough,
+ *       because a transaction needs it to remove the entry.
+ *   (DML-CONFLICT-2) A free key is locked exclusively, too, so statements that bring the same new
+ *       key queue. INSERT IGNORE takes shared locks as in InnoDB, and keeps none on a free key.
+ *   (DML-CONFLICT-3) A batch keeps the state of each key that its proposals have. Its own writes
+ *       change these states, so each proposal meets the rows before it as if they were stored.
+ */
+#include "sql/dml/conflict.h"
+
+#include "base/lengthy.h"
+#include "row/text/collation.h"
+
+#define LOADED_BYTES_MAX ((size_t)8 * MIB) /* of the stored rows that a batch reads */
+#define RESTARTS_MAX     10000             /* each means that a waited-for row has lost the key */
+
+enum key_status { KEY_UNKNOWN, KEY_FREE, KEY_STORED, KEY_WRITTEN };
+
+struct key_state {
+    enum key_status status;
+    struct slice row; /* that holds the key */
+};
+
+/* Keys of one index that are looked up together. */
+struct lookup {
+    uint32_t index, count;
+    enum wait_policy wait_policy;
+    struct arena *arena;
+    size_t bytes_left;
+    struct slice *rows;         /* the proposed rows */
+    struct slice *primary_keys; /* of the rows to read; empty: there is none */
+    struct key_state **states;
+};
+
+/* ---- keys ---- */
+
+bool conflict_index_is_unique(const struct table *table, uint32_t index) {
+    const struct index_definition *definition = &table->definition->indexes[index];
+    if (index == 0) return table_row_id_column(table->definition) < 0;
+    return definition->kind == INDEX_UNIQUE && definition->state != INDEX_DELETE_ONLY;
+}
+
+static bool is_multi_valued(const struct table *table, uint32_t index) {
+    return index_is_multi_valued(&table->definition->indexes[index]);
+}
+
+bool conflict_is_possible(const struct conflict_search *search, const struct proposal *proposal,
+                          uint32_t index) {
+    const struct index_definition *definition = &search->table->definition->indexes[index];
+    if (!conflict_index_is_unique(search->table, index)) return false;
+    for (uint32_t i = 0; proposal->is_counter_fresh && i < definition->part_count; i++)
+        if ((int32_t)definition->parts[i].column == search->counter_column) return false;
+    return index == 0 || is_multi_valued(search->table, index) ||
+           !key_row_has_null(search->table->index_keys[index], proposal->row);
+}
+
+static struct slice key_in(const struct table *table, uint32_t index, struct slice row,
+                           struct arena *arena) {
+    struct buffer key = buffer_of(arena);
+    key_of_row(table->index_keys[index], row, &key);
+    return buffer_slice(&key);
+}
+
+bool conflict_keys_equal(const struct conflict_search *search, uint32_t index, struct slice row,
+                         struct slice other) {
+    const struct table *table = search->table;
+    struct arena *arena = search->execution->eval->arena;
+    return !is_multi_valued(table, index) && !key_row_has_null(table->index_keys[index], row) &&
+           slice_equal(key_in(table, index, row, arena), key_in(table, index, other, arena));
+}
+
+/* ---- reading ---- */
+
+/* DML-CONFLICT-2 */
+static struct scan_spec locking_read(const struct conflict_search *search,
+                                     const struct lookup *lookup) {
+    bool is_skipped = search->use == CONFLICTS_SKIPPED;
+    return (struct scan_spec){.table = search->table,
+                              .position_kind = POSITION_POINTS,
+                              .lock_mode = is_skipped ? LOCK_SHARED : LOCK_EXCLUSIVE,
+                              .wait_policy = lookup->wait_policy,
+                              .flags = is_skipped ? READ_RELEASE_FILTERED : 0};
+}
+
+/* `places` gives the key of the lookup for each position; NULL: all positions are of the first. */
+static enum status read_into_states(const struct conflict_search *search, struct lookup *lookup,
+                                    struct scan_spec *spec, const uint32_t *places) {
+    const struct exec_context *context = search->execution->context;
+    struct scan *scan;
+    struct scan_batch batch;
+    if (search->use == CONFLICTS_SKIPPED) spec->flags |= READ_KEYS_ONLY;
+    enum status status = scan_open(context->txn, spec, lookup->arena, &scan);
+    if (status != STATUS_OK) return status;
+    while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK) {
+        for (uint32_t i = 0; i < batch.count && status == STATUS_OK; i++) {
+            const struct scan_row *found = &batch.rows[i];
+            struct key_state *state = lookup->states[places == NULL ? 0 : places[found->ordinal]];
+            if (found->bytes.size > lookup->bytes_left) {
+                status = STATUS_BUSY;
+            } else if (state->status != KEY_STORED) {
+                lookup->bytes_left -= found->bytes.size;
+                state->status = KEY_STORED;
+                state->row = lengthy_keep(context->waiter, lookup->arena, found->bytes);
+            }
+        }
+    }
+    scan_close(scan);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+/* Locks the primary keys of the lookup, and reads their rows. */
+static enum status read_rows(const struct conflict_search *search, struct lookup *lookup) {
+    struct scan_spec spec = locking_read(search, lookup);
+    struct buffer positions = buffer_of(lookup->arena);
+    uint32_t *places = arena_array(lookup->arena, uint32_t, lookup->count);
+    for (uint32_t i = 0; i < lookup->count; i++) {
+        lookup->states[i]->status = KEY_FREE;
+        if (lookup->primary_keys[i].size == 0) continue;
+        if (lookup->index != 0 && search->use == CONFLICTS_SKIPPED) {
+            lookup->states[i]->status = KEY_STORED; /* The entry says enough. */
+            continue;
+        }
+        scan_add_point(&positions, lookup->primary_keys[i]);
+        places[spec.position_count++] = i;
+    }
+    spec.positions = buffer_slice(&positions);
+    return spec.position_count == 0 ? STATUS_OK : read_into_states(search, lookup, &spec, places);
+}
+
+/* Fills in the primary keys to which the lookup's keys lead. */
+static enum status read_primary_keys(const struct conflict_search *search, struct lookup *lookup) {
+    if (lookup->index == 0) {
+        for (uint32_t i = 0; i < lookup->count; i++)
+            lookup->primary_keys[i] = key_in(search->table, 0, lookup->rows[i], lookup->arena);
+        return STATUS_OK;
+    }
+    const struct scan_spec read = locking_read(search, lookup);
+    const struct entry_spec spec = {.table = search->table,
+                                    .index = lookup->index,
+                                    .rows = lookup->rows,
+                                    .count = lookup->count,
+                                    .lock_mode = read.lock_mode,
+                                    .wait_policy = read.wait_policy,
+                                    .flags = read.flags,
+                                    .primary_keys_out = lookup->primary_keys};
+    return txn_lock_entries(search->execution->context->txn, &spec, lookup->arena);
+}
+
+/* The entries of a multi-valued index name no row, and a temporary table has no entries. The index
+ * itself is read for the lookup's only key. */
+static enum status read_index(const struct conflict_search *search, struct lookup *lookup) {
+    struct scan_spec spec = locking_read(search, lookup);
+    spec.index = lookup->index;
+    if (is_multi_valued(search->table, lookup->index)) {
+        dml_array_positions(lookup->rows[0], lookup->arena, &spec);
+    } else {
+        struct buffer positions = buffer_of(lookup->arena);
+        scan_add_point(&positions,
+                       key_in(search->table, lookup->index, lookup->rows[0], lookup->arena));
+        spec.positions = buffer_slice(&positions);
+        spec.position_count = 1;
+    }
+    lookup->states[0]->status = KEY_FREE;
+    return spec.position_count == 0 ? STATUS_OK : read_into_states(search, lookup, &spec, NULL);
+}
+
+/* ---- one row, with waits ---- */
+
+static void attempt_restart(const struct conflict_search *search) {
+    txn_undo_attempt(search->execution->context->txn);
+    txn_begin_attempt(search->execution->context->txn);
+}
+
+/* Returns END when the locks of the earlier indexes were given up to wait (DML-CONFLICT-1). The
+ * state then has the row that is locked instead, if that row still holds the key. */
+static enum status find_in_index(const struct conflict_search *search, struct slice row,
+                                 uint32_t index, struct key_state *state) {
+    struct slice primary_key;
+    struct lookup lookup = {.index = index,
+                            .count = 1,
+                            .wait_policy = WAIT_TIMEOUT,
+                            .arena = search->execution->eval->arena,
+                            .bytes_left = SIZE_MAX,
+                            .rows = &row,
+                            .primary_keys = &primary_key,
+                            .states = &state};
+    if (index != 0 && !table_has_entries(search->table, index)) return read_index(search, &lookup);
+    enum status status = read_primary_keys(search, &lookup);
+    if (index != 0) lookup.wait_policy = WAIT_NOWAIT;
+    if (status == STATUS_OK) status = read_rows(search, &lookup);
+    if (status != STATUS_LOCK_NOWAIT) return status;
+    attempt_restart(search);
+    lookup.wait_policy = WAIT_TIMEOUT;
+    status = read_rows(search, &lookup);
+    if (status != STATUS_OK) return status;
+    if (state->status != KEY_STORED || !conflict_keys_equal(search, index, row, state->row)) {
+        attempt_restart(search);
+        *state = (struct key_state){KEY_UNKNOWN, SLICE_EMPTY};
+    }
+    return STATUS_END;
+}
+
+/* `locked_io` is a row that the attempt has locked already, or empty. */
+static enum status find_once(const struct conflict_search *search, const struct proposal *proposal,
+                             struct slice *locked_io, struct conflict *conflict_io) {
+    for (; conflict_io->index < search->table->definition->index_count; conflict_io->index++) {
+        uint32_t index = conflict_io->index;
+        if (!conflict_is_possible(search, proposal, index)) continue;
+        struct key_state state = {KEY_UNKNOWN, SLICE_EMPTY};
+        enum status status = STATUS_OK;
+        if (locked_io->size > 0 && conflict_keys_equal(search, index, proposal->row, *locked_io))
+            state = (struct key_state){KEY_STORED, *locked_io};
+        else
+            status = find_in_index(search, proposal->row, index, &state);
+        if (status == STATUS_END) *locked_io = state.row;
+        conflict_io->row = state.row;
+        if (status != STATUS_OK || state.status == KEY_STORED) return status;
+    }
+    return STATUS_NOT_FOUND;
+}
+
+enum status conflict_find(const struct conflict_search *search, const struct proposal *proposal,
+                          uint32_t index_from, struct conflict *conflict_out) {
+    struct slice locked = SLICE_EMPTY;
+    for (uint32_t i = 0; i < RESTARTS_MAX; i++) {
+        *conflict_out = (struct conflict){.index = index_from};
+        enum status status = find_once(search, proposal, &locked, conflict_out);
+        if (status != STATUS_END) return status;
+    }
+    return STATUS_LOCK_TIMEOUT;
+}
+
+/* ---- batches (DML-CONFLICT-3) ---- */
+
+bool conflict_can_batch(const struct table *table) {
+    for (uint32_t i = 1; i < table->definition->index_count; i++)
+        if (conflict_index_is_unique(table, i) && !table_has_entries(table, i)) return false;
+    return true;
+}
+
+static struct key_state **states_of(const struct conflict_search *search, uint32_t place) {
+    return &search->states[(size_t)place * search->table->definition->index_count];
+}
+
+static struct value key_value(const struct conflict_search *search, uint32_t index,
+                              struct slice row) {
+    return value_of_string(key_in(search->table, index, row, search->execution->eval->arena),
+                           COLLATION_BINARY);
+}
+
+static struct key_state *state_add(const struct conflict_search *search, uint32_t index,
+                                   struct slice row) {
+    struct value_table *keys = &search->keys[index];
+    const struct value key = key_value(search, index, row);
+    uint64_t hash = value_table_hash(keys, &key);
+    uint32_t found = value_table_find(keys, hash, &key);
+    return value_table_note(keys, found != ROW_NONE ? found : value_table_add(keys, hash, &key, 1));
+}
+
+/* Whether the proposal has a conflict before the index, so that InnoDB would not look further. */
+static bool is_decided(const struct conflict_search *search, uint32_t place, uint32_t index) {
+    struct key_state **states = states_of(search, place);
+    for (uint32_t i = 0; search->use != CONFLICTS_REPLACED && i < index; i++)
+        if (states[i] != NULL && states[i]->status == KEY_STORED) return true;
+    return false;
+}
+
+enum status conflict_batch_load(struct conflict_search *search, const struct proposal *proposals,
+                                uint32_t count, struct arena *arena) {
+    static const uint16_t of_bytes = COLLATION_BINARY;
+    uint32_t index_count = search->table->definition->index_count;
+    search->keys = arena_array(arena, struct value_table, index_count);
+    search->states = arena_alloc_zeroed(arena, (size_t)count * index_count * sizeof(void *));
+    struct lookup lookup = {.wait_policy = WAIT_NOWAIT,
+                            .arena = arena,
+                            .bytes_left = LOADED_BYTES_MAX,
+                            .rows = arena_array(arena, struct slice, count),
+                            .primary_keys = arena_array(arena, struct slice, count),
+                            .states = arena_array(arena, struct key_state *, count)};
+    enum status status = STATUS_OK;
+    for (; lookup.index < index_count && status == STATUS_OK; lookup.index++) {
+        value_table_open(&search->keys[lookup.index], arena, &of_bytes, 1,
+                         sizeof(struct key_state));
+        lookup.count = 0;
+        for (uint32_t i = 0; i < count; i++) {
+            if (!conflict_is_possible(search, &proposals[i], lookup.index)) continue;
+            struct key_state *state = state_add(search, lookup.index, proposals[i].row);
+            states_of(search, i)[lookup.index] = state;
+            if (state->status != KEY_UNKNOWN || is_decided(search, i, lookup.index)) continue;
+            state->status = KEY_FREE;
+            lookup.rows[lookup.count] = proposals[i].row;
+            lookup.states[lookup.count++] = state;
+        }
+        if (lookup.count > 0) status = read_primary_keys(search, &lookup);
+        if (lookup.count > 0 && status == STATUS_OK) status = read_rows(search, &lookup);
+    }
+    return status;
+}
+
+enum status conflict_batch_find(const struct conflict_search *search, uint32_t place,
+                                uint32_t index_from, struct conflict *conflict_out) {
+    struct key_state **states = states_of(search, place);
+    for (uint32_t i = index_from; i < search->table->definition->index_count; i++) {
+        if (states[i] == NULL || states[i]->status == KEY_FREE) continue;
+        *conflict_out = (struct conflict){i, states[i]->row, states[i]->status == KEY_WRITTEN};
+        return states[i]->status == KEY_UNKNOWN ? STATUS_BUSY : STATUS_OK;
+    }
+    return STATUS_NOT_FOUND;
+}
+
+/* A key that no proposal has needs no state. */
+static void state_set(const struct conflict_search *search, uint32_t index, struct slice row,
+                      enum key_status status) {
+    const struct value_table *keys = &search->keys[index];
+    const struct value key = key_value(search, index, row);
+    uint32_t found = value_table_find(keys, value_table_hash(keys, &key), &key);
+    if (found != ROW_NONE)
+        *(struct key_state *)value_table_note(keys, found) = (struct key_state){status, row};
+}
+
+void conflict_batch_note(const struct conflict_search *search, const struct row_write *write) {
+    for (uint32_t i = 0; i < search->table->definition->index_count; i++) {
+        if (search->keys[i].count == 0) continue;
+        if (write->kind != ROW_INSERT) state_set(search, i, write->old_row, KEY_FREE);
+        if (write->kind != ROW_DELETE) state_set(search, i, write->row, KEY_WRITTEN);
+    }
+}

@@ -1,0 +1,191 @@
+#!/usr/bin/python3
+"""upserts.py [TRIES]: concurrent upserts queue instead of deadlocking, and AUTO_INCREMENT values rise.
+
+The cluster has 8 shards and two SQL daemons. Four clients run each pattern TRIES times in all. InnoDB takes the locks of
+every pattern in one order, so any error, above all ER_LOCK_DEADLOCK (1213), is a failure. The cost of upserts is measured
+in requests, which the SQL daemons count."""
+import os
+import random
+import sys
+import threading
+
+import pymysql
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
+from live import Cases, Cluster, expect, wait_until  # noqa: E402
+from queries import error_of, run  # noqa: E402
+
+TRIES = int(sys.argv[1]) if len(sys.argv) > 1 else 400
+CLIENTS, KEYS = 4, 12
+COUNT = "ON DUPLICATE KEY UPDATE n = n + 1"
+BY_PRIMARY = "k INT PRIMARY KEY, u INT, n INT"
+BY_UNIQUE = "id INT AUTO_INCREMENT PRIMARY KEY, k INT UNIQUE, u INT, n INT"
+BY_TWO = "id INT AUTO_INCREMENT PRIMARY KEY, k INT UNIQUE, u INT UNIQUE, n INT"
+
+
+def connect(port):
+    return pymysql.connect(host="127.0.0.1", port=port, user="root", database="d", autocommit=True, read_timeout=60)
+
+
+def fresh(c, columns, options=""):
+    c.mysql(f"CREATE DATABASE IF NOT EXISTS d; USE d; DROP TABLE IF EXISTS t; CREATE TABLE t ({columns}) {options}")
+
+
+def into(keys):
+    return "INTO t (k, u, n) VALUES " + ", ".join(f"({key}, {key}, 1)" for key in keys)
+
+
+def one_key(chance, _):
+    return [chance.randrange(2)]
+
+
+def new_key(_, attempt):
+    """All clients bring the same new key at about the same time."""
+    return [attempt]
+
+
+def sorted_keys(chance, _):
+    return sorted(chance.sample(range(KEYS), chance.randint(2, 8)))
+
+
+def sorted_new_keys(chance, attempt):
+    return [2 * attempt + key for key in sorted_keys(chance, attempt)]
+
+
+def counting(chance, keys):
+    if chance.random() < 0.3:
+        return [f"INSERT {into([key])} {COUNT}" for key in keys]
+    return [f"INSERT {into(keys)} {COUNT}"]
+
+
+def mixed(chance, keys):
+    """Every statement visits the keys in rising order."""
+    upserts = [f"INSERT {into(keys)} {COUNT}", f"REPLACE {into(keys)}", f"INSERT IGNORE {into(keys)}"]
+    if chance.random() < 0.6:
+        return [chance.choice(upserts)]
+    other = chance.choice(["UPDATE t SET n = n + 1 WHERE k = {}", "DELETE FROM t WHERE k = {}",
+                           "SELECT n FROM t WHERE k = {} FOR UPDATE"])
+    return [other.format(key) for key in keys]
+
+
+def no_deadlock(c, ports, columns, keys_of, statements_of):
+    fresh(c, columns)
+    errors, counts = [], []
+
+    def client(number):
+        chance = random.Random(number)
+        with connect(ports[number % len(ports)]) as connection:
+            for attempt in range(TRIES // CLIENTS):
+                keys = keys_of(chance, attempt)
+                statements = statements_of(chance, keys)
+                if len(statements) > 1 or chance.random() < 0.5:
+                    statements = ["BEGIN", *statements, "COMMIT"]
+                for sql in statements:
+                    error = error_of(connection, sql)
+                    if error is not None:
+                        errors.append((error, sql))
+                        connection.rollback()
+                        break
+                else:
+                    counts.append(len(keys))
+
+    clients = [threading.Thread(target=client, args=(number,)) for number in range(CLIENTS)]
+    for thread in clients:
+        thread.start()
+    for thread in clients:
+        thread.join()
+    expect(not errors, f"{len(errors)} of {TRIES} tries failed: {errors[:3]}")
+    expect(len(counts) == TRIES, f"{len(counts)} of {TRIES} tries ended")
+    if statements_of is counting:
+        total = run(connect(c.port), "SELECT SUM(n) FROM t")[0][0]
+        expect(total == sum(counts), f"the rows count {total} upserts of {sum(counts)}")
+
+
+def requests_of(c, connection, statements):
+    def sent():
+        return sum(node["detail"]["requests"] for node in c.status() if node["name"].startswith("sql"))
+
+    before = sent()
+    for sql in statements:
+        run(connection, sql)
+    return sent() - before
+
+
+def batches_cost_at_most_two_inserts(c, ports, columns):
+    fresh(c, columns)
+    connection = connect(ports[0])
+    batches = [into(range(first, first + 200)) for first in range(0, 4000, 200)]
+    insert = requests_of(c, connection, [f"INSERT {batch}" for batch in batches])
+    for form in f"INSERT {{}} {COUNT}", "REPLACE {}", "INSERT IGNORE {}":
+        cost = requests_of(c, connection, [form.format(batch) for batch in batches])
+        expect(cost <= 2 * insert, f"{form}: {cost} requests, but {insert} for INSERT")
+    form = "INSERT INTO t (k, u, n) SELECT k, u, n FROM s ON DUPLICATE KEY UPDATE n = t.n + s.n"
+    c.mysql("USE d; DROP TABLE IF EXISTS s; CREATE TABLE s SELECT k, u, n FROM t")
+    cost = requests_of(c, connection, [form])
+    expect(cost <= 2 * insert, f"{form}: {cost} requests, but {insert} for INSERT")
+
+
+def insert_id(connection):
+    with connection.cursor() as cursor:
+        cursor.execute("INSERT INTO t (n) VALUES (1)")
+        return cursor.lastrowid
+
+
+def values_rise_across_daemons(c, ports):
+    fresh(c, BY_UNIQUE)
+    connections = [connect(port) for port in ports]
+    ids = [insert_id(connections[i % 2]) for i in range(200)]
+    expect(ids == list(range(1, 201)), f"{ids}")
+    run(connections[0], "INSERT INTO t (id) VALUES (500)")
+    expect(insert_id(connections[1]) == 501, "an explicit value did not raise the counter")
+    fresh(c, "n INT")
+    for i in range(20):
+        run(connections[i % 2], f"INSERT INTO t VALUES ({i})")
+    expect(run(connections[0], "SELECT n FROM t") == tuple((i,) for i in range(20)), "rows without a key are out of order")
+
+
+def cached_ranges_belong_to_one_daemon(c, ports):
+    fresh(c, BY_UNIQUE, "AUTO_ID_CACHE = 100")
+    connections = [connect(port) for port in ports]
+    ids = [insert_id(connections[i % 2]) for i in range(4)]
+    expect(ids == [1, 101, 2, 102], f"{ids}")
+    run(connections[1], "INSERT INTO t (id) VALUES (3)")
+    run(connections[0], f"INSERT INTO t (n) VALUES (1) {COUNT}")
+    expect(run(connections[0], "SELECT n FROM t WHERE id = 3") == ((None,),), "an upsert met its own generated value")
+    run(connections[0], "ALTER TABLE t AUTO_ID_CACHE = 0")
+    ids = [insert_id(connections[i % 2]) for i in range(4)]
+    expect(ids == list(range(ids[0], ids[0] + 4)) and ids[0] > 200, f"{ids}")
+
+
+def the_counter_is_set_back_for_good(c, ports):
+    fresh(c, BY_UNIQUE, "AUTO_ID_CACHE = 10")
+    connections = [connect(port) for port in ports]
+    for i in range(6):
+        insert_id(connections[i % 2])
+    run(connections[0], "DELETE FROM t WHERE id > 2")
+    run(connections[0], "ALTER TABLE t AUTO_INCREMENT = 1")
+    expect(insert_id(connections[1]) == 3, "a daemon kept its range")
+    run(connections[1], "ALTER TABLE t AUTO_INCREMENT = 1, AUTO_ID_CACHE = 0")
+    c.restart()
+    wait_until(lambda: error_of(connect(c.port), "SELECT * FROM t") is None)
+    expect(insert_id(connect(c.port)) == 4, "the counter did not stay where it was set")
+
+
+def main():
+    cases = Cases()
+    with Cluster("--storage", "4", "--shards", "4", "--sql", "2") as c:
+        ports = c.sql_ports()
+        for name, columns, keys_of, statements_of in [
+            ("one row by a unique key", BY_UNIQUE, one_key, counting),
+            ("a new row by two unique keys", BY_TWO, new_key, counting),
+        ]:
+            cases.run(f"no deadlock: {name}", no_deadlock, c, ports, columns, keys_of, statements_of)
+        for name, columns in ("primary", BY_PRIMARY), ("unique", BY_UNIQUE):
+            cases.run(f"batches by a {name} key cost at most two inserts", batches_cost_at_most_two_inserts, c, ports, columns)
+        for case in values_rise_across_daemons, cached_ranges_belong_to_one_daemon, the_counter_is_set_back_for_good:
+            cases.run(case.__name__.replace("_", " "), case, c, ports)
+    cases.end()
+
+
+if __name__ == "__main__":
+    main()
