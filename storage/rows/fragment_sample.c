@@ -9,6 +9,9 @@
  * order that halves the gaps each time (0, 8, 4, 12, 2, ..) spreads them well wherever it ends.
  * Shards look at places of their own: a table's rows are in all of them by hash, so at the same
  * places they would all find the same values of a key's first column.
+ *
+ * A sampled row need not be committed. A commit over several shards is acknowledged while its rows
+ * are still prepared, so an ANALYZE TABLE that follows a bulk load would otherwise find none.
  */
 #include "storage/rows/fragment_private.h"
 #include "wire/request.h"
@@ -55,22 +58,21 @@ static_assert((SAMPLE_ROWS_MAX & (SAMPLE_ROWS_MAX - 1)) == 0, "places are bits t
 
 void fragment_sample_rows(const struct fragment *fragment, uint32_t shard, struct buffer *out) {
     const struct fragments *owner = fragment->owner;
-    const struct version_view view = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX};
     const size_t from = out->size;
     const uint32_t count =
         fragment->row_count > SMALL_ROWS_MAX ? SAMPLE_ROWS_MAX : SMALL_SAMPLE_ROWS;
     for (uint32_t i = 0; i < count && fragment->index_count > 0; i++) {
         struct ordered_cursor cursor;
-        struct version_read read;
         uint8_t size[2];
         uint32_t place = place_of(i) * SHIFTS + shard % SHIFTS * (SAMPLE_ROWS_MAX / count);
         if (!ordered_seek_part(&fragment->indexes[0].tree, place, SAMPLE_ROWS_MAX * SHIFTS,
                                &cursor))
             return;
         const struct row_anchor *row = row_at(owner->memory, ordered_row(&cursor));
-        if (anchor_is_part(row)) continue;
-        if (version_find(&owner->writers, row->newest, &view, &read) != VERSION_VISIBLE) continue;
-        const struct slice bytes = version_row(read.version);
+        if (anchor_is_part(row) || row->newest == MEMORY_NONE) continue;
+        const struct version *version = version_at(owner->memory, row->newest);
+        if (version_is_deletion(version)) continue;
+        const struct slice bytes = version_row(version);
         if (out->size - from + sizeof size + bytes.size > SAMPLE_ROWS_BYTES) continue;
         store_le16(size, (uint16_t)bytes.size);
         buffer_append(out, slice_of(size, sizeof size));
