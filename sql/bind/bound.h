@@ -193,9 +193,10 @@ struct bound_item {
     struct expr *expr; /* NULL in bound_query.items of several arms */
     struct column_type type;
     uint8_t is_nullable;
-    uint8_t coercibility; /* without `expr`: of what the arms give */
-    struct slice name;    /* of the result column */
-    uint32_t slot;        /* where the block leaves it */
+    uint8_t is_read_by_subquery; /* its value varies, and a later item's subquery reads its slot */
+    uint8_t coercibility;        /* without `expr`: of what the arms give */
+    struct slice name;           /* of the result column */
+    uint32_t slot;               /* where the block leaves it */
     /* Origin of a plain column, for metadata; empty otherwise. */
     struct slice origin_schema, origin_table, origin_alias, origin_column;
     uint16_t origin_flags; /* enum bound_origin_flag */

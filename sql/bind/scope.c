@@ -277,6 +277,18 @@ static enum status tell_of_window(struct binder *binder, const struct ast_expr *
                              bind_column_text(binder, ast));
 }
 
+/* Reads the value that `alias` has left in a slot. */
+static struct expr *slot_like(struct binder *binder, const struct expr *alias, uint32_t place) {
+    struct expr *slot = expr_new(binder->arena, EXPR_SLOT, 0);
+    slot->slot = place;
+    slot->type = alias->type;
+    slot->collation = alias->collation;
+    slot->coercibility = alias->coercibility;
+    slot->flags = alias->flags & (EXPR_NULLABLE | EXPR_HAS_AGGREGATE);
+    if (alias->places == PLACES_CUT) expr_cut_places(slot);
+    return slot;
+}
+
 /* An alias of RAND() or f() has one value in HAVING and in the row that comes of it. */
 static struct expr *bind_once(struct binder *binder, struct bound_select *select,
                               struct expr *alias) {
@@ -284,13 +296,7 @@ static struct expr *bind_once(struct binder *binder, struct bound_select *select
         BIND_PUSH(binder->arena, &select->having_items, &select->having_item_count);
     early->expr = alias;
     early->slot = bind_new_slot(binder);
-    struct expr *slot = expr_new(binder->arena, EXPR_SLOT, 0);
-    slot->slot = early->slot;
-    slot->type = alias->type;
-    slot->collation = alias->collation;
-    slot->coercibility = alias->coercibility;
-    slot->flags = alias->flags & (EXPR_NULLABLE | EXPR_HAS_AGGREGATE);
-    if (alias->places == PLACES_CUT) expr_cut_places(slot);
+    struct expr *slot = slot_like(binder, alias, early->slot);
     for (uint32_t i = 0; i < select->item_count; i++) {
         if (select->items[i].expr == alias) select->items[i].expr = slot;
     }
@@ -356,6 +362,23 @@ static struct expr *copy_for_inner(struct binder *binder, const struct scope *fo
     return copy;
 }
 
+/* In `SELECT @r AS id, (SELECT @r := parent FROM t WHERE t.id = id)` the subquery reads the value
+ * that the item had. The planner computes such a select list in order (plan/user_variable.c). */
+static enum status bind_varying_alias(struct binder *binder, const struct ast_expr *ast,
+                                      struct scope *scope, struct expr **out) {
+    if (scope->clause != CLAUSE_FIELDS)
+        return diagnostics_unsupported(binder->diagnostics,
+                                       "a subquery that names an alias whose value varies");
+    uint32_t count;
+    struct bound_item *item =
+        &scope->select->items[bind_named_item(scope->select, ast->column.column, &count)];
+    if (!item->is_read_by_subquery) item->slot = bind_new_slot(binder);
+    item->is_read_by_subquery = 1;
+    *out = slot_like(binder, item->expr, item->slot);
+    bind_note_outer(binder, scope, item->slot);
+    return STATUS_OK;
+}
+
 /* An alias of a block around. NOT_FOUND: it has none of that name. */
 static enum status bind_outer_alias(struct binder *binder, const struct ast_expr *ast,
                                     struct scope *scope, struct expr **out) {
@@ -369,10 +392,8 @@ static enum status bind_outer_alias(struct binder *binder, const struct ast_expr
         return diagnostics_error(binder->diagnostics, ER_ILLEGAL_REFERENCE,
                                  bind_column_text(binder, ast), "reference to group function");
     }
-    if ((item->flags & EXPR_NOT_DETERMINISTIC) != 0) {
-        return diagnostics_unsupported(binder->diagnostics,
-                                       "a subquery that names an alias whose value varies");
-    }
+    if ((item->flags & EXPR_NOT_DETERMINISTIC) != 0)
+        return bind_varying_alias(binder, ast, scope, out);
     if ((item->flags & EXPR_HAS_SUBQUERY) != 0) scope->chains_subqueries = 1;
     *out = copy_for_inner(binder, scope, item);
     return STATUS_OK;

@@ -83,6 +83,7 @@ void bind_finish_item(struct binder *binder, struct bound_item *item) {
                    (expr->kind == EXPR_COLUMN && expr->type.kind != COLUMN_TIMESTAMP);
     item->type = expr->type;
     item->is_nullable = (expr->flags & EXPR_NULLABLE) != 0;
+    if (item->is_read_by_subquery) return; /* it has its slot already */
     item->slot =
         is_slot && !is_of_outer_block(binder, expr->slot) ? expr->slot : bind_new_slot(binder);
     if (expr->kind == EXPR_COLUMN) item_origin(item);

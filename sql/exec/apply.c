@@ -190,7 +190,7 @@ static enum status apply_one(struct apply_stage *self, struct execution *executi
                              const struct plan_apply *plan, struct applied *applied) {
     const struct bound_subquery *subquery = plan->subquery;
     enum status status = STATUS_OK;
-    if (!is_current(applied, subquery, execution->slots)) {
+    if (plan->uses_variables || !is_current(applied, subquery, execution->slots)) {
         status = apply_run(self, execution, plan, applied);
     } else {
         for (uint32_t i = 0; i < width_of(subquery); i++) /* APPLY-2 */

@@ -62,6 +62,7 @@ MUST_USE static inline enum status stage_step(struct stage *stage, struct execut
 
 /* One maker per kind; they fill next, rewind, close. */
 struct stage *exec_scan_open(struct execution *execution, const struct plan_node *node);
+struct stage *exec_loose_scan_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_once_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_virtual_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_derived_open(struct execution *execution, const struct plan_node *node);
@@ -134,6 +135,15 @@ MUST_USE enum status exec_scan_start(struct execution *execution, const struct p
 /* Where to read for a path that skips (exec/skip.c). */
 MUST_USE enum status exec_skip_find(struct execution *execution, const struct plan_scan *plan,
                                     struct arena *arena, struct access_list *out);
+/* Finds the first entry of the path's index in the ranges, and fills `points` with the values of
+ * its first `count` parts. Returns END if the ranges are empty. */
+struct index_seek {
+    const struct access_path *path;
+    const struct access_list *ranges;
+    struct arena *arena; /* of the request and the points */
+};
+MUST_USE enum status exec_index_seek(struct execution *execution, const struct index_seek *seek,
+                                     uint32_t count, struct access_interval *points);
 /* A row of the scan's output layout into the slots. */
 void exec_load_row(struct execution *execution, const struct plan_scan *plan, struct slice row);
 

@@ -12,6 +12,7 @@ sources = files(
     'join.c',
     'json_table.c',
     'lookup.c',
+    'loose_scan.c',
     'match.c',
     'measure.c',
     'members.c',

@@ -227,6 +227,7 @@ static void scan_stage_rewind(struct stage *stage, struct execution *execution) 
 }
 
 struct stage *exec_scan_open(struct execution *execution, const struct plan_node *node) {
+    if (node->scan->loose != NULL) return exec_loose_scan_open(execution, node);
     struct scan_stage *self = arena_new(execution->arena, struct scan_stage);
     self->stage.next = node->scan->trial != NULL ? scan_trial_next : scan_stage_next;
     self->stage.rewind = scan_stage_rewind;

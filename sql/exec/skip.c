@@ -48,48 +48,50 @@ static enum status range_behind(const struct skipping *skipping, struct access_l
     return access_find(&path, skipping->execution->eval, skipping->arena, out);
 }
 
-/* The first row of the range, if there is one; its value is one more point. */
-static enum status value_take(struct skipping *skipping, struct scan *scan) {
-    const struct access_path *path = skipping->plan->path;
-    const struct table_definition *definition = path->table->definition;
-    uint32_t column = definition->indexes[path->index].parts[0].column;
-    struct scan_batch batch;
-    enum status status = scan_next(scan, &batch);
-    if (status != STATUS_OK) return status;
-    struct value value =
-        row_value(path->table->layout, batch.rows[0].bytes, column, skipping->arena);
-    struct access_interval *point = &skipping->intervals[skipping->count++];
-    *point = (struct access_interval){.flags = ACCESS_IS_NULL};
-    if (value_is_null(&value)) return STATUS_OK;
-    point->flags = 0;
-    point->low = point->high = expr_constant(skipping->arena, value_copy(&value, skipping->arena),
-                                             &definition->columns[column].type);
-    return STATUS_OK;
+static struct access_interval point_of_part(const struct index_seek *seek, struct slice row,
+                                            uint32_t part) {
+    const struct table *table = seek->path->table;
+    uint32_t column = table->definition->indexes[seek->path->index].parts[part].column;
+    struct value value = row_value(table->layout, row, column, seek->arena);
+    if (value_is_null(&value)) return (struct access_interval){.flags = ACCESS_IS_NULL};
+    const struct expr *constant =
+        expr_constant(seek->arena, value, &table->definition->columns[column].type);
+    return (struct access_interval){.low = constant, .high = constant};
 }
 
-/* END: there is none behind those that are known. */
-static enum status value_find(struct skipping *skipping) {
-    struct execution *execution = skipping->execution;
-    struct access_list list;
+enum status exec_index_seek(struct execution *execution, const struct index_seek *seek,
+                            uint32_t count, struct access_interval *points) {
     struct access_positions positions;
-    enum status status = range_behind(skipping, &list);
-    if (status != STATUS_OK) return status;
-    if (list.count == 0) return STATUS_END;
-    access_pack(&list, skipping->arena, &positions);
-    const struct scan_spec spec = {.table = skipping->plan->path->table,
-                                   .index = skipping->plan->path->index,
+    if (seek->ranges->count == 0) return STATUS_END;
+    access_pack(seek->ranges, seek->arena, &positions);
+    const struct scan_spec spec = {.table = seek->path->table,
+                                   .index = seek->path->index,
                                    .position_kind = positions.kind,
                                    .positions = positions.packed,
                                    .position_count = positions.count,
                                    .order = SCAN_INDEX_ORDER,
                                    .row_limit = 1};
     struct scan *scan;
-    status = scan_open(execution->context->txn, &spec, skipping->arena, &scan);
+    struct scan_batch batch;
+    enum status status = scan_open(execution->context->txn, &spec, seek->arena, &scan);
     if (status != STATUS_OK) return exec_refused(execution, status);
-    status = value_take(skipping, scan);
+    status = scan_next(scan, &batch);
+    for (uint32_t i = 0; status == STATUS_OK && i < count; i++)
+        points[i] = point_of_part(seek, batch.rows[0].bytes, i);
     scan_close(scan);
     if (status == STATUS_OK) return exec_pause(execution);
     return status == STATUS_END ? STATUS_END : exec_refused(execution, status);
+}
+
+/* END: there is none behind those that are known. */
+static enum status value_find(struct skipping *skipping) {
+    struct access_list list;
+    enum status status = range_behind(skipping, &list);
+    if (status != STATUS_OK) return status;
+    const struct index_seek seek = {skipping->plan->path, &list, skipping->arena};
+    status = exec_index_seek(skipping->execution, &seek, 1, &skipping->intervals[skipping->count]);
+    skipping->count += status == STATUS_OK;
+    return status;
 }
 
 /* The path with the values that were found. */

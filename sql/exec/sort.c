@@ -7,6 +7,9 @@
  *   (SORT-1) Where the input is a join that begins with a scan in this order, what the scan's first
  *       rows give is before all the rest. So it gives a few on trial, and eight times as many while
  *       that is too little: the trials that fail cost a seventh of the last.
+ *   (SORT-2) Where rows are grouped on their way, or the scan has the order of only the first keys,
+ *       the trial may end in the middle of the rows that are equal in those keys. So the rows with
+ *       the last value of those keys do not count (plan/rewrite/first_groups.c).
  */
 #include "sql/exec/sorter.h"
 
@@ -17,8 +20,31 @@ struct sort_stage {
     struct stage stage;
     struct sorter *sorter;
     struct value *values; /* keys, then slots */
+    struct value *last;   /* (SORT-2) the first keys of the row that sorts last so far */
+    struct arena *last_arena;
+    uint64_t last_count; /* rows that have those keys */
     bool is_read;
 };
+
+/* (SORT-2) Counts the row in self->values. */
+static void last_keys_note(struct sort_stage *self, struct execution *execution) {
+    const struct plan_node *node = self->stage.node;
+    const uint32_t count = node->sort.trial_key_count;
+    int order = self->last_count == 0;
+    for (uint32_t i = 0; i < count && order == 0; i++) {
+        const struct bound_order *key = &node->sort.order[i];
+        order = value_compare_total(&self->values[i], &self->last[i], key->expr->type.collation);
+        if (key->is_descending) order = -order;
+    }
+    self->last_count += order == 0;
+    if (order <= 0) return;
+    if (self->last_arena == NULL) self->last_arena = exec_arena_open(execution);
+    arena_reset(self->last_arena);
+    self->last = arena_array(self->last_arena, struct value, count);
+    for (uint32_t i = 0; i < count; i++)
+        self->last[i] = value_copy(&self->values[i], self->last_arena);
+    self->last_count = 1;
+}
 
 static enum status sort_add(struct sort_stage *self, struct execution *execution) {
     const struct plan_node *node = self->stage.node;
@@ -30,6 +56,7 @@ static enum status sort_add(struct sort_stage *self, struct execution *execution
     for (uint32_t i = 0; i < node->slot_count; i++) {
         self->values[key_count + i] = execution->slots[node->slots[i]];
     }
+    if (node->sort.trial_key_count > 0) last_keys_note(self, execution);
     return sorter_add(self->sorter, self->values);
 }
 
@@ -94,8 +121,10 @@ static enum status sort_add_on_trial(struct sort_stage *self, struct execution *
     for (uint64_t count = MIN(keep, (uint64_t)UINT32_MAX) + TRIAL_ROWS_MORE;;
          count *= TRIAL_GROWTH) {
         *asked = count < UINT32_MAX ? value_of_uint(count) : value_null();
+        self->last_count = 0;
         enum status status = sort_add_all(self, execution, count_out);
-        if (status != STATUS_OK || *count_out >= keep || value_is_null(asked)) return status;
+        if (status != STATUS_OK || value_is_null(asked)) return status;
+        if (*count_out - self->last_count >= keep) return STATUS_OK;
         sorter_reset(self->sorter, keep);
         self->stage.input->rewind(self->stage.input, execution);
     }

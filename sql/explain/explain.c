@@ -66,6 +66,7 @@ const char *explain_access_type(const struct plan_scan *scan, enum explain_side 
     const struct access_path *path = scan->path;
     if (explain_is_point(path)) return side == SIDE_INNER ? "eq_ref" : "const";
     if (path->match != NULL) return "fulltext";
+    if (scan->loose != NULL) return "range";
     if (path->kind == ACCESS_FULL) return path->index == 0 ? "ALL" : "index";
     return explain_is_reference(path) ? "ref" : "range";
 }
@@ -94,6 +95,7 @@ static void print_list(struct tree *tree, struct expr **list, uint32_t count,
 static void print_scan(struct tree *tree, const struct plan_scan *scan) {
     const struct access_path *path = scan->path;
     const char *how = path->match != NULL         ? "Full-text index search"
+                      : scan->loose != NULL       ? "Index skip scan for grouping"
                       : path->skips               ? "Index skip scan"
                       : explain_is_point(path)    ? "Single-row index lookup"
                       : path->kind == ACCESS_FULL ? (path->index == 0 ? "Table scan" : "Index scan")
@@ -101,7 +103,7 @@ static void print_scan(struct tree *tree, const struct plan_scan *scan) {
                                                    : "Index range scan";
     struct slice alias = scan->bound->alias, index = explain_index_name(path);
     buffer_printf(&tree->out, "%s on %.*s", how, (int)alias.size, (const char *)alias.data);
-    if (path->kind != ACCESS_FULL || path->index != 0) {
+    if (path->kind != ACCESS_FULL || path->index != 0 || scan->loose != NULL) {
         buffer_printf(&tree->out, " using %.*s", (int)index.size, (const char *)index.data);
     }
     if (scan->is_descending) buffer_printf(&tree->out, " (reverse)");
@@ -285,7 +287,7 @@ const struct plan_node *explain_root(const struct plan *plan) {
 }
 
 /* What was done to the statement beyond its text. */
-static void print_rules(struct tree *tree, uint32_t rules_used) {
+static void print_rules(struct tree *tree, uint64_t rules_used) {
     const char *before = "\nRules: ";
     for (uint32_t i = 0; i < RULE_COUNT; i++) {
         if ((rules_used >> i & 1) == 0) continue;

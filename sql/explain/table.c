@@ -97,6 +97,7 @@ static enum status send_table(struct table_list *list, const struct plan_node *n
         if (status != STATUS_OK) return status;
         bool is_filtered = node->scan->pushed_count > 0 || node->scan->filter_count > 0;
         if (is_filtered && node->scan->path->kind != ACCESS_POINT) extra_add(&extra, "Using where");
+        if (node->scan->loose != NULL) extra_add(&extra, "Using index for group-by");
         if (node->scan->path->skips) extra_add(&extra, "Using index for skip scan");
         if (node->scan->is_grouped) extra_add(&extra, "Using pushed aggregates");
         if (node->scan->is_top) extra_add(&extra, "Using pushed limit");

@@ -322,10 +322,14 @@ static int32_t lone_timestamp(struct expr *const *args, uint32_t count) {
     return place;
 }
 
-static void all_to_timestamp(struct function_call *call, struct expr **args, uint32_t count,
-                             uint32_t place) {
+struct expr *coerce_to_utc(struct arena *arena, struct expr *arg) {
     static const struct column_type utc = {
         .kind = COLUMN_TIMESTAMP, .scale = FSP_MAX, .collation = COLLATION_BINARY};
+    return cast_of(arena, arg, &utc, CAST_QUIET);
+}
+
+static void all_to_timestamp(struct function_call *call, struct expr **args, uint32_t count,
+                             uint32_t place) {
     for (uint32_t i = 0; i < count; i++) {
         if (i == place) {
             struct expr *raw = arena_new(call->arena, struct expr);
@@ -333,7 +337,7 @@ static void all_to_timestamp(struct function_call *call, struct expr **args, uin
             raw->eval = expr_eval_slot;
             args[i] = raw;
         } else if (args[i]->type.kind != COLUMN_NULL) {
-            args[i] = cast_of(call->arena, args[i], &utc, CAST_QUIET);
+            args[i] = coerce_to_utc(call->arena, args[i]);
         }
     }
 }

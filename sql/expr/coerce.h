@@ -22,6 +22,8 @@ struct expr *coerce_cast(struct arena *arena, struct expr *arg, const struct col
 /* The same, telling of rubbish (CAST_WARNING). */
 struct expr *coerce_cast_telling(struct arena *arena, struct expr *arg,
                                  const struct column_type *type);
+/* A date in the session's zone as the UTC value that a TIMESTAMP column would store. */
+struct expr *coerce_to_utc(struct arena *arena, struct expr *arg);
 /* An ENUM or a SET as arithmetic takes it: its number, a DOUBLE. Others as they are. */
 struct expr *coerce_member_number(struct arena *arena, struct expr *arg);
 /* `arg` as text of the collation's character set, in that collation. */

@@ -232,6 +232,12 @@ enum status time_zone_of_offset(struct slice text, struct arena *arena,
 
 /* ---- conversions ---- */
 
+bool time_zone_is_fixed(const struct time_zone *zone) {
+    if (zone == NULL) return true;
+    uint32_t count = zone->transition_count;
+    return !zone->has_rules && (count == 0 || zone->transitions[count - 1] <= 0);
+}
+
 int32_t time_zone_offset(const struct time_zone *zone, int64_t epoch_s) {
     if (zone == NULL) return 0;
     if (zone->transition_count == 0) {

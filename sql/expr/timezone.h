@@ -21,6 +21,8 @@ MUST_USE enum status time_zone_open(struct slice tzif, struct arena *arena,
 /* '+05:30', '-8:00': -13:59 to +14:00. INVALID otherwise. */
 MUST_USE enum status time_zone_of_offset(struct slice text, struct arena *arena,
                                          const struct time_zone **out);
+/* Returns whether the offset is the same for all moments that a TIMESTAMP can hold. */
+bool time_zone_is_fixed(const struct time_zone *zone);
 /* Seconds east of UTC at a moment, in seconds since 1970 UTC. */
 int32_t time_zone_offset(const struct time_zone *zone, int64_t epoch_s);
 /* Microseconds since 1970: of UTC, and of a local clock read as if it were UTC. */

@@ -8,6 +8,7 @@
  *   e MEMBER OF (c) and its kin      points, of the array part of a multi-valued index
  *   any of these OR any of these     the list of both, when all are about the same column
  *   ? IS NULL OR any of these        and one of all values, if the constant is true (ACCESS-7)
+ *   c <> e, c NOT BETWEEN e AND f, c two ranges, of the values below and above (ACCESS-10)
  *   NOT (c > e)                      c <= e
  *   (c, d) IN ((e, f), ..)           points; those of two parts of one index go in pairs
  *   (a = e AND b = f) OR (..) OR ..  a path of its own for each arm; so is (a, b) > (e, f), which
@@ -25,6 +26,11 @@
  *       that a plan is weighed for its values (plan/range.c).
  *   (ACCESS-8) An ENUM is compared by its name and ordered by its number, so only equality counts:
  *       the point is the member that the text would be stored as. The filter stays.
+ *   (ACCESS-9) A TIMESTAMP and another column are compared as local times. The other one gives a
+ *       key only if the session's zone has a fixed offset, because otherwise a local time can stand
+ *       for two moments. The filter stays.
+ *   (ACCESS-10) A negation usually leaves most rows, so it is taken under the same restrictions as
+ *       a constant arm (ACCESS-7), only with constants, and not by a locking read.
  */
 #include "sql/plan/access.h"
 
@@ -134,6 +140,23 @@ static bool interval_of_op(enum program_op op, const struct expr *bound,
     }
 }
 
+/* ACCESS-9 */
+static bool find_local_time(const struct access_input *input, const struct expr *expr,
+                            uint32_t column, struct found *found) {
+    if (!input->has_fixed_zone || expr->operation != PROGRAM_EQ) return false;
+    for (uint32_t i = 0; i < 2; i++) {
+        struct expr *side = expr->args[i], *other = expr->args[1 - i];
+        bool is_key = is_column(side, input, column) && side->eval == expr_eval_timestamp &&
+                      (other->type.kind == COLUMN_DATETIME || other->type.kind == COLUMN_TIMESTAMP);
+        if (!is_key || !is_known(other, input)) continue;
+        const struct expr *utc = coerce_to_utc(input->arena, other);
+        found_add(found, input, (struct access_interval){.low = utc, .high = utc});
+        found->is_exact = false;
+        return true;
+    }
+    return false;
+}
+
 /* `op`: the comparison's own, or its opposite. */
 static bool find_compare(const struct access_input *input, const struct expr *expr,
                          enum program_op op, uint32_t column, struct found *found) {
@@ -170,6 +193,37 @@ static bool find_optional(const struct access_input *input, const struct expr *a
     return true;
 }
 
+/* (ACCESS-10) The values below `low` and above `high`. */
+static bool find_outside(const struct access_input *input, const struct expr *low,
+                         const struct expr *high, struct found *found) {
+    bool is_large = input->statistics != NULL && (double)input->statistics->rows > ROWS_SUPPOSED;
+    bool are_constant = (low->flags & high->flags & EXPR_STATEMENT_CONSTANT) != 0 &&
+                        is_known(low, input) && is_known(high, input);
+    if (!is_large || !are_constant || input->table->lock_mode != LOCK_NONE) return false;
+    found_add(found, input, (struct access_interval){.high = low, .flags = ACCESS_HIGH_OPEN});
+    found_add(found, input, (struct access_interval){.low = high, .flags = ACCESS_LOW_OPEN});
+    found->is_optional = true;
+    found->is_exact = false; /* a text that is too long for a key bounds nothing */
+    return true;
+}
+
+static bool find_unequal(const struct access_input *input, const struct expr *expr, uint32_t column,
+                         struct found *found) {
+    for (uint32_t i = 0; i < 2 && expr->operation == PROGRAM_NE; i++)
+        if (is_column(expr->args[i], input, column) && keeps_order(expr, expr->args[i]))
+            return find_outside(input, expr->args[1 - i], expr->args[1 - i], found);
+    return false;
+}
+
+/* WHERE is_active */
+static bool find_flag(const struct access_input *input, const struct expr *expr, uint32_t column,
+                      struct found *found) {
+    if (!is_column(expr, input, column) || !column_kind_is_integer(expr->type.kind)) return false;
+    const struct column_type type = column_type_bigint(0);
+    const struct expr *zero = expr_constant(input->arena, value_of_int(0), &type);
+    return find_outside(input, zero, zero, found);
+}
+
 static bool find_in(const struct access_input *input, const struct expr *expr, uint32_t column,
                     struct found *found) {
     const struct expr *needle = expr->args[0];
@@ -199,8 +253,9 @@ static bool find_in_rows(const struct access_input *input, const struct expr *ex
 static bool find_between(const struct access_input *input, const struct expr *expr, uint32_t column,
                          struct found *found) {
     const struct expr *needle = expr->args[0];
-    if ((expr->flags & EXPR_IS_NEGATED) != 0 || !is_column(needle, input, column)) return false;
-    if (!keeps_order(expr, needle)) return false;
+    if (!is_column(needle, input, column) || !keeps_order(expr, needle)) return false;
+    if ((expr->flags & EXPR_IS_NEGATED) != 0)
+        return find_outside(input, expr->args[1], expr->args[2], found);
     if (!is_known(expr->args[1], input) || !is_known(expr->args[2], input)) return false;
     found_add(found, input, (struct access_interval){.low = expr->args[1], .high = expr->args[2]});
     return true;
@@ -262,7 +317,11 @@ static bool find_elements(const struct access_input *input, const struct expr *e
 static bool find_intervals(const struct access_input *input, const struct expr *expr,
                            uint32_t column, struct found *found) {
     switch ((enum expr_kind)expr->kind) {
-    case EXPR_COMPARE: return find_compare(input, expr, expr->operation, column, found);
+    case EXPR_COMPARE:
+        return find_compare(input, expr, expr->operation, column, found) ||
+               find_local_time(input, expr, column, found) ||
+               find_unequal(input, expr, column, found);
+    case EXPR_COLUMN: return find_flag(input, expr, column, found);
     case EXPR_NOT: return find_opposite(input, expr->args[0], column, found);
     case EXPR_IN: return find_in(input, expr, column, found);
     case EXPR_IN_ROWS: return find_in_rows(input, expr, column, found);
@@ -373,6 +432,18 @@ static double rows_read(const struct access_path *path, double rows, double dist
     return MAX(1.0, MIN(rows, keys * left));
 }
 
+/* Shards count the different values of whole keys only. If the bounds have no values yet, the
+ * sampled rows tell whether the first parts have much fewer. */
+static double rows_of_prefix(const struct access_path *path, const struct access_input *input) {
+    const struct index_definition *index = &path->table->definition->indexes[path->index];
+    const double all = (double)input->statistics->rows;
+    double rows = all;
+    for (uint32_t i = 0; i < path->part_count; i++)
+        rows *= path->parts[i].interval_count /
+                distinct_values(path->table, input->statistics, index->parts[i].column, all);
+    return MIN(all, rows);
+}
+
 static void path_estimate(struct access_path *path, const struct access_input *input) {
     const struct table_statistics *statistics = input->statistics;
     double rows = ROWS_SUPPOSED, distinct = ROWS_SUPPOSED / 10;
@@ -385,6 +456,10 @@ static void path_estimate(struct access_path *path, const struct access_input *i
     double scale = MAX(1.0, ROWS_SUPPOSED / rows), share;
     path->weight = rows_read(path, rows * scale, distinct * scale);
     path->is_sampled = !is_empty && access_share(path, input, &share);
+    bool is_prefix = path->part_count > 0 && path->used_columns == path->part_count &&
+                     path->part_count < path->table->definition->indexes[path->index].part_count;
+    if (!path->is_sampled && is_prefix && rows > ROWS_SUPPOSED)
+        path->rows = path->weight = MAX(path->rows, rows_of_prefix(path, input));
     if (!path->is_sampled) return;
     /* The sample does not tell how many rows one value has, unless it has very many. */
     bool is_plain_range = path->part_count == 1 && !path->parts[0].is_points;
@@ -392,7 +467,7 @@ static void path_estimate(struct access_path *path, const struct access_input *i
     path->weight = MAX(is_plain_range ? 1.0 : path->weight, rows * scale * share);
 }
 
-static bool part_may_be_null(const struct access_part *part) {
+bool access_part_has_null(const struct access_part *part) {
     for (uint32_t i = 0; i < part->interval_count; i++) {
         if (access_interval_has_null(&part->intervals[i])) return true;
     }
@@ -404,7 +479,7 @@ static enum access_kind path_kind(const struct access_path *path) {
     if (path->part_count == 0) return ACCESS_FULL;
     if (path->part_count < index->part_count || index->kind == INDEX_ORDERED) return ACCESS_RANGE;
     for (uint32_t i = 0; i < path->part_count; i++) {
-        bool is_whole_point = path->parts[i].is_points && !part_may_be_null(&path->parts[i]) &&
+        bool is_whole_point = path->parts[i].is_points && !access_part_has_null(&path->parts[i]) &&
                               index->parts[i].prefix_chars == 0;
         if (!is_whole_point) return ACCESS_RANGE;
     }
@@ -423,7 +498,7 @@ static void path_slots(struct access_path *path, const struct access_input *inpu
 }
 
 /* What is said about the parts from `first` on. */
-static struct access_path *path_from(const struct access_input *input, uint32_t index,
+struct access_path *access_from_part(const struct access_input *input, uint32_t index,
                                      uint32_t first) {
     const struct table *table = input->base;
     const struct index_definition *definition = &table->definition->indexes[index];
@@ -487,7 +562,7 @@ static void path_take_array(struct access_path *path, const struct access_input 
 }
 
 static struct access_path *path_of_parts(const struct access_input *input, uint32_t index) {
-    struct access_path *path = path_from(input, index, 0);
+    struct access_path *path = access_from_part(input, index, 0);
     int32_t array_part = index_array_part(&input->base->definition->indexes[index]);
     if (array_part >= 0)
         path_take_array(path, input, (uint32_t)array_part);
@@ -610,8 +685,8 @@ static bool hint_names(const struct ast_index_hint *hint, struct slice name) {
     return false;
 }
 
-static bool index_is_allowed(const struct access_input *input,
-                             const struct index_definition *index) {
+bool access_allows_index(const struct access_input *input, uint32_t place) {
+    const struct index_definition *index = &input->base->definition->indexes[place];
     const struct bound_table *table = input->table;
     if (index->state != INDEX_PUBLIC || (index->is_invisible && !input->takes_invisible))
         return false;
@@ -652,7 +727,7 @@ struct access_path *access_best(const struct access_input *input) {
     const struct table_definition *definition = input->base->definition;
     struct access_path *best = NULL, *whole = NULL;
     for (uint32_t i = 0; i < definition->index_count; i++) {
-        if (!index_is_allowed(input, &definition->indexes[i])) continue;
+        if (!access_allows_index(input, i)) continue;
         struct access_path *path = access_of_index(input, i);
         if (path->kind == ACCESS_FULL && whole == NULL) whole = path;
         if (path->kind == ACCESS_FULL && i > 0) continue;
@@ -666,9 +741,9 @@ struct access_path *access_best(const struct access_input *input) {
 
 struct access_path *access_behind_first(const struct access_input *input, uint32_t index) {
     const struct index_definition *definition = &input->base->definition->indexes[index];
-    bool is_usable = index_is_allowed(input, definition) && definition->part_count > 1 &&
+    bool is_usable = access_allows_index(input, index) && definition->part_count > 1 &&
                      !index_has_key_list(definition);
-    struct access_path *path = is_usable ? path_from(input, index, 1) : NULL;
+    struct access_path *path = is_usable ? access_from_part(input, index, 1) : NULL;
     if (path == NULL || path->part_count < 2) return NULL;
     path->skips = 1;
     return path;

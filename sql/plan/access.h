@@ -57,6 +57,8 @@ struct access_part {
     const struct expr *rows; /* that IN, or NULL */
 };
 
+bool access_part_has_null(const struct access_part *part);
+
 enum access_kind {
     ACCESS_POINT, /* whole keys of the primary key or a unique index, all parts NOT NULL points */
     ACCESS_RANGE, /* some leading parts */
@@ -88,6 +90,11 @@ struct access_path {
     const struct bound_array *array; /* of a multi-valued index, unless it is read as a whole */
 };
 
+static inline bool access_part_is_single(const struct access_path *path, uint32_t part) {
+    return part < path->part_count && path->parts[part].is_points &&
+           path->parts[part].interval_count == 1;
+}
+
 /* Paths whose size depends on values. */
 #define ACCESS_RANGES_MAX 4
 struct access_ranges {
@@ -108,6 +115,7 @@ struct access_input {
     struct eval_context *eval;                 /* has values for bounds; NULL: there are none yet */
     struct access_ranges *weighed;             /* gets those that access_best looks at; or NULL */
     uint8_t takes_invisible;                   /* indexes that are not there for others */
+    uint8_t has_fixed_zone;                    /* ACCESS-9 */
 };
 
 /* Never fails: without usable conjuncts it is ACCESS_FULL. */
@@ -117,6 +125,11 @@ struct access_path *access_of_index(const struct access_input *input, uint32_t i
 struct access_path *access_best(const struct access_input *input);
 /* What the conditions say about the parts behind the first one (plan/skip.c); NULL: nothing. */
 struct access_path *access_behind_first(const struct access_input *input, uint32_t index);
+/* The intervals of the parts from `first` on. The earlier parts are left for the caller to fill. */
+struct access_path *access_from_part(const struct access_input *input, uint32_t index,
+                                     uint32_t first);
+/* Returns whether the index is public, visible and not excluded by a hint. */
+bool access_allows_index(const struct access_input *input, uint32_t index);
 /* The share of the index's entries that the path's positions hold with these values; false: it
  * reads outer rows, has too many positions, or nothing is known (plan/range.c). */
 bool access_share(const struct access_path *path, const struct access_input *input,

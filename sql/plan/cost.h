@@ -19,6 +19,7 @@
 
 #define SAMPLE_ROWS_FEW 16 /* fewer rows of a sample say nothing */
 
+#define FIRST_MATCH_ROWS  8.0  /* that a semi-join gets for a key at most: one from each shard */
 #define GATHERED_ROWS_MAX 64.0 /* of a key that a subquery looks up for each row */
 
 /* How many times less must it be to read something as a whole than to ask about each outer row? How

@@ -105,6 +105,40 @@ static void column_collations(struct planner *planner, const struct bound_query 
     node->collations = collations;
 }
 
+/* Returns whether the LIMIT of the block around counts the rows of this table as they come, so that
+ * the table need not make more. */
+static bool is_limited_around(const struct planner *planner, const struct conditions *conditions,
+                              const struct bound_query *query) {
+    const struct bound_query *outer = planner->limited;
+    const struct bound_select *block = conditions->block, *select = query->arms[0].select;
+    if (outer == NULL || block != outer->arms[0].select || outer->order_count > 0) return false;
+    if (block->table_count != 1 || plan_merged_select(planner, block->tables[0]) != NULL)
+        return false;
+    for (uint32_t i = 0; i < conditions->count; i++)
+        if (!conditions->items[i].is_used ||
+            (conditions->items[i].expr->flags & EXPR_HAS_SUBQUERY) != 0)
+            return false;
+    return query->arm_count == 1 && select != NULL && select->from != NULL &&
+           query->limit == NULL && query->offset == NULL &&
+           !plan_locks_rows(planner, select->from) && !plan_assigns_variables(query);
+}
+
+/* The rows of the offset pass too, because the block around skips them. */
+static enum status plan_first_kept_rows(struct planner *planner, const struct bound_query *query,
+                                        const uint64_t *known, struct plan_node *node) {
+    struct bound_query *first = arena_new(planner->arena, struct bound_query);
+    *first = *query;
+    first->limit = planner->limited->limit;
+    first->offset = planner->limited->offset;
+    enum status status = plan_query_make(planner, first, known, &node->query);
+    if (status != STATUS_OK) return status;
+    struct plan_node *limit = node->query->root;
+    while (limit->kind != PLAN_LIMIT) limit = limit->input;
+    limit->limit.keeps_offset = 1;
+    rule_fired(planner, RULE_EARLY_LIMIT);
+    return STATUS_OK;
+}
+
 /* The rows that the node keeps. */
 static enum status plan_kept_rows(struct planner *planner, struct conditions *conditions,
                                   const uint64_t *known, struct plan_node *node) {
@@ -115,9 +149,12 @@ static enum status plan_kept_rows(struct planner *planner, struct conditions *co
     plan_inside_take(planner, table, conditions, &inside);
     const struct bound_query *query = cte != NULL ? cte->query : table->query;
     bool is_own = cte == NULL || cte->reference_count == 1;
-    if (is_own && conditions->block != NULL && !plan_minds_order(planner, conditions->block))
+    if (is_own && conditions->block != NULL && !plan_minds_order(planner, conditions->block) &&
+        !plan_assigns_variables(query))
         query = plan_without_order(planner, query);
     query = plan_inside_below(planner, query, &inside);
+    if (is_own && inside.count == 0 && is_limited_around(planner, conditions, query))
+        return plan_first_kept_rows(planner, query, known, node);
     enum status status = plan_query_make(planner, query, known, &node->query);
     if (status == STATUS_OK) plan_inside_filter(planner, &inside, node->query);
     return status;
@@ -151,6 +188,7 @@ enum status plan_derived(struct planner *planner, struct bound_table *table,
     enum status status = plan_kept_rows(planner, conditions, known, node);
     if (status != STATUS_OK) return status;
     node->rows = node->query->root->rows;
+    if (query->limit != NULL) node->rows = MIN(node->rows, plan_limit_rows(planner, query));
     node->cost = node->query->root->cost + node->rows;
     if (is_cte) note_planned(planner, table->cte, node);
     return STATUS_OK;

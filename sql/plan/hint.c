@@ -16,8 +16,7 @@ static uint64_t units_of_table(struct planner *planner, struct join_units *units
     return found;
 }
 
-/* Can all be joined, one after the other? */
-static bool has_order(const struct join_units *units) {
+bool join_has_order(const struct join_units *units) {
     uint64_t set = 0, before;
     do {
         before = set;
@@ -56,7 +55,7 @@ void join_keep_orders(struct planner *planner, const struct bound_select *select
     for (uint32_t i = 0; i < select->join_order_count; i++) {
         for (uint32_t k = 0; k < units->count; k++) after[k] = units->items[k].after;
         order_apply(planner, units, &select->join_orders[i]);
-        if (has_order(units)) continue;
+        if (join_has_order(units)) continue;
         for (uint32_t k = 0; k < units->count; k++) units->items[k].after = after[k];
     }
 }

@@ -82,6 +82,7 @@ const struct bound_from *join_from_merged(struct planner *planner, const struct 
         for (uint32_t i = 0; i < merged->where_count; i++)
             conditions_add(planner, conditions, merged->where[i]);
         plan_imply(planner, merged, conditions);
+        subqueries_adopt(planner, merged);
         from = merged->from;
     }
     return from;
@@ -402,12 +403,14 @@ static enum status join_read(struct joining *joining, const struct join_unit *un
                              struct conditions *conditions) {
     struct planner *planner = joining->planner;
     struct plan_node *inner;
-    enum status status = unit_rows(joining, unit, conditions, &inner);
+    enum status status = join_dependent(planner, unit, joining->node, joining->known, &inner);
+    const bool is_of_each = unit->is_of_each || inner != NULL;
+    if (status == STATUS_OK && inner == NULL) status = unit_rows(joining, unit, conditions, &inner);
     if (status != STATUS_OK) return status;
     struct plan_join *join = join_new(planner, JOIN_INNER);
     join_conditions(joining, inner, conditions, join);
-    joining->node = unit->is_of_each ? join_each(planner, joining->node, inner, join)
-                                     : join_kept(planner, joining->node, inner, join, NULL);
+    joining->node = is_of_each ? join_each(planner, joining->node, inner, join)
+                               : join_kept(planner, joining->node, inner, join, NULL);
     if (joining->node->kind == PLAN_HASH && takes_no_hash(unit)) joining->node->kind = PLAN_LOOP;
     return STATUS_OK;
 }
@@ -415,8 +418,11 @@ static enum status join_read(struct joining *joining, const struct join_unit *un
 /* Who asks whether there is a row wants no second one, if any row will do. */
 static void join_ask_for_one(struct plan_node *node) {
     const struct plan_join *join = node->join;
+    uint32_t open_count = 0; /* a constant decides for all rows alike */
+    for (uint32_t i = 0; i < join->condition_count; i++)
+        open_count += (join->conditions[i]->flags & EXPR_STATEMENT_CONSTANT) == 0;
     bool is_asked = node->kind == PLAN_LOOKUP && join->kind != JOIN_LEFT && join->apply == NULL &&
-                    join->condition_count == join->decided_count;
+                    open_count == join->decided_count;
     if (!is_asked) return;
     struct plan_scan *scan = node->inner->scan;
     scan->is_one_enough = scan->filter_count == 0 && scan->bound->lock_mode == LOCK_NONE;
@@ -538,14 +544,21 @@ enum status plan_from(struct planner *planner, const struct bound_from *from,
     if (status == STATUS_OK && conditions->block != NULL)
         status = join_groups(planner, conditions, known, &units);
     if (status != STATUS_OK) return status;
+    if (conditions->block != NULL && conditions->block->is_distinct)
+        join_for_distinct(planner, conditions, known, &units);
     if (conditions->block != NULL) join_keep_orders(planner, conditions->block, &units);
     plan_first_rows_units(planner, conditions, &units);
+    if (conditions->block != NULL && units.count > 1 && !planner->input->bound->is_deterministic)
+        join_order_for_variables(conditions->block, &units);
     join_order_find(planner, &units, conditions, known, steps);
     struct joining joining = {.planner = planner, .where = conditions, .known = known};
     status = join_steps(&joining, &units, steps, units.count);
     if (status != STATUS_OK) return status;
     if (conditions->has_leader && planner->has_order)
         joining.node = plan_first_rows(planner, joining.node, conditions);
+    if (plan_wants_first_groups(planner, conditions) && plan_may_try(planner, conditions, &units) &&
+        (conditions->has_leader || (units.count == 1 && conditions->block->is_grouped)))
+        plan_first_groups_scan(planner, joining.node);
     *out = plan_gate_close(planner, joining.node, &gate);
     return STATUS_OK;
 }

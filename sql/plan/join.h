@@ -38,9 +38,62 @@ struct join_step {
 /* All units, each once. `where`: conditions that wait; it is told whether it has a leader. */
 void join_order_find(struct planner *planner, const struct join_units *units,
                      struct conditions *where, const uint64_t *known, struct join_step *steps_out);
-/* About how many rows they will have together. */
-double join_rows(struct planner *planner, const struct join_units *units,
-                 const struct conditions *where, const uint64_t *known);
+/* About how many rows they will have together, and what joining them costs. */
+struct join_estimate {
+    double rows, cost;
+};
+struct join_estimate join_estimate(struct planner *planner, const struct join_units *units,
+                                   const struct conditions *where, const uint64_t *known);
+/* The number of rows that must pass a filter on the units before the block's LIMIT stops the join.
+ * INFINITY: all rows are read, because there is no LIMIT or no index has the order. */
+double join_rows_wanted(struct planner *planner, const struct join_units *units,
+                        const struct conditions *where, const uint64_t *known);
+/* The rows of all base tables of `from` together. */
+double join_table_rows(struct planner *planner, const struct bound_from *from);
+
+/* Orders the units as statements that assign user variables expect (plan/user_variable.c). */
+void join_order_for_variables(const struct bound_select *select, struct join_units *units);
+/* Plans the nested join of a LEFT JOIN to run for each row of `outer` (plan/dependent_join.c).
+ * *out is NULL, and the unit is as before, if reading it once costs less. */
+MUST_USE enum status join_dependent(struct planner *planner, const struct join_unit *unit,
+                                    const struct plan_node *outer, const uint64_t *known,
+                                    struct plan_node **out);
+
+/* The join that a block's subqueries are added to. */
+struct join_outer_side {
+    struct conditions *where;
+    const uint64_t *known;
+    struct join_units *units;
+};
+/* Joins a correlated EXISTS or IN with its own rows, computed once
+ * (rewrite/exists_materialization.c). *is_joined_out is false if asking for each row costs less. */
+MUST_USE enum status join_materialized(struct planner *planner, const struct join_outer_side *side,
+                                       const struct bound_subquery *subquery,
+                                       enum plan_join_kind kind, bool *is_joined_out);
+/* Sets condition->is_probed if asking the IN for each row costs less than `whole`, its plan for
+ * all values (rewrite/in_to_exists.c). */
+MUST_USE enum status join_weigh_probe(struct planner *planner, const struct join_outer_side *side,
+                                      const struct plan_query *whole,
+                                      struct condition_pending *condition);
+/* Returns the subquery's block if it is plain enough to be joined (EXISTS-1); or NULL. */
+const struct bound_select *join_block_asked(struct planner *planner,
+                                            const struct bound_subquery *subquery);
+/* Turns joins that only filter the rows of a DISTINCT into semi-joins (rewrite/distinct_join.c). */
+void join_for_distinct(struct planner *planner, struct conditions *where, const uint64_t *known,
+                       struct join_units *units);
+/* A comparison of IN, with the subquery's select items in place of their slots. */
+struct expr *join_compared(struct planner *planner, const struct bound_select *select,
+                           struct expr *expr);
+/* Returns whether a condition of one of the joins of `from` reads one of the slots. */
+bool join_on_reads(struct planner *planner, const struct bound_from *from, const uint64_t *slots);
+/* The units that the conditions read, as bits; all units if they read none. */
+uint64_t join_units_read(const struct planner *planner, const struct join_units *units,
+                         const struct conditions *on);
+/* A DISTINCT of the items, whose slots `input` fills. */
+struct plan_node *join_different_values(struct planner *planner, struct plan_node *input,
+                                        const struct bound_item *items, uint32_t count);
+/* Returns whether the units can all be joined although some must come after others. */
+bool join_has_order(const struct join_units *units);
 
 /* What optimizer hints say about the order (plan/hint.c). */
 void join_keep_orders(struct planner *planner, const struct bound_select *select,
@@ -51,6 +104,9 @@ void plan_first_rows_units(struct planner *planner, const struct conditions *whe
 /* Units, as bits, of which the first rows are enough when the others are joined to them. */
 uint64_t plan_first_rows_leaders(struct planner *planner, const struct conditions *where,
                                  const uint64_t *known, const struct join_units *units);
+/* Returns whether the join may be run several times on trial (FIRST-ROWS-4). */
+bool plan_may_try(const struct planner *planner, const struct conditions *where,
+                  const struct join_units *units);
 /* Adds the slots of all tables; a merged one stands for those that it is made of. */
 void join_slots_of_from(const struct planner *planner, const struct bound_from *from,
                         uint64_t *set);

@@ -291,6 +291,10 @@ static struct found_lookup lookup_try(struct search *search, uint32_t unit, uint
         join_path(planner, conditions_of(search, unit), table, have, &want);
     found.is_possible = path->kind != ACCESS_FULL && slots_meet(planner, path->slots, outer);
     if (found.is_possible) found.cost = cost_lookup(path);
+    const enum plan_join_kind kind = search->units->items[unit].kind;
+    bool needs_one = (kind == JOIN_SEMI || kind == JOIN_ANTI) && table->lock_mode == LOCK_NONE &&
+                     (uint32_t)__builtin_popcountll(path->covered) == want.conjunct_count;
+    if (needs_one) found.cost.each -= MAX(0.0, path->rows - FIRST_MATCH_ROWS);
     plan_release(planner, &mark);
     return found;
 }
@@ -610,12 +614,12 @@ void join_order_find(struct planner *planner, const struct join_units *units,
     plan_release(planner, &mark);
 }
 
-double join_rows(struct planner *planner, const struct join_units *units,
-                 const struct conditions *where, const uint64_t *known) {
+struct join_estimate join_estimate(struct planner *planner, const struct join_units *units,
+                                   const struct conditions *where, const uint64_t *known) {
     struct join_step steps[JOIN_UNITS_MAX];
     struct plan_mark mark = plan_mark(planner);
     struct search search = search_open(planner, units, where, known);
-    double rows = search_best(&search, steps).rows;
+    const struct way way = search_best(&search, steps);
     plan_release(planner, &mark);
-    return rows;
+    return (struct join_estimate){way.rows, way.cost};
 }

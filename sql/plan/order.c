@@ -2,17 +2,13 @@
  *
  *   ORDER BY    an index that has the order, rows that window functions have sorted, or SORT
  *   LIMIT       LIMIT above all; the scan or the sort below reads or keeps no more, where it may
- *   @n := ..    behind the sort and the limit, so that it numbers the rows that are given
+ *   @n := ..    after the sort and the limit (plan/user_variable.c)
  *   DISTINCT    by the sort, when it tells the same rows apart
  *
  * Without ORDER BY rows come as the keys are, while that costs nothing.
  */
+#include "sql/expr/node.h"
 #include "sql/plan/private.h"
-
-static bool part_is_single(const struct access_path *path, uint32_t part) {
-    return part < path->part_count && path->parts[part].is_points &&
-           path->parts[part].interval_count == 1;
-}
 
 /* An index's entries end with the primary key. */
 static const struct index_part *entry_part(const struct table_definition *definition,
@@ -28,13 +24,21 @@ enum path_order plan_path_order(const struct access_path *path, uint32_t column,
     const struct index_definition *index = &definition->indexes[path->index];
     if (access_is_inverted(path)) return PATH_UNORDERED;
     while (*part < index->part_count && index->parts[*part].column != column &&
-           part_is_single(path, *part))
+           access_part_is_single(path, *part))
         ++*part;
     const struct index_part *next = entry_part(definition, index, *part);
     bool is_it = next != NULL && next->column == column && next->prefix_chars == 0;
     bool is_descending = is_it && (next->flags & INDEX_PART_DESCENDING) != 0;
     if (!is_it || (is_descending && *part >= index->part_count)) return PATH_UNORDERED;
     return is_descending ? PATH_FALLS : PATH_RISES;
+}
+
+/* A column that has one value in all of the path's entries decides no order. */
+static bool is_fixed(const struct access_path *path, uint32_t column) {
+    const struct index_definition *index = &path->table->definition->indexes[path->index];
+    for (uint32_t i = 0; access_part_is_single(path, i); i++)
+        if (index->parts[i].column == column && index->parts[i].prefix_chars == 0) return true;
+    return false;
 }
 
 /* No two entries are alike in the parts before this one: what else the rows are sorted by does not
@@ -45,32 +49,52 @@ static bool is_whole_entry(const struct access_path *path, uint32_t part) {
     return part >= (path->index == 0 ? count : count + definition->indexes[0].part_count);
 }
 
-/* Is the index's order the one asked for, read from its begin or from its end? */
-static bool path_gives_order(struct planner *planner, const struct plan_scan *scan,
-                             const struct bound_query *query, const struct bound_select *select,
-                             bool *goes_back_out) {
+bool plan_path_gives_order(struct planner *planner, const struct plan_scan *scan,
+                           const struct bound_query *query, const struct bound_select *select,
+                           bool *goes_back_out) {
     const struct access_path *path = scan->path;
     uint32_t part = 0;
+    if (access_is_inverted(path)) return false;
     for (uint32_t i = 0; i < query->order_count && !is_whole_entry(path, part); i++) {
         const struct expr *column = plan_order_column(planner, select, query->order[i].expr);
         if (column == NULL || column->table != scan->bound) return false;
+        if (is_fixed(path, column->column)) continue;
+        const bool is_first = part == 0;
         enum path_order order = plan_path_order(path, column->column, &part);
         bool goes_back = query->order[i].is_descending != (order == PATH_FALLS);
-        if (order == PATH_UNORDERED || (i > 0 && goes_back != *goes_back_out)) return false;
+        if (order == PATH_UNORDERED || (!is_first && goes_back != *goes_back_out)) return false;
         *goes_back_out = goes_back;
         part++;
     }
     return true;
 }
 
+struct bound_order plan_group_order(struct planner *planner, const struct expr *key,
+                                    uint32_t slot) {
+    struct expr *value = expr_new(planner->arena, EXPR_SLOT, 0);
+    value->slot = slot;
+    value->type = key->type;
+    value->collation = key->collation;
+    return (struct bound_order){.expr = value};
+}
+
+/* A join with the one row of (SELECT @n := 0) gives the rows of its outer side, in their order. */
+static bool joins_one_row(const struct plan_node *node) {
+    if (node->kind != PLAN_LOOP || node->inner->kind != PLAN_DERIVED) return false;
+    const struct plan_node *inner = node->inner->query->root;
+    return inner->kind == PLAN_PROJECT && inner->input->kind == PLAN_ONCE &&
+           node->inner->step == NULL && node->inner->slot_count == 0;
+}
+
 struct plan_scan *plan_ordering_scan(struct plan_node *root, const struct bound_select *select) {
-    if (select == NULL || select->is_grouped || select->table_count != 1) return NULL;
+    if (select == NULL || select->is_grouped) return NULL;
     struct plan_node *node = root;
     while (node->kind == PLAN_PROJECT || node->kind == PLAN_FILTER || node->kind == PLAN_APPLY ||
-           node->kind == PLAN_DISTINCT || (node->kind == PLAN_LIMIT && node->limit.keeps_offset)) {
+           node->kind == PLAN_DISTINCT || (node->kind == PLAN_LIMIT && node->limit.keeps_offset) ||
+           joins_one_row(node)) {
         node = node->input;
     }
-    return node->kind == PLAN_SCAN ? node->scan : NULL;
+    return node->kind == PLAN_SCAN && node->scan->loose == NULL ? node->scan : NULL;
 }
 
 /* With a limit and nothing better than a full scan, an index in the right order reads the least. */
@@ -89,22 +113,36 @@ static void prefer_ordered_index(struct planner *planner, struct plan_scan *scan
         *path = *scan->path;
         path->index = i;
         const struct plan_scan other = {.bound = scan->bound, .path = path};
-        if (!path_gives_order(planner, &other, query, select, &goes_back)) continue;
+        if (!plan_path_gives_order(planner, &other, query, select, &goes_back)) continue;
         if (i > 0) rule_fired(planner, RULE_ORDERING_INDEX);
         scan->path = path;
         return;
     }
 }
 
+/* Under a LIMIT, an index in the right order may also read less than the best range. */
+static void prefer_ordered_path(struct planner *planner, struct plan_scan *scan,
+                                const struct bound_query *query,
+                                const struct bound_select *select) {
+    bool goes_back = false;
+    if (query->limit == NULL || scan->path->kind != ACCESS_RANGE) return;
+    if (!plan_scan_may_change(planner, scan) || !rule_is_on(planner, RULE_ORDERING_INDEX)) return;
+    if (plan_path_gives_order(planner, scan, query, select, &goes_back)) return;
+    struct access_path *path = plan_ordered_path(planner, scan->want, scan->path, query);
+    if (path != NULL && plan_scan_change(planner, scan, path))
+        rule_fired(planner, RULE_ORDERING_INDEX);
+}
+
 bool plan_scan_in_order(struct planner *planner, struct plan_scan *scan,
                         const struct bound_query *query, const struct bound_select *select) {
     prefer_ordered_index(planner, scan, query, select);
+    prefer_ordered_path(planner, scan, query, select);
     bool is_one_row = scan->path->kind == ACCESS_POINT && scan->path->rows <= 1 &&
-                      part_is_single(scan->path, 0) && scan->path->part_count == 1;
+                      access_part_is_single(scan->path, 0) && scan->path->part_count == 1;
     if (is_one_row) return true;
     bool goes_back = false;
     if (scan->path->kind == ACCESS_POINT ||
-        !path_gives_order(planner, scan, query, select, &goes_back))
+        !plan_path_gives_order(planner, scan, query, select, &goes_back))
         return false;
     scan->order = SCAN_INDEX_ORDER;
     scan->is_descending = goes_back;
@@ -205,62 +243,12 @@ static void keep_usual_order(struct plan_node *root) {
         node->scan->order = SCAN_USUAL_ORDER;
 }
 
-/* ---- items that assign variables ---- */
-
-static bool is_ordered_by(const struct bound_query *query, const struct bound_item *item) {
-    for (uint32_t i = 0; i < query->order_count; i++)
-        if (query->order[i].expr->slot == item->slot) return true;
-    return false;
-}
-
-/* MySQL computes the items of a plain block when it sends a row. Not where the order needs one with
- * a variable: they are all about each other. */
-static bool assigns_late(const struct plan_node *root, const struct bound_query *query,
-                         const struct bound_select *select) {
-    bool is_plain = select != NULL && !select->is_grouped && select->window_call_count == 0;
-    if (!is_plain || root->kind != PLAN_PROJECT || query->order_count == 0) return false;
-    bool assigns = false;
-    for (uint32_t i = 0; i < root->project.count; i++) {
-        const struct bound_item *item = &root->project.items[i];
-        if (expr_has_variable(item->expr) && is_ordered_by(query, item)) return false;
-        assigns |= expr_assigns_variable(item->expr);
-    }
-    return assigns;
-}
-
-/* The PROJECT keeps what is ordered by. Returns one of the other items, without an input. */
-static struct plan_node *items_split(struct planner *planner, struct plan_node *project,
-                                     const struct bound_query *query) {
-    struct plan_node *late = node_new(planner, PLAN_PROJECT, project);
-    struct bound_item *first =
-        arena_array(planner->arena, struct bound_item, project->project.count);
-    struct bound_item *rest =
-        arena_array(planner->arena, struct bound_item, project->project.count);
-    uint64_t *slots = node_slots(planner, project->input);
-    uint32_t first_count = 0;
-    for (uint32_t i = 0; i < project->project.count; i++) {
-        const struct bound_item *item = &project->project.items[i];
-        if (is_ordered_by(query, item)) {
-            first[first_count++] = *item;
-            slots_set(slots, item->slot);
-        } else {
-            rest[late->project.count++] = *item;
-        }
-    }
-    node_set_slots(planner, project, slots);
-    project->project.items = first;
-    project->project.count = first_count;
-    late->project.items = rest;
-    return late;
-}
-
 /* ---- all together ---- */
 
-/* `late`: the PROJECT that will stand above, or NULL. */
-static struct plan_node *order_and_limit(struct planner *planner, struct plan_node *root,
-                                         const struct bound_query *query,
-                                         const struct bound_select *select,
-                                         const struct plan_node *late) {
+struct plan_node *plan_sort_and_limit(struct planner *planner, struct plan_node *root,
+                                      const struct bound_query *query,
+                                      const struct bound_select *select,
+                                      const struct plan_node *late) {
     bool counts_all = counts_found_rows(query, select);
     bool sorts = query->order_count > 0 && !order_by_index(planner, root, query, select) &&
                  !plan_windows_order(root, query, select);
@@ -281,9 +269,8 @@ static struct plan_node *order_and_limit(struct planner *planner, struct plan_no
 struct plan_node *plan_order_and_limit(struct planner *planner, struct plan_node *root,
                                        const struct bound_query *query,
                                        const struct bound_select *select) {
-    if (!assigns_late(root, query, select))
-        return order_and_limit(planner, root, query, select, NULL);
-    struct plan_node *late = items_split(planner, root, query);
-    late->input = order_and_limit(planner, root, query, select, late);
+    struct plan_node *late = plan_late_items(planner, root, query, select);
+    if (late == NULL) return plan_sort_and_limit(planner, root, query, select, NULL);
+    late->input = plan_sort_and_limit(planner, root, query, select, late);
     return late;
 }

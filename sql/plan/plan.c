@@ -148,6 +148,15 @@ struct plan_node *filter_above(struct planner *planner, struct plan_node *node,
 
 /* ---- tables ---- */
 
+bool plan_locks_rows(const struct planner *planner, const struct bound_from *from) {
+    if (planner->modify != NULL) return true;
+    if (from->kind == FROM_JOIN)
+        return plan_locks_rows(planner, from->left) || plan_locks_rows(planner, from->right);
+    const struct bound_select *merged = plan_merged_select(planner, from->table);
+    if (merged != NULL) return plan_locks_rows(planner, merged->from);
+    return from->table->lock_mode != LOCK_NONE;
+}
+
 static enum status plan_base(struct planner *planner, struct bound_table *table,
                              struct conditions *conditions, const uint64_t *known,
                              struct plan_node **out) {
@@ -167,6 +176,11 @@ static enum status plan_base(struct planner *planner, struct bound_table *table,
     if (status != STATUS_OK) return status;
     plan_gather(planner, node);
     const struct access_path *path = node->scan->path;
+    if (path->kind != ACCESS_POINT) {
+        struct scan_want *kept = arena_new(planner->arena, struct scan_want);
+        *kept = want;
+        node->scan->want = kept;
+    }
     node->rows = node->cost = path->rows;
     if (path->kind != ACCESS_POINT && want.conjunct_count > 0)
         node->rows = MAX(1.0, path->rows * plan_share_left(planner, &want, path->covered));
@@ -218,12 +232,7 @@ static enum status plan_subqueries(struct planner *planner, struct bound_subquer
     for (uint32_t i = 0; i < count; i++) {
         struct plan_apply *item = &apply->apply.items[i];
         item->subquery = subqueries[i];
-        const struct bound_query *query = plan_without_order(planner, subqueries[i]->query);
-        struct gathering gathering;
-        plan_gather_begin(planner, &gathering, apply->input, have);
-        enum status status = plan_query_make(planner, query, have, &item->plan);
-        plan_gather_end(planner, item);
-        if (status == STATUS_OK) plan_mark_hasty(item->plan->root);
+        enum status status = plan_apply_item(planner, apply->input, have, item);
         if (status != STATUS_OK) return status;
         for (uint32_t k = 0; k < subquery_slot_count(subqueries[i]); k++) {
             node_add_slot(planner, apply, subqueries[i]->slot + k);
@@ -275,8 +284,9 @@ static void plan_grouping(struct planner *planner, const struct bound_select *se
     if (group->has_level) slots_set(slots, group->level_slot);
     node_set_slots(planner, grouped, slots);
     grouped->rows = group->key_count == 0 ? 1 : MAX(1.0, (*node)->rows / 10);
-    if (!plan_read_ends(planner, grouped)) plan_push_group(planner, grouped);
-    *node = grouped;
+    if (!plan_read_ends(planner, grouped) && !plan_loose_groups(planner, grouped))
+        plan_push_group(planner, grouped);
+    *node = plan_groups_for_variables(planner, select, grouped);
 }
 
 static void plan_items(struct planner *planner, const struct bound_select *select,
@@ -296,6 +306,7 @@ static void plan_items(struct planner *planner, const struct bound_select *selec
     uint64_t *kept = slots_new(planner); /* what only orders is the first row's of those equal */
     for (uint32_t i = 0; i < project->project.count; i++) slots_set(kept, select->items[i].slot);
     node_set_slots(planner, distinct, kept);
+    if (!select->is_grouped) plan_loose_distinct(planner, distinct);
     *node = distinct;
 }
 
@@ -333,10 +344,13 @@ static enum status plan_block_rows(struct planner *planner, const struct bound_s
     known = known_with(planner, known, first);
     status = plan_joined(planner, select, &where, known, &node);
     if (status != STATUS_OK) return status;
-    if (subqueries_wait(planner)) node = plan_first_rows(planner, node, &where);
+    if (subqueries_wait(planner) || plan_merged_calls_routine(planner, select))
+        node = plan_first_rows(planner, node, &where);
     node = plan_merged_slots(planner, select, node);
-    want = (struct apply_want){
-        .place = APPLY_ROWS, .input = node, .have = known_with(planner, known, node)};
+    want = (struct apply_want){.place = APPLY_ROWS,
+                               .input = node,
+                               .have = known_with(planner, known, node),
+                               .where = &where};
     status = plan_apply_make(planner, &want, &node);
     if (status != STATUS_OK) return status;
     where.has_whole_rows = true;
@@ -365,8 +379,8 @@ enum status plan_rows(struct planner *planner, const struct bound_select *select
     return status;
 }
 
-static enum status plan_select(struct planner *planner, const struct bound_select *select,
-                               const uint64_t *known, struct plan_node **out) {
+enum status plan_select(struct planner *planner, const struct bound_select *select,
+                        const uint64_t *known, struct plan_node **out) {
     struct plan_node *node;
     const struct merged_table *merged = planner->merged;
     enum status status = plan_rows(planner, select, known, &node);
@@ -402,6 +416,10 @@ static enum status plan_arm(struct planner *planner, const struct bound_arm *arm
     *out = plan;
     plan->item_count = query->column_count;
     if (arm->select != NULL) {
+        for (uint32_t i = 0; i < arm->select->item_count; i++)
+            if (arm->select->items[i].is_read_by_subquery)
+                return diagnostics_unsupported(planner->input->diagnostics,
+                                               "a subquery that names an alias whose value varies");
         plan->items = arm->select->items;
         return plan_select(planner, arm->select, known, &plan->root);
     }
@@ -455,6 +473,26 @@ static enum status plan_set(struct planner *planner, const struct bound_query *q
     return STATUS_OK;
 }
 
+static enum status plan_sorted(struct planner *planner, const struct bound_query *query,
+                               const uint64_t *known, struct plan_query **out) {
+    const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
+    enum status status;
+    /* (SELECT ..) ORDER BY ..: the query in parentheses is a set of one arm, with items of its
+     * own */
+    if (query->arm_count == 1 && query->arms[0].query == NULL) {
+        status = plan_arm(planner, &query->arms[0], known, query, out);
+    } else {
+        *out = arena_new(planner->arena, struct plan_query);
+        status = plan_set(planner, query, known, &(*out)->root);
+    }
+    if (status != STATUS_OK) return status;
+    struct plan_node *root = (*out)->root, *tried = NULL;
+    if (planner->first_groups != NULL)
+        tried = plan_first_groups_end(planner, planner->first_groups, root);
+    (*out)->root = tried != NULL ? tried : plan_order_and_limit(planner, root, query, select);
+    return STATUS_OK;
+}
+
 enum status plan_query_make(struct planner *planner, const struct bound_query *query,
                             const uint64_t *outer_slots, struct plan_query **out) {
     enum status status = plan_pause(planner);
@@ -467,27 +505,20 @@ enum status plan_query_make(struct planner *planner, const struct bound_query *q
     planner->wants_first_rows = query->limit != NULL && query->order_count > 0;
     planner->has_order = query->order_count > 0;
     const struct bound_query *outer_limited = planner->limited;
+    struct first_groups *outer_groups = planner->first_groups;
+    planner->first_groups = plan_first_groups_begin(planner, query);
     plan_first_rows_begin(planner, query);
-    const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
-    struct plan_query *plan;
-    /* (SELECT ..) ORDER BY ..: the query in parentheses is a set of one arm, with items of its
-     * own */
-    if (query->arm_count == 1 && query->arms[0].query == NULL) {
-        status = plan_arm(planner, &query->arms[0], known, query, &plan);
-    } else {
-        plan = arena_new(planner->arena, struct plan_query);
-        status = plan_set(planner, query, known, &plan->root);
-    }
+    status = plan_has_items_in_turn(query) ? plan_items_in_turn(planner, query, known, out)
+                                           : plan_sorted(planner, query, known, out);
     planner->depth--;
     planner->wants_first_rows = outer_wants_first_rows;
     planner->has_order = outer_has_order;
     planner->limited = outer_limited;
+    planner->first_groups = outer_groups;
     if (status != STATUS_OK) return status;
-    plan->bound = query;
-    plan->items = query->items;
-    plan->item_count = query->column_count;
-    plan->root = plan_order_and_limit(planner, plan->root, query, select);
-    *out = plan;
+    (*out)->bound = query;
+    (*out)->items = query->items;
+    (*out)->item_count = query->column_count;
     return STATUS_OK;
 }
 

@@ -67,6 +67,17 @@ struct plan_partitions {
     struct plan_pruning partitions, subpartitions;
 };
 
+/* A loose index scan (plan/loose_scan.c) reads only the ends of each run of index entries that are
+ * equal in their first `prefix_count` parts. */
+struct plan_loose_scan {
+    uint32_t prefix_count;
+    const struct access_path *suffix; /* the intervals of the parts after the prefix */
+    uint64_t seeks_max;               /* after this many prefixes the rest is read in full */
+    uint8_t reads_last;               /* the last entry of each run is needed as well */
+    uint8_t splits_nulls; /* the part after those of `suffix` is aggregated and may be NULL */
+};
+
+struct scan_want;
 struct plan_scan {
     const struct bound_table *bound;
     struct access_path *path;
@@ -104,6 +115,10 @@ struct plan_scan {
     const struct bound_column *trial;
     struct plan_sieve *sieves; /* (plan/sieve.c) tried by the program, too */
     uint32_t sieve_count;
+    const struct plan_loose_scan *loose; /* or NULL */
+    /* The conditions for which the path was chosen, so that the planner can choose again when it
+     * sees what consumes the rows. NULL: the path is final. Execution does not use this. */
+    const struct scan_want *want;
 };
 
 /* Where a scan with pushed aggregates leaves the partial results of one aggregate. */
@@ -161,6 +176,7 @@ struct plan_apply {
     struct plan_query *plan;
     struct plan_node **gathered; /* its scans that many rows ask together (plan/gather.c) */
     uint32_t gathered_count;
+    uint8_t uses_variables; /* it runs for each row, even if it reads nothing of the row */
 };
 
 struct plan_set_arm {
@@ -214,6 +230,8 @@ struct plan_node {
             struct expr *limit, *offset; /* top-n: NULL keeps all */
             uint8_t is_distinct; /* of rows that are equal in all of `order`, only the first */
             const struct bound_column *trial; /* that of a scan below; or NULL */
+            /* The trial's scan has the order of only so many first keys (SORT-2). 0: of all. */
+            uint32_t trial_key_count;
         } sort;
         struct {
             struct expr *limit, *offset;
@@ -313,7 +331,7 @@ struct plan {
     struct plan_node **on_duplicate;    /* as plan_modify.applies */
     struct plan_node **view_applies;    /* of INSERT's view_check */
     uint32_t node_count, slot_count; /* more than the bound statement's: see plan_scan.row_slot */
-    uint32_t rules_used;             /* bits of enum plan_rule */
+    uint64_t rules_used;             /* bits of enum plan_rule */
     struct plan_reads reads;
     struct plan_size *sizes; /* none when there was nothing to choose: whole keys of one table */
     uint32_t size_count;
@@ -343,7 +361,7 @@ struct plan_input {
     /* Values of literals and ?, for estimates alone: what evaluating says is not kept. NULL: there
      * are none. */
     struct eval_context *eval;
-    uint32_t rules_off; /* bits of enum plan_rule */
+    uint64_t rules_off; /* bits of enum plan_rule */
 };
 /* Errors (1235 for what no operator does yet) are in the diagnostics. */
 MUST_USE enum status plan_statement(const struct plan_input *input, struct plan **plan_out);

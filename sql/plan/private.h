@@ -38,12 +38,15 @@ struct planner {
     bool wants_first_rows;                 /* the block has ORDER BY .. LIMIT */
     bool has_order;                        /* its rows are sorted in the end */
     const struct bound_query *limited;     /* the block's, when its LIMIT may be early */
+    struct first_groups *first_groups;     /* of a block that groups under a LIMIT; or NULL */
+    uint32_t alternative_count;            /* subqueries and joins that were planned to compare */
+    bool depends_on_ranges;                /* a path was chosen by the size of another one */
     const struct expr *limit, *offset;     /* the first one that was weighed (FIRST-ROWS-3) */
     bool has_choice;                       /* some scan is not of whole keys */
     uint32_t slot_count;                   /* so far; at most slot_words * 64 */
     struct subqueries_pending *subqueries; /* of the query block that is being planned */
     struct gathering *gathering;           /* or NULL */
-    uint32_t rules_used;
+    uint64_t rules_used;
     struct access_ranges ranges; /* that were weighed for the plan's scans (plan/range.c) */
     struct expr_patterns patterns;
     struct plan_skipping *skippings;
@@ -54,7 +57,13 @@ static inline bool rule_is_on(const struct planner *planner, enum plan_rule rule
     return (planner->input->rules_off >> rule & 1) == 0;
 }
 static inline void rule_fired(struct planner *planner, enum plan_rule rule) {
-    planner->rules_used |= (uint32_t)1 << rule;
+    planner->rules_used |= (uint64_t)1 << rule;
+}
+/* Returns whether one more part of the statement may be planned only to learn its cost. The number
+ * is bounded because nested parts would otherwise be planned exponentially often. */
+#define PLAN_ALTERNATIVES_MAX 32
+static inline bool plan_may_try_alternative(struct planner *planner) {
+    return planner->alternative_count++ < PLAN_ALTERNATIVES_MAX;
 }
 /* Slots that planning itself may add; a plan that needs more pushes less. */
 #define PLAN_SLOTS_MORE 64
@@ -79,6 +88,7 @@ struct condition_pending {
     bool is_used;
     bool is_for_whole_rows; /* RAND(), SLEEP(): tried once for each row of the join */
     bool is_decided;        /* both sides are the same constant */
+    bool is_probed;         /* an IN that is asked for each row (rewrite/in_to_exists.c) */
 };
 struct conditions {
     struct condition_pending *items;
@@ -96,10 +106,14 @@ struct subqueries_pending {
 };
 void subqueries_open(struct subqueries_pending *pending, struct bound_subquery **items,
                      uint32_t count, struct arena *arena);
+/* Adds the subqueries of a merged table to those of the block. */
+void subqueries_adopt(struct planner *planner, const struct bound_select *merged);
 /* It is one of the block's, and nobody runs it yet. */
 bool subquery_is_pending(const struct planner *planner, const struct bound_subquery *subquery);
 /* Some are to run above FROM. */
 bool subqueries_wait(const struct planner *planner);
+/* Adds the slots that the subquery fills. */
+void slots_of_result(const struct bound_subquery *subquery, uint64_t *set);
 void subquery_place(const struct planner *planner, const struct bound_subquery *subquery);
 enum apply_place {
     APPLY_FIRST, /* once, before the input */
@@ -110,6 +124,7 @@ struct apply_want {
     struct plan_node *input;             /* or NULL */
     const uint64_t *have;                /* slots that they may read; NULL: whatever they want */
     const struct conditions *conditions; /* that wait for them; NULL: all subqueries are wanted */
+    const struct conditions *where;      /* the block's WHERE, if it filters the input; or NULL */
 };
 /* An APPLY of those pending that can run there; the input itself when there are none. */
 MUST_USE enum status plan_apply_make(struct planner *planner, const struct apply_want *want,
@@ -159,11 +174,16 @@ void plan_merge(struct planner *planner, const struct bound_select *select);
 /* The block that the table is, when it is merged; or NULL. */
 const struct bound_select *plan_merged_select(const struct planner *planner,
                                               const struct bound_table *table);
+/* Returns whether it does not matter for which rows, or how often, a view's column is computed. As
+ * in MySQL, that holds for stored functions, but not for RAND(), SLEEP() or user variables. */
+bool plan_is_repeatable(const struct expr *expr);
 /* The expression without columns of merged tables. */
 struct expr *plan_merged_expr(struct planner *planner, struct expr *expr);
 /* Above FROM, for those who read the merged tables' own slots; the node itself when nobody does. */
 struct plan_node *plan_merged_slots(struct planner *planner, const struct bound_select *select,
                                     struct plan_node *node);
+/* Returns whether a column of one of the block's merged tables calls a stored function. */
+bool plan_merged_calls_routine(const struct planner *planner, const struct bound_select *select);
 /* What must be there before a subquery runs. */
 uint64_t *plan_subquery_reads(struct planner *planner, const struct bound_subquery *subquery);
 
@@ -174,6 +194,9 @@ void plan_imply(struct planner *planner, const struct bound_select *select,
 /* All parts, or any of them: an AND or an OR. */
 struct expr *plan_logic_of(struct planner *planner, enum expr_kind kind, struct expr **parts,
                            uint32_t count);
+
+/* `value` IS NULL */
+struct expr *plan_is_null_of(struct planner *planner, struct expr *value);
 
 /* The condition is not true when all these slots are NULL (rewrite/null_rejected.c). */
 bool plan_rejects_null(const struct expr *expr, const uint64_t *slots);
@@ -244,9 +267,71 @@ void plan_first_rows_begin(struct planner *planner, const struct bound_query *qu
 /* The node, or its first rows, if nothing else is wanted of it. */
 struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *node,
                                   const struct conditions *where);
-/* 0 for few rows, 1 for many. */
+/* The class of LIMIT plus OFFSET. Statements share a plan only if their classes are equal. */
 uint8_t plan_limit_class(const struct expr *limit, const struct expr *offset,
                          struct eval_context *eval);
+/* Returns the typical number of rows of the query's limit class, or INFINITY for thousands. The
+ * plan then depends on that class. */
+double plan_limit_rows(struct planner *planner, const struct bound_query *query);
+/* The scan that the joins at `node` begin with, if it can give its first rows on trial; or NULL. */
+struct plan_node *plan_leading_scan(struct plan_node *node);
+/* Makes that scan give its rows in the query's order, as many as its trial slot says. Returns the
+ * slot, or NULL if no index has the order. */
+const struct bound_column *plan_trial_scan(struct planner *planner, struct plan_node *node,
+                                           const struct bound_query *query);
+
+/* GROUP BY and DISTINCT under a LIMIT (rewrite/first_groups.c). */
+struct first_groups {
+    const struct bound_query *query;
+    const struct bound_select *select;
+    const struct bound_column *trial; /* NULL: no scan is on trial */
+    uint32_t key_count;               /* the sort keys whose order that scan has */
+    uint32_t group_key;               /* FIRST-GROUPS-2 */
+};
+/* Returns NULL if the query is not of that kind. */
+struct first_groups *plan_first_groups_begin(struct planner *planner,
+                                             const struct bound_query *query);
+/* Returns whether the conditions are the WHERE of the block that planner->first_groups is about. */
+bool plan_wants_first_groups(const struct planner *planner, const struct conditions *where);
+/* Returns whether the first rows of the wanted table, in some index, decide the first groups. */
+bool plan_leads_groups(struct planner *planner, const struct scan_want *want,
+                       const struct access_path *best);
+/* Puts the leading scan of the block's FROM on trial, if it decides the first groups. */
+void plan_first_groups_scan(struct planner *planner, struct plan_node *from);
+/* Adds ORDER BY and LIMIT above a block whose scan is on trial. NULL: no scan is. */
+struct plan_node *plan_first_groups_end(struct planner *planner, const struct first_groups *groups,
+                                        struct plan_node *root);
+
+/* Plans an IN for the rows of want->input. The subquery asks only for the rows that matter to its
+ * operand if that costs less (rewrite/in_to_exists.c). */
+MUST_USE enum status plan_in_item(struct planner *planner, const struct apply_want *want,
+                                  const uint64_t *known, struct plan_apply *item);
+/* Plans the item's subquery to run for the rows of `input`, which may be NULL. */
+MUST_USE enum status plan_apply_item(struct planner *planner, const struct plan_node *input,
+                                     const uint64_t *known, struct plan_apply *item);
+/* Returns whether the statement changes rows, or one of the tables of `from` is read with locks. */
+bool plan_locks_rows(const struct planner *planner, const struct bound_from *from);
+
+/* The block up to its select list. */
+MUST_USE enum status plan_select(struct planner *planner, const struct bound_select *select,
+                                 const uint64_t *known, struct plan_node **out);
+
+/* ---- plan/user_variable.c ---- */
+
+bool plan_assigns_variables(const struct bound_query *query);
+/* Returns whether the query's select list has subqueries that must run between its other items. */
+bool plan_has_items_in_turn(const struct bound_query *query);
+MUST_USE enum status plan_items_in_turn(struct planner *planner, const struct bound_query *query,
+                                        const uint64_t *known, struct plan_query **out);
+/* Returns a PROJECT, without input, of the items that are computed after ORDER BY and LIMIT, and
+ * removes them from `root`. NULL: there are none. */
+struct plan_node *plan_late_items(struct planner *planner, struct plan_node *root,
+                                  const struct bound_query *query,
+                                  const struct bound_select *select);
+/* Sorts the groups if the select list assigns variables and MySQL would group by an index. */
+struct plan_node *plan_groups_for_variables(struct planner *planner,
+                                            const struct bound_select *select,
+                                            struct plan_node *grouped);
 
 /* Subqueries that look up keys of their rows (plan/gather.c); `input` gives these, or is NULL. */
 void plan_gather_begin(struct planner *planner, struct gathering *gathering,
@@ -332,11 +417,44 @@ MUST_USE enum status plan_scan_push(struct planner *planner, struct plan_scan *s
  * (rewrite/ends.c). */
 bool plan_read_ends(struct planner *planner, struct plan_node *grouped);
 
+/* Makes the scan below a GROUP or DISTINCT a loose index scan if that costs less
+ * (plan/loose_scan.c). */
+bool plan_loose_groups(struct planner *planner, struct plan_node *grouped);
+void plan_loose_distinct(struct planner *planner, struct plan_node *distinct);
+
+/* ---- plan/ordered_path.c ---- */
+
+/* Returns whether the scan reads without locks and may still get another path. */
+bool plan_scan_may_change(const struct planner *planner, const struct plan_scan *scan);
+/* Plans the scan again with the path. Returns false, and leaves the scan alone, if that fails. */
+bool plan_scan_change(struct planner *planner, struct plan_scan *scan, struct access_path *path);
+/* Returns a path in the query's order that finds the rows of its LIMIT at less cost than reading
+ * all of `best`; or NULL. */
+struct access_path *plan_ordered_path(struct planner *planner, const struct scan_want *want,
+                                      const struct access_path *best,
+                                      const struct bound_query *query);
+/* Returns whether plan_scan_in_order would succeed for a scan of `best`. */
+bool plan_has_ordered_path(struct planner *planner, const struct scan_want *want,
+                           const struct access_path *best, const struct bound_query *query);
+
 /* ---- plan/order.c ---- */
+
+/* Returns whether the scan's index has the query's order, forwards or (*goes_back_out) backwards.
+ */
+bool plan_path_gives_order(struct planner *planner, const struct plan_scan *scan,
+                           const struct bound_query *query, const struct bound_select *select,
+                           bool *goes_back_out);
+/* An ascending order by the value that the GROUP leaves for one of its keys. */
+struct bound_order plan_group_order(struct planner *planner, const struct expr *key, uint32_t slot);
 
 struct plan_node *plan_order_and_limit(struct planner *planner, struct plan_node *root,
                                        const struct bound_query *query,
                                        const struct bound_select *select);
+/* The same without moving items. `late`: the PROJECT that will stand above, or NULL. */
+struct plan_node *plan_sort_and_limit(struct planner *planner, struct plan_node *root,
+                                      const struct bound_query *query,
+                                      const struct bound_select *select,
+                                      const struct plan_node *late);
 /* Reads the scan's rows in the order of the query, if an index has it. */
 bool plan_scan_in_order(struct planner *planner, struct plan_scan *scan,
                         const struct bound_query *query, const struct bound_select *select);

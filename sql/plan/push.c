@@ -22,7 +22,7 @@ static bool scan_may_push(const struct planner *planner, const struct plan_node 
     const struct plan_scan *scan = node->scan;
     return planner->modify == NULL && scan->filter_count == 0 && scan->row_slot == UINT32_MAX &&
            scan->limit == NULL && scan->bound->lock_mode == LOCK_NONE && !scan->is_grouped &&
-           !scan->is_top && !scan->is_gathered;
+           !scan->is_top && !scan->is_gathered && scan->trial == NULL;
 }
 
 /* PUSH-2 */

@@ -46,17 +46,33 @@ static bool has_values(const struct access_path *path, const struct access_input
     return positions <= POSITIONS_WEIGHED && !calls_routine(path);
 }
 
+/* A unique index has no entries for NULL, so its sampled keys lack the byte that tells NULL from a
+ * value (row/key.h). Without that of the first part, a range is near enough for an estimate. */
+static bool lacks_null_mark(const struct access_path *path) {
+    const struct index_definition *index = &path->table->definition->indexes[path->index];
+    return index->kind == INDEX_UNIQUE && !index_has_key_list(index) &&
+           path->table->layout->columns[index->parts[0].column].is_nullable;
+}
+
+static struct slice without_mark(struct slice key) {
+    return key.size == 0 ? key : slice_part(key, 1, key.size - 1);
+}
+
 static bool share_of_positions(const struct access_path *path,
                                const struct table_statistics *statistics, struct eval_context *eval,
                                struct arena *arena, double *share_out) {
     struct access_list list;
     *share_out = 0;
+    if (lacks_null_mark(path) && path->part_count > 0 && access_part_has_null(&path->parts[0]))
+        return false;
     if (access_find(path, eval, arena, &list) != STATUS_OK) return false;
     for (uint32_t i = 0; i < list.count; i++) {
         const struct access_position *position = &list.items[i];
         struct key_range range = {position->lower, position->upper};
         double share;
         if (position->has_no_upper) range.upper = SLICE_EMPTY;
+        if (lacks_null_mark(path))
+            range = (struct key_range){without_mark(range.lower), without_mark(range.upper)};
         if (!statistics_share(statistics, path->index, &range, &share)) return false;
         *share_out = MIN(1.0, *share_out + share);
     }
@@ -124,7 +140,8 @@ void plan_weigh(const struct plan *plan, const struct plan_input *input,
 /* RANGE-1 */
 static bool has_choice_by_size(const struct planner *planner) {
     const struct access_ranges *ranges = &planner->ranges;
-    if (ranges->count != 1 || planner->scan_count > 1) return ranges->count > 0;
+    if (ranges->count != 1 || planner->scan_count > 1 || planner->depends_on_ranges)
+        return ranges->count > 0;
     const struct plan_scan *scan = planner->last_scan;
     bool is_enough = scan != NULL && scan->path == ranges->items[0] && planner->limit == NULL &&
                      scan->pushed_count + scan->filter_count == 0;

@@ -10,14 +10,14 @@ static const char *const names[] = {
 
 const char *rule_name(enum plan_rule rule) { return names[rule]; }
 
-static uint32_t bit_of(struct slice name) {
+static uint64_t bit_of(struct slice name) {
     for (uint32_t i = 0; i < RULE_COUNT; i++)
-        if (slice_equal(name, slice_of_text(names[i]))) return (uint32_t)1 << i;
+        if (slice_equal(name, slice_of_text(names[i]))) return (uint64_t)1 << i;
     return 0;
 }
 
-uint32_t rules_off_in(struct slice text) {
-    uint32_t off = 0;
+uint64_t rules_off_in(struct slice text) {
+    uint64_t off = 0;
     for (size_t at = 0, end; at < text.size; at = end + 1) {
         for (end = at; end < text.size && text.data[end] != ',';) end++;
         const struct slice item = slice_part(text, at, end - at), suffix = SLICE_LITERAL("=off");

@@ -16,10 +16,10 @@ enum plan_rule {
     RULE_COUNT
 };
 #undef R
-static_assert(RULE_COUNT <= 32, "a rule is a bit");
+static_assert(RULE_COUNT <= 64, "a rule is a bit");
 
 const char *rule_name(enum plan_rule rule);
 /* Bits of the rules that a switch, "name=on,name=off,..", has off. */
-uint32_t rules_off_in(struct slice text);
+uint64_t rules_off_in(struct slice text);
 
 #endif

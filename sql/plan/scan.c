@@ -18,6 +18,7 @@ struct access_input plan_access_input(struct planner *planner, const struct scan
                                  .slot_words = planner->slot_words,
                                  .eval = planner->input->eval,
                                  .takes_invisible = rule_is_on(planner, RULE_INVISIBLE_INDEXES),
+                                 .has_fixed_zone = rule_is_on(planner, RULE_TIMESTAMP_KEYS),
                                  .statistics = plan_statistics(planner, want->table->base)};
 }
 

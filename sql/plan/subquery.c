@@ -13,6 +13,8 @@
  * constant. A condition of ON decides which rows match, so it can never wait until the join is
  * made.
  */
+#include "sql/expr/node.h"
+#include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
 void subqueries_open(struct subqueries_pending *pending, struct bound_subquery **items,
@@ -26,6 +28,18 @@ static uint8_t *place_of(const struct planner *planner, const struct bound_subqu
     for (uint32_t i = 0; pending != NULL && i < pending->count; i++)
         if (pending->items[i] == subquery) return &pending->is_placed[i];
     return NULL;
+}
+
+void subqueries_adopt(struct planner *planner, const struct bound_select *merged) {
+    if (merged->row_subquery_count == 0) return;
+    struct subqueries_pending *pending = planner->subqueries, old = *pending;
+    if (place_of(planner, merged->row_subqueries[0]) != NULL) return;
+    uint32_t count = old.count + merged->row_subquery_count;
+    subqueries_open(pending, arena_array(planner->arena, struct bound_subquery *, count), count,
+                    planner->arena);
+    for (uint32_t i = 0; i < count; i++)
+        pending->items[i] = i < old.count ? old.items[i] : merged->row_subqueries[i - old.count];
+    memcpy(pending->is_placed, old.is_placed, old.count);
 }
 
 bool subquery_is_pending(const struct planner *planner, const struct bound_subquery *subquery) {
@@ -44,7 +58,7 @@ bool subqueries_wait(const struct planner *planner) {
     return false;
 }
 
-static void slots_of_result(const struct bound_subquery *subquery, uint64_t *set) {
+void slots_of_result(const struct bound_subquery *subquery, uint64_t *set) {
     uint32_t count = subquery->kind == SUBQUERY_ROW ? subquery->column_count : 1;
     for (uint32_t i = 0; i < count; i++) slots_set(set, subquery->slot + i);
 }
@@ -88,6 +102,40 @@ static bool may_be_first(const struct bound_subquery *subquery) {
     return is_value && !subquery->is_correlated;
 }
 
+/* EXISTS stops at the first row, so its join is planned as under LIMIT 1. */
+static const struct bound_query *first_row_of(struct planner *planner,
+                                              const struct bound_query *query) {
+    const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
+    bool is_join = select != NULL && select->table_count > 1 && query->limit == NULL &&
+                   !plan_locks_rows(planner, select->from) && rule_is_on(planner, RULE_EARLY_LIMIT);
+    if (!is_join) return query;
+    const struct column_type type = column_type_bigint(0);
+    struct bound_query *first = arena_new(planner->arena, struct bound_query);
+    *first = *query;
+    first->limit = expr_constant(planner->arena, value_of_int(1), &type);
+    return first;
+}
+
+enum status plan_apply_item(struct planner *planner, const struct plan_node *input,
+                            const uint64_t *known, struct plan_apply *item) {
+    const struct bound_query *query = plan_without_order(planner, item->subquery->query);
+    if (item->subquery->kind == SUBQUERY_EXISTS) query = first_row_of(planner, query);
+    struct gathering gathering;
+    plan_gather_begin(planner, &gathering, input, known);
+    enum status status = plan_query_make(planner, query, known, &item->plan);
+    plan_gather_end(planner, item);
+    if (status == STATUS_OK) plan_mark_hasty(item->plan->root);
+    return status;
+}
+
+/* A run may stop at its first row, so no more than a request's worth of its cost is counted. */
+static double cost_of_runs(const struct plan_apply *item, double rows) {
+    double cost = item->plan->root->cost;
+    if (!item->subquery->is_correlated) return cost;
+    double each = item->gathered_count > 0 ? COST_KEY + COST_RUN : COST_REQUEST;
+    return rows * (each + MIN(cost, COST_REQUEST));
+}
+
 enum status plan_apply_make(struct planner *planner, const struct apply_want *want,
                             struct plan_node **out) {
     const struct subqueries_pending *pending = planner->subqueries;
@@ -111,13 +159,11 @@ enum status plan_apply_make(struct planner *planner, const struct apply_want *wa
         item->subquery = subquery;
         pending->is_placed[i] = true;
         const uint64_t *known = have != NULL ? have : plan_subquery_reads(planner, subquery);
-        const struct bound_query *query = plan_without_order(planner, subquery->query);
-        struct gathering gathering;
-        plan_gather_begin(planner, &gathering, rows, known);
-        enum status status = plan_query_make(planner, query, known, &item->plan);
-        plan_gather_end(planner, item);
+        enum status status = want->where != NULL && subquery->kind == SUBQUERY_IN
+                                 ? plan_in_item(planner, want, known, item)
+                                 : plan_apply_item(planner, rows, known, item);
         if (status != STATUS_OK) return status;
-        plan_mark_hasty(item->plan->root);
+        apply->cost += cost_of_runs(item, apply->rows);
         slots_of_result(subquery, results);
         if (have != NULL) slots_add(planner, have, results); /* for those behind it */
     }

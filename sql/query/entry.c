@@ -84,12 +84,19 @@ static void put_types(struct writer *writer, const struct query *query) {
  * (TEMPORARY-2). */
 enum key_owner { KEY_OF_ALL, KEY_OF_SESSION };
 
+/* ACCESS-9 */
+static uint64_t rules_off_of(const struct session *session) {
+    const struct settings *settings = session->settings;
+    bool is_fixed = settings->zone == NULL || time_zone_is_fixed(settings->zone);
+    return settings->rules_off | (is_fixed ? 0 : BIT(RULE_TIMESTAMP_KEYS));
+}
+
 /* QUERY-ENTRY-1 */
 static struct slice key_of(const struct session *session, const struct query *query,
                            enum key_owner owner, struct arena *arena) {
     struct slice database = session->frame->database;
     uint32_t value_count = query->literal_count + query->parameter_count;
-    size_t size = query->key.size + database.size + 42 + 3 * (size_t)value_count;
+    size_t size = query->key.size + database.size + 46 + 3 * (size_t)value_count;
     if (query->parameter_types != NULL) size += TYPE_KEY_BYTES * (size_t)query->parameter_count;
     struct writer writer = writer_of(arena_alloc(arena, size), size);
     writer_bytes(&writer, query->key);
@@ -100,7 +107,7 @@ static struct slice key_of(const struct session *session, const struct query *qu
     writer_u8(&writer, (uint8_t)query->parse_mode);
     writer_u16(&writer, session->settings->connection_collation);
     writer_u8(&writer, session->settings->client_charset);
-    writer_u32(&writer, session->settings->rules_off);
+    writer_u64(&writer, rules_off_of(session));
     writer_u8(&writer, session_id_asked_by_null(session) != 0);
     for (uint32_t i = 0; i < value_count; i++) {
         writer_u8(&writer, query->parameters[i].kind);
@@ -238,7 +245,7 @@ static enum status entry_compile(struct session *session, const struct query *qu
                                   entry->bound->table_count > 1 ? statistics_first : statistics_of,
                               .statistics_ask = statistics_of,
                               .statistics_context = session,
-                              .rules_off = session->settings->rules_off};
+                              .rules_off = rules_off_of(session)};
     planning_values(session, query, &plan);
     status = plan_statement(&plan, &entry->plan);
     arena_close(&entry->sets);

@@ -33,7 +33,7 @@ struct settings {
     uint32_t lock_wait_ms, max_execution_ms, conditions_max;
     uint32_t wait_timeout_s, interactive_timeout_s;
     uint32_t table_lock_wait_s; /* lock_wait_timeout */
-    uint32_t rules_off;         /* bits of enum plan_rule: optimizer_switch, tessera_switch */
+    uint64_t rules_off;         /* bits of enum plan_rule: optimizer_switch, tessera_switch */
     uint64_t long_query_us;
     uint64_t keep_bytes; /* tmp_table_size: of an operator, before it writes files */
     uint64_t select_limit, auto_increment_increment, auto_increment_offset;

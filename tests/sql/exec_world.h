@@ -23,7 +23,7 @@ struct exec_world {
     struct spill_files *spill_files; /* with keep_bytes as exec_context has them; or NULL */
     uint64_t keep_bytes;
     uint64_t budget_bytes; /* of a statement's arenas together; 0: none */
-    uint32_t rules_off;    /* as plan_input has it */
+    uint64_t rules_off;    /* as plan_input has it */
     struct slice classes;  /* of the last plan's values: it serves others that have the same */
 };
 

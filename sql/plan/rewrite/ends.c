@@ -6,8 +6,8 @@
  *
  *   GROUP (MIN(a), MAX(b)) > scan  becomes  GROUP > UNION ALL of: first row by a, last row by b
  *
- *   (ENDS-1) Only when the path decides all conditions: with a filter the first row that passes may
- *       be the last of the table.
+ *   (ENDS-1) With a filter, the first row that passes may be the last of the table. So a path that
+ *       leaves conditions open is taken only if the estimates favour it (plan/ordered_path.c).
  *   (ENDS-2) NULLs, which come first, are left out by the range.
  */
 #include "sql/expr/aggregate.h"
@@ -29,18 +29,10 @@ static bool may_read_ends(const struct plan_node *grouped) {
     if (node->kind != PLAN_SCAN || group->key_count > 0 || group->aggregate_count == 0)
         return false;
     const struct plan_scan *scan = node->scan;
-    if (scan->filter_count + scan->pushed_count > 0 || scan->path->kind == ACCESS_POINT)
-        return false; /* ENDS-1 */
-    if (scan->path->arm_count > 0 || scan->is_gathered) return false;
+    if (scan->path->kind == ACCESS_POINT || scan->is_gathered) return false;
     for (uint32_t i = 0; i < group->aggregate_count; i++)
         if (!is_end(&group->aggregates[i], scan)) return false;
     return true;
-}
-
-static bool part_has_null(const struct access_part *part) {
-    for (uint32_t i = 0; i < part->interval_count; i++)
-        if (access_interval_has_null(&part->intervals[i])) return true;
-    return false;
 }
 
 /* The path goes on with all values of this part but NULL. */
@@ -55,6 +47,17 @@ static void path_leave_out_nulls(struct planner *planner, struct access_path *pa
     path->kind = ACCESS_RANGE;
 }
 
+/* Narrows a path in the order of the column to its values but NULL. Returns false if it cannot. */
+static bool path_narrow(struct planner *planner, struct access_path *path, uint32_t column) {
+    uint32_t part = 0;
+    if (path->arm_count > 0 || plan_path_order(path, column, &part) == PATH_UNORDERED) return false;
+    path->rows = 1;
+    if (part < path->part_count) return !access_part_has_null(&path->parts[part]); /* ENDS-2 */
+    if (part < path->table->definition->indexes[path->index].part_count)
+        path_leave_out_nulls(planner, path, part);
+    return true;
+}
+
 /* The same rows in the order of the column; or NULL. */
 static struct access_path *path_by(struct planner *planner, const struct access_path *given,
                                    uint32_t column) {
@@ -66,31 +69,44 @@ static struct access_path *path_by(struct planner *planner, const struct access_
         if (!is_usable || (given->kind != ACCESS_FULL && i != given->index)) continue;
         *path = *given;
         path->index = i;
-        path->rows = 1;
-        uint32_t part = 0;
-        if (plan_path_order(path, column, &part) != PATH_RISES) continue;
-        if (part < path->part_count && part_has_null(&path->parts[part])) continue; /* ENDS-2 */
-        bool is_open = part >= path->part_count && part < index->part_count;
-        if (is_open) path_leave_out_nulls(planner, path, part);
-        return path;
+        if (path_narrow(planner, path, column)) return path;
     }
     return NULL;
+}
+
+/* (ENDS-1) The path that ORDER BY column LIMIT 1 would take, from any index; or NULL. */
+static struct access_path *path_by_cost(struct planner *planner, const struct plan_scan *scan,
+                                        struct expr *column) {
+    if (!plan_scan_may_change(planner, scan)) return NULL;
+    struct bound_select no_items = {0};
+    struct bound_arm arm = {.select = &no_items};
+    struct bound_order order = {.expr = column};
+    const struct bound_query query = {
+        .arms = &arm, .arm_count = 1, .order = &order, .order_count = 1};
+    struct access_path *path = plan_ordered_path(planner, scan->want, scan->path, &query);
+    return path != NULL && path_narrow(planner, path, column->column) ? path : NULL;
 }
 
 /* One row: the first or the last of the path. */
 static enum status scan_of_end(struct planner *planner, const struct plan_scan *scan,
                                const struct bound_aggregate *aggregate, struct plan_scan **out) {
-    struct access_path *path = path_by(planner, scan->path, aggregate->args[0]->column);
-    if (path == NULL) return STATUS_NOT_FOUND;
-    const struct scan_want want = {.table = (struct bound_table *)(uintptr_t)scan->bound,
-                                   .known = slots_new(planner),
-                                   .row_slot = UINT32_MAX};
+    struct expr *column = aggregate->args[0];
+    bool is_decided = scan->filter_count + scan->pushed_count == 0 && !scan->path->skips;
+    struct access_path *path = is_decided ? path_by(planner, scan->path, column->column) : NULL;
+    struct scan_want want = {.table = (struct bound_table *)(uintptr_t)scan->bound,
+                             .known = slots_new(planner),
+                             .row_slot = UINT32_MAX};
+    if (path == NULL) {
+        path = path_by_cost(planner, scan, column);
+        if (path == NULL) return STATUS_NOT_FOUND;
+        want = *scan->want;
+    }
     enum status status = plan_scan_with(planner, &want, path, out);
     if (status != STATUS_OK) return status;
-    const struct column_type type = column_type_bigint(0);
+    uint32_t part = 0;
+    bool falls = plan_path_order(path, column->column, &part) == PATH_FALLS;
     (*out)->order = SCAN_INDEX_ORDER;
-    (*out)->is_descending = aggregate_kind_of(aggregate) == AGGREGATE_KIND_MAX;
-    (*out)->limit = expr_constant(planner->arena, value_of_int(1), &type);
+    (*out)->is_descending = (aggregate_kind_of(aggregate) == AGGREGATE_KIND_MAX) != falls;
     return STATUS_OK;
 }
 
@@ -101,7 +117,16 @@ static struct plan_node *node_of_end(struct planner *planner, const struct plan_
     node->slots = whole->slots;
     node->slot_count = whole->slot_count;
     node->rows = node->cost = 1;
-    return node;
+    const struct column_type type = column_type_bigint(0);
+    struct expr *one = expr_constant(planner->arena, value_of_int(1), &type);
+    if (scan->filter_count == 0) {
+        scan->limit = one;
+        return node;
+    }
+    struct plan_node *limit = node_new(planner, PLAN_LIMIT, node);
+    limit->limit.limit = one;
+    plan_mark_hasty(limit);
+    return limit;
 }
 
 /* The rows one after the other. */

@@ -7,24 +7,28 @@
  * rows in a request, or read once and hashed, where PLAN_APPLY would run it for each row.
  *
  *   (EXISTS-1) Whatever FROM holds, if nothing but WHERE and inner ONs reads the outer row; without
- *       groups, limits and subqueries of its own. Several tables are joined by themselves and read
- *       as a whole, so there must be many rows that ask.
+ *       groups and subqueries of its own (for these see exists_materialization.c). Several tables
+ *       are joined by themselves and read as a whole, so there must be many rows that ask.
  *   (EXISTS-2) NOT IN is one only if neither side can be NULL: an unknown comparison is no match,
  *       and yet refuses the row.
  *   (EXISTS-3) The inner side of an outer join that no condition reads is left out: there is a row
  *       with it or without it.
+ *   (EXISTS-4) The LIMIT of an EXISTS matters only if it is 0, so it becomes a condition. Its value
+ *       is unknown here, because one plan serves all literals.
  */
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
 struct question {
     const struct bound_subquery *subquery;
-    bool is_negated;
+    bool is_negated, is_probed;
 };
 
 static struct question question_of(const struct condition_pending *condition) {
     const struct expr *expr = condition->expr;
-    struct question question = {.is_negated = expr->kind == EXPR_NOT};
+    if (expr->kind == EXPR_IS_TRUE && (expr->flags & EXPR_IS_NEGATED) == 0) expr = expr->args[0];
+    struct question question = {.is_negated = expr->kind == EXPR_NOT,
+                                .is_probed = condition->is_probed};
     if (question.is_negated) expr = expr->args[0];
     if (!condition->is_used && expr->kind == EXPR_SLOT) question.subquery = expr->subquery;
     return question;
@@ -49,33 +53,33 @@ static bool is_own_table(const struct bound_table *table) {
     UNREACHABLE();
 }
 
-/* Its ON, or one inside it. */
-static bool on_reads(struct planner *planner, const struct bound_from *from,
-                     const uint64_t *slots) {
+bool join_on_reads(struct planner *planner, const struct bound_from *from, const uint64_t *slots) {
     for (uint32_t i = 0; from->kind == FROM_JOIN && i < from->condition_count; i++)
         if (reads(planner, from->conditions[i], slots)) return true;
-    return from->kind == FROM_JOIN &&
-           (on_reads(planner, from->left, slots) || on_reads(planner, from->right, slots));
+    return from->kind == FROM_JOIN && (join_on_reads(planner, from->left, slots) ||
+                                       join_on_reads(planner, from->right, slots));
 }
 
 /* `outer`: slots of the rows that ask. */
 static bool is_own_from(struct planner *planner, const struct bound_from *from,
                         const uint64_t *outer) {
     if (from->kind == FROM_TABLE) return is_own_table(from->table);
-    if (from->join == BOUND_LEFT && on_reads(planner, from, outer)) return false;
+    if (from->join == BOUND_LEFT && join_on_reads(planner, from, outer)) return false;
     return from->join != BOUND_STRAIGHT && is_own_from(planner, from->left, outer) &&
            is_own_from(planner, from->right, outer);
 }
 
 /* EXISTS-1 */
-static const struct bound_select *block_asked(struct planner *planner,
-                                              const struct bound_subquery *subquery) {
+const struct bound_select *join_block_asked(struct planner *planner,
+                                            const struct bound_subquery *subquery) {
     const struct bound_query *query = subquery->query;
-    if (!subquery->is_correlated || query->arm_count != 1 || query->limit != NULL) return NULL;
+    if (query->arm_count != 1 || query->offset != NULL) return NULL;
+    if (query->limit != NULL && subquery->kind != SUBQUERY_EXISTS) return NULL;
     const struct bound_select *select = query->arms[0].select;
     if (select == NULL || select->from == NULL) return NULL;
+    if (query->limit != NULL && plan_locks_rows(planner, select->from)) return NULL;
     bool is_plain = !select->is_grouped && select->having_count == 0 && select->window_count == 0 &&
-                    select->row_subquery_count == 0 && select->group_subquery_count == 0;
+                    select->group_subquery_count == 0;
     uint64_t *outer = slots_new(planner);
     for (uint32_t i = 0; i < subquery->outer_slot_count; i++)
         slots_set(outer, subquery->outer_slots[i]);
@@ -97,18 +101,18 @@ static bool has_no_null(const struct bound_subquery *subquery) {
 }
 
 static bool may_join(struct planner *planner, const struct question *question) {
-    const struct bound_select *select =
-        question->subquery != NULL ? block_asked(planner, question->subquery) : NULL;
-    if (select == NULL || (select->semijoins_off & SEMIJOIN_FIRSTMATCH) != 0) return false;
+    if (question->subquery == NULL || !subquery_is_pending(planner, question->subquery))
+        return false;
+    if (!question->subquery->is_correlated && !question->is_probed) return false;
+    if (join_block_asked(planner, question->subquery) == NULL) return false;
     if (waits_for_subquery(question->subquery)) return false;
     if (question->subquery->kind == SUBQUERY_EXISTS) return true;
     return question->subquery->kind == SUBQUERY_IN &&
            (!question->is_negated || has_no_null(question->subquery));
 }
 
-/* The comparison of IN, with what the select item is in place of its slot. */
-static struct expr *compared(struct planner *planner, const struct bound_select *select,
-                             struct expr *expr) {
+struct expr *join_compared(struct planner *planner, const struct bound_select *select,
+                           struct expr *expr) {
     for (uint32_t i = 0; expr->kind == EXPR_SLOT && i < select->item_count; i++)
         if (select->items[i].slot == expr->slot) return select->items[i].expr;
     if (expr->arg_count == 0) return expr;
@@ -116,13 +120,12 @@ static struct expr *compared(struct planner *planner, const struct bound_select 
     *copy = *expr;
     copy->args = arena_array(planner->arena, struct expr *, expr->arg_count);
     for (uint32_t i = 0; i < expr->arg_count; i++)
-        copy->args[i] = compared(planner, select, expr->args[i]);
+        copy->args[i] = join_compared(planner, select, expr->args[i]);
     return copy;
 }
 
-/* Units that its conditions read; all when they read none. */
-static uint64_t units_asked(const struct planner *planner, const struct join_units *units,
-                            const struct conditions *on) {
+uint64_t join_units_read(const struct planner *planner, const struct join_units *units,
+                         const struct conditions *on) {
     uint64_t read = 0, all = 0;
     for (uint32_t i = 0; i < units->count; i++) {
         all |= BIT(i);
@@ -154,18 +157,20 @@ static struct join_unit unit_of(struct planner *planner, const struct question *
     for (uint32_t i = 0; i < select->where_count; i++)
         conditions_add(planner, on, select->where[i]);
     for (uint32_t i = 0; subquery->kind == SUBQUERY_IN && i < subquery->column_count; i++)
-        conditions_add(planner, on, compared(planner, select, subquery->comparisons[i]));
+        conditions_add(planner, on, join_compared(planner, select, subquery->comparisons[i]));
+    if (subquery->query->limit != NULL) /* EXISTS-4 */
+        conditions_add(planner, on, subquery->query->limit);
     struct join_unit unit = {.kind = question->is_negated ? JOIN_ANTI : JOIN_SEMI, .on = on};
     unit.from = join_from_merged(planner, from_needed(planner, select->from, on), on);
-    unit.after = units_asked(planner, units, on);
+    unit.after = join_units_read(planner, units, on);
     return unit;
 }
 
-static double rows_of(struct planner *planner, const struct bound_from *from) {
+double join_table_rows(struct planner *planner, const struct bound_from *from) {
     if (from->kind == FROM_JOIN)
-        return rows_of(planner, from->left) + rows_of(planner, from->right);
+        return join_table_rows(planner, from->left) + join_table_rows(planner, from->right);
     const struct bound_select *merged = plan_merged_select(planner, from->table);
-    if (merged != NULL) return rows_of(planner, merged->from);
+    if (merged != NULL) return join_table_rows(planner, merged->from);
     if (from->table->kind != BOUND_BASE) return 0; /* made once, whoever asks */
     const struct table_statistics *statistics = plan_statistics(planner, from->table->base);
     return statistics == NULL ? ROWS_SUPPOSED : (double)statistics->rows;
@@ -176,25 +181,48 @@ static bool is_worth_reading(struct planner *planner, const struct join_unit *un
                              const struct conditions *where, const uint64_t *known,
                              const struct join_units *units) {
     if (unit->from->kind == FROM_TABLE) return true;
-    double rows = rows_of(planner, unit->from);
-    return join_rows(planner, units, where, known) * COST_REQUEST > OUTWEIGHS * rows;
+    double rows = join_table_rows(planner, unit->from);
+    return join_estimate(planner, units, where, known).rows * COST_REQUEST > OUTWEIGHS * rows;
+}
+
+static enum status join_first_match(struct planner *planner, const struct join_outer_side *side,
+                                    const struct question *question, bool *is_joined_out) {
+    const struct bound_select *select = question->subquery->query->arms[0].select;
+    bool is_allowed =
+        rule_is_on(planner, RULE_FIRSTMATCH) && (select->semijoins_off & SEMIJOIN_FIRSTMATCH) == 0;
+    if (!is_allowed || select->row_subquery_count > 0) return STATUS_OK;
+    if (question->is_probed && select->from->kind != FROM_TABLE) return STATUS_OK;
+    const struct subqueries_pending before = *planner->subqueries;
+    const struct join_unit unit = unit_of(planner, question, side->units);
+    bool has_subqueries = planner->subqueries->count > before.count; /* of a view in it */
+    if (has_subqueries ||
+        !is_worth_reading(planner, &unit, side->where, side->known, side->units)) {
+        *planner->subqueries = before;
+        return STATUS_OK;
+    }
+    *is_joined_out = true;
+    rule_fired(planner, RULE_FIRSTMATCH);
+    return join_unit_add(planner, side->units, &unit);
 }
 
 enum status join_questions(struct planner *planner, struct conditions *where, const uint64_t *known,
                            struct join_units *units) {
-    if (!rule_is_on(planner, RULE_SEMIJOIN) || !rule_is_on(planner, RULE_FIRSTMATCH))
-        return STATUS_OK;
+    const struct join_outer_side side = {where, known, units};
+    if (!rule_is_on(planner, RULE_SEMIJOIN)) return STATUS_OK;
     for (uint32_t i = 0; i < where->count && units->count < JOIN_UNITS_MAX; i++) {
         const struct question question = question_of(&where->items[i]);
-        if (!may_join(planner, &question) || !subquery_is_pending(planner, question.subquery))
-            continue;
-        const struct join_unit unit = unit_of(planner, &question, units);
-        if (!is_worth_reading(planner, &unit, where, known, units)) continue;
+        if (!may_join(planner, &question)) continue;
+        bool is_joined = false;
+        enum status status = STATUS_OK;
+        if (!question.is_probed)
+            status = join_materialized(planner, &side, question.subquery,
+                                       question.is_negated ? JOIN_ANTI : JOIN_SEMI, &is_joined);
+        if (status == STATUS_OK && !is_joined)
+            status = join_first_match(planner, &side, &question, &is_joined);
+        if (status != STATUS_OK) return status;
+        if (!is_joined) continue;
         subquery_place(planner, question.subquery);
         where->items[i].is_used = true;
-        rule_fired(planner, RULE_FIRSTMATCH);
-        enum status status = join_unit_add(planner, units, &unit);
-        if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
 }

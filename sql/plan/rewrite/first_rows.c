@@ -21,9 +21,17 @@
  *   (FIRST-ROWS-4) A trial leaves nothing behind: it locks no row, calls no program and draws no
  *       number. Only where the whole join would cost much.
  */
+#include <math.h>
+
 #include "sql/plan/join.h"
 
 #define FIRST_ROWS_MAX 4096 /* of so many, all might as well be joined */
+
+/* FIRST-ROWS-3 */
+static const struct limit_class {
+    uint64_t below;
+    double typical;
+} limit_classes[] = {{128, 32}, {FIRST_ROWS_MAX, 512}, {UINT64_MAX, INFINITY}};
 
 uint8_t plan_limit_class(const struct expr *limit, const struct expr *offset,
                          struct eval_context *eval) {
@@ -36,7 +44,18 @@ uint8_t plan_limit_class(const struct expr *limit, const struct expr *offset,
         bool is_count = value.kind == VALUE_UINT || (value.kind == VALUE_INT && value.i >= 0);
         sum += is_count ? MIN(value.u, (uint64_t)FIRST_ROWS_MAX) : 0;
     }
-    return sum >= FIRST_ROWS_MAX;
+    uint8_t class = 0;
+    while (sum >= limit_classes[class].below) class += 1;
+    return class;
+}
+
+double plan_limit_rows(struct planner *planner, const struct bound_query *query) {
+    if (planner->limit == NULL && query->limit->kind != EXPR_CONSTANT) {
+        planner->limit = query->limit;
+        planner->offset = query->offset;
+    }
+    uint8_t class = plan_limit_class(query->limit, query->offset, planner->input->eval);
+    return limit_classes[class].typical;
 }
 
 /* Nothing above FROM and WHERE but what gives a row for each row. */
@@ -56,12 +75,7 @@ void plan_first_rows_begin(struct planner *planner, const struct bound_query *qu
     if (!rule_is_on(planner, RULE_EARLY_LIMIT) || !keeps_rows(select)) return;
     bool is_alone = select->table_count == 1 && select->row_subquery_count == 0;
     if (is_alone && select->tables[0]->kind == BOUND_BASE) return; /* plan/order.c */
-    if (planner->limit == NULL) {                                  /* FIRST-ROWS-3 */
-        planner->limit = query->limit;
-        planner->offset = query->offset;
-    }
-    if (plan_limit_class(query->limit, query->offset, planner->input->eval) == 0)
-        planner->limited = query;
+    if (plan_limit_rows(planner, query) < INFINITY) planner->limited = query;
 }
 
 /* What the rows are sorted by, as FROM has it; NULL: something else. */
@@ -119,67 +133,84 @@ void plan_first_rows_units(struct planner *planner, const struct conditions *whe
 
 /* ---- inner joins ---- */
 
-static bool is_repeatable(const struct conditions *conditions) {
+/* `later`: flags of conditions that would be tried above the sort of the trial. */
+static bool is_repeatable(const struct conditions *conditions, uint8_t later) {
     for (uint32_t i = 0; conditions != NULL && i < conditions->count; i++) {
         const struct condition_pending *item = &conditions->items[i];
-        bool is_later = item->is_for_whole_rows || (item->expr->flags & EXPR_HAS_SUBQUERY) != 0;
-        if (!item->is_used && is_later) return false;
+        bool is_later = item->is_for_whole_rows || (item->expr->flags & later) != 0;
+        if ((!item->is_used && is_later) || (item->expr->flags & EXPR_WAITS) != 0) return false;
     }
     return true;
 }
 
-/* FIRST-ROWS-4 */
-static bool may_try(const struct planner *planner, const struct conditions *where,
-                    const struct join_units *units) {
+bool plan_may_try(const struct planner *planner, const struct conditions *where,
+                  const struct join_units *units) {
+    const uint8_t later = plan_wants_first_groups(planner, where) ? 0 : EXPR_HAS_SUBQUERY;
     for (uint32_t i = 0; i < units->count; i++) {
         const struct bound_table *table = join_unit_table(&units->items[i]);
         bool is_locked = table != NULL && table->lock_mode != LOCK_NONE;
-        if (is_locked || !is_repeatable(units->items[i].on)) return false;
+        bool may_call = table == NULL && planner->input->bound->has_routine;
+        if (is_locked || may_call || !is_repeatable(units->items[i].on, later)) return false;
     }
-    return !planner->input->bound->has_routine && is_repeatable(where);
+    return is_repeatable(where, later);
 }
 
 static bool gives_order(struct planner *planner, const struct conditions *where,
                         const uint64_t *known, struct bound_table *table) {
-    const struct bound_query *query = planner->limited;
+    const bool is_plain = is_of_limited(planner, where);
+    if (is_plain && planner->limited->order_count == 0) return true;
     const struct plan_mark mark = plan_mark(planner);
-    const uint32_t rules_used = planner->rules_used;
     struct scan_want want;
-    struct plan_scan scan = {.bound = table,
-                             .path = join_path(planner, where, table, known, &want)};
-    bool gives = scan.path->kind != ACCESS_POINT &&
-                 plan_scan_in_order(planner, &scan, query, query->arms[0].select);
-    planner->rules_used = rules_used;
+    const struct access_path *path = join_path(planner, where, table, known, &want);
+    bool gives = is_plain ? plan_has_ordered_path(planner, &want, path, planner->limited)
+                          : plan_leads_groups(planner, &want, path);
     plan_release(planner, &mark);
     return gives;
 }
 
-uint64_t plan_first_rows_leaders(struct planner *planner, const struct conditions *where,
-                                 const uint64_t *known, const struct join_units *units) {
+static uint64_t units_in_order(struct planner *planner, const struct conditions *where,
+                               const uint64_t *known, const struct join_units *units) {
     uint64_t leaders = 0;
-    if (!is_of_limited(planner, where) || !may_try(planner, where, units)) return 0;
     for (uint32_t i = 0; i < units->count; i++) {
         const struct join_unit *unit = &units->items[i];
         struct bound_table *table = join_unit_table(unit);
         if (table == NULL || unit->on != NULL || unit->after != 0) continue;
-        if (planner->limited->order_count == 0 || gives_order(planner, where, known, table))
-            leaders |= BIT(i);
+        if (gives_order(planner, where, known, table)) leaders |= BIT(i);
     }
     return leaders;
 }
 
-/* The scan that the joins below begin with, when it can give its first rows in order. */
-static void trial_make(struct planner *planner, struct plan_node *sort,
-                       const struct bound_query *query) {
-    struct plan_node *first = sort->input;
-    while (first->kind == PLAN_FILTER || first->inner != NULL) first = first->input;
-    if (first->kind != PLAN_SCAN || first->scan->is_gathered) return;
+double join_rows_wanted(struct planner *planner, const struct join_units *units,
+                        const struct conditions *where, const uint64_t *known) {
+    bool is_limited = is_of_limited(planner, where) || plan_wants_first_groups(planner, where);
+    if (!is_limited || units_in_order(planner, where, known, units) == 0) return INFINITY;
+    return plan_limit_rows(planner, is_of_limited(planner, where) ? planner->limited
+                                                                  : planner->first_groups->query);
+}
+
+uint64_t plan_first_rows_leaders(struct planner *planner, const struct conditions *where,
+                                 const uint64_t *known, const struct join_units *units) {
+    bool is_limited = is_of_limited(planner, where) || plan_wants_first_groups(planner, where);
+    if (!is_limited || !plan_may_try(planner, where, units)) return 0;
+    return units_in_order(planner, where, known, units);
+}
+
+struct plan_node *plan_leading_scan(struct plan_node *node) {
+    while (node->kind == PLAN_FILTER || node->kind == PLAN_APPLY || node->inner != NULL)
+        node = node->input;
+    return node->kind == PLAN_SCAN && !node->scan->is_gathered ? node : NULL;
+}
+
+const struct bound_column *plan_trial_scan(struct planner *planner, struct plan_node *node,
+                                           const struct bound_query *query) {
+    struct plan_node *first = plan_leading_scan(node);
+    if (first == NULL) return NULL;
     const struct column_type type = column_type_bigint(COLUMN_UNSIGNED);
     const struct bound_column *count = plan_slot_new(planner, first->scan->bound, &type);
     if (count == NULL || !plan_scan_in_order(planner, first->scan, query, query->arms[0].select))
-        return;
-    sort->sort.trial = first->scan->trial = count;
+        return NULL;
     first->is_hasty = 1;
+    return first->scan->trial = count;
 }
 
 /* ---- the place ---- */
@@ -229,8 +260,9 @@ struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *nod
     bool is_ordered = query->order_count == 0 ||
                       (node->kind == PLAN_SCAN &&
                        plan_scan_in_order(planner, node->scan, query, query->arms[0].select));
-    if (is_ordered) return limit_make(planner, node, query);
-    struct plan_node *sort = sort_make(planner, node, query);
-    if (where->has_leader) trial_make(planner, sort, query);
-    return sort;
+    struct plan_node *first =
+        is_ordered ? limit_make(planner, node, query) : sort_make(planner, node, query);
+    if (!is_ordered && where->has_leader) first->sort.trial = plan_trial_scan(planner, node, query);
+    first->rows = MIN(first->rows, plan_limit_rows(planner, query));
+    return first;
 }

@@ -15,6 +15,8 @@
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
+#define ROWS_PER_MATCH 8 /* outer rows that are asked for each that passes, as a guess */
+
 struct grouping {
     const struct bound_subquery *subquery;
     const struct bound_select *select;
@@ -186,11 +188,15 @@ static enum status grouping_join(struct planner *planner, const struct grouping 
                                  struct conditions *where, const uint64_t *known,
                                  struct join_units *units) {
     struct plan_query *plan;
-    double outer_rows = join_rows(planner, units, where, known);
+    double outer_rows = join_estimate(planner, units, where, known).rows;
     enum status status = plan_query_make(planner, grouped_query(planner, grouping), known, &plan);
     if (status != STATUS_OK) return status;
     double cost = plan->root->cost + plan->root->rows;
-    if (outer_rows * cost_of_asking(planner, grouping) < OUTWEIGHS * cost) return STATUS_OK;
+    double each = cost_of_asking(planner, grouping);
+    if (each < COST_REQUEST) /* it stays cheap even if the LIMIT is reached late */
+        outer_rows =
+            MIN(outer_rows, ROWS_PER_MATCH * join_rows_wanted(planner, units, where, known));
+    if (outer_rows * each < OUTWEIGHS * cost) return STATUS_OK;
     rule_fired(planner, RULE_SUBQUERY_TO_DERIVED);
     subquery_place(planner, grouping->subquery);
     for (uint32_t i = 0; i < grouping->key_count; i++)

@@ -114,8 +114,7 @@ static struct expr *condition_below(struct planner *planner, const struct bound_
 
 static bool is_repeatable(const struct bound_select *select) {
     for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++) {
-        if ((select->items[i].expr->flags & (EXPR_NOT_DETERMINISTIC | EXPR_WAITS)) != 0)
-            return false;
+        if (!plan_is_repeatable(select->items[i].expr)) return false;
     }
     return true;
 }

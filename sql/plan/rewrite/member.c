@@ -53,12 +53,13 @@ static const struct bound_subquery *subquery_of(const struct condition_pending *
     return is_member ? subquery : NULL;
 }
 
-static struct plan_node *different_values(struct planner *planner, const struct plan_query *plan) {
-    struct plan_node *distinct = node_new(planner, PLAN_DISTINCT, plan->root);
-    distinct->project.items = plan->items;
-    distinct->project.count = plan->item_count;
+struct plan_node *join_different_values(struct planner *planner, struct plan_node *input,
+                                        const struct bound_item *items, uint32_t count) {
+    struct plan_node *distinct = node_new(planner, PLAN_DISTINCT, input);
+    distinct->project.items = items;
+    distinct->project.count = count;
     uint64_t *slots = slots_new(planner);
-    for (uint32_t i = 0; i < plan->item_count; i++) slots_set(slots, plan->items[i].slot);
+    for (uint32_t i = 0; i < count; i++) slots_set(slots, items[i].slot);
     node_set_slots(planner, distinct, slots);
     return distinct;
 }
@@ -85,14 +86,17 @@ enum status join_members(struct planner *planner, struct conditions *where, cons
         struct plan_query *plan;
         const struct bound_query *query = plan_without_order(planner, subquery->query);
         enum status status = plan_query_make(planner, query, known, &plan);
+        const struct join_outer_side side = {where, known, units};
+        if (status == STATUS_OK) status = join_weigh_probe(planner, &side, plan, &where->items[i]);
         if (status != STATUS_OK) return status;
-        if (!keeps_order(planner, units, plan)) continue;
+        if (where->items[i].is_probed || !keeps_order(planner, units, plan)) continue;
         subquery_place(planner, subquery);
         where->items[i].is_used = true;
         rule_fired(planner, RULE_MATERIALIZATION);
         for (uint32_t k = 0; k < subquery->column_count; k++)
             conditions_add(planner, where, subquery->comparisons[k]);
-        struct join_unit unit = {.node = different_values(planner, plan)};
+        struct join_unit unit = {
+            .node = join_different_values(planner, plan->root, plan->items, plan->item_count)};
         unit.slots = node_slots(planner, unit.node);
         status = join_unit_add(planner, units, &unit);
         if (status != STATUS_OK) return status;

@@ -9,14 +9,18 @@
  * keys and aggregates are then read with those expressions in place (plan_merged_expr). Whoever
  * reads the table's own slots, such as the select list, gets them from a PROJECT above FROM.
  *
- *   (MERGE-1) Only plain blocks: no groups, DISTINCT, limit, subqueries or windows, no order that
- *       shows, and nothing that gives another value each time.
- *   (MERGE-2) On the inner side of an outer join all columns are those of tables: a computed one
- *       would be there for a row that is missing.
+ *   (MERGE-1) Only plain blocks: no groups, DISTINCT, limit or windows, no order that shows, no
+ *       subqueries but EXISTS and IN in conditions, and no column like RAND().
+ *   (MERGE-2) On the inner side of an outer join, a computed column would have a value for a row
+ *       that is missing. So it is computed only if a NOT NULL column of the table is not NULL.
  *   (MERGE-3) A subquery of ON that reads the table needs its slots before FROM is done, and so
  *       does a LATERAL one: then the table stays as it is.
+ *   (MERGE-4) A stored function is called wherever its column is read, as in MySQL. If its
+ *       arguments read the row, the call counts as deterministic: the column had one value for each
+ *       row, so it can still be a join key or be filtered before a join.
  */
 #include "base/grow.h"
+#include "sql/expr/function.h"
 #include "sql/expr/node.h"
 #include "sql/plan/join.h"
 
@@ -54,8 +58,79 @@ struct expr *plan_merged_expr(struct planner *planner, struct expr *expr) {
         if (arg == expr->args[i]) continue;
         if (copy == NULL) copy = expr_copy(planner->arena, expr);
         copy->args[i] = arg;
+        copy->flags |= arg->flags & (EXPR_NOT_DETERMINISTIC | EXPR_WAITS);
     }
     return copy != NULL ? copy : expr;
+}
+
+bool plan_is_repeatable(const struct expr *expr) {
+    if ((expr->flags & (EXPR_NOT_DETERMINISTIC | EXPR_WAITS)) == 0) return true;
+    const uint32_t changing = FUNCTION_NOT_DETERMINISTIC | FUNCTION_WAITS;
+    if (expr->kind == EXPR_CALL && (expr->function->flags & changing) != 0) return false;
+    bool is_explained = expr->kind == EXPR_ROUTINE;
+    for (uint32_t i = 0; i < expr->arg_count; i++) {
+        if (!plan_is_repeatable(expr->args[i])) return false;
+        is_explained |= (expr->args[i]->flags & EXPR_WAITS) != 0;
+    }
+    return is_explained && expr->kind != EXPR_VARIABLE;
+}
+
+static bool reads_column(const struct expr *expr) {
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (reads_column(expr->args[i])) return true;
+    return expr->kind == EXPR_COLUMN;
+}
+
+/* MERGE-4 */
+static struct expr *as_deterministic(struct planner *planner, struct expr *expr) {
+    if ((expr->flags & EXPR_NOT_DETERMINISTIC) == 0 || !reads_column(expr)) return expr;
+    struct expr *copy = expr_copy(planner->arena, expr);
+    copy->flags &= (uint8_t)~EXPR_NOT_DETERMINISTIC;
+    for (uint32_t i = 0; i < expr->arg_count; i++) {
+        copy->args[i] = as_deterministic(planner, expr->args[i]);
+        copy->flags |= copy->args[i]->flags & EXPR_NOT_DETERMINISTIC;
+    }
+    return copy;
+}
+
+/* The table that has a row whenever `from` has one. */
+static const struct bound_table *first_table(const struct planner *planner,
+                                             const struct bound_from *from) {
+    while (from->kind == FROM_JOIN) from = from->left;
+    const struct bound_select *merged = plan_merged_select(planner, from->table);
+    return merged != NULL ? first_table(planner, merged->from) : from->table;
+}
+
+/* (MERGE-2) An item that is NULL only when the block's row is missing; or NULL. */
+static struct expr *item_never_null(struct planner *planner, const struct bound_select *select) {
+    const struct bound_table *table = first_table(planner, select->from);
+    for (uint32_t i = 0; i < select->item_count && table->kind == BOUND_BASE; i++) {
+        struct expr *item = select->items[i].expr;
+        if (item->kind != EXPR_COLUMN) continue;
+        item = plan_merged_expr(planner, item);
+        bool is_it = item->kind == EXPR_COLUMN && item->table == table &&
+                     table->columns[item->column] != NULL &&
+                     !table->base->layout->columns[item->column].is_nullable;
+        if (is_it) return item;
+    }
+    return NULL;
+}
+
+/* (MERGE-2) CASE WHEN witness IS NOT NULL THEN value END; NULL if there is no witness. */
+static struct expr *unless_missing(struct planner *planner, const struct bound_select *select,
+                                   struct expr *value) {
+    struct expr *witness = item_never_null(planner, select);
+    if (witness == NULL) return NULL;
+    struct expr *choice = expr_new(planner->arena, EXPR_CASE, 3);
+    choice->args[0] = plan_is_null_of(planner, witness);
+    choice->args[0]->flags |= EXPR_IS_NEGATED;
+    choice->args[1] = value;
+    choice->args[2] = expr_constant(planner->arena, value_null(), &value->type);
+    choice->type = value->type;
+    choice->collation = value->collation;
+    choice->coercibility = value->coercibility;
+    expr_inherit(choice);
+    return choice;
 }
 
 /* ---- which tables ---- */
@@ -65,6 +140,21 @@ static const struct bound_query *query_of(const struct bound_table *table) {
     bool is_named_once = table->kind == BOUND_CTE && !table->cte->is_recursive &&
                          !table->cte->is_open && table->cte->reference_count == 1;
     return is_named_once ? table->cte->query : NULL;
+}
+
+/* (MERGE-1) The subqueries join those of the block around. They read the slots of the block's own
+ * tables, which only base tables are sure to keep. */
+static bool subqueries_may_move(const struct bound_select *select) {
+    if (select->row_subquery_count == 0) return true;
+    for (uint32_t i = 0; i < select->row_subquery_count; i++) {
+        enum bound_subquery_kind kind = select->row_subqueries[i]->kind;
+        if (kind != SUBQUERY_EXISTS && kind != SUBQUERY_IN) return false;
+    }
+    for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++)
+        if ((select->items[i].expr->flags & EXPR_HAS_SUBQUERY) != 0) return false;
+    for (uint32_t i = 0; i < select->table_count; i++)
+        if (select->tables[i]->kind != BOUND_BASE) return false;
+    return true;
 }
 
 /* MERGE-1 */
@@ -78,19 +168,17 @@ static const struct bound_select *plain_block(struct planner *planner,
     const struct bound_select *select = query->arms[0].select;
     if (select == NULL || select->from == NULL || select->options != 0) return NULL;
     bool is_plain = !select->is_grouped && !select->is_distinct && select->having_count == 0 &&
-                    select->window_count == 0 && select->row_subquery_count == 0 &&
+                    select->window_count == 0 && subqueries_may_move(select) &&
                     select->group_subquery_count == 0;
-    for (uint32_t i = 0; i < select->item_count && is_plain; i++)
-        is_plain = !expr_assigns_variable(select->items[i].expr); /* though nobody reads it */
-    return is_plain ? select : NULL;
+    return is_plain && !plan_assigns_variables(query) ? select : NULL;
 }
 
 /* The item has the very values that the column would have. */
 static bool item_is_column(const struct bound_item *item, const struct bound_column *column) {
     const struct column_type *a = &item->expr->type, *b = &column->type;
-    const uint8_t changing = EXPR_NOT_DETERMINISTIC | EXPR_WAITS | EXPR_HAS_SUBQUERY;
-    if ((item->expr->flags & changing) != 0 || item->expr->places != PLACES_OF_TYPE) return false;
-    if (column->table->is_nullable && item->expr->kind != EXPR_COLUMN) return false; /* MERGE-2 */
+    if ((item->expr->flags & EXPR_HAS_SUBQUERY) != 0 || !plan_is_repeatable(item->expr))
+        return false;
+    if (item->expr->places == PLACES_ALL) return false;
     return a->kind == b->kind && a->length == b->length && a->scale == b->scale &&
            a->collation == b->collation;
 }
@@ -146,6 +234,8 @@ static void forget_columns(struct planner *planner, const struct merged_table *m
         expr_slots(plan_merged_expr(planner, select->where[i]), needed);
     slots_of_on(planner, select->from, needed);
     slots_of_laterals(select, needed);
+    for (uint32_t i = 0; i < select->row_subquery_count; i++)
+        slots_add(planner, needed, plan_subquery_reads(planner, select->row_subqueries[i]));
     for (uint32_t i = 0; i < select->table_count; i++) {
         struct bound_table *table = select->tables[i];
         for (uint32_t c = 0; c < table->column_count; c++) {
@@ -173,6 +263,7 @@ static void merge_table(struct planner *planner, const struct bound_select *oute
     bool is_done = select == NULL || merged_find(planner, table) != NULL;
     if (is_done || has_join(select->from, BOUND_STRAIGHT)) return;
     if (is_read_early(planner, outer, table)) return;
+    if (select->row_subquery_count > 0 && table->is_nullable) return;
     plan_merge(planner, select);
     struct merged_table *merged = arena_new(planner->arena, struct merged_table);
     *merged = (struct merged_table){.table = table, .select = select, .next = planner->merged};
@@ -182,9 +273,12 @@ static void merge_table(struct planner *planner, const struct bound_select *oute
         merged->columns[i] = NULL;
         if (column == NULL) continue;
         if (!item_is_column(&select->items[i], column)) return;
-        merged->columns[i] = plan_merged_expr(planner, select->items[i].expr);
-        bool is_of_table = merged->columns[i]->kind == EXPR_COLUMN; /* of a table inside, maybe */
-        if (column->table->is_nullable && !is_of_table) return;     /* MERGE-2 */
+        struct expr *value = plan_merged_expr(planner, select->items[i].expr);
+        value = as_deterministic(planner, value);
+        if (table->is_nullable && value->kind != EXPR_COLUMN)
+            value = unless_missing(planner, select, value);
+        if (value == NULL) return;
+        merged->columns[i] = value;
     }
     planner->merged = merged;
     if (count_tables(planner, outer) > JOIN_UNITS_MAX) {
@@ -202,6 +296,16 @@ void plan_merge(struct planner *planner, const struct bound_select *select) {
 }
 
 /* ---- the tables' own slots ---- */
+
+bool plan_merged_calls_routine(const struct planner *planner, const struct bound_select *select) {
+    for (uint32_t i = 0; planner->input->bound->has_routine && i < select->table_count; i++) {
+        const struct merged_table *merged = merged_find(planner, select->tables[i]);
+        for (uint32_t c = 0; merged != NULL && c < merged->table->column_count; c++)
+            if (merged->columns[c] != NULL && (merged->columns[c]->flags & EXPR_WAITS) != 0)
+                return true;
+    }
+    return false;
+}
 
 struct plan_node *plan_merged_slots(struct planner *planner, const struct bound_select *select,
                                     struct plan_node *node) {

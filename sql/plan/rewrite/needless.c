@@ -100,5 +100,7 @@ bool plan_minds_order(const struct planner *planner, const struct bound_select *
         if (minds_order(&select->aggregates[i])) return true;
     for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++)
         if ((select->items[i].expr->flags & EXPR_NOT_DETERMINISTIC) != 0) return true;
+    for (uint32_t i = 0; i < select->where_count; i++)
+        if (expr_assigns_variable(select->where[i])) return true;
     return select->window_call_count > 0;
 }

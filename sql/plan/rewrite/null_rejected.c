@@ -4,7 +4,17 @@
  * A value is NULL as soon as an operand is, for all operators that say so below; AND, OR, IS and
  * functions are asked on their own. "No" is always safe.
  */
+#include "sql/expr/node.h"
 #include "sql/plan/private.h"
+
+struct expr *plan_is_null_of(struct planner *planner, struct expr *value) {
+    struct expr *test = expr_new(planner->arena, EXPR_IS_NULL, 1);
+    test->args[0] = value;
+    test->type = column_type_bigint(0);
+    test->coercibility = COERCE_NUMERIC;
+    expr_inherit(test);
+    return test;
+}
 
 static bool reads(const struct expr *expr, const uint64_t *slots) {
     return (slots[expr->slot / 64] >> expr->slot % 64 & 1) != 0;

@@ -144,7 +144,7 @@ Test(plan_rules, each_has_its_tree_and_none_has_other_rows) {
             cr_expect(strstr(tree, item->with[k]) != NULL, "%s has no %s\n%s", item->text,
                       item->with[k], tree);
         cr_expect_str_eq(exec_world_run(world, item->text), item->answer, "%s", item->text);
-        world->rules_off = (uint32_t)BIT(item->rule);
+        world->rules_off = BIT(item->rule);
         const char *other = exec_world_run(world, explained);
         if (item->without != NULL) {
             cr_expect(strstr(tree, item->without) == NULL, "%s has %s\n%s", item->text,

@@ -1,0 +1,255 @@
+/* exec/loose_scan.c: the loose index scan, which reads the ends of each run of index entries with
+ * an equal prefix. plan/loose_scan.c says when that is enough.
+ *
+ * The scan works in rounds. A round finds some prefixes, each by a seek past the one before. It
+ * then reads the first matching row of all their ranges with one request to each shard, and the
+ * last rows with another.
+ *
+ *   NEW --> SEEKING --> FIRST_ROWS --> LAST_ROWS --> SEEKING ..
+ *              +--> REST --> DONE
+ *
+ * If there are far more prefixes than the planner estimated, the rest of the index is read in full,
+ * which bounds the loss. The whole index is read where plain reads take locks (SERIALIZABLE),
+ * because a prefix could otherwise be inserted between two seeks.
+ */
+#include "base/grow.h"
+#include "row/key.h"
+#include "sql/exec/execution.h"
+
+#define ROUND_SEEKS_FIRST 8 /* a LIMIT may need no more */
+#define ROUND_SEEKS_MAX   128
+#define ROUND_RANGES_MAX  1024 /* a round ends with the prefix that exceeds this */
+#define SEEK_RANGES_MAX   16
+
+/* The state names the rows that the open scan returns. */
+enum loose_state {
+    LOOSE_NEW,
+    LOOSE_SEEKING,
+    LOOSE_FIRST_ROWS,
+    LOOSE_LAST_ROWS,
+    LOOSE_REST,
+    LOOSE_DONE
+};
+
+struct loose_stage {
+    struct stage stage;
+    enum loose_state state;
+    struct arena *run_arena, *round_arena;
+    struct access_list rest;   /* the ranges of the path that lie after the last prefix */
+    struct buffer rest_lower;  /* holds the lower bound of the first of them */
+    struct access_list ranges; /* of this round's prefixes */
+    uint32_t range_capacity;
+    uint64_t seek_count;
+    struct scan *scan; /* or NULL */
+    struct scan_batch batch;
+    uint32_t at;
+};
+
+/* ---- seeking ---- */
+
+static void rest_drop(struct loose_stage *self, uint32_t count) {
+    self->rest.items += count;
+    self->rest.count -= count;
+}
+
+/* Removes all keys up to the last one that begins with the points. */
+static enum status rest_skip(struct loose_stage *self, const struct access_interval *points) {
+    const struct plan_scan *plan = self->stage.node->scan;
+    const uint32_t count = plan->loose->prefix_count;
+    struct value *values = arena_array(self->round_arena, struct value, count);
+    for (uint32_t i = 0; i < count; i++)
+        values[i] = points[i].low != NULL ? points[i].low->value : value_null();
+    struct buffer prefix = buffer_of(self->round_arena);
+    enum status status =
+        key_of_values(plan->path->table->index_keys[plan->path->index], values, count, &prefix);
+    if (status != STATUS_OK) return status;
+    const struct slice next = key_successor(buffer_slice(&prefix), self->round_arena);
+    if (next.size == 0) rest_drop(self, self->rest.count);
+    while (self->rest.count > 0 && !self->rest.items[0].has_no_upper &&
+           slice_compare(self->rest.items[0].upper, next) <= 0)
+        rest_drop(self, 1);
+    if (self->rest.count == 0 || slice_compare(self->rest.items[0].lower, next) >= 0)
+        return STATUS_OK;
+    self->rest_lower.size = 0;
+    buffer_append(&self->rest_lower, next);
+    self->rest.items[0].lower = buffer_slice(&self->rest_lower);
+    return STATUS_OK;
+}
+
+/* The ranges are appended one by one, because access_find would join adjacent ones. */
+static enum status ranges_append(struct loose_stage *self, struct execution *execution,
+                                 const struct access_path *path) {
+    struct access_list list, *ranges = &self->ranges;
+    enum status status = access_find(path, execution->eval, self->round_arena, &list);
+    for (uint32_t i = 0; status == STATUS_OK && i < list.count; i++) {
+        ranges->items = array_grow(self->round_arena, ranges->items, ranges->count,
+                                   &self->range_capacity, sizeof *ranges->items);
+        ranges->items[ranges->count++] = list.items[i];
+    }
+    return status;
+}
+
+/* MIN ignores NULLs, but a group that has nothing else must be returned. So the NULLs and the other
+ * values of the part after the path's last are a range each. */
+static enum status ranges_append_split(struct loose_stage *self, struct execution *execution,
+                                       struct access_path *path) {
+    const struct index_definition *index = &path->table->definition->indexes[path->index];
+    const uint32_t part = path->part_count++;
+    const bool falls = (index->parts[part].flags & INDEX_PART_DESCENDING) != 0;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < 2 && status == STATUS_OK; i++) {
+        bool is_null = (i == 0) != falls;
+        struct access_interval interval = {.flags = is_null ? ACCESS_IS_NULL : ACCESS_NOT_NULL};
+        path->parts[part] = (struct access_part){.intervals = &interval, .interval_count = 1};
+        status = ranges_append(self, execution, path);
+    }
+    return status;
+}
+
+static enum status ranges_add_prefix(struct loose_stage *self, struct execution *execution,
+                                     struct access_interval *points) {
+    const struct plan_loose_scan *loose = self->stage.node->scan->loose;
+    struct access_path path = *loose->suffix;
+    path.kind = ACCESS_RANGE;
+    path.part_count = MAX(path.part_count, loose->prefix_count);
+    path.parts = arena_array(self->round_arena, struct access_part, path.part_count + 1);
+    for (uint32_t i = 0; i < path.part_count; i++) {
+        path.parts[i] = loose->suffix->parts[i];
+        if (i >= loose->prefix_count) continue;
+        path.parts[i] =
+            (struct access_part){.intervals = &points[i], .interval_count = 1, .is_points = 1};
+    }
+    return loose->splits_nulls ? ranges_append_split(self, execution, &path)
+                               : ranges_append(self, execution, &path);
+}
+
+static enum status seek_prefix(struct loose_stage *self, struct execution *execution) {
+    const struct plan_scan *plan = self->stage.node->scan;
+    const uint32_t count = plan->loose->prefix_count;
+    struct access_list first = self->rest;
+    first.count = MIN(first.count, (uint32_t)SEEK_RANGES_MAX);
+    struct access_interval *points = arena_array(self->round_arena, struct access_interval, count);
+    const struct index_seek seek = {plan->path, &first, self->round_arena};
+    enum status status = exec_index_seek(execution, &seek, count, points);
+    self->seek_count++;
+    if (status == STATUS_END) {
+        rest_drop(self, first.count);
+        return exec_pause(execution);
+    }
+    if (status != STATUS_OK) return status;
+    if (rest_skip(self, points) == STATUS_OK) return ranges_add_prefix(self, execution, points);
+    self->seek_count = UINT64_MAX; /* no key can be made of the values, so they cannot be skipped */
+    return STATUS_OK;
+}
+
+static bool may_seek(const struct loose_stage *self) {
+    return self->rest.count > 0 && self->seek_count < self->stage.node->scan->loose->seeks_max;
+}
+
+/* ---- reading ---- */
+
+static enum status read_begin(struct loose_stage *self, struct execution *execution,
+                              enum loose_state state) {
+    struct plan_scan plan = *self->stage.node->scan;
+    struct access_list *list = state == LOOSE_REST ? &self->rest : &self->ranges;
+    self->state = state;
+    if (list->count == 0) return STATUS_OK;
+    plan.is_whole_statement = 0;
+    plan.is_one_enough = state != LOOSE_REST;
+    plan.is_descending = state == LOOSE_LAST_ROWS;
+    if (plan.is_descending) access_reverse(list);
+    struct access_positions positions;
+    access_pack(list, self->round_arena, &positions);
+    const struct scan_run run = {
+        .positions = &positions, .order = SCAN_INDEX_ORDER, .arena = self->round_arena};
+    enum status status = exec_scan_start(execution, &plan, &run, &self->scan);
+    if (status != STATUS_OK) self->scan = NULL;
+    return status;
+}
+
+static enum status round_begin(struct loose_stage *self, struct execution *execution) {
+    arena_reset(self->round_arena);
+    if (!may_seek(self)) return read_begin(self, execution, LOOSE_REST);
+    self->ranges = (struct access_list){.kind = ACCESS_RANGE};
+    self->range_capacity = 0;
+    bool is_short = self->seek_count == 0 && self->stage.node->is_hasty;
+    for (uint32_t left = is_short ? ROUND_SEEKS_FIRST : ROUND_SEEKS_MAX;
+         left > 0 && may_seek(self) && self->ranges.count < ROUND_RANGES_MAX; left--) {
+        enum status status = seek_prefix(self, execution);
+        if (status != STATUS_OK) return status;
+    }
+    return read_begin(self, execution, LOOSE_FIRST_ROWS);
+}
+
+static enum status run_begin(struct loose_stage *self, struct execution *execution) {
+    arena_reset(self->run_arena);
+    self->rest_lower = buffer_of(self->run_arena);
+    self->seek_count = txn_reads_lock(execution->context->txn) ? UINT64_MAX : 0;
+    self->state = LOOSE_SEEKING;
+    return access_find(self->stage.node->scan->path, execution->eval, self->run_arena, &self->rest);
+}
+
+/* Moves on when no scan is open. */
+static enum status advance(struct loose_stage *self, struct execution *execution) {
+    switch (self->state) {
+    case LOOSE_NEW: return run_begin(self, execution);
+    case LOOSE_FIRST_ROWS:
+        if (self->stage.node->scan->loose->reads_last)
+            return read_begin(self, execution, LOOSE_LAST_ROWS);
+        return round_begin(self, execution);
+    case LOOSE_SEEKING:
+    case LOOSE_LAST_ROWS: return round_begin(self, execution);
+    case LOOSE_REST:
+    case LOOSE_DONE: self->state = LOOSE_DONE; return STATUS_END;
+    }
+    UNREACHABLE();
+}
+
+static void loose_close(struct stage *stage, struct execution *execution) {
+    (void)execution;
+    struct loose_stage *self = (struct loose_stage *)stage;
+    if (self->scan != NULL) scan_close(self->scan);
+    self->scan = NULL;
+    self->at = self->batch.count = 0;
+}
+
+static enum status batch_fetch(struct loose_stage *self, struct execution *execution) {
+    if (self->scan == NULL) return advance(self, execution);
+    self->at = self->batch.count = 0;
+    enum status status = scan_next(self->scan, &self->batch);
+    if (status == STATUS_OK) return STATUS_OK;
+    loose_close(&self->stage, execution);
+    return status == STATUS_END ? STATUS_OK : exec_refused(execution, status);
+}
+
+static enum status loose_next(struct stage *stage, struct execution *execution) {
+    struct loose_stage *self = (struct loose_stage *)stage;
+    const struct plan_scan *plan = stage->node->scan;
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK) {
+        if (self->at == self->batch.count) {
+            status = batch_fetch(self, execution);
+            continue;
+        }
+        exec_load_row(execution, plan, self->batch.rows[self->at++].bytes);
+        bool passes;
+        status = exec_conditions(execution, plan->filter, plan->filter_count, &passes);
+        if (status != STATUS_OK || passes) return status;
+        status = exec_pause(execution);
+    }
+    return status;
+}
+
+static void loose_rewind(struct stage *stage, struct execution *execution) {
+    loose_close(stage, execution);
+    ((struct loose_stage *)stage)->state = LOOSE_NEW;
+}
+
+struct stage *exec_loose_scan_open(struct execution *execution, const struct plan_node *node) {
+    struct loose_stage *self = arena_new(execution->arena, struct loose_stage);
+    self->stage = (struct stage){
+        .node = node, .next = loose_next, .rewind = loose_rewind, .close = loose_close};
+    self->run_arena = exec_arena_open(execution);
+    self->round_arena = exec_arena_open(execution);
+    return &self->stage;
+}

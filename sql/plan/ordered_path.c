@@ -1,0 +1,90 @@
+/* plan/ordered_path.c: the choice of an index for its order instead of its selectivity.
+ *
+ *   KEY (state), KEY (created)      WHERE state = 'open' ORDER BY created DESC LIMIT 20
+ *
+ * A scan first gets the path that reads the fewest rows. If only the first rows of some order are
+ * needed, a path in that order can stop early although it is longer. The estimate assumes that the
+ * matching rows are spread evenly over it. They may all be at its far end, so the estimated gain
+ * must be large.
+ *
+ * A locking read keeps its path, because the path decides which rows and ranges it locks.
+ */
+#include <math.h>
+
+#include "sql/plan/cost.h"
+#include "sql/plan/private.h"
+
+#define GAIN_MIN 8
+
+static bool is_plain_read(const struct planner *planner, const struct scan_want *want) {
+    return planner->modify == NULL && want->table->lock_mode == LOCK_NONE;
+}
+
+bool plan_scan_may_change(const struct planner *planner, const struct plan_scan *scan) {
+    return scan->want != NULL && is_plain_read(planner, scan->want) && !scan->is_gathered &&
+           scan->sieve_count == 0 && scan->trial == NULL && scan->limit == NULL && !scan->is_top &&
+           scan->path->match == NULL;
+}
+
+bool plan_scan_change(struct planner *planner, struct plan_scan *scan, struct access_path *path) {
+    struct plan_scan *other;
+    planner->scan_count--;
+    enum status status = plan_scan_with(planner, scan->want, path, &other);
+    planner->last_scan = scan;
+    if (status != STATUS_OK) return false;
+    other->want = scan->want;
+    *scan = *other;
+    return true;
+}
+
+static bool decides_all(const struct scan_want *want, const struct access_path *path) {
+    return want->conjunct_count < 64 && path->covered == BIT(want->conjunct_count) - 1;
+}
+
+static bool gives_order(struct planner *planner, const struct scan_want *want,
+                        struct access_path *path, const struct bound_query *query) {
+    const struct plan_scan scan = {.bound = want->table, .path = path};
+    bool goes_back = false;
+    return path->kind != ACCESS_POINT &&
+           plan_path_gives_order(planner, &scan, query, query->arms[0].select, &goes_back);
+}
+
+/* A query without LIMIT stands for MIN or MAX, which need one row. */
+struct access_path *plan_ordered_path(struct planner *planner, const struct scan_want *want,
+                                      const struct access_path *best,
+                                      const struct bound_query *query) {
+    const struct access_input input = plan_access_input(planner, want);
+    struct access_path *found = NULL;
+    double found_rows = INFINITY, share = 0; /* of a path that is read; 0: not estimated yet */
+    for (uint32_t i = 0; i < input.base->definition->index_count; i++) {
+        if (!access_allows_index(&input, i)) continue;
+        struct access_path *path = access_of_index(&input, i);
+        if (!gives_order(planner, want, path, query)) continue;
+        if (share == 0) {
+            double wanted = query->limit != NULL ? plan_limit_rows(planner, query) : 1;
+            double matching = best->rows * plan_share_left(planner, want, best->covered);
+            share = MIN(1.0, wanted / MAX(1.0, matching));
+            planner->depends_on_ranges = true;
+        }
+        bool is_exact = decides_all(want, path); /* so it is no longer than any other path */
+        double rows = is_exact ? 0 : path->rows * share;
+        if (rows * GAIN_MIN + (is_exact ? 0 : COST_REQUEST) > best->rows || rows >= found_rows)
+            continue;
+        found = path;
+        found_rows = rows;
+    }
+    return found;
+}
+
+bool plan_has_ordered_path(struct planner *planner, const struct scan_want *want,
+                           const struct access_path *best, const struct bound_query *query) {
+    if (best->kind == ACCESS_POINT) return false;
+    const uint64_t rules_used = planner->rules_used;
+    struct access_path path = *best;
+    struct plan_scan scan = {.bound = want->table, .path = &path};
+    bool has = plan_scan_in_order(planner, &scan, query, query->arms[0].select);
+    planner->rules_used = rules_used;
+    if (has || best->match != NULL || !is_plain_read(planner, want)) return has;
+    return rule_is_on(planner, RULE_ORDERING_INDEX) &&
+           plan_ordered_path(planner, want, best, query) != NULL;
+}

@@ -1,0 +1,79 @@
+/* rewrite/distinct_join.c: a join under DISTINCT that only asks whether a row has a match.
+ *
+ *   SELECT DISTINCT s.name FROM symbol s JOIN quote q ON q.symbol = s.id
+ *
+ * No column of quote is selected, so its second match could only give a duplicate. A semi-join
+ * stops at the first. It cannot lead the join, so it is taken only if the estimates favour it.
+ */
+#include "sql/plan/cost.h"
+#include "sql/plan/join.h"
+
+static bool conditions_read(const struct planner *planner, const struct conditions *conditions,
+                            const uint64_t *slots) {
+    for (uint32_t i = 0; conditions != NULL && i < conditions->count; i++)
+        if (slots_meet(planner, conditions->items[i].slots, slots)) return true;
+    return false;
+}
+
+/* Returns whether the unit is a table that nothing but the conditions of WHERE reads. */
+static bool only_filters(struct planner *planner, const struct bound_select *select,
+                         const struct join_units *units, uint32_t place) {
+    const struct join_unit *unit = &units->items[place];
+    const struct bound_table *table = join_unit_table(unit);
+    if (table == NULL || unit->on != NULL) return false;
+    bool is_own = false; /* the columns of a merged table are all computed above FROM */
+    for (uint32_t i = 0; i < select->table_count; i++) is_own |= select->tables[i] == table;
+    for (uint32_t i = 0; i < units->count; i++) {
+        const struct join_unit *other = &units->items[i];
+        if ((other->after & BIT(place)) != 0 || conditions_read(planner, other->on, unit->slots))
+            return false;
+    }
+    uint64_t *read = slots_new(planner);
+    for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++) {
+        if ((select->items[i].expr->flags & (EXPR_NOT_DETERMINISTIC | EXPR_WAITS)) != 0)
+            return false;
+        expr_slots(select->items[i].expr, read);
+    }
+    return is_own && !slots_meet(planner, read, unit->slots);
+}
+
+/* Keeps the change if the join then costs much less. */
+static void semijoin_try(struct planner *planner, struct conditions *where, const uint64_t *known,
+                         struct join_units *units, uint32_t place) {
+    struct join_unit *unit = &units->items[place], before = *unit;
+    struct conditions rest = *where, *on = arena_new(planner->arena, struct conditions);
+    rest.items = arena_array(planner->arena, struct condition_pending, where->capacity + 1);
+    for (uint32_t i = 0; i < where->count; i++) {
+        struct condition_pending *item = &rest.items[i];
+        *item = where->items[i];
+        if (item->is_for_whole_rows) return;
+        if (item->is_used || !slots_meet(planner, item->slots, unit->slots)) continue;
+        conditions_add(planner, on, item->expr);
+        item->is_used = true;
+    }
+    const double cost = join_estimate(planner, units, where, known).cost;
+    unit->kind = JOIN_SEMI;
+    unit->on = on;
+    unit->after = join_units_read(planner, units, on) & ~BIT(place);
+    bool is_better = cost > COST_REQUEST + ROWS_SUPPOSED && join_has_order(units) &&
+                     join_estimate(planner, units, &rest, known).cost * OUTWEIGHS < cost;
+    if (!is_better) {
+        *unit = before;
+        return;
+    }
+    *where = rest;
+    rule_fired(planner, RULE_FIRSTMATCH);
+}
+
+void join_for_distinct(struct planner *planner, struct conditions *where, const uint64_t *known,
+                       struct join_units *units) {
+    const struct bound_select *select = where->block;
+    bool is_plain = !select->is_grouped && select->having_count == 0 &&
+                    select->window_call_count == 0 && !subqueries_wait(planner);
+    if (units->count < 2 || !is_plain || units->is_straight ||
+        !rule_is_on(planner, RULE_FIRSTMATCH) || plan_locks_rows(planner, select->from))
+        return;
+    for (uint32_t i = units->count; i > 0; i--)
+        if (only_filters(planner, select, units, i - 1) && plan_may_try_alternative(planner))
+            semijoin_try(planner, where, known, units, i - 1);
+}

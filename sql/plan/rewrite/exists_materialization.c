@@ -1,0 +1,235 @@
+/* rewrite/exists_materialization.c: a correlated EXISTS or IN whose rows are computed once.
+ *
+ *   FROM owner o WHERE EXISTS (SELECT 1 FROM post p WHERE p.owner = o.id AND <conditions on p>)
+ *   FROM owner o JOIN (SELECT DISTINCT p.owner FROM post p WHERE <conditions on p>) ON .. = o.id
+ *
+ * Without the conditions that read the outer row, the subquery is a block of its own (Kim, "On
+ * optimizing an SQL-like nested query", 1982). Its other conditions may hold more subqueries, which
+ * are planned in the same way. So a selective condition at the end of a chain leads the whole join.
+ *
+ * A nested EXISTS that reads the outermost row cannot be computed apart from it. Its tables are
+ * first joined with those of the block that it stands in, since duplicates do not matter there.
+ *
+ * The distinct values can lead only if all correlated conditions are equalities. Otherwise, and for
+ * NOT EXISTS, the rows are the inner side of a semi-join or an anti-join.
+ */
+#include "sql/plan/cost.h"
+#include "sql/plan/join.h"
+
+#define FLATTENED_TABLES_MAX 10
+
+struct materialization {
+    const struct bound_subquery *subquery;
+    struct bound_select *block; /* without the correlated conditions */
+    struct expr **correlated;
+    uint32_t correlated_count;
+    struct plan_node *rows;
+    struct conditions *on; /* the correlated conditions, after merging */
+};
+
+static bool reads(struct planner *planner, const struct expr *expr, const uint64_t *slots) {
+    uint64_t *read = slots_new(planner);
+    expr_slots(expr, read);
+    return slots_meet(planner, read, slots);
+}
+
+/* The block with the tables and conditions of the EXISTS that is its condition at `place`. */
+static const struct bound_select *block_joined(struct planner *planner,
+                                               const struct bound_select *select, uint32_t place) {
+    struct arena *arena = planner->arena;
+    const struct bound_subquery *nested = select->where[place]->subquery;
+    const struct bound_select *inner = nested->query->arms[0].select;
+    struct bound_select *both = arena_new(arena, struct bound_select);
+    *both = (struct bound_select){
+        .from = arena_new(arena, struct bound_from),
+        .tables =
+            arena_array(arena, struct bound_table *, select->table_count + inner->table_count),
+        .where = arena_array(arena, struct expr *, select->where_count + inner->where_count),
+        .row_subqueries = arena_array(arena, struct bound_subquery *,
+                                      select->row_subquery_count + inner->row_subquery_count)};
+    *both->from = (struct bound_from){
+        .kind = FROM_JOIN, .join = BOUND_INNER, .left = select->from, .right = inner->from};
+    const struct bound_select *const blocks[] = {select, inner};
+    for (uint32_t k = 0; k < ARRAY_COUNT(blocks); k++) {
+        const struct bound_select *block = blocks[k];
+        for (uint32_t i = 0; i < block->table_count; i++)
+            both->tables[both->table_count++] = block->tables[i];
+        for (uint32_t i = 0; i < block->where_count; i++)
+            if (block != select || i != place) both->where[both->where_count++] = block->where[i];
+        for (uint32_t i = 0; i < block->row_subquery_count; i++)
+            if (block->row_subqueries[i] != nested)
+                both->row_subqueries[both->row_subquery_count++] = block->row_subqueries[i];
+    }
+    if (nested->query->limit != NULL) /* EXISTS-4 */
+        both->where[both->where_count++] = nested->query->limit;
+    return both;
+}
+
+static bool has_base_tables(const struct bound_select *select) {
+    for (uint32_t i = 0; i < select->table_count; i++)
+        if (select->tables[i]->kind != BOUND_BASE) return false;
+    return true;
+}
+
+/* Joins the nested EXISTS conditions that read `outer`. Each one adds a table, which ends the loop.
+ */
+static const struct bound_select *
+block_flattened(struct planner *planner, const struct bound_select *select, const uint64_t *outer) {
+    for (uint32_t i = 0; i < select->where_count && has_base_tables(select);) {
+        const struct bound_subquery *nested =
+            select->where[i]->kind == EXPR_SLOT ? select->where[i]->subquery : NULL;
+        bool is_wanted = nested != NULL && nested->kind == SUBQUERY_EXISTS &&
+                         slots_meet(planner, outer, plan_subquery_reads(planner, nested));
+        const struct bound_select *inner = is_wanted ? join_block_asked(planner, nested) : NULL;
+        if (inner != NULL && has_base_tables(inner) && !plan_locks_rows(planner, inner->from) &&
+            select->table_count + inner->table_count <= FLATTENED_TABLES_MAX)
+            select = block_joined(planner, select, i);
+        else
+            i++;
+    }
+    return select;
+}
+
+/* Returns false if something other than a plain condition of WHERE reads the outer row. */
+static bool conditions_divide(struct planner *planner, const uint64_t *known,
+                              struct materialization *own) {
+    const struct bound_subquery *subquery = own->subquery;
+    const struct bound_select *written = subquery->query->arms[0].select;
+    uint64_t *outer = plan_subquery_reads(planner, subquery);
+    for (uint32_t i = 0; i < planner->slot_words; i++) outer[i] &= ~known[i];
+    const struct bound_select *select = block_flattened(planner, written, outer);
+    if (join_on_reads(planner, select->from, outer)) return false;
+    for (uint32_t i = 0; i < select->row_subquery_count; i++)
+        if (slots_meet(planner, outer, plan_subquery_reads(planner, select->row_subqueries[i])))
+            return false;
+    struct bound_select *block = own->block = arena_new(planner->arena, struct bound_select);
+    *block = *select;
+    block->where = arena_array(planner->arena, struct expr *, select->where_count + 1);
+    block->where_count = 0;
+    own->correlated =
+        arena_array(planner->arena, struct expr *, select->where_count + subquery->column_count);
+    for (uint32_t i = 0; i < select->where_count; i++) {
+        struct expr *condition = select->where[i];
+        if ((condition->flags & EXPR_NOT_DETERMINISTIC) != 0) return false;
+        if (!reads(planner, condition, outer))
+            block->where[block->where_count++] = condition;
+        else if ((condition->flags & EXPR_HAS_SUBQUERY) == 0)
+            own->correlated[own->correlated_count++] = condition;
+        else
+            return false;
+    }
+    if (subquery->query->limit != NULL) /* EXISTS-4 */
+        block->where[block->where_count++] = subquery->query->limit;
+    for (uint32_t i = 0; subquery->kind == SUBQUERY_IN && i < subquery->column_count; i++) {
+        if ((written->items[i].expr->flags & (EXPR_HAS_SUBQUERY | EXPR_NOT_DETERMINISTIC)) != 0 ||
+            (subquery->comparisons[i]->flags & EXPR_NOT_DETERMINISTIC) != 0)
+            return false;
+        own->correlated[own->correlated_count++] =
+            join_compared(planner, written, subquery->comparisons[i]);
+    }
+    return own->correlated_count > 0;
+}
+
+static enum status rows_plan(struct planner *planner, const uint64_t *known,
+                             struct materialization *own) {
+    const bool wants_first_rows = planner->wants_first_rows, has_order = planner->has_order;
+    planner->wants_first_rows = planner->has_order = false;
+    enum status status = plan_rows(planner, own->block, known, &own->rows);
+    planner->wants_first_rows = wants_first_rows;
+    planner->has_order = has_order;
+    own->on = arena_new(planner->arena, struct conditions);
+    for (uint32_t i = 0; i < own->correlated_count; i++)
+        conditions_add(planner, own->on, own->correlated[i]);
+    return status;
+}
+
+/* The inner column of an equality that at most one of its distinct values satisfies; or NULL. */
+static struct expr *key_of(struct planner *planner, const struct expr *condition,
+                           const uint64_t *inner) {
+    if (condition->kind != EXPR_COMPARE || condition->operation != PROGRAM_EQ) return NULL;
+    for (uint32_t i = 0; i < 2; i++) {
+        struct expr *key = condition->args[i], *other = condition->args[1 - i];
+        bool is_key = key->kind == EXPR_COLUMN && key->type.kind != COLUMN_TIMESTAMP &&
+                      reads(planner, key, inner) && !reads(planner, other, inner) &&
+                      join_equals_one(condition, key, other);
+        if (is_key) return key;
+    }
+    return NULL;
+}
+
+/* One item for each correlated condition; NULL unless all are such equalities. */
+static struct bound_item *keys_of(struct planner *planner, const struct materialization *own) {
+    const uint64_t *inner = node_slots(planner, own->rows);
+    struct bound_item *items = arena_array(planner->arena, struct bound_item, own->on->count);
+    for (uint32_t i = 0; i < own->on->count; i++) {
+        struct expr *key = key_of(planner, own->on->items[i].expr, inner);
+        if (key == NULL) return NULL;
+        items[i] = (struct bound_item){.expr = key, .type = key->type, .slot = key->slot};
+    }
+    return items;
+}
+
+static enum status join_as_values(struct planner *planner, const struct join_outer_side *side,
+                                  const struct materialization *own,
+                                  const struct bound_item *keys) {
+    for (uint32_t i = 0; i < own->on->count; i++)
+        conditions_add(planner, side->where, own->on->items[i].expr);
+    struct join_unit unit = {.node =
+                                 join_different_values(planner, own->rows, keys, own->on->count)};
+    unit.slots = node_slots(planner, unit.node);
+    return join_unit_add(planner, side->units, &unit);
+}
+
+static enum status join_as_inner_side(struct planner *planner, const struct join_outer_side *side,
+                                      const struct materialization *own, enum plan_join_kind kind) {
+    const struct join_unit unit = {.node = own->rows,
+                                   .kind = kind,
+                                   .on = own->on,
+                                   .slots = node_slots(planner, own->rows),
+                                   .after = join_units_read(planner, side->units, own->on)};
+    return join_unit_add(planner, side->units, &unit);
+}
+
+static bool has_equality(const struct conditions *on) {
+    for (uint32_t i = 0; i < on->count; i++)
+        if (join_is_equality(on->items[i].expr)) return true;
+    return false;
+}
+
+enum status join_materialized(struct planner *planner, const struct join_outer_side *side,
+                              const struct bound_subquery *subquery, enum plan_join_kind kind,
+                              bool *is_joined_out) {
+    const struct bound_select *select = subquery->query->arms[0].select;
+    bool is_allowed = rule_is_on(planner, RULE_MATERIALIZATION) && !side->units->is_straight &&
+                      (select->semijoins_off & SEMIJOIN_MATERIALIZATION) == 0 &&
+                      !plan_locks_rows(planner, select->from) &&
+                      !plan_locks_rows(planner, side->where->block->from);
+    if (!is_allowed) return STATUS_OK;
+    /* A semi-join asks one table for many rows with a request. Anything else takes one for each. */
+    const bool is_batched = select->from->kind == FROM_TABLE && select->row_subquery_count == 0;
+    const struct join_estimate outer =
+        join_estimate(planner, side->units, side->where, side->known);
+    const bool may_lead = kind == JOIN_SEMI && outer.cost > COST_REQUEST + ROWS_SUPPOSED;
+    struct materialization own = {.subquery = subquery};
+    if (!may_lead && (is_batched || outer.rows <= OUTWEIGHS)) return STATUS_OK;
+    if (!conditions_divide(planner, side->known, &own) || !plan_may_try_alternative(planner))
+        return STATUS_OK;
+    const uint64_t rules_used = planner->rules_used;
+    enum status status = rows_plan(planner, side->known, &own);
+    if (status != STATUS_OK) return status;
+    double wanted = join_rows_wanted(planner, side->units, side->where, side->known);
+    double share = MIN(1.0, wanted / MAX(1.0, MIN(outer.rows, own.rows->rows)));
+    double asking = share * outer.rows * (is_batched ? COST_KEY : COST_REQUEST);
+    double making = COST_REQUEST + own.rows->cost + own.rows->rows * COST_KEPT;
+    const struct bound_item *keys = may_lead ? keys_of(planner, &own) : NULL;
+    bool leads = keys != NULL &&
+                 OUTWEIGHS * (making + own.rows->rows * COST_KEY) < share * outer.cost + asking;
+    *is_joined_out = leads || (!is_batched && making < asking && has_equality(own.on));
+    if (!*is_joined_out) {
+        planner->rules_used = rules_used;
+        return STATUS_OK;
+    }
+    rule_fired(planner, RULE_MATERIALIZATION);
+    return leads ? join_as_values(planner, side, &own, keys)
+                 : join_as_inner_side(planner, side, &own, kind);
+}

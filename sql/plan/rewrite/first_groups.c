@@ -1,0 +1,184 @@
+/* rewrite/first_groups.c: GROUP BY and DISTINCT that read only as much as their LIMIT needs.
+ *
+ *   SELECT p.id, COUNT(r.id) FROM post p LEFT JOIN reply r ON r.post = p.id
+ *   GROUP BY p.id ORDER BY p.id LIMIT 20
+ *
+ * If an index of the leading table has the order of the first sort keys, the first groups are made
+ * of the first rows of that index. The plan uses the trials of rewrite/first_rows.c: the scan gives
+ * a few rows, and the sort asks again for more while too few groups come out.
+ *
+ *   LIMIT > SORT, on trial > HAVING > GROUP or DISTINCT > joins > SCAN p, first rows
+ *
+ * So neither the joins nor the grouping need to preserve an order.
+ *
+ * A join whose WHERE waits for subqueries gets the same plan, because its rows too are known only
+ * above FROM.
+ *
+ *   (FIRST-GROUPS-1) All rows of a group are equal in those sort keys. Then only the groups with
+ *       the scan's last value can be incomplete, and the sort does not count them (SORT-2).
+ *   (FIRST-GROUPS-2) Without ORDER BY any groups will do, so they are sorted by a group key.
+ */
+#include <math.h>
+
+#include "sql/plan/cost.h"
+#include "sql/plan/private.h"
+
+#define KEYS_MAX 4 /* sort keys that are matched with an index */
+#define GAIN_MIN 4
+
+static bool any_varies(struct expr *const *exprs, uint32_t count) {
+    for (uint32_t i = 0; i < count; i++)
+        if ((exprs[i]->flags & (EXPR_NOT_DETERMINISTIC | EXPR_WAITS)) != 0) return true;
+    return false;
+}
+
+/* (FIRST-ROWS-4) Everything above FROM is computed again in each trial. */
+static bool is_repeatable(const struct bound_select *select) {
+    for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++)
+        if (any_varies(&select->items[i].expr, 1)) return false;
+    for (uint32_t i = 0; i < select->aggregate_count; i++)
+        if (any_varies(select->aggregates[i].args, select->aggregates[i].arg_count)) return false;
+    return !any_varies(select->group, select->group_count) &&
+           !any_varies(select->having, select->having_count);
+}
+
+static bool filters_by_subquery(const struct bound_select *select) {
+    for (uint32_t i = 0; i < select->where_count; i++)
+        if ((select->where[i]->flags & EXPR_HAS_SUBQUERY) != 0) return true;
+    return false;
+}
+
+/* DISTINCT could drop a complete group in favour of an incomplete one that is equal so far. */
+static bool has_shape(struct planner *planner, const struct bound_select *select) {
+    if (!select->is_grouped) return select->is_distinct || filters_by_subquery(select);
+    return select->group_count > 0 && !select->has_rollup &&
+           (!select->is_distinct || plan_distinct_is_needless(planner, select));
+}
+
+struct first_groups *plan_first_groups_begin(struct planner *planner,
+                                             const struct bound_query *query) {
+    const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
+    if (query->limit == NULL || select == NULL || select->from == NULL) return NULL;
+    if (!has_shape(planner, select)) return NULL;
+    bool is_fit = select->window_call_count == 0 &&
+                  (select->options & AST_SELECT_CALC_FOUND_ROWS) == 0 && is_repeatable(select) &&
+                  !planner->input->bound->has_routine && planner->modify == NULL &&
+                  rule_is_on(planner, RULE_EARLY_LIMIT);
+    if (!is_fit || plan_limit_rows(planner, query) == INFINITY) return NULL;
+    struct first_groups *groups = arena_new(planner->arena, struct first_groups);
+    *groups = (struct first_groups){.query = query, .select = select};
+    return groups;
+}
+
+bool plan_wants_first_groups(const struct planner *planner, const struct conditions *where) {
+    return planner->first_groups != NULL && where->block == planner->first_groups->select;
+}
+
+static bool is_group_key(struct planner *planner, const struct bound_table *table,
+                         uint32_t column) {
+    const struct bound_select *select = planner->first_groups->select;
+    for (uint32_t i = 0; i < select->group_count; i++) {
+        const struct expr *key = plan_merged_expr(planner, select->group[i]);
+        if (key->kind == EXPR_COLUMN && key->table == table && key->column == column) return true;
+    }
+    return false;
+}
+
+/* FIRST-GROUPS-1 */
+static bool is_equal_in_group(struct planner *planner, const struct expr *column) {
+    if (!planner->first_groups->select->is_grouped) return true;
+    if (is_group_key(planner, column->table, column->column)) return true;
+    const struct index_definition *primary = table_primary(column->table->base->definition);
+    for (uint32_t i = 0; i < primary->part_count; i++)
+        if (!is_group_key(planner, column->table, primary->parts[i].column)) return false;
+    return true;
+}
+
+/* Returns how many first keys of the query's order can be read from an index of the table, if that
+ * saves enough; or 0. */
+static uint32_t keys_in_index(struct planner *planner, const struct scan_want *want,
+                              const struct access_path *best, struct bound_query query) {
+    const struct table *table = want->table->base;
+    const struct table_statistics *statistics = plan_statistics(planner, table);
+    if (statistics == NULL) return 0;
+    double rows = MAX(1.0, (double)statistics->rows), values[KEYS_MAX + 1] = {1};
+    uint32_t count = 0;
+    for (; count < MIN(query.order_count, (uint32_t)KEYS_MAX); count++) {
+        const struct expr *column =
+            plan_order_column(planner, query.arms[0].select, query.order[count].expr);
+        if (column == NULL || column->table != want->table || !is_equal_in_group(planner, column))
+            break;
+        values[count + 1] =
+            values[count] * distinct_values(table, statistics, column->column, rows);
+    }
+    for (; count > 0; count--) {
+        double rows_read = plan_limit_rows(planner, &query) * MAX(1.0, rows / values[count]);
+        if (rows_read * GAIN_MIN > rows) return 0;
+        query.order_count = count;
+        if (plan_has_ordered_path(planner, want, best, &query)) return count;
+    }
+    return 0;
+}
+
+/* Fills *query_out with the order in which the table is to be read. `key` is room for one key.
+ * Returns false if there is none. */
+static bool scan_order_find(struct planner *planner, const struct scan_want *want,
+                            const struct access_path *best, struct bound_order *key,
+                            struct bound_query *query_out) {
+    struct first_groups *groups = planner->first_groups;
+    *query_out = *groups->query;
+    if (query_out->order_count > 0) {
+        query_out->order_count = keys_in_index(planner, want, best, *query_out);
+        return query_out->order_count > 0;
+    }
+    query_out->order = key;
+    query_out->order_count = 1;
+    for (uint32_t i = 0; i < groups->select->group_count; i++) { /* FIRST-GROUPS-2 */
+        *key = (struct bound_order){.expr = groups->select->group[i]};
+        groups->group_key = i;
+        if (keys_in_index(planner, want, best, *query_out) > 0) return true;
+    }
+    return false;
+}
+
+bool plan_leads_groups(struct planner *planner, const struct scan_want *want,
+                       const struct access_path *best) {
+    const struct first_groups *groups = planner->first_groups;
+    if (!groups->select->is_grouped && groups->query->order_count == 0) return true; /* streams */
+    struct bound_order key;
+    struct bound_query query;
+    return scan_order_find(planner, want, best, &key, &query);
+}
+
+void plan_first_groups_scan(struct planner *planner, struct plan_node *from) {
+    struct first_groups *groups = planner->first_groups;
+    const struct plan_node *first = plan_leading_scan(from);
+    struct bound_order key;
+    struct bound_query query;
+    if (first == NULL || first->scan->want == NULL || first->scan->path->skips) return;
+    if (!scan_order_find(planner, first->scan->want, first->scan->path, &key, &query)) return;
+    groups->trial = plan_trial_scan(planner, from, &query);
+    groups->key_count = query.order_count;
+}
+
+struct plan_node *plan_first_groups_end(struct planner *planner, const struct first_groups *groups,
+                                        struct plan_node *root) {
+    if (groups->trial == NULL) return NULL;
+    const struct bound_select *select = groups->select;
+    struct bound_query sorted = *groups->query;
+    if (sorted.order_count == 0) { /* FIRST-GROUPS-2 */
+        sorted.order = arena_new(planner->arena, struct bound_order);
+        sorted.order[sorted.order_count++] = plan_group_order(
+            planner, select->group[groups->group_key], select->group_slots[groups->group_key]);
+    }
+    struct plan_node *sort = node_new(planner, PLAN_SORT, root);
+    sort->sort.order = sorted.order;
+    sort->sort.order_count = sorted.order_count;
+    sort->sort.limit = sorted.limit;
+    sort->sort.offset = sorted.offset;
+    sort->sort.trial = groups->trial;
+    sort->sort.trial_key_count = groups->key_count;
+    rule_fired(planner, RULE_EARLY_LIMIT);
+    sorted.order_count = 0;
+    return plan_order_and_limit(planner, sort, &sorted, select);
+}

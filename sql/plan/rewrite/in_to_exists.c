@@ -1,0 +1,160 @@
+/* rewrite/in_to_exists.c: an IN that asks only for the value of each outer row. That pays if the
+ * subquery runs for each row anyway, or if there are few rows and the subquery has many values.
+ *
+ *   x IN (SELECT y FROM u WHERE ..)      x IN (SELECT y FROM u WHERE .. AND y = x)
+ *
+ * An index of y then finds the rows (MySQL Reference Manual, "Optimizing Subqueries with the EXISTS
+ * Strategy"). Where NULL and false differ, as in NOT IN, the added condition is
+ * `y = x OR y IS NULL`, and x must not be nullable.
+ */
+#include <math.h>
+
+#include "sql/plan/cost.h"
+#include "sql/plan/join.h"
+
+enum truth_use { TRUE_OR_NOT, THREE_VALUED };
+
+static bool may_narrow(const struct planner *planner, const struct bound_subquery *subquery,
+                       enum truth_use use) {
+    const struct bound_query *query = subquery->query;
+    const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
+    if (select == NULL || select->from == NULL || query->limit != NULL || query->offset != NULL)
+        return false;
+    if (select->is_grouped || select->having_count > 0 || select->window_count > 0) return false;
+    const uint8_t varies = EXPR_NOT_DETERMINISTIC | EXPR_WAITS | EXPR_HAS_SUBQUERY;
+    for (uint32_t i = 0; i < subquery->column_count; i++)
+        if (((subquery->operands[i]->flags | select->items[i].expr->flags) & varies) != 0)
+            return false;
+    for (uint32_t i = 0; i < select->where_count; i++)
+        if ((select->where[i]->flags & EXPR_NOT_DETERMINISTIC) != 0) return false;
+    bool has_value =
+        subquery->column_count == 1 && (subquery->operands[0]->flags & EXPR_NULLABLE) == 0;
+    return (use == TRUE_OR_NOT || has_value) && rule_is_on(planner, RULE_IN_TO_EXISTS) &&
+           (select->semijoins_off & SEMIJOIN_FIRSTMATCH) == 0 &&
+           !plan_locks_rows(planner, select->from);
+}
+
+static struct expr *condition_of(struct planner *planner, const struct bound_subquery *subquery,
+                                 uint32_t column, enum truth_use use) {
+    const struct bound_select *select = subquery->query->arms[0].select;
+    struct expr *arms[2] = {join_compared(planner, select, subquery->comparisons[column])};
+    if (use == TRUE_OR_NOT || (arms[0]->flags & EXPR_NULLABLE) == 0) return arms[0];
+    arms[1] = plan_is_null_of(planner, arms[0]->args[1]);
+    return plan_logic_of(planner, EXPR_OR, arms, 2);
+}
+
+static struct bound_subquery *narrowed(struct planner *planner,
+                                       const struct bound_subquery *subquery, enum truth_use use) {
+    const struct bound_select *select = subquery->query->arms[0].select;
+    struct bound_select *block = arena_new(planner->arena, struct bound_select);
+    *block = *select;
+    block->where =
+        arena_array(planner->arena, struct expr *, select->where_count + subquery->column_count);
+    for (uint32_t i = 0; i < select->where_count; i++) block->where[i] = select->where[i];
+    for (uint32_t i = 0; i < subquery->column_count; i++)
+        block->where[block->where_count++] = condition_of(planner, subquery, i, use);
+    struct bound_query *query = arena_new(planner->arena, struct bound_query);
+    *query = *subquery->query;
+    query->arms = arena_new(planner->arena, struct bound_arm);
+    query->arms[0].select = block;
+    query->order_count = 0;
+    struct bound_subquery *copy = arena_new(planner->arena, struct bound_subquery);
+    *copy = *subquery;
+    copy->query = query;
+    copy->is_correlated = 1;
+    return copy;
+}
+
+/* Plans the narrowed subquery, and estimates one run of it with a request for each table. */
+static enum status probe_plan(struct planner *planner, const struct plan_node *input,
+                              const uint64_t *known, struct plan_apply *probe, double *cost_out) {
+    const uint32_t scan_count = planner->scan_count;
+    enum status status = plan_apply_item(planner, input, known, probe);
+    if (status != STATUS_OK) return status;
+    *cost_out = (planner->scan_count - scan_count) * COST_REQUEST + probe->plan->root->cost;
+    /* An automatic index would be built from all rows, which is what this rule is to avoid. */
+    for (const struct plan_node *node = probe->plan->root; node != NULL; node = node->input)
+        if (plan_is_automatic_index(node)) *cost_out = INFINITY;
+    return STATUS_OK;
+}
+
+static bool is_large(const struct plan_query *whole, double runs) {
+    return whole->root->cost > ROWS_SUPPOSED && runs * COST_KEY * OUTWEIGHS < whole->root->cost;
+}
+
+/* About how many different values the subquery has. */
+static double values_of(struct planner *planner, const struct plan_query *whole) {
+    const struct expr *item = whole->items[0].expr;
+    double rows = whole->root->rows;
+    if (item == NULL || item->kind != EXPR_COLUMN || item->table->kind != BOUND_BASE) return 1;
+    const struct table_statistics *statistics = plan_statistics(planner, item->table->base);
+    if (statistics == NULL) return 1;
+    return MIN(rows, distinct_values(item->table->base, statistics, item->column,
+                                     MAX(1.0, (double)statistics->rows)));
+}
+
+enum status join_weigh_probe(struct planner *planner, const struct join_outer_side *side,
+                             const struct plan_query *whole, struct condition_pending *condition) {
+    const struct bound_subquery *subquery = condition->expr->subquery;
+    if (!is_large(whole, 1) || !may_narrow(planner, subquery, TRUE_OR_NOT) ||
+        plan_locks_rows(planner, side->where->block->from))
+        return STATUS_OK;
+    double runs = join_estimate(planner, side->units, side->where, side->known).rows;
+    double wanted = join_rows_wanted(planner, side->units, side->where, side->known);
+    runs *= MIN(1.0, wanted / MAX(1.0, MIN(runs, values_of(planner, whole))));
+    if (!is_large(whole, runs) || !plan_may_try_alternative(planner)) return STATUS_OK;
+    uint64_t *known = slots_new(planner);
+    slots_add(planner, known, side->known);
+    for (uint32_t i = 0; i < side->units->count; i++)
+        slots_add(planner, known, side->units->items[i].slots);
+    const uint64_t rules_used = planner->rules_used;
+    struct plan_apply probe = {.subquery = narrowed(planner, subquery, TRUE_OR_NOT)};
+    double cost;
+    enum status status = probe_plan(planner, NULL, known, &probe, &cost);
+    planner->rules_used = rules_used;
+    if (status != STATUS_OK) return status;
+    const struct bound_select *select = subquery->query->arms[0].select;
+    bool is_batched = select->from->kind == FROM_TABLE && select->row_subquery_count == 0 &&
+                      select->from->table->kind == BOUND_BASE;
+    if (is_batched) { /* it becomes a semi-join, which needs one row of each key */
+        const struct plan_scan *scan = plan_ordering_scan(probe.plan->root, select);
+        bool is_decided = scan != NULL && scan->pushed_count + scan->filter_count == 0;
+        cost =
+            COST_KEY + (is_decided ? MIN(scan->path->rows, FIRST_MATCH_ROWS) : cost - COST_REQUEST);
+    }
+    condition->is_probed = runs * cost * OUTWEIGHS < whole->root->cost;
+    if (condition->is_probed) rule_fired(planner, RULE_IN_TO_EXISTS);
+    return STATUS_OK;
+}
+
+/* The condition of WHERE that consists of the subquery alone; or NULL. */
+static const struct condition_pending *condition_alone(const struct conditions *where,
+                                                       const struct bound_subquery *subquery) {
+    for (uint32_t i = 0; i < where->count; i++) {
+        const struct expr *expr = where->items[i].expr;
+        if (expr->kind == EXPR_SLOT && expr->subquery == subquery) return &where->items[i];
+    }
+    return NULL;
+}
+
+enum status plan_in_item(struct planner *planner, const struct apply_want *want,
+                         const uint64_t *known, struct plan_apply *item) {
+    const struct condition_pending *alone = condition_alone(want->where, item->subquery);
+    const enum truth_use use = alone != NULL ? TRUE_OR_NOT : THREE_VALUED;
+    const bool is_possible = may_narrow(planner, item->subquery, use);
+    if (is_possible && alone != NULL && (alone->is_probed || item->subquery->is_correlated)) {
+        item->subquery = narrowed(planner, item->subquery, use);
+        rule_fired(planner, RULE_IN_TO_EXISTS);
+    }
+    enum status status = plan_apply_item(planner, want->input, known, item);
+    if (status != STATUS_OK || !is_possible || item->subquery->is_correlated) return status;
+    double runs = want->input->rows * (planner->gathering != NULL ? planner->gathering->runs : 1);
+    if (!is_large(item->plan, runs) || !plan_may_try_alternative(planner)) return STATUS_OK;
+    struct plan_apply probe = {.subquery = narrowed(planner, item->subquery, use)};
+    double cost;
+    status = probe_plan(planner, want->input, known, &probe, &cost);
+    if (status != STATUS_OK || runs * cost * OUTWEIGHS >= item->plan->root->cost) return status;
+    *item = probe;
+    rule_fired(planner, RULE_IN_TO_EXISTS);
+    return STATUS_OK;
+}

@@ -1,0 +1,307 @@
+/* plan/user_variable.c: the order of evaluation for queries that assign user variables.
+ *
+ *   SELECT id, @n := @n + 1 FROM team, (SELECT @n := 0) init ORDER BY points DESC
+ *
+ * MySQL promises no order here, but reports that rank rows or keep running totals rely on the one
+ * that it has. The planner reproduces these properties of it:
+ *
+ *   - The select list is computed when a row is sent, after the sort, the OFFSET and the LIMIT.
+ *     That also spares calls of stored functions for rows that are not sent.
+ *   - Its items are computed from left to right, subqueries included. A subquery that uses a
+ *     variable runs again for each row.
+ *   - A derived table without FROM is computed before any other table is read.
+ *   - A sorted derived table leads its join, so its rows keep their order.
+ *   - Groups are made in the order of an index that begins with their keys.
+ *   - A derived table that assigns variables keeps its ORDER BY (plan/derived.c).
+ */
+#include "sql/plan/join.h"
+
+static bool block_assigns(const struct bound_select *select) {
+    for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++)
+        if (expr_assigns_variable(select->items[i].expr)) return true;
+    for (uint32_t i = 0; i < select->where_count; i++)
+        if (expr_assigns_variable(select->where[i])) return true;
+    return false;
+}
+
+bool plan_assigns_variables(const struct bound_query *query) {
+    const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
+    return select != NULL && block_assigns(select);
+}
+
+static bool block_uses_variables(const struct bound_select *select) {
+    for (uint32_t i = 0; i < select->item_count; i++)
+        if (expr_has_variable(select->items[i].expr)) return true;
+    for (uint32_t i = 0; i < select->where_count; i++)
+        if (expr_has_variable(select->where[i])) return true;
+    return false;
+}
+
+static bool uses_variables(const struct bound_subquery *subquery) {
+    const struct bound_query *query = subquery->query;
+    const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
+    return subquery->operands == NULL && select != NULL && block_uses_variables(select);
+}
+
+/* Returns whether the expression reads the subquery's result, also through an operand of IN. */
+static bool has_subquery(const struct expr *expr, const struct bound_subquery *subquery) {
+    if ((expr->flags & EXPR_HAS_SUBQUERY) == 0) return false;
+    const struct bound_subquery *own = expr->kind == EXPR_SLOT ? expr->subquery : NULL;
+    if (own == subquery) return true;
+    for (uint32_t i = 0; own != NULL && own->operands != NULL && i < own->column_count; i++)
+        if (has_subquery(own->operands[i], subquery)) return true;
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (has_subquery(expr->args[i], subquery)) return true;
+    return false;
+}
+
+static bool is_in_items(const struct bound_select *select, const struct bound_subquery *subquery) {
+    for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++)
+        if (has_subquery(select->items[i].expr, subquery)) return true;
+    return false;
+}
+
+bool plan_has_items_in_turn(const struct bound_query *query) {
+    const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
+    if (select == NULL || select->row_subquery_count == 0) return false;
+    if (select->is_grouped || select->is_distinct || select->having_count > 0 ||
+        select->window_call_count > 0)
+        return false;
+    for (uint32_t i = 0; i < select->item_count; i++)
+        if (select->items[i].is_read_by_subquery) return true;
+    const bool assigns = block_assigns(select);
+    for (uint32_t i = 0; i < select->row_subquery_count; i++) {
+        const struct bound_subquery *subquery = select->row_subqueries[i];
+        if (uses_variables(subquery) && (assigns || plan_assigns_variables(subquery->query)) &&
+            is_in_items(select, subquery))
+            return true;
+    }
+    return false;
+}
+
+/* ---- the select list ---- */
+
+static bool is_ordered_by(const struct bound_query *query, const struct bound_item *item) {
+    for (uint32_t i = 0; i < query->order_count; i++)
+        if (query->order[i].expr->slot == item->slot) return true;
+    return false;
+}
+
+static bool is_ordered_by_group_keys(const struct bound_query *query,
+                                     const struct bound_select *select) {
+    for (uint32_t i = 0; i < query->order_count; i++) {
+        uint32_t key = 0;
+        while (key < select->group_count && select->group_slots[key] != query->order[i].expr->slot)
+            key++;
+        if (key == select->group_count) return false;
+    }
+    return true;
+}
+
+/* If the order needs an item with a variable, all are computed before the sort, because they may
+ * depend on each other. */
+static bool has_late_items(const struct plan_node *root, const struct bound_query *query,
+                           const struct bound_select *select) {
+    if (query->order_count == 0 && query->offset == NULL) return false;
+    if (select == NULL || select->window_call_count > 0 || root->kind != PLAN_PROJECT) return false;
+    if (select->is_grouped && !is_ordered_by_group_keys(query, select)) return false;
+    bool has = false;
+    for (uint32_t i = 0; i < root->project.count; i++) {
+        const struct bound_item *item = &root->project.items[i];
+        if (expr_has_variable(item->expr) && is_ordered_by(query, item)) return false;
+        has |= expr_assigns_variable(item->expr) ||
+               ((item->expr->flags & EXPR_WAITS) != 0 && !is_ordered_by(query, item));
+    }
+    return has;
+}
+
+static struct plan_node *items_split(struct planner *planner, struct plan_node *root,
+                                     const struct bound_query *query) {
+    struct plan_node *late = node_new(planner, PLAN_PROJECT, root);
+    struct bound_item *first = arena_array(planner->arena, struct bound_item, root->project.count);
+    struct bound_item *rest = arena_array(planner->arena, struct bound_item, root->project.count);
+    uint64_t *slots = node_slots(planner, root->input);
+    uint32_t first_count = 0;
+    for (uint32_t i = 0; i < root->project.count; i++) {
+        const struct bound_item *item = &root->project.items[i];
+        if (is_ordered_by(query, item)) {
+            first[first_count++] = *item;
+            slots_set(slots, item->slot);
+        } else {
+            rest[late->project.count++] = *item;
+        }
+    }
+    node_set_slots(planner, root, slots);
+    root->project.items = first;
+    root->project.count = first_count;
+    late->project.items = rest;
+    return late;
+}
+
+struct plan_node *plan_late_items(struct planner *planner, struct plan_node *root,
+                                  const struct bound_query *query,
+                                  const struct bound_select *select) {
+    return has_late_items(root, query, select) ? items_split(planner, root, query) : NULL;
+}
+
+/* ---- subqueries of the select list ---- */
+
+/* Puts the subquery above *node. It gets no batches, which would compute earlier items too soon. */
+static enum status subquery_add(struct planner *planner, struct bound_subquery *subquery,
+                                const uint64_t *known, struct plan_node **node) {
+    struct plan_node *apply = node_new(planner, PLAN_APPLY, *node);
+    struct plan_apply *item = arena_new(planner->arena, struct plan_apply);
+    *item = (struct plan_apply){.subquery = subquery, .uses_variables = uses_variables(subquery)};
+    apply->apply.items = item;
+    apply->apply.count = 1;
+    uint64_t *have = node_slots(planner, *node), *slots = node_slots(planner, *node);
+    slots_add(planner, have, known);
+    slots_of_result(subquery, slots);
+    node_set_slots(planner, apply, slots);
+    *node = apply;
+    return plan_apply_item(planner, NULL, have, item);
+}
+
+/* Puts the items above *node one at a time, each after its subqueries. */
+static enum status items_add(struct planner *planner, const struct bound_select *select,
+                             const struct plan_node *items, const uint64_t *known,
+                             struct plan_node **node) {
+    for (uint32_t i = 0; i < items->project.count; i++) {
+        const struct bound_item *item = &items->project.items[i];
+        for (uint32_t k = 0; k < select->row_subquery_count; k++) {
+            if (!has_subquery(item->expr, select->row_subqueries[k])) continue;
+            enum status status = subquery_add(planner, select->row_subqueries[k], known, node);
+            if (status != STATUS_OK) return status;
+        }
+        if (i == 0 || (*node)->kind != PLAN_PROJECT) {
+            *node = node_new(planner, PLAN_PROJECT, *node);
+            (*node)->project.items = item;
+        }
+        (*node)->project.count++;
+        uint64_t *slots = node_slots(planner, *node);
+        slots_set(slots, item->slot);
+        node_set_slots(planner, *node, slots);
+    }
+    return STATUS_OK;
+}
+
+static bool order_needs_items(const struct bound_query *query, const struct plan_node *items) {
+    const uint8_t varies = EXPR_NOT_DETERMINISTIC | EXPR_HAS_SUBQUERY;
+    for (uint32_t i = 0; i < items->project.count; i++) {
+        const struct bound_item *item = &items->project.items[i];
+        if ((item->expr->flags & varies) != 0 && is_ordered_by(query, item)) return true;
+    }
+    return false;
+}
+
+#define SUBQUERIES_IN_TURN_MAX 64 /* each makes the tree of operators deeper */
+
+enum status plan_items_in_turn(struct planner *planner, const struct bound_query *query,
+                               const uint64_t *known, struct plan_query **out) {
+    const struct bound_select *select = query->arms[0].select;
+    struct bound_select *rows = arena_new(planner->arena, struct bound_select);
+    *rows = *select;
+    rows->row_subqueries =
+        arena_array(planner->arena, struct bound_subquery *, select->row_subquery_count);
+    rows->row_subquery_count = 0;
+    for (uint32_t i = 0; i < select->row_subquery_count; i++)
+        if (!is_in_items(select, select->row_subqueries[i]))
+            rows->row_subqueries[rows->row_subquery_count++] = select->row_subqueries[i];
+    if (select->row_subquery_count - rows->row_subquery_count > SUBQUERIES_IN_TURN_MAX)
+        return diagnostics_unsupported(planner->input->diagnostics,
+                                       "so many subqueries in a select list that uses variables");
+    struct plan_node *items;
+    enum status status = plan_select(planner, rows, known, &items);
+    if (status != STATUS_OK) return status;
+    *out = arena_new(planner->arena, struct plan_query);
+    struct plan_node **root = &(*out)->root;
+    if (order_needs_items(query, items)) {
+        *root = items->input;
+        status = items_add(planner, select, items, known, root);
+        if (status == STATUS_OK) *root = plan_sort_and_limit(planner, *root, query, select, NULL);
+        return status;
+    }
+    struct plan_node *late = items_split(planner, items, query);
+    *root = plan_sort_and_limit(planner, items, query, select, late);
+    return items_add(planner, select, late, known, root);
+}
+
+/* ---- the order of joins ---- */
+
+/* The query of a unit that is a derived table of an inner join; or NULL. */
+static const struct bound_query *derived_query(const struct join_unit *unit) {
+    bool is_derived = unit->on == NULL && unit->from != NULL && unit->from->kind == FROM_TABLE &&
+                      unit->from->table->kind == BOUND_DERIVED && !unit->is_of_each;
+    return is_derived ? unit->from->table->query : NULL;
+}
+
+static bool is_initializer(const struct join_unit *unit) {
+    const struct bound_query *query = derived_query(unit);
+    return query != NULL && plan_assigns_variables(query) && query->arms[0].select->from == NULL &&
+           unit->node->slot_count == 0;
+}
+
+/* Has no effect if an outer join or a hint says the contrary. */
+static void try_after(struct join_units *units, uint64_t later, uint64_t earlier) {
+    uint64_t after[JOIN_UNITS_MAX];
+    for (uint32_t i = 0; i < units->count; i++) {
+        after[i] = units->items[i].after;
+        if ((later & BIT(i)) != 0) units->items[i].after |= earlier;
+    }
+    if (join_has_order(units)) return;
+    for (uint32_t i = 0; i < units->count; i++) units->items[i].after = after[i];
+}
+
+/* A join reads its inner side first (EXEC-JOIN-1), so the unit that is joined last runs first. */
+void join_order_for_variables(const struct bound_select *select, struct join_units *units) {
+    uint64_t others = BIT(units->count) - 1;
+    for (uint32_t i = 0; i < units->count; i++) {
+        if (!is_initializer(&units->items[i])) continue;
+        others &= ~BIT(i);
+        try_after(units, BIT(i), others);
+    }
+    for (uint32_t i = 0; i < units->count && block_assigns(select); i++) {
+        const struct bound_query *query = derived_query(&units->items[i]);
+        if (query == NULL || query->order_count == 0) continue;
+        try_after(units, others & ~BIT(i), BIT(i));
+        return;
+    }
+}
+
+/* ---- the order of groups ---- */
+
+static bool index_begins_with(const struct index_definition *index,
+                              const struct plan_group *group) {
+    bool begins = index->state == INDEX_PUBLIC && group->key_count <= index->part_count;
+    for (uint32_t i = 0; i < group->key_count && begins; i++) {
+        const struct expr *key = group->keys[i];
+        begins = key->kind == EXPR_COLUMN && key->table == group->keys[0]->table &&
+                 key->column == index->parts[i].column && index->parts[i].prefix_chars == 0;
+    }
+    return begins;
+}
+
+static bool has_group_index(const struct plan_group *group) {
+    const struct expr *first = group->keys[0];
+    if (first->kind != EXPR_COLUMN || first->table->kind != BOUND_BASE) return false;
+    const struct table_definition *definition = first->table->base->definition;
+    for (uint32_t i = 0; i < definition->index_count; i++)
+        if (index_begins_with(&definition->indexes[i], group)) return true;
+    return false;
+}
+
+struct plan_node *plan_groups_for_variables(struct planner *planner,
+                                            const struct bound_select *select,
+                                            struct plan_node *grouped) {
+    const struct plan_group *group = grouped->group;
+    if (group->key_count == 0 || group->has_rollup || !block_assigns(select) ||
+        !has_group_index(group))
+        return grouped;
+    struct bound_order *order = arena_array(planner->arena, struct bound_order, group->key_count);
+    for (uint32_t i = 0; i < group->key_count; i++)
+        order[i] = plan_group_order(planner, group->keys[i], group->key_slots[i]);
+    struct plan_node *sort = node_new(planner, PLAN_SORT, grouped);
+    sort->sort.order = order;
+    sort->sort.order_count = group->key_count;
+    return sort;
+}
