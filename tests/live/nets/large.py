@@ -7,19 +7,22 @@ from indexes import Difference, ask
 from live import tmp_table_size
 from rules import DEFAULT, rules_of
 
-QUERIES = 54  # of a round
+QUERIES = 70  # of a round
 IN_MEMORY = "SET tmp_table_size = DEFAULT"
 ROWS = 20000
-MUST_FIRE = {"index_merge", "join_sieves", "firstmatch", "aggregate_pushdown", "first_rows_pushdown", "automatic_index", "early_limit"}
+MUST_FIRE = {"index_merge", "join_sieves", "firstmatch", "aggregate_pushdown", "first_rows_pushdown", "automatic_index", "early_limit",
+             "materialization", "subquery_materialization_cost_based", "dependent_joins", "loose_index_scan", "prefer_ordering_index"}
 MANY = f"WITH RECURSIVE n AS (SELECT 1 AS i UNION ALL SELECT i + 1 FROM n WHERE i < {ROWS})"
 SCHEMA = (
     f"SET cte_max_recursion_depth = {ROWS}",
-    "DROP TABLE IF EXISTS big, few",
+    "DROP TABLE IF EXISTS big, few, kinds",
     "CREATE TABLE big (id INT PRIMARY KEY, a INT, b INT, c INT, s VARCHAR(10), KEY (a), KEY (b), KEY (s))",
     f"INSERT INTO big {MANY} SELECT i, NULLIF(i * 7919 % 2003, 9), NULLIF(i * 104729 % 5003, 8), NULLIF(i * 31 % 4001, 7), "
     "i * 17 % 997 FROM n",
     "CREATE TABLE few (id INT PRIMARY KEY, a INT, c INT, s VARCHAR(10), KEY (a))",
     "INSERT INTO few SELECT id, a, c, s FROM big WHERE id % 7 = 0",
+    "CREATE TABLE kinds (id INT PRIMARY KEY, k INT, c INT, KEY (k, c DESC))",
+    "INSERT INTO kinds SELECT id, NULLIF(id % 5, 4), IF(id % 5 = 2, NULL, c) FROM big",
 )
 
 # {n} is a small number, {m} any, {or} conditions about several indexes, {x} one about a row of big without an index.
@@ -46,6 +49,14 @@ SELECT COUNT(DISTINCT c), SUM(DISTINCT b), COUNT(DISTINCT s, a % 3) FROM big WHE
 SELECT COUNT(*), SUM(c) FROM (SELECT c FROM big WHERE {x} EXCEPT ALL SELECT c FROM few UNION SELECT a FROM few WHERE c < {m}) u
 SELECT SUM(id * r) FROM (SELECT id, RANK() OVER (PARTITION BY a % 5 ORDER BY c) AS r FROM big WHERE {x}) w WHERE r > {n}
 SELECT COUNT(*), SUM(x.id) FROM big x JOIN (SELECT c, MAX(id) AS id FROM big GROUP BY c) y USING (c) WHERE x.id % 8 = 0 AND x.id < y.id - {m}
+SELECT COUNT(*), SUM(id) FROM big WHERE id < 60 AND EXISTS (SELECT 1 FROM few WHERE few.a = big.a AND EXISTS (SELECT 1 FROM big y WHERE y.b = few.a AND y.a = {n}) LIMIT 1)
+SELECT id, a NOT IN (SELECT b FROM big y), id NOT IN (SELECT a FROM big y) FROM big WHERE id < 4 AND id IN (SELECT b FROM big z WHERE z.c > {m}) ORDER BY id
+SELECT few.id, COUNT(y.id) FROM few LEFT JOIN (big JOIN few y ON y.id = big.id) ON big.a = few.a AND y.c < 200 WHERE few.id < {n} GROUP BY few.id ORDER BY few.id
+SELECT big.b, COUNT(*), SUM(few.c) FROM big LEFT JOIN few ON few.a = big.a AND few.c < 90 WHERE {x} GROUP BY big.b HAVING COUNT(*) > 1 ORDER BY big.b DESC LIMIT {n}
+SELECT DISTINCT big.a, few.s FROM big LEFT JOIN few ON few.id = big.c AND few.a < 60 WHERE {x} ORDER BY big.a, few.s DESC LIMIT {n}, 5
+SELECT id FROM big WHERE a > {n} AND {x} ORDER BY b DESC, id DESC LIMIT 3
+SELECT k, MIN(c), MAX(c) FROM kinds WHERE c > {m} OR c IS NULL AND id > {m} GROUP BY k ORDER BY k
+SELECT k, MIN(c), MAX(c) FROM kinds WHERE id % 9 < {n} GROUP BY k ORDER BY k
 UPDATE big SET id = id + 100000, a = a + 1 WHERE {x} AND id < {m}
 UPDATE big SET c = c + 1 WHERE {or}
 UPDATE big SET s = 'x' WHERE {x} AND id < {m}

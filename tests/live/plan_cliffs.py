@@ -1,0 +1,282 @@
+#!/usr/bin/python3
+"""Statements for which MySQL reads a few rows must not read whole tables here. Their answers are MySQL 8.4's.
+
+The work is counted on one shard, where reading a table costs a request for each 1,000 rows. The answers are also checked on
+eight shards, and under SERIALIZABLE, where a loose index scan reads the whole index."""
+import os
+import re
+import sys
+
+import pymysql
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
+from live import Cases, Cluster, expect  # noqa: E402
+
+REQUESTS_MAX = 16
+BYTES_MAX = 30000
+
+# 10,000 users, 20,000 posts and labels, 40,000 replies, and 40,000 quotes of five symbols.
+SCHEMA = """
+CREATE TABLE n (i INT PRIMARY KEY);
+INSERT INTO n WITH RECURSIVE s(i) AS (SELECT 0 UNION ALL SELECT i+1 FROM s WHERE i<199) SELECT i FROM s;
+CREATE TABLE usr (id INT PRIMARY KEY, name VARCHAR(20), email VARCHAR(40), active TINYINT NOT NULL, country VARCHAR(2),
+    UNIQUE KEY(email), KEY(name), KEY(active), KEY(country));
+CREATE TABLE post (id INT PRIMARY KEY, usr INT, title VARCHAR(20), made DATETIME, state ENUM('new','open','done') NOT NULL,
+    KEY(usr), KEY(made), KEY(state));
+CREATE TABLE reply (id INT PRIMARY KEY, post INT, usr INT, score INT, KEY(post), KEY(usr));
+CREATE TABLE label (post INT, name VARCHAR(9), PRIMARY KEY(post,name), KEY(name));
+CREATE TABLE quote (id INT PRIMARY KEY, symbol VARCHAR(9), venue INT, at TIMESTAMP, price INT, KEY sa(symbol, at), KEY
+    si(symbol,id), KEY vsp(venue,symbol,price));
+CREATE TABLE sym (symbol VARCHAR(9) PRIMARY KEY);
+INSERT INTO usr SELECT x, CONCAT('n', x*7%10000), CONCAT(x,'@x'), x%1000=0, CONCAT('c',x%7) FROM (SELECT a.i*200+b.i x FROM n
+    a, n b WHERE a.i<50) d;
+INSERT INTO post SELECT x, x%10000, 'title', '2020-01-01'+INTERVAL x*7%20000 HOUR, 1+x%3 FROM (SELECT a.i*200+b.i x FROM n a,
+    n b WHERE a.i<100) d;
+INSERT INTO reply SELECT x, x DIV 2, x*3%10000, x%10 FROM (SELECT a.i*200+b.i x FROM n a, n b) d;
+INSERT INTO label SELECT id, CONCAT('t', id%2000) FROM post;
+INSERT INTO quote SELECT x, CONCAT('s',x%5), x%2, '2020-01-01'+INTERVAL x MINUTE, x*13%1000 FROM (SELECT a.i*200+b.i x FROM n
+    a, n b) d;
+INSERT INTO sym SELECT DISTINCT symbol FROM quote;
+CREATE FUNCTION f(x INT) RETURNS INT READS SQL DATA RETURN x*2;
+CREATE VIEW vf AS SELECT id, usr, f(id) l FROM post;
+CREATE VIEW ve AS SELECT id, usr FROM post p WHERE EXISTS (SELECT 1 FROM reply r WHERE r.post=p.id);
+CREATE VIEW vo AS SELECT id, usr, made FROM post ORDER BY made DESC;
+CREATE VIEW vj AS SELECT p.id, p.made, u.name, CONCAT(u.name,p.title) t FROM post p JOIN usr u ON u.id=p.usr;
+CREATE VIEW vc AS SELECT id, CONCAT(name,'!') nm, id/3 q FROM usr;
+ANALYZE TABLE usr, post, reply, label, quote, sym;
+"""
+
+STATEMENTS = {
+    "views are merged": (
+        ("SELECT * FROM vf WHERE id=7", "7,7,14"),
+        ("SELECT * FROM vf ORDER BY id LIMIT 2", "0,0,0 1,1,2"),
+        ("SELECT u.name, v.l FROM usr u JOIN vf v ON v.usr=u.id WHERE u.id=5", "n35,10 n35,20010"),
+        ("SELECT u.name, v.l FROM usr u LEFT JOIN vf v ON v.usr=u.id WHERE u.id=5", "n35,10 n35,20010"),
+        ("SELECT * FROM ve ORDER BY id LIMIT 3", "0,0 1,1 2,2"),
+        ("SELECT * FROM vo LIMIT 3",
+         "2857,2857,2022-04-13T07:00:00 5714,5714,2022-04-13T06:00:00 8571,8571,2022-04-13T05:00:00"),
+        ("SELECT * FROM vc ORDER BY id LIMIT 3", "0,n0!,0.0000 1,n7!,0.3333 2,n14!,0.6667"),
+        ("SELECT p.id, v.nm FROM post p LEFT JOIN vc v ON v.id=p.usr WHERE p.id=5", "5,n35!"),
+        ("SELECT p.id, v.name FROM reply p LEFT JOIN vj v ON v.id=p.post WHERE p.id=5", "5,n14"),
+        ("SELECT r.id, u.name FROM reply r LEFT JOIN (post p JOIN usr u ON u.id=p.usr) ON p.id=r.post WHERE r.id=5", "5,n14"),
+        ("SELECT r.id, u.name FROM reply r LEFT JOIN (post p JOIN usr u ON u.id=p.usr) ON p.id=r.post ORDER BY r.id LIMIT 3",
+         "0,n0 1,n0 2,n7"),
+        ("SELECT v.l FROM vf v JOIN usr u ON u.id=v.usr ORDER BY v.id LIMIT 2", "0 2"),
+        ("SELECT p.id, r.id FROM (SELECT id FROM post ORDER BY made DESC LIMIT 3) p LEFT JOIN reply r ON r.post=p.id",
+         "2857,5714 2857,5715 5714,11428 5714,11429 8571,17142 8571,17143"),
+    ),
+    "the rare end of EXISTS and IN leads": (
+        ("SELECT COUNT(*) FROM usr o WHERE EXISTS (SELECT 1 FROM post p WHERE p.usr=o.id AND EXISTS (SELECT 1 FROM label l "
+         "WHERE l.post=p.id AND l.name='t77'))",
+         "5"),
+        ("SELECT COUNT(*) FROM usr o WHERE EXISTS (SELECT 1 FROM post p WHERE p.usr=o.id AND p.id IN (SELECT post FROM label "
+         "l WHERE l.name='t77'))",
+         "5"),
+        ("SELECT COUNT(*) FROM usr o WHERE id IN (SELECT usr FROM post p WHERE EXISTS (SELECT 1 FROM label l WHERE "
+         "l.post=p.id AND l.name='t77'))",
+         "5"),
+        ("SELECT id FROM post p WHERE EXISTS (SELECT 1 FROM label l WHERE l.post=p.id AND l.name='t77')",
+         "10077 12077 14077 16077 18077 2077 4077 6077 77 8077"),
+        ("SELECT id FROM post p WHERE EXISTS (SELECT 1 FROM label l WHERE l.post=p.id AND l.name='t77' LIMIT 1)",
+         "10077 12077 14077 16077 18077 2077 4077 6077 77 8077"),
+        ("SELECT id FROM post p WHERE EXISTS (SELECT 1 FROM label l WHERE l.post=p.id AND l.name='t77') ORDER BY id DESC "
+         "LIMIT 5",
+         "18077 16077 14077 12077 10077"),
+        ("SELECT id FROM post p WHERE EXISTS (SELECT 1 FROM label l WHERE l.post=p.id AND l.name='t77') IS TRUE",
+         "10077 12077 14077 16077 18077 2077 4077 6077 77 8077"),
+        ("SELECT id FROM usr o WHERE EXISTS (SELECT 1 FROM post p WHERE p.usr=o.id AND EXISTS (SELECT 1 FROM reply r WHERE "
+         "r.post=p.id AND EXISTS(SELECT 1 FROM usr w WHERE w.id=r.usr AND w.email='7@x')))",
+         "3334 8334"),
+        ("SELECT id FROM usr u WHERE id IN (SELECT p.usr FROM post p WHERE p.usr=u.id AND p.id=5)", "5"),
+        ("SELECT id FROM usr u WHERE EXISTS (SELECT 1 FROM post p WHERE EXISTS (SELECT 1 FROM label l WHERE l.post=p.id AND "
+         "l.name='t77' AND p.usr=u.id))",
+         "2077 4077 6077 77 8077"),
+    ),
+    "few rows ask a large subquery": (
+        ("SELECT id FROM post WHERE id=5 AND id IN (SELECT post FROM reply)", "5"),
+        ("SELECT id FROM post WHERE usr=5 AND id IN (SELECT post FROM reply WHERE score>0)", "10005 5"),
+        ("SELECT id FROM post WHERE usr=5 AND id NOT IN (SELECT post FROM label)", ""),
+        ("SELECT id FROM post WHERE usr=5 AND id NOT IN (SELECT post FROM reply)", ""),
+        ("SELECT id FROM post WHERE id IN (SELECT post FROM reply) ORDER BY id LIMIT 3", "0 1 2"),
+        ("SELECT id, id IN (SELECT post FROM reply) FROM post WHERE id=5", "5,1"),
+        ("SELECT EXISTS(SELECT 1 FROM post p JOIN reply r ON r.post=p.id)", "1"),
+        ("SELECT symbol FROM sym s WHERE symbol IN (SELECT symbol FROM quote)", "s0 s1 s2 s3 s4"),
+        ("SELECT id FROM usr u WHERE email='5@x' AND id IN (SELECT usr FROM post WHERE id IN (SELECT post FROM reply WHERE "
+         "score<9))",
+         "5"),
+        ("SELECT id FROM usr u WHERE email='5@x' AND id IN (SELECT p.usr FROM post p JOIN reply r ON r.post=p.id)", "5"),
+        ("SELECT id FROM usr u WHERE id IN (SELECT p.usr FROM post p JOIN reply r ON r.post=p.id) ORDER BY id LIMIT 3",
+         "0 1 2"),
+    ),
+    "a first page reads that page": (
+        ("SELECT DISTINCT p.id, p.title FROM post p LEFT JOIN reply r ON r.post=p.id ORDER BY p.id DESC LIMIT 2",
+         "19999,title 19998,title"),
+        ("SELECT DISTINCT p.id, p.title FROM post p JOIN reply r ON r.post=p.id ORDER BY p.id LIMIT 2 OFFSET 20",
+         "20,title 21,title"),
+        ("SELECT DISTINCT p.id, p.made FROM post p LEFT JOIN reply r ON r.post=p.id ORDER BY p.made DESC LIMIT 2",
+         "2857,2022-04-13T07:00:00 5714,2022-04-13T06:00:00"),
+        ("SELECT DISTINCT d.pid FROM (SELECT p.id pid, r.id rid FROM post p LEFT JOIN reply r ON r.post=p.id) d ORDER BY pid "
+         "LIMIT 2",
+         "0 1"),
+        ("SELECT p.id, COUNT(r.id) FROM post p LEFT JOIN reply r ON r.post=p.id GROUP BY p.id ORDER BY p.id LIMIT 2",
+         "0,2 1,2"),
+        ("SELECT p.id, p.title, COUNT(r.id) FROM post p LEFT JOIN reply r ON r.post=p.id GROUP BY p.id ORDER BY p.id DESC "
+         "LIMIT 2",
+         "19999,title,2 19998,title,2"),
+        ("SELECT p.id, COUNT(r.id) FROM post p LEFT JOIN reply r ON r.post=p.id GROUP BY p.id LIMIT 2", "0,2 1,2"),
+        ("SELECT p.id, COUNT(r.id) c FROM post p JOIN reply r ON r.post=p.id GROUP BY p.id HAVING c>1 ORDER BY p.id LIMIT 2",
+         "0,2 1,2"),
+        ("SELECT post, COUNT(*) FROM reply GROUP BY post ORDER BY post LIMIT 3", "0,2 1,2 2,2"),
+        ("SELECT post, SUM(score) FROM reply GROUP BY post LIMIT 3", "0,1 1,5 2,9"),
+        ("SELECT id FROM post WHERE id>100 ORDER BY made DESC LIMIT 3", "2857 5714 8571"),
+        ("SELECT id FROM post WHERE state='open' ORDER BY made DESC LIMIT 3", "2857 11428 19999"),
+        ("SELECT id FROM quote WHERE symbol='s1' ORDER BY at DESC LIMIT 1", "39996"),
+        ("SELECT id FROM quote WHERE symbol='s1' ORDER BY symbol, at DESC LIMIT 1", "39996"),
+        ("SELECT id FROM quote WHERE symbol='s1' AND venue=1 ORDER BY at DESC LIMIT 1", "39991"),
+        ("SELECT p.id FROM post p JOIN usr u ON u.id=p.usr WHERE p.id=5 OR EXISTS (SELECT 1 FROM reply r WHERE r.post=p.id) "
+         "ORDER BY p.id DESC LIMIT 3",
+         "19999 19998 19997"),
+        ("SELECT p.id FROM post p JOIN usr u ON u.id=p.usr WHERE (SELECT COUNT(*) FROM reply r WHERE r.post=p.id)>1 ORDER BY "
+         "p.id DESC LIMIT 3",
+         "19999 19998 19997"),
+        ("SELECT p.id FROM post p WHERE (SELECT MAX(score) FROM reply r WHERE r.post=p.id)>1 ORDER BY p.id DESC LIMIT 3",
+         "19999 19998 19997"),
+        ("SELECT DISTINCT p.id FROM post p JOIN reply r ON r.post=p.id WHERE EXISTS (SELECT 1 FROM usr u WHERE u.id=p.usr) "
+         "ORDER BY p.id LIMIT 3",
+         "0 1 2"),
+        ("SELECT u.id, COUNT(DISTINCT p.id), COUNT(DISTINCT r.id) FROM usr u LEFT JOIN post p ON p.usr=u.id LEFT JOIN reply r"
+         " ON r.usr=u.id GROUP BY u.id ORDER BY u.id LIMIT 10",
+         "0,2,4 1,2,4 2,2,4 3,2,4 4,2,4 5,2,4 6,2,4 7,2,4 8,2,4 9,2,4"),
+        ("SELECT r.post, COUNT(*) FROM post p JOIN reply r ON r.post=p.id GROUP BY r.post ORDER BY r.post LIMIT 3",
+         "0,2 1,2 2,2"),
+        ("SELECT DISTINCT p.id, COUNT(*) FROM post p JOIN reply r ON r.post=p.id GROUP BY p.id ORDER BY p.id LIMIT 3",
+         "0,2 1,2 2,2"),
+    ),
+    "few values of an index are sought": (
+        ("SELECT symbol, MAX(id) FROM quote GROUP BY symbol ORDER BY symbol", "s0,39995 s1,39996 s2,39997 s3,39998 s4,39999"),
+        ("SELECT symbol, MIN(at), MAX(at) FROM quote GROUP BY symbol",
+         "s0,2020-01-01T00:00:00,2020-01-28T18:35:00 s1,2020-01-01T00:01:00,2020-01-28T18:36:00 "
+         "s2,2020-01-01T00:02:00,2020-01-28T18:37:00 s3,2020-01-01T00:03:00,2020-01-28T18:38:00 "
+         "s4,2020-01-01T00:04:00,2020-01-28T18:39:00"),
+        ("SELECT symbol, MAX(at) FROM quote WHERE at<'2020-01-20' GROUP BY symbol",
+         "s0,2020-01-19T23:55:00 s1,2020-01-19T23:56:00 s2,2020-01-19T23:57:00 s3,2020-01-19T23:58:00 s4,2020-01-19T23:59:00"),
+        ("SELECT symbol, MAX(at) FROM quote WHERE symbol IN ('s1','s2') GROUP BY symbol",
+         "s1,2020-01-28T18:36:00 s2,2020-01-28T18:37:00"),
+        ("SELECT symbol, MAX(price) FROM quote WHERE venue=1 GROUP BY symbol", "s0,995 s1,993 s2,991 s3,999 s4,997"),
+        ("SELECT venue, MAX(price) FROM quote WHERE symbol='s1' GROUP BY venue", "0,998 1,993"),
+        ("SELECT venue, symbol, MIN(price) FROM quote GROUP BY venue, symbol",
+         "0,s0,0 0,s1,8 0,s2,6 0,s3,4 0,s4,2 1,s0,5 1,s1,3 1,s2,1 1,s3,9 1,s4,7"),
+        ("SELECT DISTINCT symbol FROM quote", "s0 s1 s2 s3 s4"),
+        ("SELECT DISTINCT state FROM post", "done new open"),
+        ("SELECT DISTINCT symbol, venue FROM quote", "s0,0 s0,1 s1,0 s1,1 s2,0 s2,1 s3,0 s3,1 s4,0 s4,1"),
+        ("SELECT country, MAX(id) FROM usr GROUP BY country", "c0,9996 c1,9997 c2,9998 c3,9999 c4,9993 c5,9994 c6,9995"),
+        ("SELECT COUNT(DISTINCT symbol) FROM quote", "5"),
+        ("SELECT MAX(at), MIN(at) FROM quote WHERE symbol='s1'", "2020-01-28T18:36:00,2020-01-01T00:01:00"),
+        ("SELECT MAX(at), MAX(id) FROM quote WHERE symbol='s1'", "2020-01-28T18:36:00,39996"),
+        ("SELECT q.id FROM quote q JOIN (SELECT symbol, MAX(at) m FROM quote GROUP BY symbol) g ON g.symbol=q.symbol AND "
+         "g.m=q.at",
+         "39995 39996 39997 39998 39999"),
+        ("SELECT s.symbol, (SELECT price FROM quote q WHERE q.symbol=s.symbol ORDER BY id DESC LIMIT 1) FROM sym s",
+         "s0,935 s1,948 s2,961 s3,974 s4,987"),
+        ("SELECT DISTINCT s.symbol FROM sym s JOIN quote q ON q.symbol=s.symbol", "s0 s1 s2 s3 s4"),
+        ("SELECT MAX(id) FROM post WHERE state='open'", "19999"),
+        ("SELECT DISTINCT state FROM post WHERE state<>'new'", "done open"),
+    ),
+    "a negation is a range": (
+        ("SELECT id FROM post WHERE id NOT BETWEEN 3 AND 19995", "0 1 19996 19997 19998 19999 2"),
+        ("SELECT COUNT(*) FROM quote WHERE id <> 3 AND id < 9", "8"),
+        ("SELECT COUNT(*) FROM post WHERE usr NOT BETWEEN 1 AND 9998", "4"),
+    ),
+}
+
+
+def cursor_of(cluster):
+    cluster.mysql(f"CREATE DATABASE d; USE d; {SCHEMA}")
+    return pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", database="d", autocommit=True).cursor()
+
+
+def answer(cursor, statement):
+    cursor.execute(statement)
+    rows = [",".join("NULL" if value is None else str(value).replace(" ", "T") for value in row) for row in cursor.fetchall()]
+    return " ".join(rows if re.search(r"ORDER BY [^)]*$", statement) else sorted(rows))
+
+
+def answers_are_right(cursor, statements):
+    for statement, expected in statements:
+        got = answer(cursor, statement)
+        expect(got == expected, f"{statement}\ngives {got[:300]}\nnot   {expected}")
+
+
+def work_is_little(cursor, statement):
+    cursor.execute(f"EXPLAIN ANALYZE {statement}")
+    plan = cursor.fetchall()[0][0]
+    requests, size = map(int, re.search(r"requests=(\d+) bytes=(\d+)", plan).groups())
+    expect(requests <= REQUESTS_MAX and size <= BYTES_MAX, f"{statement}\n{plan}")
+
+
+def few_rows_are_read(cursor, statements):
+    answers_are_right(cursor, statements)
+    for statement, _ in statements:
+        work_is_little(cursor, statement)
+
+
+def answers_with_locks(cursor):
+    cursor.execute("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
+    cursor.execute("BEGIN")
+    answers_are_right(cursor, STATEMENTS["few values of an index are sought"][:3])
+    cursor.execute("COMMIT")
+
+
+def more_values_than_estimated(cursor):
+    """The kept plan expects seven countries and meets a thousand, so it stops seeking and reads the rest."""
+    statement = "SELECT COUNT(*), SUM(m) FROM (SELECT country, MAX(id) m FROM usr {} GROUP BY country) d"
+    answer(cursor, statement.format(""))
+    cursor.execute("BEGIN")
+    cursor.execute("UPDATE usr SET country = CONV(id DIV 3, 10, 36) WHERE id < 3000")
+    got, expected = answer(cursor, statement.format("")), answer(cursor, statement.format("IGNORE INDEX (country)"))
+    cursor.execute("ROLLBACK")
+    expect(got == expected, f"{got}, not {expected}")
+
+
+def repeated_local_time(cursor):
+    """Two moments have the same local time when summer time ends, so it is no key of a TIMESTAMP in such a zone."""
+    statement = "SELECT COUNT(*) FROM quote a JOIN quote b ON b.symbol = a.symbol AND b.at = a.at WHERE a.id = 0"
+    cursor.execute("BEGIN")
+    cursor.execute("SET time_zone = '+00:00'")
+    cursor.execute("UPDATE quote SET at = '2020-10-25 00:30:00' + INTERVAL id DIV 5 HOUR WHERE id IN (0, 5)")
+    answers_are_right(cursor, [(statement, "1")])
+    cursor.execute("SET time_zone = 'Europe/Berlin'")
+    answers_are_right(cursor, [(statement, "2")])
+    cursor.execute("ROLLBACK")
+    cursor.execute("SET time_zone = DEFAULT")
+
+
+def undecided_rows_are_sampled(cluster, cursor):
+    """The rows of a bulk load may still be undecided in the shards when ANALYZE TABLE follows."""
+    cursor.execute("CREATE TABLE loaded (id INT PRIMARY KEY, symbol VARCHAR(9), KEY (symbol, id))")
+    cursor.execute("BEGIN")
+    cursor.execute("INSERT INTO loaded SELECT id, symbol FROM quote WHERE id < 5000")
+    plan = cluster.mysql("USE d; ANALYZE TABLE loaded; EXPLAIN SELECT symbol, MAX(id) FROM loaded GROUP BY symbol")
+    cursor.execute("ROLLBACK")
+    expect("Using index for group-by" in plan, plan)
+
+
+def main():
+    cases = Cases()
+    with Cluster("--embedded") as cluster:
+        cursor = cursor_of(cluster)
+        for name, statements in STATEMENTS.items():
+            cases.run(name, few_rows_are_read, cursor, statements)
+        cases.run("a repeated local time finds both moments", repeated_local_time, cursor)
+        cases.run("statistics see rows that are not decided yet", undecided_rows_are_sampled, cluster, cursor)
+    with Cluster("--storage", "2", "--shards", "4", "--replicas", "1") as cluster:
+        cursor = cursor_of(cluster)
+        for name, statements in STATEMENTS.items():
+            cases.run(f"{name}, on eight shards", answers_are_right, cursor, statements)
+        cases.run("a loose index scan reads all where reads lock", answers_with_locks, cursor)
+        cases.run("a loose index scan survives a wrong estimate", more_values_than_estimated, cursor)
+    cases.end()
+
+
+if __name__ == "__main__":
+    main()
