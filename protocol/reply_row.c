@@ -15,6 +15,7 @@
  *       So does a single value that is longer than one.
  */
 #include "protocol/connection.h"
+#include "row/json_tags.h"
 #include "row/temporal.h"
 
 #define NULL_MAP_SIZE(column_count) (((size_t)(column_count) + 9) / 8)
@@ -113,8 +114,8 @@ static void text_value(struct output *output, const struct column_type *type,
     case VALUE_NULL: text_null(output); return;
     case VALUE_INT: text_int(output, value->i); return;
     case VALUE_UINT: text_uint(output, value->u); return;
-    case VALUE_STRING:
-    case VALUE_JSON: output_lenenc_slice(output, slice_of(value->bytes, value->size)); return;
+    case VALUE_STRING: output_lenenc_slice(output, slice_of(value->bytes, value->size)); return;
+    case VALUE_JSON: output_lenenc_slice(output, json_tags_split(value_slice(value)).text); return;
     case VALUE_ENUM: text_enum(output, type, value->u); return;
     case VALUE_SET: text_set(output, type, value->u); return;
     case VALUE_FLOAT:
@@ -308,15 +309,17 @@ static bool is_long(const struct column_type *type, const struct value *value) {
 
 /* The same in both formats: as much as fills the packet. false: there is more. */
 static bool long_value(struct output *output, const struct value *value) {
+    struct slice text = value_slice(value);
+    if (value->kind == VALUE_JSON) text = json_tags_split(text).text;
     if (output->value_at == 0)
-        output_wrote(output, lenenc_write(output_room(output, LENENC_BYTES_MAX), value->size));
+        output_wrote(output, lenenc_write(output_room(output, LENENC_BYTES_MAX), text.size));
     size_t used = output->size - output->packet_at - PACKET_HEADER_BYTES;
     size_t room = used < PACKET_PIECE_BYTES_MAX ? PACKET_PIECE_BYTES_MAX - used : 1;
-    size_t size = MIN(room, value->size - output->value_at);
-    memcpy(output_room(output, size), value->bytes + output->value_at, size);
+    size_t size = MIN(room, text.size - output->value_at);
+    memcpy(output_room(output, size), text.data + output->value_at, size);
     output->size += size;
     output->value_at += size;
-    if (output->value_at < value->size) return false;
+    if (output->value_at < text.size) return false;
     output->value_at = 0;
     output->column_index++;
     return true;

@@ -326,6 +326,17 @@ static enum status split_number(const struct value *value, int64_t *whole_out, i
     return STATUS_OK;
 }
 
+/* Of the values in a document, only strings and dates convert to a date. */
+static bool is_json_date(const struct value *value) {
+    enum json_kind kind = json_root_kind(value_slice(value));
+    return json_kind_is_quoted(kind) && kind != JSON_TIME && kind != JSON_OPAQUE;
+}
+
+static bool is_json_time(const struct value *value) {
+    enum json_kind kind = json_root_kind(value_slice(value));
+    return kind == JSON_STRING || kind == JSON_TIME;
+}
+
 /* Any value as a packed date-time, at most 6 places of fraction. */
 static enum status date_time_of(const struct conversion *c, int64_t *packed_out) {
     uint32_t flags = c->options->temporal_flags;
@@ -348,6 +359,7 @@ static enum status date_time_of(const struct conversion *c, int64_t *packed_out)
     }
     case VALUE_JSON:
     case VALUE_STRING: {
+        if (c->value->kind == VALUE_JSON && !is_json_date(c->value)) return STATUS_INVALID;
         struct temporal_parsed parsed;
         enum status status =
             temporal_parse_date_time(value_scalar_text(c->value), FSP_MAX, flags, &parsed);
@@ -416,7 +428,9 @@ static enum status to_time(const struct conversion *c, struct value *out) {
     case VALUE_TIMESTAMP: us = c->value->i % US_PER_DAY; break;
     case VALUE_JSON:
     case VALUE_STRING:
-        status = temporal_parse_time(value_scalar_text(c->value), FSP_MAX, flags, &us);
+        status = c->value->kind == VALUE_JSON && !is_json_time(c->value)
+                     ? STATUS_INVALID
+                     : temporal_parse_time(value_scalar_text(c->value), FSP_MAX, flags, &us);
         break;
     default:
         status = split_number(c->value, &number, &fraction);

@@ -21,6 +21,7 @@ struct json_parser {
     const uint8_t *paused_at;
     struct arena *arena;
     struct json_reading *reading;
+    struct slice tags;   /* of the values from `at` on */
     struct json *unkept; /* one for each depth, when nothing is kept */
     uint32_t depth;
 };
@@ -189,7 +190,7 @@ static enum status read_digits(struct json_parser *p, bool *is_integer_out) {
 }
 
 /* Is the text of a number with a point a DECIMAL's? A double's has no zeros behind, and the fewest
- * digits that read back. */
+ * digits that read back. This recognises decimals in rows that were written before tags existed. */
 static bool has_own_digits(struct slice text, double d) {
     const uint8_t *last = text.data + text.size - 1;
     if (*last == '0' && last[-1] != '.') return true;
@@ -198,14 +199,28 @@ static bool has_own_digits(struct slice text, double d) {
     return !slice_equal(text, slice_of(shortest, json_double_text(shortest, d)));
 }
 
+static enum json_tag take_tag(struct json_parser *p) {
+    if (p->tags.size == 0) return JSON_TAG_NONE;
+    return json_tags_take(&p->tags, (size_t)(p->at - p->start));
+}
+
 static enum status read_number(struct json_parser *p, struct json *out) {
     const uint8_t *start = p->at;
+    enum json_tag tag = take_tag(p);
     bool is_integer;
     enum status status = read_digits(p, &is_integer);
     if (status != STATUS_OK) return status;
     struct slice text = slice_of(start, (size_t)(p->at - start));
-    out->kind = JSON_INT;
-    if (is_integer && text_parse_i64(text, &out->i) == STATUS_OK) return STATUS_OK;
+    if (tag == JSON_TAG_DECIMAL) {
+        *out = (struct json){.kind = JSON_DECIMAL, .text = text};
+        return STATUS_OK;
+    }
+    if (is_integer && text_parse_i64(text, &out->i) == STATUS_OK) {
+        bool is_unsigned =
+            tag == JSON_TAG_NONE ? out->i >= JSON_UINT_TEXT_MIN : tag == JSON_TAG_UNSIGNED;
+        out->kind = is_unsigned ? JSON_UINT : JSON_INT;
+        return STATUS_OK;
+    }
     out->kind = JSON_UINT;
     if (is_integer && text_parse_u64(text, &out->u) == STATUS_OK) return STATUS_OK;
     out->kind = JSON_DOUBLE;
@@ -424,7 +439,7 @@ static enum status read_value(struct json_parser *p, struct json *out) {
     switch (*p->at) {
     case '[':
     case '{': return read_nested(p, out);
-    case '"': out->kind = JSON_STRING; return read_string(p, &out->text);
+    case '"': out->kind = (uint8_t)json_quoted_kind(take_tag(p)); return read_string(p, &out->text);
     case 'n': return read_word(p, "null", JSON_NULL, out);
     case 't': return read_word(p, "true", JSON_TRUE, out);
     case 'f': return read_word(p, "false", JSON_FALSE, out);
@@ -434,9 +449,12 @@ static enum status read_value(struct json_parser *p, struct json *out) {
 
 enum status json_read(struct slice text, struct arena *arena, struct json_reading *reading,
                       struct json *out) {
+    struct json_parts parts = {.text = text};
+    if (reading->is_normal) parts = json_tags_split(text);
     struct json_parser p = {.start = text.data,
+                            .tags = parts.tags,
                             .at = text.data,
-                            .end = bytes_after(text.data, text.size),
+                            .end = bytes_after(text.data, parts.text.size),
                             .paused_at = text.data,
                             .arena = arena,
                             .reading = reading};
@@ -468,14 +486,63 @@ struct json json_of_value(const struct value *value, struct arena *arena) {
     case VALUE_NULL: return json;
     case VALUE_INT: return (struct json){.kind = JSON_INT, .i = value->i};
     case VALUE_UINT:
-    case VALUE_YEAR:
-        if (value->u <= INT64_MAX) return (struct json){.kind = JSON_INT, .i = (int64_t)value->u};
-        return (struct json){.kind = JSON_UINT, .u = value->u};
+    case VALUE_YEAR: return (struct json){.kind = JSON_UINT, .u = value->u};
     case VALUE_FLOAT:
     case VALUE_DOUBLE: return (struct json){.kind = JSON_DOUBLE, .d = value->d};
     case VALUE_DECIMAL: json.kind = JSON_DECIMAL; break;
+    case VALUE_DATE: json.kind = JSON_DATE; break;
+    case VALUE_TIME: json.kind = JSON_TIME; break;
+    case VALUE_DATETIME: json.kind = JSON_DATETIME; break;
+    case VALUE_TIMESTAMP: json.kind = JSON_TIMESTAMP; break;
     default: json.kind = JSON_STRING; break;
     }
-    json.text = value_text(value, arena_alloc(arena, VALUE_TEXT_BYTES_MAX));
+    struct value shown = *value;
+    if (json.kind >= JSON_TIME) shown.scale = FSP_MAX; /* so that equal times have one text */
+    json.text = value_text(&shown, arena_alloc(arena, VALUE_TEXT_BYTES_MAX));
     return json;
+}
+
+enum json_kind json_quoted_kind(enum json_tag tag) {
+    switch (tag) {
+    case JSON_TAG_DATE: return JSON_DATE;
+    case JSON_TAG_TIME: return JSON_TIME;
+    case JSON_TAG_DATETIME: return JSON_DATETIME;
+    case JSON_TAG_TIMESTAMP: return JSON_TIMESTAMP;
+    case JSON_TAG_OPAQUE: return JSON_OPAQUE;
+    case JSON_TAG_NONE:
+    case JSON_TAG_SIGNED:
+    case JSON_TAG_UNSIGNED:
+    case JSON_TAG_DECIMAL: return JSON_STRING;
+    }
+    UNREACHABLE();
+}
+
+enum json_kind json_root_kind(struct slice stored) {
+    struct json_parts parts = json_tags_split(stored);
+    enum json_tag tag = json_tags_take(&parts.tags, 0);
+    switch (parts.text.size == 0 ? 'n' : parts.text.data[0]) {
+    case 'n': return JSON_NULL;
+    case 'f': return JSON_FALSE;
+    case 't': return JSON_TRUE;
+    case '[': return JSON_ARRAY;
+    case '{': return JSON_OBJECT;
+    case '"': return json_quoted_kind(tag);
+    default: return tag == JSON_TAG_DECIMAL ? JSON_DECIMAL : JSON_DOUBLE;
+    }
+}
+
+uint32_t json_opaque_type(const struct json *json, struct slice *digits_out) {
+    uint32_t type = 0;
+    size_t at = SLICE_LITERAL("base64:type").size;
+    for (; at < json->text.size && json->text.data[at] != ':'; at++)
+        type = type * 10 + (json->text.data[at] & 15u);
+    *digits_out = slice_part(json->text, MIN(at + 1, json->text.size), json->text.size);
+    return type;
+}
+
+const char *json_cast_target_name(const struct column_type *type) {
+    if (column_kind_is_real(type->kind)) return "DOUBLE";
+    if (type->kind == COLUMN_DECIMAL) return "DECIMAL";
+    bool is_temporal = type->kind >= COLUMN_DATE && type->kind <= COLUMN_TIMESTAMP;
+    return is_temporal ? "DATE/TIME/DATETIME/TIMESTAMP" : "INTEGER";
 }

@@ -3,12 +3,14 @@
  * A document is a tree in an arena; strings without escapes borrow from the text that was read. The
  * normal text has the members of an object by length of their names, then by bytes, the last of
  * equal names; ", " and ": " stand between; numbers are integers of 64 bits, doubles, which have a
- * point or an exponent, or decimals with all their digits.
+ * point or an exponent, or decimals with all their digits. A VALUE_JSON holds the normal text,
+ * followed by tags for the values whose type the text does not show (row/json_tags.h).
  */
 #ifndef ROW_JSON_H
 #define ROW_JSON_H
 
 #include "base/wait.h"
+#include "row/json_tags.h"
 #include "row/value.h"
 
 #define JSON_DEPTH_MAX 100 /* arrays and objects in each other */
@@ -18,10 +20,16 @@ enum json_kind {
     JSON_FALSE,
     JSON_TRUE,
     JSON_INT,
-    JSON_UINT, /* above what INT holds */
+    JSON_UINT,
     JSON_DOUBLE,
     JSON_DECIMAL, /* of an SQL value; its text */
     JSON_STRING,
+    /* The next five come from SQL values and print as strings. */
+    JSON_DATE,
+    JSON_TIME,
+    JSON_DATETIME,
+    JSON_TIMESTAMP,
+    JSON_OPAQUE, /* bytes, with the text "base64:type<enum mysql_type>:<digits>" */
     JSON_ARRAY,
     JSON_OBJECT,
 };
@@ -35,10 +43,18 @@ struct json {
         int64_t i;
         uint64_t u;
         double d;
-        struct slice text;  /* STRING: UTF-8, without escapes; DECIMAL */
+        struct slice text;  /* DECIMAL to OPAQUE: UTF-8, without quotes and escapes */
         struct json *items; /* ARRAY, OBJECT: in the order of the normal text */
     };
 };
+
+/* True for strings and for the kinds that print as strings. */
+static inline bool json_kind_is_quoted(uint8_t kind) {
+    return kind >= JSON_STRING && kind <= JSON_OPAQUE;
+}
+
+/* As in MySQL, an integer in a text is an UNSIGNED INTEGER from this value on. */
+#define JSON_UINT_TEXT_MIN (INT64_C(1) << 32)
 
 /* What is wrong with a text, in MySQL's words, and at which byte. */
 struct json_fault {
@@ -49,7 +65,7 @@ struct json_fault {
 /* How a text is read. */
 struct json_reading {
     struct waiter *waiter;   /* gives way in long texts; NULL: never */
-    bool is_normal;          /* the text is one that was written here: it may have decimals */
+    bool is_normal;          /* the bytes are a VALUE_JSON: they may have decimals and tags */
     bool is_looked_at;       /* only whether it is JSON: no items are kept */
     struct json_fault fault; /* of what is no JSON */
 };
@@ -67,14 +83,24 @@ struct json *json_insert(struct json *list, uint32_t at, struct arena *arena);
 int json_key_compare(struct slice a, struct slice b);
 /* Sorts the members and drops those that a later one of the same name replaces. */
 void json_sort_members(struct json *object);
-/* A value that is not JSON as one: numbers are numbers, texts (utf8mb4) and dates strings. */
+/* A value that is not JSON as one: numbers, dates and times keep their type, and texts (utf8mb4)
+ * become strings. */
 struct json json_of_value(const struct value *value, struct arena *arena);
+/* Returns the MySQL type of the bytes in a JSON_OPAQUE and, in *digits_out, their base 64 text. */
+uint32_t json_opaque_type(const struct json *json, struct slice *digits_out);
+/* Returns the word for a numeric or temporal type in ER_INVALID_JSON_VALUE_FOR_CAST (3156). */
+const char *json_cast_target_name(const struct column_type *type);
+/* Returns the kind of the quoted value that has this tag. */
+enum json_kind json_quoted_kind(enum json_tag tag);
+/* Returns the kind of a VALUE_JSON without parsing it. All numbers but decimals count as DOUBLE. */
+enum json_kind json_root_kind(struct slice stored);
 
 /* ---- json_print.c ---- */
 
 enum json_layout { JSON_NORMAL, JSON_PRETTY };
 struct json_writer {
     struct buffer *text;
+    struct buffer *tags; /* receives the tags for json_tags_seal; NULL if only the text is wanted */
     size_t bytes_max;
     struct waiter *waiter; /* gives way in long documents; NULL: never */
     enum json_layout layout;
@@ -85,10 +111,9 @@ struct json_writer {
     enum status status;
 };
 void json_write(const struct json *json, struct json_writer *writer);
-/* The normal text of what is not that long. */
-void json_print(const struct json *json, struct buffer *out);
+/* Returns the VALUE_JSON of a short document. It does not yield. */
 struct value json_value(const struct json *json, struct arena *arena);
-/* Of a normal text, which is borrowed. */
+/* Of a normal text and its tags, which are borrowed. */
 static inline struct value json_value_of_text(struct slice text) {
     CHECK(text.size <= UINT32_MAX);
     return (struct value){.kind = VALUE_JSON, .size = (uint32_t)text.size, .bytes = text.data};
@@ -100,13 +125,14 @@ size_t json_double_text(char *out, double d);
 
 /* ---- json_order.c ---- */
 
-/* NULL below numbers, strings, objects, arrays, booleans; <0, 0, >0. Numbers go by number, strings
- * by their bytes, arrays by their first difference, objects by that of their members. */
+/* NULL below numbers, strings, objects, arrays, booleans, dates, times, date-times and bytes; <0,
+ * 0, >0. Numbers go by number, strings by their bytes, arrays by their first difference, objects by
+ * that of their members. */
 int json_compare(const struct json *a, const struct json *b);
 /* A number as the same value for all that equal it: an integer, else a decimal without trailing
  * zeros, else a double. */
 struct value json_number_value(const struct json *json, struct arena *arena);
-/* The same of two normal texts; equal ones have one hash. */
+/* The same of the bytes of two VALUE_JSONs; equal ones have one hash. */
 int json_text_compare(struct slice a, struct slice b);
 /* On a fiber, where others run meanwhile. */
 int json_text_compare_passing(struct slice a, struct slice b, struct waiter *waiter);

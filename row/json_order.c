@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "base/wait.h"
 #include "row/json.h"
+#include "row/temporal.h"
 
 enum json_class {
     CLASS_NULL,
@@ -21,7 +22,11 @@ enum json_class {
     CLASS_STRING,
     CLASS_OBJECT,
     CLASS_ARRAY,
-    CLASS_BOOLEAN
+    CLASS_BOOLEAN,
+    CLASS_DATE,
+    CLASS_TIME,
+    CLASS_DATETIME,
+    CLASS_OPAQUE
 };
 
 static enum json_class class_of(const struct json *json) {
@@ -34,6 +39,11 @@ static enum json_class class_of(const struct json *json) {
     case JSON_DOUBLE:
     case JSON_DECIMAL: return CLASS_NUMBER;
     case JSON_STRING: return CLASS_STRING;
+    case JSON_DATE: return CLASS_DATE;
+    case JSON_TIME: return CLASS_TIME;
+    case JSON_DATETIME:
+    case JSON_TIMESTAMP: return CLASS_DATETIME;
+    case JSON_OPAQUE: return CLASS_OPAQUE;
     case JSON_ARRAY: return CLASS_ARRAY;
     case JSON_OBJECT: return CLASS_OBJECT;
     }
@@ -111,6 +121,33 @@ struct value json_number_value(const struct json *json, struct arena *arena) {
     return value_of_decimal(&decimal, arena);
 }
 
+/* ---- times and bytes ---- */
+
+static int64_t microseconds_of(const struct json *time) {
+    int64_t us = 0;
+    return temporal_parse_time(time->text, FSP_MAX, 0, &us) == STATUS_OK ? us : 0;
+}
+
+/* Base 64 keeps the order of the bytes when digits are compared by their values. Padding ranks
+ * lowest. Line breaks, escaped or not, stand at the same places in all texts. */
+static int digit_rank(uint8_t digit) {
+    static const char order[] =
+        "\n\\ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    const char *place = memchr(order, digit, sizeof order - 1);
+    return place == NULL ? -1 : (int)(place - order);
+}
+
+/* MySQL orders bytes by their SQL type first. */
+static int compare_opaque(const struct json *a, const struct json *b) {
+    struct slice x, y;
+    uint32_t left = json_opaque_type(a, &x), right = json_opaque_type(b, &y);
+    if (left != right) return left < right ? -1 : 1;
+    for (size_t i = 0; i < MIN(x.size, y.size); i++) {
+        if (x.data[i] != y.data[i]) return digit_rank(x.data[i]) - digit_rank(y.data[i]);
+    }
+    return (x.size > y.size) - (x.size < y.size);
+}
+
 /* ---- trees ---- */
 
 static int compare_items(const struct json *a, const struct json *b) {
@@ -134,7 +171,14 @@ int json_compare(const struct json *a, const struct json *b) {
         number_of(b, &y);
         return compare_numbers(&x, &y);
     }
-    case CLASS_STRING: return slice_compare(a->text, b->text);
+    case CLASS_STRING:
+    case CLASS_DATE: /* the texts of dates have a fixed width, so they sort in time order */
+    case CLASS_DATETIME: return slice_compare(a->text, b->text);
+    case CLASS_TIME: {
+        int64_t x = microseconds_of(a), y = microseconds_of(b);
+        return (x > y) - (x < y);
+    }
+    case CLASS_OPAQUE: return compare_opaque(a, b);
     case CLASS_OBJECT:
     case CLASS_ARRAY: return compare_items(a, b);
     case CLASS_BOOLEAN: return (int)a->kind - (int)b->kind;
@@ -145,14 +189,23 @@ int json_compare(const struct json *a, const struct json *b) {
 /* ---- texts ---- */
 
 struct cursor {
-    const uint8_t *at, *end;
+    const uint8_t *start, *at, *end;
+    struct slice tags;     /* of the values from `at` on */
     struct waiter *waiter; /* counts the work of comparing; or NULL */
 };
 
 #define VALUE_EFFORT 16 /* base/effort.h */
 
 static struct cursor cursor_of(struct slice text) {
-    return (struct cursor){text.data, bytes_after(text.data, text.size), NULL};
+    return (struct cursor){
+        .start = text.data, .at = text.data, .end = bytes_after(text.data, text.size)};
+}
+
+static struct cursor cursor_of_stored(struct slice stored) {
+    struct json_parts parts = json_tags_split(stored);
+    struct cursor cursor = cursor_of(parts.text);
+    cursor.tags = parts.tags;
+    return cursor;
 }
 
 /* 0 at the end; a normal text has none. */
@@ -232,6 +285,19 @@ static int compare_strings(struct cursor *a, struct cursor *b) {
     return 0;
 }
 
+/* Returns the kind of the quoted value at the cursor, or JSON_STRING for any other value. */
+static uint8_t take_quoted_kind(struct cursor *cursor) {
+    if (cursor->tags.size == 0 || byte_at(cursor) != '"') return JSON_STRING;
+    size_t offset = (size_t)(cursor->at - cursor->start);
+    return (uint8_t)json_quoted_kind(json_tags_take(&cursor->tags, offset));
+}
+
+static struct slice take_unquoted(struct cursor *cursor) {
+    struct slice quoted = take_string(cursor);
+    waiter_count(cursor->waiter, quoted.size);
+    return quoted.size < 2 ? SLICE_EMPTY : slice_of(quoted.data + 1, quoted.size - 2);
+}
+
 static int compare_values(struct cursor *a, struct cursor *b, uint32_t depth);
 
 static int compare_keys(struct cursor *a, struct cursor *b) {
@@ -264,9 +330,16 @@ static int compare_lists(struct cursor *a, struct cursor *b, uint32_t depth) {
 }
 
 static int compare_values(struct cursor *a, struct cursor *b, uint32_t depth) {
-    int left = (int)class_at(a), right = (int)class_at(b);
+    struct json first = {.kind = take_quoted_kind(a)}, second = {.kind = take_quoted_kind(b)};
+    int left = (int)(first.kind == JSON_STRING ? class_at(a) : class_of(&first));
+    int right = (int)(second.kind == JSON_STRING ? class_at(b) : class_of(&second));
     if (left != right) return left - right;
     waiter_count(a->waiter, VALUE_EFFORT);
+    if (first.kind != JSON_STRING) {
+        first.text = take_unquoted(a);
+        second.text = take_unquoted(b);
+        return json_compare(&first, &second);
+    }
     if (left == CLASS_STRING) return compare_strings(a, b);
     if (left == CLASS_ARRAY || left == CLASS_OBJECT) return compare_lists(a, b, depth + 1);
     struct slice x = take_scalar(a), y = take_scalar(b);
@@ -282,7 +355,7 @@ int json_text_compare(struct slice a, struct slice b) {
 }
 
 int json_text_compare_passing(struct slice a, struct slice b, struct waiter *waiter) {
-    struct cursor left = cursor_of(a), right = cursor_of(b);
+    struct cursor left = cursor_of_stored(a), right = cursor_of_stored(b);
     left.waiter = waiter;
     return compare_values(&left, &right, 0);
 }
@@ -301,7 +374,7 @@ static uint64_t hash_number(struct slice text, uint64_t seed) {
 #define HASHED_BYTES_MAX 131072
 
 uint64_t json_text_hash(struct slice text, uint64_t seed) {
-    struct cursor cursor = cursor_of(text);
+    struct cursor cursor = cursor_of_stored(text);
     const uint8_t *start = cursor.at; /* of what is not hashed yet */
     for (size_t left = HASHED_BYTES_MAX; cursor.at < cursor.end && left > 0; left--) {
         uint8_t byte = *cursor.at;
@@ -324,14 +397,15 @@ uint64_t json_text_hash(struct slice text, uint64_t seed) {
 }
 
 bool json_text_truth(struct slice text) {
-    struct cursor cursor = cursor_of(text);
+    struct cursor cursor = cursor_of_stored(text);
     if (class_at(&cursor) != CLASS_NUMBER) return true;
     struct number number;
-    number_of_text(text, &number);
+    number_of_text(take_scalar(&cursor), &number);
     return value_truth(&number.value) != 0;
 }
 
 struct slice json_number_text(struct slice text) {
+    text = json_tags_split(text).text;
     if (slice_equal(text, SLICE_LITERAL("true"))) return SLICE_LITERAL("1");
     if (slice_equal(text, SLICE_LITERAL("false"))) return SLICE_LITERAL("0");
     bool is_string = text.size >= 2 && text.data[0] == '"';

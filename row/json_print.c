@@ -110,11 +110,27 @@ static void write_items(struct json_writer *writer, const struct json *json) {
     buffer_append_byte(writer->text, is_object ? '}' : ']');
 }
 
+static enum json_tag tag_of(const struct json *json) {
+    switch ((enum json_kind)json->kind) {
+    case JSON_INT: return json->i >= JSON_UINT_TEXT_MIN ? JSON_TAG_SIGNED : JSON_TAG_NONE;
+    case JSON_UINT: return json->u < JSON_UINT_TEXT_MIN ? JSON_TAG_UNSIGNED : JSON_TAG_NONE;
+    case JSON_DECIMAL: return JSON_TAG_DECIMAL;
+    case JSON_DATE: return JSON_TAG_DATE;
+    case JSON_TIME: return JSON_TAG_TIME;
+    case JSON_DATETIME: return JSON_TAG_DATETIME;
+    case JSON_TIMESTAMP: return JSON_TAG_TIMESTAMP;
+    case JSON_OPAQUE: return JSON_TAG_OPAQUE;
+    default: return JSON_TAG_NONE;
+    }
+}
+
 void json_write(const struct json *json, struct json_writer *writer) {
     char digits[TEXT_DOUBLE_BYTES_MAX];
     static_assert(TEXT_U64_BYTES_MAX <= TEXT_DOUBLE_BYTES_MAX, "any number");
     struct slice text = SLICE_EMPTY;
     if (!may_go_on(writer)) return;
+    enum json_tag tag = writer->tags != NULL ? tag_of(json) : JSON_TAG_NONE;
+    if (tag != JSON_TAG_NONE) json_tags_add(writer->tags, writer->text->size, tag);
     switch ((enum json_kind)json->kind) {
     case JSON_NULL: text = SLICE_LITERAL("null"); break;
     case JSON_FALSE: text = SLICE_LITERAL("false"); break;
@@ -123,20 +139,22 @@ void json_write(const struct json *json, struct json_writer *writer) {
     case JSON_UINT: text = slice_of(digits, text_format_u64(digits, json->u)); break;
     case JSON_DOUBLE: text = slice_of(digits, json_double_text(digits, json->d)); break;
     case JSON_DECIMAL: text = json->text; break;
-    case JSON_STRING: write_string(writer, json->text); return;
+    case JSON_STRING:
+    case JSON_DATE:
+    case JSON_TIME:
+    case JSON_DATETIME:
+    case JSON_TIMESTAMP:
+    case JSON_OPAQUE: write_string(writer, json->text); return;
     case JSON_ARRAY:
     case JSON_OBJECT: write_items(writer, json); return;
     }
     buffer_append(writer->text, text);
 }
 
-void json_print(const struct json *json, struct buffer *out) {
-    struct json_writer writer = {.text = out, .bytes_max = SIZE_MAX};
-    json_write(json, &writer);
-}
-
 struct value json_value(const struct json *json, struct arena *arena) {
-    struct buffer text = buffer_of(arena);
-    json_print(json, &text);
+    struct buffer text = buffer_of(arena), tags = buffer_of(arena);
+    struct json_writer writer = {.text = &text, .tags = &tags, .bytes_max = SIZE_MAX};
+    json_write(json, &writer);
+    json_tags_seal(&text, buffer_slice(&tags));
     return json_value_of_text(buffer_slice(&text));
 }

@@ -5,6 +5,7 @@ row_sources = files(
     'json.c',
     'json_order.c',
     'json_print.c',
+    'json_tags.c',
     'key.c',
     'key_list.c',
     'mysql_error.c',

@@ -302,6 +302,13 @@ struct slice value_scalar_text(const struct value *value) {
     return value->kind == VALUE_JSON ? json_number_text(text) : text;
 }
 
+/* A date or bytes in a document are no number, although their text may begin with digits. */
+static struct slice number_text(const struct value *value) {
+    if (value->kind == VALUE_JSON && json_root_kind(value_slice(value)) > JSON_STRING)
+        return SLICE_EMPTY;
+    return value_scalar_text(value);
+}
+
 int value_truth(const struct value *value) {
     switch ((enum value_kind)value->kind) {
     case VALUE_NULL: return -1;
@@ -378,7 +385,7 @@ enum status value_to_decimal(const struct value *value, struct decimal *out) {
         return STATUS_OK;
     }
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
-        return decimal_from_text(value_scalar_text(value), out);
+        return decimal_from_text(number_text(value), out);
     }
     if (number_classes[value->kind] == NUMBER_DOUBLE) return decimal_from_double(value->d, out);
     *out = number_decimal(value);
@@ -393,7 +400,7 @@ enum status value_to_double(const struct value *value, double *out) {
         return STATUS_OK;
     }
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
-        return text_to_double(value_scalar_text(value), out);
+        return text_to_double(number_text(value), out);
     }
     *out = number_double(value);
     return STATUS_OK;
@@ -444,7 +451,7 @@ static struct decimal temporal_rounded(const struct value *value) {
 enum status value_to_int(const struct value *value, int64_t *out) {
     CHECK(value->kind != VALUE_NULL);
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
-        return text_to_int(value_scalar_text(value), out);
+        return text_to_int(number_text(value), out);
     }
     if (is_temporal(value)) {
         struct decimal decimal = temporal_rounded(value);
@@ -466,7 +473,7 @@ enum status value_to_int(const struct value *value, int64_t *out) {
 enum status value_to_uint(const struct value *value, uint64_t *out) {
     CHECK(value->kind != VALUE_NULL);
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
-        return text_to_uint(value_scalar_text(value), out);
+        return text_to_uint(number_text(value), out);
     }
     if (is_temporal(value)) {
         struct decimal decimal = temporal_rounded(value);

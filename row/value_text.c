@@ -3,6 +3,7 @@
  * value_text serves result sets and string contexts of every kind that needs no type; ENUM and SET
  * names and ZEROFILL need the column's type (value_text_typed).
  */
+#include "row/json_tags.h"
 #include "row/temporal.h"
 #include "row/text/collation.h"
 #include "row/value.h"
@@ -31,8 +32,8 @@ static size_t year_to_text(const struct value *value, uint8_t *memory) {
 struct slice value_text(const struct value *value, uint8_t *memory) {
     switch ((enum value_kind)value->kind) {
     case VALUE_NULL: return SLICE_LITERAL("NULL");
-    case VALUE_STRING:
-    case VALUE_JSON: return value_slice(value);
+    case VALUE_STRING: return value_slice(value);
+    case VALUE_JSON: return json_tags_split(value_slice(value)).text;
     case VALUE_INT: return slice_of(memory, int_to_text(value->i, memory));
     case VALUE_UINT:
     case VALUE_ENUM:
@@ -74,7 +75,8 @@ static struct slice zero_filled(struct slice digits, uint32_t width, struct aren
 
 struct slice value_text_typed(const struct value *value, const struct column_type *type,
                               struct arena *arena) {
-    if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) return value_slice(value);
+    if (value->kind == VALUE_STRING) return value_slice(value);
+    if (value->kind == VALUE_JSON) return json_tags_split(value_slice(value)).text;
     if (value->kind == VALUE_ENUM) {
         if (value->u == 0 || value->u > type->member_count) return SLICE_LITERAL("");
         return type->members[value->u - 1];

@@ -96,7 +96,8 @@ static struct complaint json_complaint(struct execution *execution,
     struct json_fault fault = {"Invalid value.", 0};
     if (given != NULL && given->kind != VALUE_STRING) fault.text = "not a JSON text, may need CAST";
     bool is_text = given != NULL && given->kind == VALUE_STRING;
-    if (is_text && collation_charset(given->collation)->id == CHARSET_BINARY) {
+    bool is_bits = given != NULL && given->kind == VALUE_BIT;
+    if (is_bits || (is_text && collation_charset(given->collation)->id == CHARSET_BINARY)) {
         return (struct complaint){
             ER_INVALID_JSON_CHARSET,
             "Cannot create a JSON value from a string with CHARACTER SET 'binary'."};
@@ -113,6 +114,16 @@ static struct complaint json_complaint(struct execution *execution,
                      "Invalid JSON text: \"%s\" at position %zu in value for column '%.*s'.",
                      fault.text, fault.at, (int)column->name.size,
                      (const char *)column->name.data)};
+}
+
+static struct complaint json_cast_complaint(struct execution *execution,
+                                            const struct column_definition *column) {
+    struct eval_context *eval = execution->eval;
+    return (struct complaint){
+        ER_INVALID_JSON_VALUE_FOR_CAST,
+        arena_printf(eval->arena, "Invalid JSON value for CAST to %s from column %s at row %u",
+                     json_cast_target_name(&column->type), arena_text(eval->arena, column->name),
+                     (unsigned)MAX(eval->diagnostics->row_number, 1u))};
 }
 
 static struct complaint complaint_of(struct execution *execution,
@@ -133,6 +144,9 @@ static struct complaint complaint_of(struct execution *execution,
                    : (struct complaint){WARN_DATA_TRUNCATED,
                                         column_text(execution, "Data truncated", column)};
     }
+    if (given != NULL && given->kind == VALUE_JSON && !is_member &&
+        !column_kind_is_string(column->type.kind))
+        return json_cast_complaint(execution, column);
     if (status == STATUS_NOT_FOUND && !is_strict(execution)) {
         return (struct complaint){ER_WARN_INVALID_TIMESTAMP,
                                   column_text(execution, "Invalid TIMESTAMP value", column)};

@@ -81,7 +81,7 @@ struct aggregate_state {
     uint8_t *memory;        /* MIN, MAX: of the value */
     size_t room;
     struct value_table *entries; /* DISTINCT, GROUP_CONCAT, JSON_OBJECTAGG; NULL: none yet */
-    struct buffer *text;         /* JSON_ARRAYAGG; NULL: none yet */
+    struct json_assembly *array; /* JSON_ARRAYAGG; NULL: none yet */
 };
 
 void aggregate_open(const struct bound_aggregate *aggregate, struct aggregate_state *state,

@@ -11,8 +11,21 @@
 #include "base/wait.h"
 #include "sql/expr/json/args.h"
 
-static struct slice text_of(const struct value *item) {
-    return value_is_null(item) ? SLICE_LITERAL("null") : value_slice(item);
+/* The normal text of a document that is put together from others, and its tags. */
+struct json_assembly {
+    struct buffer text, tags;
+};
+
+static struct json_assembly assembly_of(struct arena *arena) {
+    return (struct json_assembly){buffer_of(arena), buffer_of(arena)};
+}
+
+static void assembly_add(struct json_assembly *assembly, const struct value *item,
+                         struct waiter *waiter) {
+    struct json_parts parts = {.text = SLICE_LITERAL("null")};
+    if (!value_is_null(item)) parts = json_tags_split(value_slice(item));
+    json_tags_add_all(&assembly->tags, assembly->text.size, parts.tags);
+    lengthy_append(waiter, &assembly->text, parts.text);
 }
 
 /* A document above what a packet takes would reach nobody. */
@@ -24,24 +37,25 @@ static enum status check_size(struct eval_context *context, uint64_t size) {
 /* ---- arrays ---- */
 
 void aggregate_json_add_item(struct aggregate_state *state, const struct value *item) {
-    if (state->text == NULL) {
-        state->text = arena_new(state->arena, struct buffer);
-        *state->text = buffer_of(state->arena);
+    if (state->array == NULL) {
+        state->array = arena_new(state->arena, struct json_assembly);
+        *state->array = assembly_of(state->arena);
     }
-    buffer_append(state->text, state->text->size == 0 ? SLICE_LITERAL("[") : SLICE_LITERAL(", "));
-    lengthy_append(state->waiter, state->text, text_of(item));
+    struct buffer *text = &state->array->text;
+    buffer_append(text, text->size == 0 ? SLICE_LITERAL("[") : SLICE_LITERAL(", "));
+    assembly_add(state->array, item, state->waiter);
 }
 
 enum status aggregate_json_array(struct aggregate_state *state, struct eval_context *context,
                                  struct value *out) {
     *out = value_null();
-    if (state->text == NULL) return STATUS_OK;
-    enum status status = check_size(context, (uint64_t)state->text->size + 1);
-    if (status != STATUS_OK) return status;
-    buffer_append_byte(state->text, ']');
-    *out = json_value_of_text(buffer_slice(state->text));
-    state->text->size--; /* more items may come */
-    return STATUS_OK;
+    if (state->array == NULL) return STATUS_OK;
+    struct buffer *text = &state->array->text;
+    size_t open_size = text->size;
+    buffer_append_byte(text, ']');
+    enum status status = json_give_sealed(text, buffer_slice(&state->array->tags), context, out);
+    text->size = open_size; /* more items may come */
+    return status;
 }
 
 /* ---- objects ---- */
@@ -77,15 +91,16 @@ static int member_order(const void *a, const void *b, void *of) {
 #define MEMBERS_A_TURN 16384
 
 static enum status member_print(const struct value *member, struct eval_context *context,
-                                struct buffer *text) {
+                                struct json_assembly *object) {
+    struct buffer *text = &object->text;
     const struct json name = {.kind = JSON_STRING, .text = value_slice(&member[0])};
     struct json_writer writer = {
         .text = text, .bytes_max = SIZE_MAX, .waiter = context->waiter, .paused_at = text->size};
-    lengthy_reserve(context->waiter, text, name.text.size + text_of(&member[1]).size);
+    lengthy_reserve(context->waiter, text, name.text.size + member[1].size);
     json_write(&name, &writer);
     if (writer.status != STATUS_OK) return diagnostics_status(context->diagnostics, writer.status);
     buffer_append(text, SLICE_LITERAL(": "));
-    lengthy_append(context->waiter, text, text_of(&member[1]));
+    assembly_add(object, &member[1], context->waiter);
     waiter_count(context->waiter, name.text.size + member[1].size);
     return check_size(context, (uint64_t)text->size + 1);
 }
@@ -96,15 +111,14 @@ enum status aggregate_json_object(struct aggregate_state *state, struct eval_con
     if (state->entries == NULL) return STATUS_OK;
     struct paced_sort sort = {.compare = member_order};
     enum status status = aggregate_entries(state, &sort, context);
-    struct buffer text = buffer_of(context->arena);
+    struct json_assembly object = assembly_of(context->arena);
     for (uint32_t i = 0; i < state->entries->count && status == STATUS_OK; i++) {
         if (i % MEMBERS_A_TURN == MEMBERS_A_TURN - 1) status = expr_pause(context);
         if (status != STATUS_OK) return status;
-        buffer_append(&text, i == 0 ? SLICE_LITERAL("{") : SLICE_LITERAL(", "));
-        status = member_print(sort.items[i], context, &text);
+        buffer_append(&object.text, i == 0 ? SLICE_LITERAL("{") : SLICE_LITERAL(", "));
+        status = member_print(sort.items[i], context, &object);
     }
     if (status != STATUS_OK) return status;
-    buffer_append_byte(&text, '}');
-    *out = json_value_of_text(buffer_slice(&text));
-    return STATUS_OK;
+    buffer_append_byte(&object.text, '}');
+    return json_give_sealed(&object.text, buffer_slice(&object.tags), context, out);
 }

@@ -24,6 +24,7 @@
  *   - A comparison takes any date that a column may hold, zero parts included, whatever sql_mode
  *     says.
  */
+#include "row/json.h"
 #include "row/temporal.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/function_read.h"
@@ -33,7 +34,7 @@ static enum cast_mode mode_of(const struct expr *expr) { return (enum cast_mode)
 
 static struct slice text_of(const struct expr *expr, struct eval_context *context,
                             const struct value *value) {
-    if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) return value_slice(value);
+    if (value->kind == VALUE_STRING) return value_slice(value);
     const struct column_type *type = &expr->args[0]->type;
     bool is_typed = value->kind == VALUE_ENUM || value->kind == VALUE_SET ||
                     (type->flags & COLUMN_ZEROFILL) != 0;
@@ -54,6 +55,23 @@ void expr_tell_truncated(struct eval_context *context, const char *what,
         diagnostics_warn(context->diagnostics, CONDITION_WARNING, ER_TRUNCATED_WRONG_VALUE, what,
                          shown);
     (void)status;
+}
+
+static enum status report_json_cast(const struct expr *cast, struct eval_context *context) {
+    if (mode_of(cast) == CAST_QUIET) return STATUS_OK;
+    const struct expr *arg = cast->args[0];
+    const char *source =
+        arg->kind == EXPR_CALL ? function_name_lower(arg, context->arena) : "cast_as_json";
+    if (arg->kind == EXPR_COLUMN && arg->column_name != NULL)
+        source = arena_text(context->arena, arg->column_name->column);
+    const char *target = json_cast_target_name(&cast->type);
+    long row = (long)MAX(context->diagnostics->row_number, 1u);
+    if (expr_is_strict(context))
+        return diagnostics_error(context->diagnostics, ER_INVALID_JSON_VALUE_FOR_CAST, target,
+                                 source, row);
+    diagnostics_warn(context->diagnostics, CONDITION_WARNING, ER_INVALID_JSON_VALUE_FOR_CAST,
+                     target, source, row);
+    return STATUS_OK;
 }
 
 /* ---- texts ---- */
@@ -216,8 +234,9 @@ static enum status integer_of(const struct value *value, const struct column_typ
                             value->kind == VALUE_SET;
     if (is_unsigned_kind) {
         u = value->u;
-    } else if (value->kind == VALUE_STRING) {
-        status = integer_of_text(value_slice(value), &u);
+    } else if (value->kind == VALUE_STRING ||
+               (value->kind == VALUE_JSON && json_root_kind(value_slice(value)) == JSON_STRING)) {
+        status = integer_of_text(value_scalar_text(value), &u);
     } else {
         status = value_to_int(value, &i);
         u = (uint64_t)i;
@@ -232,6 +251,7 @@ static enum status cast_to_integer(const struct expr *expr, struct eval_context 
                                    const struct value *value, struct value *out) {
     enum status status = integer_of(value, &expr->type, out);
     bool tells = status != STATUS_OK && mode_of(expr) != CAST_QUIET;
+    if (tells && value->kind == VALUE_JSON) return report_json_cast(expr, context);
     if (tells) expr_tell_truncated(context, "INTEGER", value);
     return STATUS_OK;
 }
@@ -294,6 +314,7 @@ static enum status tell_converted(const struct expr *expr, struct eval_context *
     if (is_lost) {
         *out = mode_of(expr) == CAST_COMPARED ? place_among_dates(expr, value) : value_null();
         if (is_computed_number(expr, value)) return STATUS_OK;
+        if (value->kind == VALUE_JSON) return report_json_cast(expr, context);
         return tell_no_date(expr, context, text_of(expr, context, value));
     }
     bool is_empty = value->kind == VALUE_STRING && value->size == 0;
@@ -302,6 +323,8 @@ static enum status tell_converted(const struct expr *expr, struct eval_context *
     if (status == STATUS_OUT_OF_RANGE && !is_temporal) {
         diagnostics_warn(context->diagnostics, CONDITION_WARNING, ER_WARN_DATA_OUT_OF_RANGE, "CAST",
                          1L);
+    } else if (value->kind == VALUE_JSON) {
+        return report_json_cast(expr, context);
     } else {
         struct value text = value_of_string(text_of(expr, context, value), COLLATION_BINARY);
         expr_tell_truncated(context, type_word(expr), &text);

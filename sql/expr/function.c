@@ -2,6 +2,8 @@
  */
 #include "sql/expr/function.h"
 
+#include "row/json_tags.h"
+
 #include "base/wait.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
@@ -36,7 +38,7 @@ enum status function_text(struct eval_context *context, const struct value *arg,
                           struct slice *out) {
     CHECK(!value_is_null(arg));
     if (arg->kind == VALUE_STRING || arg->kind == VALUE_JSON) {
-        *out = value_slice(arg);
+        *out = arg->kind == VALUE_JSON ? json_tags_split(value_slice(arg)).text : value_slice(arg);
         waiter_count(context->waiter, out->size);
     } else {
         *out = value_text(arg, arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX));

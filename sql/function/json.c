@@ -55,16 +55,22 @@ static enum status eval_depth(const struct expr *expr, struct eval_context *cont
 static enum status eval_type(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
     static const char *const names[] = {
-        [JSON_NULL] = "NULL",     [JSON_FALSE] = "BOOLEAN",         [JSON_TRUE] = "BOOLEAN",
-        [JSON_INT] = "INTEGER",   [JSON_DOUBLE] = "DOUBLE",         [JSON_DECIMAL] = "DECIMAL",
-        [JSON_STRING] = "STRING", [JSON_UINT] = "UNSIGNED INTEGER", [JSON_ARRAY] = "ARRAY",
-        [JSON_OBJECT] = "OBJECT"};
+        [JSON_NULL] = "NULL",         [JSON_FALSE] = "BOOLEAN",
+        [JSON_TRUE] = "BOOLEAN",      [JSON_INT] = "INTEGER",
+        [JSON_DOUBLE] = "DOUBLE",     [JSON_DECIMAL] = "DECIMAL",
+        [JSON_STRING] = "STRING",     [JSON_UINT] = "UNSIGNED INTEGER",
+        [JSON_ARRAY] = "ARRAY",       [JSON_OBJECT] = "OBJECT",
+        [JSON_DATE] = "DATE",         [JSON_TIME] = "TIME",
+        [JSON_DATETIME] = "DATETIME", [JSON_TIMESTAMP] = "TIMESTAMP",
+        [JSON_OPAQUE] = "BLOB"};
     struct json json;
     bool is_null;
     *out = value_null();
     enum status status = json_read_document(expr, context, 0, &json, &is_null);
     if (status != STATUS_OK || is_null) return status;
-    *out = function_text_result(expr, slice_of_text(names[json.kind]));
+    struct slice digits;
+    bool is_bit = json.kind == JSON_OPAQUE && json_opaque_type(&json, &digits) == MYSQL_TYPE_BIT;
+    *out = function_text_result(expr, slice_of_text(is_bit ? "BIT" : names[json.kind]));
     return STATUS_OK;
 }
 

@@ -109,9 +109,14 @@ static bool tries(struct walk *walk, struct place place, const char *keyword) {
 /* ---- any value ---- */
 
 static bool is_of_type(const struct json *document, struct slice type) {
-    static const char *const names[] = {"null",   "boolean", "boolean", "integer", "integer",
-                                        "number", "number",  "string",  "array",   "object"};
-    static_assert(ARRAY_COUNT(names) == JSON_OBJECT + 1, "a name for each kind");
+    static const char *const names[] = {
+        [JSON_NULL] = "null",      [JSON_FALSE] = "boolean", [JSON_TRUE] = "boolean",
+        [JSON_INT] = "integer",    [JSON_UINT] = "integer",  [JSON_DOUBLE] = "number",
+        [JSON_DECIMAL] = "number", [JSON_ARRAY] = "array",   [JSON_OBJECT] = "object"};
+    /* MySQL validates the text of a document, in which a date is a string and DECIMAL 7 is 7. */
+    if (json_kind_is_quoted(document->kind)) return slice_equal(type, SLICE_LITERAL("string"));
+    if (document->kind == JSON_DECIMAL && slice_equal(type, SLICE_LITERAL("integer")))
+        return memchr(document->text.data, '.', document->text.size) == NULL;
     if (is_number(document) && slice_equal(type, SLICE_LITERAL("number"))) return true;
     return slice_equal(type, word(names[document->kind]));
 }
@@ -356,8 +361,8 @@ static bool holds_reference(struct walk *walk, struct place place, const struct 
 
 static bool holds_kind(struct walk *walk, struct place place) {
     if (is_number(place.document)) return holds_number(walk, place);
+    if (json_kind_is_quoted(place.document->kind)) return holds_string(walk, place);
     switch ((enum json_kind)place.document->kind) {
-    case JSON_STRING: return holds_string(walk, place);
     case JSON_ARRAY: return holds_array(walk, place);
     case JSON_OBJECT: return holds_object(walk, place);
     default: return true;

@@ -85,9 +85,19 @@ static uint64_t bytes_of_text(uint64_t size) {
 }
 
 static uint64_t bytes_of_integer(const struct json *json) {
-    if (json->kind == JSON_UINT) return 8;
+    if (json->kind == JSON_UINT && json->u > INT64_MAX) return 8;
     if (json->i == (int16_t)json->i || json->i == (uint16_t)json->i) return 2;
     return json->i == (int32_t)json->i || json->i == (uint32_t)json->i ? 4 : 8;
+}
+
+/* Four digits of base 64 stand for three bytes. */
+static uint64_t bytes_of_opaque(const struct json *json) {
+    struct slice digits;
+    uint64_t count = 0;
+    json_opaque_type(json, &digits);
+    for (size_t i = 0; i < digits.size; i++)
+        count += digits.data[i] != '=' && digits.data[i] != '\n';
+    return 1 + bytes_of_text(count * 3 / 4);
 }
 
 static uint64_t bytes_of(const struct json *json);
@@ -117,6 +127,11 @@ static uint64_t bytes_of(const struct json *json) {
     case JSON_DOUBLE: return 8;
     case JSON_DECIMAL: return 2 + bytes_of_text(2 + (json->text.size + 1) / 2);
     case JSON_STRING: return bytes_of_text(json->text.size);
+    case JSON_DATE:
+    case JSON_TIME:
+    case JSON_DATETIME:
+    case JSON_TIMESTAMP: return 1 + bytes_of_text(8);
+    case JSON_OPAQUE: return bytes_of_opaque(json);
     case JSON_ARRAY:
     case JSON_OBJECT: return bytes_of_list(json);
     }

@@ -114,8 +114,8 @@ static struct value converted(struct charset_sink *self, const struct value *val
         return value_of_string(text, value->collation);
     }
     case VALUE_JSON: {
-        struct slice text =
-            text_for_client(self->session, CHARSET_UTF8MB4, value_slice(value), arena);
+        struct slice text = text_for_client(self->session, CHARSET_UTF8MB4,
+                                            value_text_typed(value, type, arena), arena);
         struct value out = *value;
         out.bytes = text.data;
         out.size = (uint32_t)text.size;

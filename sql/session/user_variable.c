@@ -6,6 +6,7 @@
 #include "sql/session/user_variable.h"
 
 #include "base/slice_map.h"
+#include "row/json_tags.h"
 #include "row/text/collation.h"
 #include "sql/expr/coerce.h"
 #include "sql/session/session.h"
@@ -59,7 +60,8 @@ static struct value plain_value(const struct value *value, struct arena *arena) 
     case VALUE_ENUM:
     case VALUE_SET: return value_of_uint(value->u);
     case VALUE_FLOAT: return value_of_double(value->d);
-    case VALUE_JSON: return value_of_string(value_slice(value), COLLATION_DEFAULT);
+    case VALUE_JSON:
+        return value_of_string(json_tags_split(value_slice(value)).text, COLLATION_DEFAULT);
     case VALUE_DATE:
     case VALUE_TIME:
     case VALUE_DATETIME:

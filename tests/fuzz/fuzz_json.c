@@ -19,6 +19,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         CHECK(json_compare(&json, &again) == 0);
         json_text_hash(value_slice(&text), 1);
     }
+    /* A damaged row may hold any bytes in place of a text and its tags. */
+    struct json_reading stored = {.is_normal = true};
+    if (json_read(slice_of(data, size), &arena, &stored, &json) == STATUS_OK)
+        json_value(&json, &arena);
+    CHECK(json_text_compare(slice_of(data, size), slice_of(data, size)) == 0);
     arena_close(&arena);
     return 0;
 }

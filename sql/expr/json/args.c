@@ -73,6 +73,10 @@ static struct slice opaque_text(const struct expr *arg, struct eval_context *con
     enum mysql_type type =
         arg->kind == EXPR_COLUMN ? column_type_mysql(&arg->type) : MYSQL_TYPE_VAR_STRING;
     if (type == MYSQL_TYPE_VAR_STRING) type = MYSQL_TYPE_VARCHAR; /* as tables have it */
+    if (type == MYSQL_TYPE_BLOB && arg->type.kind != COLUMN_BLOB)
+        type = arg->type.kind == COLUMN_TINYBLOB     ? MYSQL_TYPE_TINY_BLOB
+               : arg->type.kind == COLUMN_MEDIUMBLOB ? MYSQL_TYPE_MEDIUM_BLOB
+                                                     : MYSQL_TYPE_LONG_BLOB;
     struct slice bytes = value->kind == VALUE_STRING
                              ? value_slice(value)
                              : value_text(value, arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX));
@@ -88,7 +92,7 @@ enum status json_part_of(const struct expr *expr, struct eval_context *context, 
     const struct value named = value_named(value, &expr->args[arg]->type, context->arena);
     value = &named;
     if (is_opaque(value)) {
-        *out = (struct json){.kind = JSON_STRING,
+        *out = (struct json){.kind = JSON_OPAQUE,
                              .text = opaque_text(expr->args[arg], context, value)};
         return STATUS_OK;
     }
@@ -100,9 +104,10 @@ enum status json_part_of(const struct expr *expr, struct eval_context *context, 
         *out = (struct json){.kind = value->i != 0 ? JSON_TRUE : JSON_FALSE};
         return STATUS_OK;
     }
-    struct value whole = *value;
-    if (value->kind == VALUE_DATETIME || value->kind == VALUE_TIME) whole.scale = FSP_MAX;
-    *out = json_of_value(&whole, context->arena);
+    *out = json_of_value(value, context->arena);
+    /* A TIMESTAMP column is evaluated to a DATETIME in the session's time zone. */
+    if (expr->args[arg]->type.kind == COLUMN_TIMESTAMP && out->kind == JSON_DATETIME)
+        out->kind = JSON_TIMESTAMP;
     return STATUS_OK;
 }
 
@@ -205,28 +210,43 @@ enum status json_tell_size(struct eval_context *context) {
                              "json_binary::serialize", (long)context->packet_bytes_max);
 }
 
-enum status json_give_text(const struct json *json, struct eval_context *context,
-                           enum json_layout layout, struct slice *out) {
-    struct buffer text = buffer_of(context->arena);
-    struct json_writer writer = {.text = &text,
-                                 .bytes_max = MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX),
-                                 .waiter = context->waiter,
-                                 .layout = layout};
-    json_write(json, &writer);
-    *out = buffer_slice(&text);
-    if (writer.status == STATUS_OK && text.size <= writer.bytes_max) return STATUS_OK;
-    if (writer.status == STATUS_CANCELLED)
-        return diagnostics_status(context->diagnostics, writer.status);
-    if (writer.status == STATUS_INVALID)
+static enum status write_checked(const struct json *json, struct eval_context *context,
+                                 struct json_writer *writer) {
+    writer->bytes_max = MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX);
+    writer->waiter = context->waiter;
+    json_write(json, writer);
+    if (writer->status == STATUS_OK && writer->text->size <= writer->bytes_max) return STATUS_OK;
+    if (writer->status == STATUS_CANCELLED)
+        return diagnostics_status(context->diagnostics, writer->status);
+    if (writer->status == STATUS_INVALID)
         return diagnostics_error(context->diagnostics, ER_JSON_DOCUMENT_TOO_DEEP);
     return json_tell_size(context);
 }
 
-enum status json_give(const struct json *json, struct eval_context *context, struct value *out) {
-    struct slice text;
-    enum status status = json_give_text(json, context, JSON_NORMAL, &text);
-    if (status == STATUS_OK) *out = json_value_of_text(text);
+enum status json_give_text(const struct json *json, struct eval_context *context,
+                           enum json_layout layout, struct slice *out) {
+    struct buffer text = buffer_of(context->arena);
+    struct json_writer writer = {.text = &text, .layout = layout};
+    enum status status = write_checked(json, context, &writer);
+    *out = buffer_slice(&text);
     return status;
+}
+
+enum status json_give_sealed(struct buffer *text, struct slice tags, struct eval_context *context,
+                             struct value *out) {
+    uint64_t size = (uint64_t)text->size + json_tags_sealed_size(tags);
+    if (size > MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX)) return json_tell_size(context);
+    json_tags_seal(text, tags);
+    *out = json_value_of_text(buffer_slice(text));
+    return STATUS_OK;
+}
+
+enum status json_give(const struct json *json, struct eval_context *context, struct value *out) {
+    struct buffer text = buffer_of(context->arena), tags = buffer_of(context->arena);
+    struct json_writer writer = {.text = &text, .tags = &tags};
+    enum status status = write_checked(json, context, &writer);
+    return status == STATUS_OK ? json_give_sealed(&text, buffer_slice(&tags), context, out)
+                               : status;
 }
 
 enum status function_json_cast(const struct expr *expr, struct eval_context *context,

@@ -35,6 +35,9 @@ void json_resolve_key(struct function_call *call, uint32_t arg);
 MUST_USE enum status json_give_text(const struct json *json, struct eval_context *context,
                                     enum json_layout layout, struct slice *out);
 MUST_USE enum status json_tell_size(struct eval_context *context);
+/* Appends the tags to a normal text and returns the document, unless it is longer than a packet. */
+MUST_USE enum status json_give_sealed(struct buffer *text, struct slice tags,
+                                      struct eval_context *context, struct value *out);
 MUST_USE enum status json_give(const struct json *json, struct eval_context *context,
                                struct value *out);
 /* Error 3143 of what is none. */

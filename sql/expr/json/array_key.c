@@ -24,7 +24,8 @@
 
 static struct value scalar_value(const struct column_type *type, const struct json *element,
                                  struct arena *arena) {
-    if (element->kind == JSON_STRING) return value_of_string(element->text, COLLATION_UTF8MB4_BIN);
+    if (json_kind_is_quoted(element->kind))
+        return value_of_string(element->text, COLLATION_UTF8MB4_BIN);
     if (element->kind != JSON_TRUE && element->kind != JSON_FALSE)
         return json_number_value(element, arena); /* JSON-ARRAY-KEY-1 */
     bool is_true = element->kind == JSON_TRUE;
@@ -97,7 +98,7 @@ static enum status tell_full(const struct key_set *set, const struct json *rest,
                                  (unsigned)count + 1);
     size_t over = set->bytes - ARRAY_KEY_BYTES_MAX;
     for (uint32_t i = 0; i < count; i++)
-        over += rest[i].kind == JSON_STRING ? rest[i].text.size : 1;
+        over += json_kind_is_quoted(rest[i].kind) ? rest[i].text.size : 1;
     return diagnostics_error(diagnostics, ER_EXCEEDED_MV_KEYS_SPACE, set->index->name,
                              (unsigned)over);
 }

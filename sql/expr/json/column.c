@@ -4,6 +4,7 @@
  *   true, false               1 and 0 for numbers, words for texts
  *   numbers, strings          as an INSERT into a column of the type would; what it would cut or
  *                             clamp is an error here
+ *   dates, times, bytes       as their texts would
  *   arrays, objects           documents for JSON; texts for JSON_VALUE's texts; else an error
  */
 #include "sql/expr/json/column.h"
@@ -28,6 +29,11 @@ static enum status value_of_place(const struct column_type *type, const struct j
         if (is_text) break;
         *out = value_of_double(place->d);
         return STATUS_OK;
+    case JSON_DATE:
+    case JSON_TIME:
+    case JSON_DATETIME:
+    case JSON_TIMESTAMP:
+    case JSON_OPAQUE:
     case JSON_DECIMAL:
     case JSON_STRING: *out = value_of_string(place->text, COLLATION_UTF8MB4_BIN); return STATUS_OK;
     case JSON_ARRAY:
