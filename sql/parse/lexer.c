@@ -10,7 +10,8 @@
  *   (LEXER-3) Between the marks of an executable comment of a version up to ours the text is read
  *       as if they were not there. One of a later version, and one of MariaDB, is a comment.
  *   (LEXER-4) An optimizer hint is a token, but only right behind the word that takes it.
- *   (LEXER-5) Strings that only space separates are one token; token_text joins them.
+ *   (LEXER-5) Strings that only spaces and comments separate are one token; token_text joins them.
+ *       After a word that takes exactly one string, such as DATE, the second string is an alias.
  */
 #include "sql/parse/lexer.h"
 
@@ -20,7 +21,7 @@
 #include "sql/parse/keyword.h"
 #include "sql/parse/parse.h"
 
-#define EXECUTABLE_VERSION 80400
+#define EXECUTABLE_VERSION 80403 /* the version that the server announces */
 
 enum byte_class { CLASS_NAME = 1, CLASS_DIGIT = 2, CLASS_SPACE = 4, CLASS_HEX = 8 };
 
@@ -102,7 +103,12 @@ static bool enter_executable(struct lexer *lexer) {
     while (digits < 6 && is_class(peek(lexer, digits), CLASS_DIGIT)) {
         version = version * 10 + (uint32_t)(lexer->at[digits++] - '0');
     }
-    if (digits == 5 || digits == 6) {
+    /* A sixth digit belongs to the version only if a space follows it. */
+    if (digits == 6 && !is_class(peek(lexer, 6), CLASS_SPACE)) {
+        digits = 5;
+        version /= 10;
+    }
+    if (digits >= 5) {
         lexer->at += digits;
         if (version > EXECUTABLE_VERSION) return skip_block(lexer, true);
     }
@@ -224,21 +230,33 @@ static struct token illegal(struct lexer *lexer, const uint8_t *from) {
     return token_to(lexer, from, TOKEN_ILLEGAL);
 }
 
+static bool takes_one_string(uint16_t kind) {
+    return kind == TOKEN_DATE || kind == TOKEN_TIME || kind == TOKEN_TIMESTAMP ||
+           kind == TOKEN_ARROW || kind == TOKEN_ARROW_TEXT || kind == TOKEN_COLLATE;
+}
+
+/* Moves to the next token if that continues the string before it (LEXER-5). */
+static bool reach_next_string(struct lexer *lexer) {
+    if (lexer->at == lexer->end || *lexer->at == ',' || *lexer->at == ')') return false;
+    struct lexer ahead = *lexer;
+    ahead.previous = TOKEN_TEXT_STRING;
+    if (!skip_blank(&ahead) || !is_string_quote(lexer, peek(&ahead, 0))) return false;
+    if (takes_one_string(lexer->previous)) return false;
+    *lexer = ahead;
+    return true;
+}
+
 /* A string, its prefix (none or N) already passed, with those that follow it (LEXER-5). */
 static struct token scan_string(struct lexer *lexer, const uint8_t *from, int kind) {
-    uint8_t flags = 0;
-    for (;;) {
+    uint8_t flags = 0, joined = TOKEN_FLAG_ESCAPED;
+    if (lexer->in_executable) joined |= TOKEN_FLAG_IN_EXECUTABLE;
+    for (;; flags |= joined) {
         if (!scan_quoted(lexer, has_backslash(lexer), &flags)) return illegal(lexer, from);
-        const uint8_t *end = lexer->at;
-        while (is_class(peek(lexer, 0), CLASS_SPACE)) lexer->at++;
-        if (lexer->at == lexer->end || !is_string_quote(lexer, *lexer->at)) {
-            lexer->at = end;
-            struct token token = token_to(lexer, from, kind);
-            token.flags = flags;
-            return token;
-        }
-        flags |= TOKEN_FLAG_ESCAPED;
+        if (!reach_next_string(lexer)) break;
     }
+    struct token token = token_to(lexer, from, kind);
+    token.flags = flags;
+    return token;
 }
 
 static struct token scan_quoted_name(struct lexer *lexer) {
@@ -498,7 +516,8 @@ static struct token scan_operator(struct lexer *lexer) {
         return take(lexer, 1, TOKEN_ILLEGAL);
     case ';': return take(lexer, 1, TOKEN_SEMICOLON);
     case '?':
-        if ((lexer->mode & PARSE_NO_PARAMETERS) != 0) return take(lexer, 1, TOKEN_ILLEGAL);
+        if ((lexer->mode & PARSE_NO_PARAMETERS) != 0 || is_class(peek(lexer, 1), CLASS_NAME))
+            return take(lexer, 1, TOKEN_ILLEGAL);
         return take(lexer, 1, TOKEN_PARAMETER);
     case '{': return take(lexer, 1, TOKEN_LBRACE);
     case '}': return take(lexer, 1, TOKEN_RBRACE);
@@ -588,10 +607,11 @@ struct slice token_text(struct arena *arena, const struct token *token, const st
     bool is_name = token->kind == TOKEN_IDENT || *at == '`';
     bool with_backslash = !is_name && has_backslash(lexer);
     uint8_t *out = arena_alloc(arena, (size_t)(end - at)), *to = out;
-    while (at < end) {
-        at = unescape(lexer, at, end, with_backslash, &to);
-        while (at < end && is_class(*at, CLASS_SPACE)) at++;
-    }
+    struct lexer rest = {
+        .at = at, .end = end, .in_executable = (token->flags & TOKEN_FLAG_IN_EXECUTABLE) != 0};
+    do {
+        rest.at = unescape(lexer, rest.at, end, with_backslash, &to);
+    } while (rest.at < end && skip_blank(&rest));
     return slice_of(out, (size_t)(to - out));
 }
 

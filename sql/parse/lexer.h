@@ -13,6 +13,7 @@ enum token_flag {
     TOKEN_FLAG_ESCAPED = 1 << 1,       /* its value is not simply the bytes between its quotes */
     TOKEN_FLAG_FUNCTION_NAME = 1 << 2, /* a function's name without the '(' right behind it */
     TOKEN_FLAG_CALL = 1 << 3,          /* one with it, which names nothing else */
+    TOKEN_FLAG_IN_EXECUTABLE = 1 << 4, /* joined strings whose first is in an executable comment */
 };
 
 struct token {

@@ -86,7 +86,7 @@ Test(lexer, comments_are_nothing_and_executable_ones_are_text) {
                  KINDS(TOKEN_INTEGER_NUMBER, TOKEN_INTEGER_NUMBER, TOKEN_INTEGER_NUMBER));
     expect_kinds("1--1", 0,
                  KINDS(TOKEN_INTEGER_NUMBER, TOKEN_MINUS, TOKEN_MINUS, TOKEN_INTEGER_NUMBER));
-    expect_kinds("/*!50000 1*/ /*!80401 2*/ /*!080400 3*/ /*! 4*/ /*M! 5*/ /*M!100000 6 */", 0,
+    expect_kinds("/*!50000 1*/ /*!80404 2*/ /*!080400 3*/ /*! 4*/ /*M! 5*/ /*M!100000 6 */", 0,
                  KINDS(TOKEN_INTEGER_NUMBER, TOKEN_INTEGER_NUMBER, TOKEN_INTEGER_NUMBER));
     expect_kinds("/*!99999 /* x */ y */ 1", 0, KINDS(TOKEN_INTEGER_NUMBER));
     expect_kinds(
