@@ -355,12 +355,6 @@ struct ast_show *build_show_flags(struct parser *p, struct ast_show *show) {
     return show;
 }
 
-struct ast_show *build_show_old(struct parser *p, int kind) {
-    struct ast_show *show = build_show(p, kind);
-    show->is_old_word = true;
-    return show;
-}
-
 struct ast_show *build_show_table(struct parser *p, int kind, const struct ast_name *name) {
     struct ast_show *show = build_show(p, kind);
     show->name = *name;

@@ -142,24 +142,26 @@ struct ast_set_transaction {
     S(COUNT_WARNINGS, "COUNT(*) WARNINGS")                                                         \
     S(COUNT_ERRORS, "COUNT(*) ERRORS")                                                             \
     S(PROCESSLIST, "PROCESSLIST")                                                                  \
-    S(ENGINES, "ENGINES") S(ENGINE, "ENGINE") S(COLLATION, "COLLATION")                            \
-        S(CHARSET, "CHARACTER SET") S(GRANTS, "GRANTS") S(PRIVILEGES, "PRIVILEGES")                \
-            S(PLUGINS, "PLUGINS") S(CREATE_TABLE, "CREATE TABLE") S(CREATE_VIEW, "CREATE VIEW")    \
-                S(CREATE_DATABASE, "CREATE DATABASE") S(CREATE_PROCEDURE, "CREATE PROCEDURE")      \
-                    S(CREATE_FUNCTION, "CREATE FUNCTION") S(CREATE_TRIGGER, "CREATE TRIGGER")      \
-                        S(CREATE_EVENT, "CREATE EVENT") S(CREATE_USER, "CREATE USER") S(           \
-                            BINARY_LOGS, "BINARY LOGS") S(BINARY_LOG_STATUS, "BINARY LOG STATUS")  \
-                            S(MASTER_STATUS, "MASTER STATUS") S(BINLOG_EVENTS, "BINLOG EVENTS")    \
+    S(ENGINES, "ENGINES")                                                                          \
+    S(ENGINE, "ENGINE")                                                                            \
+    S(COLLATION, "COLLATION")                                                                      \
+    S(CHARSET, "CHARACTER SET")                                                                    \
+    S(GRANTS, "GRANTS") S(PRIVILEGES, "PRIVILEGES") S(PLUGINS, "PLUGINS")                          \
+        S(CREATE_TABLE, "CREATE TABLE") S(CREATE_VIEW, "CREATE VIEW")                              \
+            S(CREATE_DATABASE, "CREATE DATABASE") S(CREATE_PROCEDURE, "CREATE PROCEDURE")          \
+                S(CREATE_FUNCTION, "CREATE FUNCTION") S(CREATE_TRIGGER, "CREATE TRIGGER")          \
+                    S(CREATE_EVENT, "CREATE EVENT") S(CREATE_USER, "CREATE USER")                  \
+                        S(BINARY_LOGS, "BINARY LOGS") S(BINARY_LOG_STATUS, "BINARY LOG STATUS")    \
+                            S(BINLOG_EVENTS, "BINLOG EVENTS")                                      \
                                 S(RELAYLOG_EVENTS, "RELAYLOG EVENTS") S(REPLICAS, "REPLICAS")      \
                                     S(REPLICA_STATUS, "REPLICA STATUS")                            \
-                                        S(ALL_REPLICAS_STATUS, "ALL SLAVES STATUS")                \
-                                            S(PROCEDURE_STATUS, "PROCEDURE STATUS")                \
-                                                S(FUNCTION_STATUS, "FUNCTION STATUS")              \
-                                                    S(PROCEDURE_CODE, "PROCEDURE CODE")            \
-                                                        S(FUNCTION_CODE, "FUNCTION CODE")          \
-                                                            S(PROFILE, "PROFILE")                  \
-                                                                S(PROFILES, "PROFILES")            \
-                                                                    S(PARSE_TREE, "PARSE_TREE")
+                                        S(PROCEDURE_STATUS, "PROCEDURE STATUS")                    \
+                                            S(FUNCTION_STATUS, "FUNCTION STATUS")                  \
+                                                S(PROCEDURE_CODE, "PROCEDURE CODE")                \
+                                                    S(FUNCTION_CODE, "FUNCTION CODE")              \
+                                                        S(PROFILE, "PROFILE")                      \
+                                                            S(PROFILES, "PROFILES")                \
+                                                                S(PARSE_TREE, "PARSE_TREE")
 
 #define AST_SHOW_ENUM(name, text) AST_SHOW_##name,
 enum ast_show_kind { AST_SHOW_LIST(AST_SHOW_ENUM) };
@@ -169,7 +171,6 @@ struct ast_show {
     enum ast_show_kind kind;
     bool is_full, is_extended;
     bool if_not_exists;   /* SHOW CREATE DATABASE IF NOT EXISTS */
-    bool is_old_word;     /* SLAVE, MASTER, SLAVES instead of the 8.4 words */
     enum ast_scope scope; /* STATUS, VARIABLES */
     struct ast_name name; /* table, view, routine; the database of SHOW CREATE DATABASE in object */
     struct slice schema;  /* FROM or IN db */

@@ -48,9 +48,7 @@ show(A) ::= CREATE TRIGGER table_name(N). { A = build_show_table(p, AST_SHOW_CRE
 show(A) ::= CREATE EVENT table_name(N). { A = build_show_table(p, AST_SHOW_CREATE_EVENT, N); }
 show(A) ::= CREATE USER account(U). { A = build_show_account(p, AST_SHOW_CREATE_USER, U); }
 show(A) ::= BINARY LOGS. { A = build_show(p, AST_SHOW_BINARY_LOGS); }
-show(A) ::= MASTER LOGS. { A = build_show_old(p, AST_SHOW_BINARY_LOGS); }
 show(A) ::= BINARY LOG STATUS. { A = build_show(p, AST_SHOW_BINARY_LOG_STATUS); }
-show(A) ::= MASTER STATUS. { A = build_show_old(p, AST_SHOW_MASTER_STATUS); }
 show(A) ::= BINLOG EVENTS log_name(N) log_position(X) limit_opt(L). {
     A = build_show_limit(p, AST_SHOW_BINLOG_EVENTS, L);
     A->word = N;
@@ -61,11 +59,9 @@ show(A) ::= RELAYLOG EVENTS log_name(N) log_position(X) limit_opt(L) channel_opt
     A->number = X;
     A->channel = C; }
 show(A) ::= REPLICAS. { A = build_show(p, AST_SHOW_REPLICAS); }
-show(A) ::= SLAVE HOSTS. { A = build_show_old(p, AST_SHOW_REPLICAS); }
+/* MySQL 8.4 removed this spelling, but pt-online-schema-change before 3.7 fails without it. */
+show(A) ::= SLAVE HOSTS. { A = build_show(p, AST_SHOW_REPLICAS); }
 show(A) ::= REPLICA STATUS channel_opt(C). { A = build_show(p, AST_SHOW_REPLICA_STATUS); A->channel = C; }
-show(A) ::= SLAVE STATUS channel_opt(C). { A = build_show_old(p, AST_SHOW_REPLICA_STATUS); A->channel = C; }
-show(A) ::= ALL IDENT STATUS. { A = build_show_old(p, AST_SHOW_ALL_REPLICAS_STATUS); }
-show(A) ::= ALL REPLICAS STATUS. { A = build_show(p, AST_SHOW_ALL_REPLICAS_STATUS); }
 show(A) ::= PROCEDURE STATUS like_opt. { A = build_show(p, AST_SHOW_PROCEDURE_STATUS); }
 show(A) ::= FUNCTION STATUS like_opt. { A = build_show(p, AST_SHOW_FUNCTION_STATUS); }
 show(A) ::= PROCEDURE CODE table_name(N). { A = build_show_table(p, AST_SHOW_PROCEDURE_CODE, N); }
@@ -172,14 +168,9 @@ statement ::= RESET PERSIST if_exists(I) ident(N). { build_reset_persist(p, I, N
 reset_items(A) ::= reset_item(W). { A = build_flush(p, NULL, W); }
 reset_items(A) ::= reset_items(A) COMMA reset_item(W). { build_flush(p, A, W); }
 %type reset_item {struct ast_identifiers *}
-reset_item(A) ::= IDENT(T). { A = build_words(p, NULL, &T); }
-reset_item(A) ::= MASTER(T). { A = build_words(p, NULL, &T); }
-reset_item(A) ::= replica_word(T) channel_opt. { A = build_words(p, NULL, &T); }
-reset_item(A) ::= replica_word(T) ALL(L) channel_opt. { A = build_words(p, build_words(p, NULL, &T), &L); }
+reset_item(A) ::= REPLICA(T) channel_opt. { A = build_words(p, NULL, &T); }
+reset_item(A) ::= REPLICA(T) ALL(L) channel_opt. { A = build_words(p, build_words(p, NULL, &T), &L); }
 reset_item(A) ::= BINARY(T) LOGS AND IDENT. { A = build_words(p, NULL, &T); }
-%type replica_word {struct token}
-replica_word(A) ::= REPLICA(A).
-replica_word(A) ::= SLAVE(A).
 
 statement ::= ANALYZE binlog_opt(B) table_word table_names(N). { build_maintain(p, AST_ANALYZE_TABLE, N, B); }
 statement ::= ANALYZE binlog_opt(B) table_word table_names(N) UPDATE HISTOGRAM ON idents(C) histogram(K). {
