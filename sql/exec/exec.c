@@ -124,10 +124,13 @@ enum status exec_count(struct execution *execution, const struct expr *expr, uin
     struct value value;
     enum status status = expr_eval(expr, execution->eval, &value);
     if (status != STATUS_OK) return status;
-    bool is_integer = value.kind == VALUE_UINT || (value.kind == VALUE_INT && value.i >= 0);
-    if (!is_integer) {
-        return diagnostics_error(execution->eval->diagnostics, ER_WRONG_ARGUMENTS, "LIMIT");
-    }
+    /* Only a parameter can be NULL, negative or of another type. */
+    struct diagnostics *diagnostics = execution->eval->diagnostics;
+    if (value_is_null(&value)) value = value_of_int(0);
+    if (value.kind == VALUE_INT && value.i < 0)
+        return diagnostics_error(diagnostics, ER_DATA_OUT_OF_RANGE, "unsigned integer", "EXECUTE");
+    if (value.kind != VALUE_INT && value.kind != VALUE_UINT)
+        return diagnostics_error(diagnostics, ER_WRONG_ARGUMENTS, "EXECUTE");
     *count_out = value.u;
     return STATUS_OK;
 }

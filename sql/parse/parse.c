@@ -344,6 +344,22 @@ enum status parse_statement(struct arena *arena, const struct parse_input *input
     return STATUS_OK;
 }
 
+enum status parse_single_statement(struct arena *arena, const struct parse_input *input,
+                                   struct parse_result *result) {
+    enum status status = parse_statement(arena, input, result);
+    if (status != STATUS_OK) return status;
+    struct slice text = input->text;
+    while (text.size > result->next_offset && text.data[text.size - 1] == 0) text.size--;
+    struct lexer rest = lexer_of(text, result->next_offset, input->mode);
+    struct token token = lexer_next(&rest);
+    while (token.kind == TOKEN_SEMICOLON) token = lexer_next(&rest);
+    if (token.kind == TOKEN_END_OF_INPUT) return STATUS_OK;
+    struct parser parser;
+    parser_open(&parser, arena, input, result);
+    build_syntax_error(&parser, &token);
+    return STATUS_INVALID;
+}
+
 enum status parse_expression(struct arena *arena, const struct parse_input *input,
                              struct parse_result *result) {
     struct parser parser, *p = &parser;

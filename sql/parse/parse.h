@@ -55,6 +55,9 @@ struct parse_result {
  *       yet. */
 MUST_USE enum status parse_statement(struct arena *arena, const struct parse_input *input,
                                      struct parse_result *result);
+/* Reads a text that must hold one statement. A second one is ER_PARSE_ERROR (1064). */
+MUST_USE enum status parse_single_statement(struct arena *arena, const struct parse_input *input,
+                                            struct parse_result *result);
 /* An expression alone, up to the text's end: a stored DEFAULT, CHECK or generated column. */
 MUST_USE enum status parse_expression(struct arena *arena, const struct parse_input *input,
                                       struct parse_result *result);

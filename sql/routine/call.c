@@ -153,6 +153,22 @@ static enum status call_routine(struct call *call, struct slice database,
     return status;
 }
 
+static enum status report_missing(struct session *session, struct slice database,
+                                  struct slice name) {
+    return diagnostics_error(session->frame->diagnostics, ER_SP_DOES_NOT_EXIST, "PROCEDURE",
+                             full_name(session, database, name));
+}
+
+enum status routine_call_check(struct session *session, const struct ast_statement *statement) {
+    const struct ast_name *name = &statement->call->name;
+    struct stored_routine stored;
+    struct slice database, bytes;
+    enum status status = catalog_database(session, name->schema, &database);
+    if (status != STATUS_OK || routine_find(session, AST_PROCEDURE, name, &stored, &bytes))
+        return status;
+    return report_missing(session, database, name->object);
+}
+
 enum status routine_call_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_call_statement *ast = statement->call;
     struct call call = {.session = session, .args = &ast->args};
@@ -161,8 +177,7 @@ enum status routine_call_run(struct session *session, const struct ast_statement
     enum status status = catalog_database(session, ast->name.schema, &database);
     if (status != STATUS_OK) return status;
     if (!routine_find(session, AST_PROCEDURE, &ast->name, &stored, &bytes))
-        return diagnostics_error(session->frame->diagnostics, ER_SP_DOES_NOT_EXIST, "PROCEDURE",
-                                 full_name(session, database, ast->name.object));
+        return report_missing(session, database, ast->name.object);
     status = routine_check(session, PRIVILEGE(EXECUTE), database, &stored);
     if (status == STATUS_OK) status = routine_check_depth(session, &stored, database);
     if (status == STATUS_OK) status = routine_check_definer(session, &stored);

@@ -46,4 +46,8 @@ statement_handler routine_define_run;
 /* SHOW CREATE PROCEDURE and kin. */
 MUST_USE enum status routine_show(struct session *session, const struct ast_show *show);
 
+/* Fails with ER_SP_DOES_NOT_EXIST (1305) unless the procedure of a CALL exists. */
+MUST_USE enum status routine_call_check(struct session *session,
+                                        const struct ast_statement *statement);
+
 #endif

@@ -15,6 +15,7 @@
 #include "base/slice_map.h"
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
+#include "sql/parse/ast_make.h"
 #include "sql/session/user_variable.h"
 #include "sql/statement/statement.h"
 
@@ -104,15 +105,10 @@ static enum status prepared_parse(struct session *session, struct prepared_state
     struct parse_input input = {
         .text = prepared->text, .mode = session->settings->parse_mode, .waiter = session->waiter};
     struct parse_result result;
-    enum status status = parse_statement(&prepared->arena, &input, &result);
+    enum status status = parse_single_statement(&prepared->arena, &input, &result);
     if (status != STATUS_OK) return query_parse_error(session, status, &result.error);
     prepared->ast = result.statement;
-    bool is_one = true;
-    for (size_t i = result.next_offset; i < prepared->text.size; i++) {
-        uint8_t byte = prepared->text.data[i];
-        is_one &= byte == ' ' || (byte >= '\t' && byte <= '\r') || byte == 0;
-    }
-    if (!is_one || !statement_is_preparable(prepared->ast->kind))
+    if (!statement_is_preparable(prepared->ast->kind))
         return diagnostics_error(session->frame->diagnostics, ER_UNSUPPORTED_PS);
     bool makes_view =
         prepared->ast->kind == AST_CREATE_VIEW || prepared->ast->kind == AST_ALTER_VIEW;
@@ -147,11 +143,58 @@ static enum status prepared_new(struct session *session, struct slice text,
     return STATUS_OK;
 }
 
+static enum status check_query(struct session *session, const struct prepared_statement *prepared,
+                               const struct ast_statement *ast) {
+    const struct query query = {.ast = ast, .parameter_count = prepared->ast->parameter_count};
+    const struct result_column *columns;
+    uint32_t count;
+    return query_describe(session, &query, &columns, &count);
+}
+
+static enum status check_expr(struct session *session, const struct prepared_statement *prepared,
+                              struct ast_expr *expr) {
+    if (!query_is_needed(expr)) return STATUS_OK;
+    struct arena *arena = session->frame->arena;
+    const struct ast_exprs list = {.items = &expr, .count = 1, .capacity = 1};
+    return check_query(session, prepared,
+                       ast_make_query(arena, ast_make_select(arena, &list, NULL, NULL)));
+}
+
+static enum status check_settings(struct session *session,
+                                  const struct prepared_statement *prepared) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < prepared->ast->set->count && status == STATUS_OK; i++) {
+        const struct ast_setting *setting = &prepared->ast->set->items[i];
+        if (setting->kind == AST_SET_SYSTEM && variable_find(setting->name) == VARIABLE_COUNT)
+            return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_SYSTEM_VARIABLE,
+                                     (int)setting->name.size, (const char *)setting->name.data);
+        if (setting->value != NULL) status = check_expr(session, prepared, setting->value);
+    }
+    return status;
+}
+
+/* MySQL resolves the names in these statements when it prepares them, so errors come early. */
+static enum status check_names(struct session *session, const struct prepared_statement *prepared) {
+    const struct ast_statement *ast = prepared->ast;
+    if (ast->kind == AST_SET) return check_settings(session, prepared);
+    if (ast->kind == AST_EXPLAIN && ast->explain->statement != NULL &&
+        ast->explain->schema.size == 0)
+        return check_query(session, prepared, ast->explain->statement);
+    if (ast->kind == AST_CREATE_TABLE && ast->create_table->query != NULL)
+        return check_query(session, prepared,
+                           ast_make_query(session->frame->arena, ast->create_table->query));
+    if (ast->kind != AST_DO && ast->kind != AST_CALL) return STATUS_OK;
+    enum status status = ast->kind == AST_CALL ? routine_call_check(session, ast) : STATUS_OK;
+    for (uint32_t i = 0; i < ast->call->args.count && status == STATUS_OK; i++)
+        status = check_expr(session, prepared, ast->call->args.items[i]);
+    return status;
+}
+
 /* Columns and errors of names, as far as they show before execution. */
 static enum status prepared_describe(struct session *session, struct prepared_statement *prepared,
                                      struct prepared_describe *describe) {
     describe->parameter_count = prepared->ast->parameter_count;
-    if (!statement_is_query(prepared->ast->kind)) return STATUS_OK;
+    if (!statement_is_query(prepared->ast->kind)) return check_names(session, prepared);
     const struct query query = {.text = prepared->text,
                                 .ast = prepared->ast,
                                 .parameter_count = prepared->ast->parameter_count};
@@ -229,7 +272,7 @@ static enum status prepared_run(struct session *session, struct prepared_stateme
                                 const struct value *given) {
     struct frame *frame = frame_push(session);
     enum status status;
-    frame->database = prepared->database; /* (PREPARED-3) */
+    frame->database = frame->selected = prepared->database; /* (PREPARED-3) */
     frame->parameters = values_of(session, prepared, given);
     frame->parameter_count = prepared->query.literal_count + prepared->ast->parameter_count;
     frame->parameter_types = NULL;
@@ -371,7 +414,9 @@ enum status prepare_run(struct session *session, const struct ast_statement *sta
     status = prepared_new(session, text, &prepared);
     if (status != STATUS_OK) return status;
     struct prepared_describe describe = {0};
-    status = prepared_describe(session, prepared, &describe);
+    status = statement_is_preparable_by_name(prepared->ast)
+                 ? prepared_describe(session, prepared, &describe)
+                 : diagnostics_error(session->frame->diagnostics, ER_UNSUPPORTED_PS);
     if (status != STATUS_OK) {
         prepared_close(session, prepared);
         return status;

@@ -28,6 +28,9 @@ enum rule_flag {
     RULE_UNPREPARED = 2, /* 1295 in PREPARE */
     RULE_QUERY = 4,      /* bound, planned, executed */
     RULE_CHANGES = 8,    /* 1792 in a READ ONLY transaction; the executor sees to it for queries */
+    /* 1295 in PREPARE, as in MySQL. The protocol accepts it, so that a driver which prepares all
+     * of its statements needs no fallback. */
+    RULE_NO_SQL_PREPARE = 16,
 };
 #define RULE_DDL (RULE_COMMITS | RULE_CHANGES)
 
@@ -47,13 +50,13 @@ static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
     [AST_CREATE_INDEX] = {ddl_create_index_run, RULE_DDL},
     [AST_DROP_INDEX] = {ddl_drop_index_run, RULE_DDL},
     [AST_CREATE_VIEW] = {ddl_create_view_run, RULE_DDL},
-    [AST_ALTER_VIEW] = {ddl_create_view_run, RULE_DDL},
+    [AST_ALTER_VIEW] = {ddl_create_view_run, RULE_DDL | RULE_NO_SQL_PREPARE},
     [AST_DROP_VIEW] = {ddl_drop_view_run, RULE_DDL},
     [AST_DROP_TABLE] = {ddl_drop_table_run, RULE_DDL},
     [AST_RENAME_TABLE] = {ddl_rename_table_run, RULE_DDL},
     [AST_TRUNCATE] = {ddl_truncate_run, RULE_DDL},
     [AST_CREATE_DATABASE] = {ddl_database_run, RULE_DDL},
-    [AST_ALTER_DATABASE] = {ddl_database_run, RULE_DDL},
+    [AST_ALTER_DATABASE] = {ddl_database_run, RULE_DDL | RULE_NO_SQL_PREPARE},
     [AST_DROP_DATABASE] = {ddl_database_run, RULE_DDL},
     [AST_CREATE_USER] = {user_run, RULE_DDL},
     [AST_ALTER_USER] = {user_run, RULE_DDL},
@@ -81,17 +84,17 @@ static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
     [AST_ANALYZE_TABLE] = {maintain_run, RULE_COMMITS},
     [AST_OPTIMIZE_TABLE] = {maintain_run, RULE_COMMITS},
     [AST_REPAIR_TABLE] = {maintain_run, RULE_COMMITS},
-    [AST_CHECK_TABLE] = {maintain_run, RULE_COMMITS},
+    [AST_CHECK_TABLE] = {maintain_run, RULE_COMMITS | RULE_NO_SQL_PREPARE},
     [AST_KILL] = {kill_run, 0},
-    [AST_LOCK_TABLES] = {lock_tables_run, RULE_COMMITS},
-    [AST_UNLOCK_TABLES] = {unlock_tables_run, 0},
-    [AST_BEGIN] = {begin_run, 0},
+    [AST_LOCK_TABLES] = {lock_tables_run, RULE_COMMITS | RULE_NO_SQL_PREPARE},
+    [AST_UNLOCK_TABLES] = {unlock_tables_run, RULE_NO_SQL_PREPARE},
+    [AST_BEGIN] = {begin_run, RULE_NO_SQL_PREPARE},
     [AST_COMMIT] = {end_run, 0},
     [AST_ROLLBACK] = {end_run, 0},
     [AST_XA] = {xa_run, RULE_UNPREPARED},
-    [AST_SAVEPOINT] = {savepoint_run, 0},
-    [AST_RELEASE_SAVEPOINT] = {savepoint_run, 0},
-    [AST_ROLLBACK_TO] = {savepoint_run, 0},
+    [AST_SAVEPOINT] = {savepoint_run, RULE_NO_SQL_PREPARE},
+    [AST_RELEASE_SAVEPOINT] = {savepoint_run, RULE_NO_SQL_PREPARE},
+    [AST_ROLLBACK_TO] = {savepoint_run, RULE_NO_SQL_PREPARE},
     [AST_PREPARE] = {prepare_run, RULE_UNPREPARED},
     [AST_EXECUTE] = {execute_run, RULE_UNPREPARED},
     [AST_DEALLOCATE] = {deallocate_run, RULE_UNPREPARED},
@@ -116,6 +119,11 @@ static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
 bool statement_is_query(enum ast_kind kind) { return (rules[kind].flags & RULE_QUERY) != 0; }
 bool statement_is_preparable(enum ast_kind kind) {
     return (rules[kind].flags & RULE_UNPREPARED) == 0;
+}
+
+bool statement_is_preparable_by_name(const struct ast_statement *statement) {
+    return (rules[statement->kind].flags & RULE_NO_SQL_PREPARE) == 0 &&
+           statement->kind != AST_EMPTY && !statement_keeps_diagnostics(statement);
 }
 
 /* ---- begin and end ---- */

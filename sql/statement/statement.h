@@ -17,6 +17,8 @@ MUST_USE enum status statement_dispatch(struct session *session,
 /* Does the kind run through query_run? */
 bool statement_is_query(enum ast_kind kind);
 bool statement_is_preparable(enum ast_kind kind);
+/* The PREPARE statement accepts fewer statements than the protocol does. */
+bool statement_is_preparable_by_name(const struct ast_statement *statement);
 /* The client's own statement: from here to statement_end it has the lowest frame. */
 void statement_begin(struct session *session, struct result_sink *client, struct slice text,
                      enum command_kind kind);
