@@ -99,6 +99,7 @@ static enum status run_compared(struct execution *execution, const struct bound_
             return STATUS_OK;
         }
         if (truth < 0) is_unknown = true;
+        exec_forget(execution);
     }
     if (status != STATUS_END) return status;
     result_fill(execution, subquery, is_unknown ? value_null() : value_of_int(1 - decisive));

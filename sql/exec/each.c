@@ -63,6 +63,7 @@ static enum status each_next(struct stage *stage, struct execution *execution) {
             exec_null_slots(execution, stage->node->inner);
             return STATUS_OK;
         }
+        exec_forget(execution);
         status = exec_pause(execution);
         if (status != STATUS_OK) return status;
     }

@@ -208,6 +208,7 @@ static enum status kept_join_next(struct stage *stage, struct execution *executi
             exec_null_slots(execution, stage->node->inner);
             return STATUS_OK;
         }
+        exec_forget(execution);
         status = exec_pause(execution);
         if (status != STATUS_OK) return status;
     }

@@ -192,6 +192,7 @@ static enum status scan_stage_next(struct stage *stage, struct execution *execut
         bool passes;
         status = exec_conditions(execution, plan->filter, plan->filter_count, &passes);
         if (status != STATUS_OK || passes) return status;
+        exec_forget(execution);
         status = exec_pause(execution);
         if (status != STATUS_OK) return status;
     }

@@ -116,6 +116,7 @@ static enum status filter_next(struct stage *stage, struct execution *execution)
         status = exec_conditions(execution, node->filter.conditions, node->filter.condition_count,
                                  &passes);
         if (status != STATUS_OK || passes) return status;
+        exec_forget(execution);
         status = exec_pause(execution);
         if (status != STATUS_OK) return status;
     }
@@ -162,8 +163,10 @@ static enum status limit_start(struct limit_stage *self, struct execution *execu
     }
     while (status == STATUS_OK && self->seen < self->offset && self->limit > 0) {
         status = stage_step(self->stage.input, execution);
-        if (status == STATUS_OK) self->seen++;
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status != STATUS_OK) return status;
+        self->seen++;
+        exec_forget(execution);
+        status = exec_pause(execution);
     }
     return status;
 }
@@ -173,6 +176,7 @@ static enum status limit_count_all(struct limit_stage *self, struct execution *e
     enum status status;
     while ((status = stage_step(self->stage.input, execution)) == STATUS_OK) {
         self->seen++;
+        exec_forget(execution);
         status = exec_pause(execution);
         if (status != STATUS_OK) return status;
     }
