@@ -197,6 +197,7 @@ static enum status resolve_aggregate(struct binder *binder, struct scope *owner,
     struct expr *slot = expr_new(binder->arena, EXPR_SLOT, 0);
     bool never_null = (aggregate->function->flags & FUNCTION_NEVER_NULL) != 0;
     slot->slot = added->slot;
+    slot->origin = node;
     slot->type = node->type;
     slot->collation = node->collation;
     slot->coercibility = node->coercibility;

@@ -173,6 +173,7 @@ enum status bind_parameter(struct binder *binder, uint32_t ordinal, struct expr 
     CHECK(ordinal < binder->statement->parameter_count);
     struct expr *expr = expr_new(binder->arena, EXPR_PARAMETER, 0);
     expr->ordinal = ordinal;
+    expr->operation = ordinal < input->literal_count;
     expr->flags = EXPR_STATEMENT_CONSTANT | EXPR_NULLABLE;
     expr->type = (struct column_type){.kind = COLUMN_NULL, .collation = COLLATION_BINARY};
     if (input->parameters != NULL) {

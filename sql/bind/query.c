@@ -9,7 +9,7 @@
  *   (BIND-QUERY-2) ORDER BY of a union names its columns or their positions; other expressions are
  *       1235.
  *   (BIND-QUERY-3) A recursive CTE's columns are those of its arms before the first that reads it;
- *       later arms are cast to them.
+ *       the values of later arms are converted as if they were inserted into such columns.
  */
 #include "sql/bind/private.h"
 
@@ -155,35 +155,49 @@ static struct expr *arm_column(struct binder *binder, const struct bound_arm *ar
     return slot;
 }
 
+struct column_target {
+    const struct column_type *type;
+    struct slice name;
+    bool is_stored; /* BIND-QUERY-3 */
+};
+
+static struct expr *cast_to_target(struct binder *binder, struct expr *expr,
+                                   const struct column_target *target) {
+    if (!target->is_stored) return coerce_cast(binder->arena, expr, target->type);
+    const uint64_t strict = SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES;
+    return coerce_store(binder->arena, expr, target->type, target->name,
+                        (binder->input->sql_mode & strict) != 0 ? CAST_STORED_STRICT : CAST_STORED);
+}
+
 static void cast_query_column(struct binder *binder, struct bound_query *query, uint32_t column,
-                              const struct column_type *type);
+                              const struct column_target *target);
 
 static void cast_arm_column(struct binder *binder, struct bound_arm *arm, uint32_t column,
-                            const struct column_type *type) {
+                            const struct column_target *target) {
     if (arm->query != NULL) {
-        cast_query_column(binder, arm->query, column, type);
+        cast_query_column(binder, arm->query, column, target);
     } else if (arm->select != NULL) {
         struct bound_item *item = &arm->select->items[column];
-        struct expr *cast = coerce_cast(binder->arena, item->expr, type);
+        struct expr *cast = cast_to_target(binder, item->expr, target);
         if (cast == item->expr) return;
         item->expr = cast;
-        item->type = *type;
+        item->type = *target->type;
         item->slot = bind_new_slot(binder);
     } else {
         for (uint32_t i = 0; i < arm->row_count; i++) {
-            arm->rows[i][column] = coerce_cast(binder->arena, arm->rows[i][column], type);
+            arm->rows[i][column] = cast_to_target(binder, arm->rows[i][column], target);
         }
     }
 }
 
 static void cast_query_column(struct binder *binder, struct bound_query *query, uint32_t column,
-                              const struct column_type *type) {
+                              const struct column_target *target) {
     for (uint32_t i = 0; i < query->arm_count; i++) {
-        cast_arm_column(binder, &query->arms[i], column, type);
+        cast_arm_column(binder, &query->arms[i], column, target);
     }
     struct bound_item *item = &query->items[column];
     uint8_t is_nullable = item->is_nullable;
-    item->type = *type;
+    item->type = *target->type;
     bool is_plain = query->arm_count == 1 && query->arms[0].select != NULL;
     if (is_plain) *item = query->arms[0].select->items[column];
     item->is_nullable = is_nullable;
@@ -222,7 +236,8 @@ static enum status unite_column(struct binder *binder, struct bound_query *query
     item->type = node->type;
     item->coercibility = node->coercibility;
     for (uint32_t i = 0; i < arm_count && status == STATUS_OK; i++) {
-        cast_arm_column(binder, &query->arms[i], column, &item->type);
+        cast_arm_column(binder, &query->arms[i], column,
+                        &(struct column_target){.type = &item->type});
         status = bind_pause(binder);
     }
     return status;
@@ -256,9 +271,36 @@ static enum status open_recursion(struct binder *binder, const struct arms *arms
                              &arms->context->cte->column_names);
 }
 
+#define TEMPORARY_VARCHAR_CHARS_MAX 512
+
+/* Returns the type that MySQL's temporary table has for a column of the first arms. A column of
+ * NULLs is a VARBINARY(0), and a long string is a TEXT or a BLOB. */
+static struct column_type stored_type(const struct column_type *type) {
+    if (type->kind == COLUMN_NULL) return coerce_text_type(0, COLLATION_BINARY);
+    bool is_varying = type->kind == COLUMN_VARCHAR || type->kind == COLUMN_VARBINARY;
+    if (!is_varying || type->length <= TEMPORARY_VARCHAR_CHARS_MAX) return *type;
+    return (struct column_type){.kind = type->kind == COLUMN_VARCHAR ? COLUMN_TEXT : COLUMN_BLOB,
+                                .collation = type->collation};
+}
+
+/* BIND-QUERY-3 */
+static void store_recursive_arms(struct binder *binder, const struct bound_cte *cte,
+                                 uint32_t seed_count) {
+    struct bound_query *query = cte->query;
+    for (uint32_t column = 0; column < query->column_count; column++) {
+        const struct column_type type = stored_type(&query->items[column].type);
+        const struct column_target target = {
+            .type = &type, .name = cte->column_names[column], .is_stored = true};
+        for (uint32_t i = seed_count; i < query->arm_count; i++)
+            cast_arm_column(binder, &query->arms[i], column, &target);
+    }
+}
+
 static enum status bind_set(struct binder *binder, const struct arms *arms) {
     const struct ast_body *body = arms->ast->body;
     struct bound_query *query = arms->query;
+    const struct bound_cte *cte = arms->context->cte;
+    uint32_t seed_count = 0;
     query->arm_count = body->set.arm_count;
     query->arms = arena_array(binder->arena, struct bound_arm, query->arm_count);
     for (uint32_t i = 0; i < query->arm_count; i++) {
@@ -275,12 +317,10 @@ static enum status bind_set(struct binder *binder, const struct arms *arms) {
         query->arms[i].is_all = arm->is_all;
         status = bind_arm(binder, arms, arm->body, &query->arms[i]);
         if (status != STATUS_OK) return status;
+        if (cte == NULL || !cte->is_recursive) seed_count++;
     }
-    bool is_recursive = arms->context->cte != NULL && arms->context->cte->is_recursive;
-    if (!is_recursive) return unite(binder, query, query->arm_count);
-    for (uint32_t i = 0; i < query->column_count; i++) {
-        cast_query_column(binder, query, i, &query->items[i].type);
-    }
+    if (seed_count == query->arm_count) return unite(binder, query, query->arm_count);
+    store_recursive_arms(binder, cte, seed_count);
     return STATUS_OK;
 }
 

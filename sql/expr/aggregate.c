@@ -524,7 +524,7 @@ static enum status tell_endless(const struct bound_aggregate *aggregate,
                                 struct eval_context *context) {
     struct buffer text = buffer_of(context->arena);
     buffer_printf(&text, "%s(", function_name(aggregate->function));
-    expr_print(aggregate->args[0], &text);
+    expr_print_written(aggregate->args[0], context, &text);
     buffer_append(&text, SLICE_LITERAL(")"));
     return diagnostics_error(context->diagnostics, ER_DATA_OUT_OF_RANGE, "DOUBLE",
                              arena_text(context->arena, buffer_slice(&text)));

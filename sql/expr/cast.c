@@ -381,6 +381,9 @@ static enum status cast_to_other(const struct expr *expr, struct eval_context *c
     if (status == STATUS_UNSUPPORTED) {
         return diagnostics_unsupported(context->diagnostics, "this CAST");
     }
+    if (status == STATUS_OUT_OF_RANGE && type.kind == COLUMN_FLOAT &&
+        mode_of(expr) == CAST_EXPLICIT)
+        return expr_report_overflow(expr, context);
     bool is_number = type.kind == COLUMN_DECIMAL && mode_of(expr) == CAST_WARNING;
     if (status == STATUS_OUT_OF_RANGE && is_number && source.kind == VALUE_STRING) {
         struct decimal whole; /* to be compared: it needs fewer places than the type has */
@@ -388,6 +391,38 @@ static enum status cast_to_other(const struct expr *expr, struct eval_context *c
         *out = value_of_decimal(&whole, context->arena);
     }
     return tell_converted(expr, context, &source, status, out);
+}
+
+static enum status report_unstored(const struct expr *expr, struct eval_context *context,
+                                   const struct value *value, enum status status) {
+    struct diagnostics *diagnostics = context->diagnostics;
+    const char *column = arena_text(context->arena, expr->name);
+    bool is_temporal = column_kind_is_temporal(expr->type.kind);
+    if (status == STATUS_TOO_LARGE)
+        return diagnostics_error(diagnostics, ER_DATA_TOO_LONG, column, 1L);
+    if (status == STATUS_OUT_OF_RANGE && !is_temporal)
+        return diagnostics_error(diagnostics, ER_WARN_DATA_OUT_OF_RANGE, column, 1L);
+    if (!is_temporal && (status == STATUS_TRUNCATED || column_kind_is_real(expr->type.kind)))
+        return diagnostics_error(diagnostics, WARN_DATA_TRUNCATED, column, 1L);
+    const char *word = column_kind_is_integer(expr->type.kind)  ? "integer"
+                       : column_kind_is_string(expr->type.kind) ? "string"
+                                                                : column_kind_name(expr->type.kind);
+    return diagnostics_error_text(
+        diagnostics, is_temporal ? ER_TRUNCATED_WRONG_VALUE : ER_TRUNCATED_WRONG_VALUE_FOR_FIELD,
+        "Incorrect %s value: '%.128s' for column '%s' at row 1", word,
+        expr_text_shown(context->arena, text_of(expr, context, value)), column);
+}
+
+static enum status cast_as_stored(const struct expr *expr, struct eval_context *context,
+                                  const struct value *value, struct value *out) {
+    struct convert_options options = options_of(expr, context, value);
+    options.waiter = context->waiter;
+    const struct value given =
+        value_for_column(value, &expr->args[0]->type, &expr->type, context->arena);
+    enum status status = value_convert(&given, &expr->type, &options, context->arena, out);
+    bool is_strict = mode_of(expr) == CAST_STORED_STRICT && (context->mode & EVAL_IGNORE) == 0;
+    return status == STATUS_OK || !is_strict ? STATUS_OK
+                                             : report_unstored(expr, context, value, status);
 }
 
 enum status expr_eval_cast(const struct expr *expr, struct eval_context *context,
@@ -399,6 +434,7 @@ enum status expr_eval_cast(const struct expr *expr, struct eval_context *context
         *out = value;
         return STATUS_OK;
     }
+    if (mode_of(expr) >= CAST_STORED) return cast_as_stored(expr, context, &value, out);
     if (column_kind_is_string(expr->type.kind)) return cast_to_text(expr, context, &value, out);
     if (column_kind_is_integer(expr->type.kind)) {
         return cast_to_integer(expr, context, &value, out);
@@ -446,5 +482,6 @@ struct expr *expr_fold(struct arena *arena, struct expr *expr) {
     struct expr *constant = expr_constant(arena, value, &expr->type);
     constant->coercibility = expr->coercibility;
     constant->collation = expr->collation;
+    constant->origin = expr;
     return constant;
 }

@@ -44,6 +44,20 @@ struct expr *coerce_cast(struct arena *arena, struct expr *arg, const struct col
     return expr_fold(arena, cast_of(arena, arg, type, CAST_QUIET));
 }
 
+struct expr *coerce_store(struct arena *arena, struct expr *arg, const struct column_type *type,
+                          struct slice column, enum cast_mode mode) {
+    bool has_limits = column_kind_is_numeric(type->kind) || column_kind_is_string(type->kind) ||
+                      (type->kind >= COLUMN_DATE && type->kind <= COLUMN_DATETIME);
+    if (!has_limits) return coerce_cast(arena, arg, type);
+    bool is_as_wide = arg->type.kind == type->kind && arg->type.length <= type->length &&
+                      arg->type.precision <= type->precision &&
+                      column_type_is_unsigned(&arg->type) == column_type_is_unsigned(type);
+    if (is_as_wide && needs_no_cast(arg, type)) return arg;
+    struct expr *cast = cast_of(arena, arg, type, mode);
+    cast->name = column;
+    return cast;
+}
+
 /* Is this value of IF or CASE the text of an ENUM or SET? */
 static bool is_member_text(const struct expr *value) {
     return value->kind == EXPR_CAST && value->operation == CAST_QUIET &&
@@ -538,7 +552,10 @@ static void type_mix_add(struct type_mix *mix, const struct expr *arg) {
         kind++;
     }
     if (signs_differ) type->flags &= (uint8_t) ~(COLUMN_UNSIGNED | COLUMN_ZEROFILL);
-    if (arg->type.length > type->length) type->length = arg->type.length;
+    /* An integer type without a length is as wide as its kind allows. */
+    bool is_full_width =
+        column_kind_is_integer(kind) && (type->length == 0 || arg->type.length == 0);
+    type->length = is_full_width ? (uint32_t)mix->text_chars : MAX(type->length, arg->type.length);
     type->scale = MAX(type->scale, arg->type.scale);
     type->kind = kind;
     type->members = NULL;

@@ -19,6 +19,10 @@
 /* `arg` as `type`: quietly, without cutting texts; `arg` itself when its values are of that kind
  * already. */
 struct expr *coerce_cast(struct arena *arena, struct expr *arg, const struct column_type *type);
+/* Converts the arg as a column of this type and name would store it. `mode` is CAST_STORED or
+ * CAST_STORED_STRICT. */
+struct expr *coerce_store(struct arena *arena, struct expr *arg, const struct column_type *type,
+                          struct slice column, enum cast_mode mode);
 /* The same, telling of rubbish (CAST_WARNING). */
 struct expr *coerce_cast_telling(struct arena *arena, struct expr *arg,
                                  const struct column_type *type);

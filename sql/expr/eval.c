@@ -333,14 +333,7 @@ static enum status tell_arithmetic(const struct expr *expr, struct eval_context 
     }
     if (status == STATUS_DIVISION_BY_ZERO) return expr_tell_division(context);
     CHECK(status == STATUS_OUT_OF_RANGE);
-    struct buffer text = buffer_of(context->arena);
-    expr_print(expr, &text);
-    const char *type = expr->type.kind == COLUMN_DECIMAL      ? "DECIMAL"
-                       : expr->type.kind == COLUMN_DOUBLE     ? "DOUBLE"
-                       : column_type_is_unsigned(&expr->type) ? "BIGINT UNSIGNED"
-                                                              : "BIGINT";
-    return diagnostics_error(context->diagnostics, ER_DATA_OUT_OF_RANGE, type,
-                             arena_text(context->arena, buffer_slice(&text)));
+    return expr_report_overflow(expr, context);
 }
 
 const char *expr_text_shown(struct arena *arena, struct slice text) {

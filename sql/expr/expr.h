@@ -86,6 +86,10 @@ enum cast_mode {
     CAST_CHECKED,  /* a constant text beside a date: what is none is error 1525 */
     CAST_EXPLICIT, /* CAST and CONVERT: cut to length, with warnings */
     CAST_BESIDE,   /* a text beside others of another character set: what that lacks is 1267 */
+    /* The value is converted as for the column `name` of a table. What does not fit is cut, or is
+     * an error in the strict form. */
+    CAST_STORED,
+    CAST_STORED_STRICT,
 };
 /* `ordinal` of an EXPLICIT cast to text: characters (BINARY: bytes) that it is cut to. Of a
  * COMPARED or CHECKED one: the kind of date that it stands beside. */
@@ -117,7 +121,7 @@ struct expr {
     uint8_t coercibility;
     uint8_t places; /* enum expr_places */
     /* COMPARE: enum program_op; ARITHMETIC: enum arithmetic_op; LIKE: escape; CAST: enum
-     * cast_mode; CONSTANT, SLOT: 1 for TRUE and FALSE */
+     * cast_mode; CONSTANT, SLOT: 1 for TRUE and FALSE; PARAMETER: 1 for a lifted literal */
     uint16_t operation;
     uint16_t collation; /* that comparisons, LIKE and string functions work in */
     uint32_t arg_count;
@@ -137,9 +141,13 @@ struct expr {
             const struct function *function;
             const struct json_column *json_column; /* of JSON_VALUE and casts to arrays */
         };
-        struct slice name; /* VARIABLE, ROUTINE; CAST_BESIDE: of the operation */
+        struct slice
+            name; /* VARIABLE, ROUTINE; CAST_BESIDE: of the operation; CAST_STORED: of the column */
     };
     const struct bound_subquery *subquery; /* SLOT of a subquery */
+    /* What a folded CONSTANT or the SLOT of an aggregate stands for, or NULL. Error messages print
+     * it; it is never evaluated. */
+    const struct expr *origin;
 };
 
 /* What sql_mode changes in evaluation. */
@@ -266,8 +274,15 @@ bool expr_is_alike(const struct expr *a, const struct expr *b);
 bool expr_equal(const struct expr *a, const struct expr *b);
 /* Splits ANDs: appends the conjuncts. */
 void expr_conjuncts(struct expr *expr, struct arena *arena, struct expr ***list, uint32_t *count);
-/* For EXPLAIN and messages. */
+/* For EXPLAIN. */
 void expr_print(const struct expr *expr, struct buffer *out);
+/* For error messages: prints lifted literals, folded constants and casts as they were written. */
+void expr_print_written(const struct expr *expr, const struct eval_context *context,
+                        struct buffer *out);
+/* Sets ER_DATA_OUT_OF_RANGE (1690) for the result of the expression. */
+MUST_USE enum status expr_report_overflow(const struct expr *expr, struct eval_context *context);
+/* Returns the word for a numeric type in that error. */
+const char *expr_overflow_type_name(const struct column_type *type);
 
 /* ---- pushing down ---- */
 

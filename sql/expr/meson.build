@@ -8,6 +8,7 @@ sources = files(
     'coerce_collation.c',
     'eval.c',
     'expr.c',
+    'expr_print.c',
     'full_text.c',
     'function.c',
     'function_read.c',

@@ -241,7 +241,7 @@ static bool is_cast_pushable(const struct expr *expr) {
 
 static enum status emit_cast(const struct expr *expr, struct expr_program *program,
                              program_operand *operand_out) {
-    if (!is_cast_pushable(expr)) return STATUS_UNSUPPORTED;
+    if (expr->operation >= CAST_STORED || !is_cast_pushable(expr)) return STATUS_UNSUPPORTED;
     program_operand operand;
     enum status status = emit(expr->args[0], program, &operand);
     const struct column_type type = expr_cast_target(expr);

@@ -81,12 +81,7 @@ static enum status resolve_round(struct function_call *call) {
 /* FUNCTION-NUMBERS-1 */
 static enum status double_result(const struct expr *expr, struct eval_context *context,
                                  double number, struct value *out) {
-    if (!isfinite(number)) {
-        struct buffer text = buffer_of(context->arena);
-        expr_print(expr, &text);
-        return diagnostics_error(context->diagnostics, ER_DATA_OUT_OF_RANGE, "DOUBLE",
-                                 arena_text(context->arena, buffer_slice(&text)));
-    }
+    if (!isfinite(number)) return expr_report_overflow(expr, context);
     *out = value_of_double(number);
     return STATUS_OK;
 }
@@ -188,16 +183,6 @@ static enum status number_arg(const struct expr *expr, struct eval_context *cont
     return status;
 }
 
-static enum status out_of_range(const struct expr *expr, struct eval_context *context) {
-    struct buffer text = buffer_of(context->arena);
-    expr_print(expr, &text);
-    const char *type = expr->type.kind == COLUMN_DOUBLE    ? "DOUBLE"
-                       : expr->type.kind == COLUMN_DECIMAL ? "DECIMAL"
-                                                           : "BIGINT";
-    return diagnostics_error(context->diagnostics, ER_DATA_OUT_OF_RANGE, type,
-                             arena_text(context->arena, buffer_slice(&text)));
-}
-
 static enum status eval_abs(const struct expr *expr, struct eval_context *context,
                             struct value *out) {
     bool is_null;
@@ -212,10 +197,10 @@ static enum status eval_abs(const struct expr *expr, struct eval_context *contex
     int order = 0;
     if (value_compare(out, &zero, &order) != STATUS_OK || order >= 0) return STATUS_OK;
     struct value negated;
-    if (out->kind == VALUE_INT && out->i == INT64_MIN) return out_of_range(expr, context);
+    if (out->kind == VALUE_INT && out->i == INT64_MIN) return expr_report_overflow(expr, context);
     status = value_negate(out, context->arena, &negated);
     *out = negated;
-    return status == STATUS_OK ? STATUS_OK : out_of_range(expr, context);
+    return status == STATUS_OK ? STATUS_OK : expr_report_overflow(expr, context);
 }
 
 static enum status eval_sign(const struct expr *expr, struct eval_context *context,
@@ -254,7 +239,8 @@ static enum status whole(const struct expr *expr, struct eval_context *context,
         *out = value_of_double(direction == UP ? ceil(arg.d) : floor(arg.d));
         return STATUS_OK;
     }
-    if (exact_whole(&arg, context, direction, out) != STATUS_OK) return out_of_range(expr, context);
+    if (exact_whole(&arg, context, direction, out) != STATUS_OK)
+        return expr_report_overflow(expr, context);
     int64_t integer;
     bool fits = column_kind_is_integer(expr->type.kind) && out->kind == VALUE_DECIMAL &&
                 value_to_int(out, &integer) == STATUS_OK;
@@ -285,7 +271,7 @@ static enum status rounded(const struct expr *expr, struct eval_context *context
     if (expr->type.kind == COLUMN_DECIMAL) places = MIN(places, (int64_t)expr->type.scale);
     status = value_round(&args[0], places, rounding, context->arena, out);
     if (status == STATUS_OK && out->kind == VALUE_DOUBLE) out->scale = expr->type.scale;
-    return status == STATUS_OK ? STATUS_OK : out_of_range(expr, context);
+    return status == STATUS_OK ? STATUS_OK : expr_report_overflow(expr, context);
 }
 
 static enum status eval_round(const struct expr *expr, struct eval_context *context,
