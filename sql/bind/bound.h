@@ -173,6 +173,10 @@ struct bound_subquery {
     uint8_t is_correlated;
     uint32_t *outer_slots; /* that the query reads of the blocks around it */
     uint32_t outer_slot_count;
+    /* The outer slots that it reads only through aliases of the select list. ONLY_FULL_GROUP_BY
+     * checks those select items themselves. */
+    uint32_t *alias_slots;
+    uint32_t alias_slot_count;
 };
 
 /* ---- query blocks ---- */

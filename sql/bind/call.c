@@ -213,6 +213,7 @@ static enum status bind_aggregate(struct binder *binder, const struct ast_expr *
                                   const struct function *function, struct expr **out) {
     struct scope *scope = binder->scope;
     const struct ast_call *details = ast->call.details;
+    uint32_t alias_read_count = scope->alias_read_count;
     outer_slots_mark(binder);
     struct bound_aggregate aggregate = {.function = function};
     aggregate.is_distinct = details != NULL && details->is_distinct;
@@ -225,7 +226,9 @@ static enum status bind_aggregate(struct binder *binder, const struct ast_expr *
         return tell_count(binder, function);
     }
     if (status != STATUS_OK) return status;
-    struct scope *owner = owner_of(binder, &aggregate);
+    /* An outer alias is a constant here, so it does not move the aggregate to its block. */
+    struct scope *owner =
+        scope->alias_read_count > alias_read_count ? scope : owner_of(binder, &aggregate);
     if (!takes_aggregates(owner)) return tell_misplaced(binder);
     if (owner != scope) outer_slots_restore(binder);
     return resolve_aggregate(binder, owner, &aggregate, out);

@@ -326,13 +326,18 @@ static enum status lift_operands(const struct lift_context *context,
 static enum status lift_subquery(const struct lift_context *context,
                                  const struct bound_subquery *subquery) {
     for (uint32_t i = 0; i < subquery->outer_slot_count; i++) {
+        /* The subquery computes an aliased item anew from any row of the group. That fails for the
+         * super-aggregate rows of ROLLUP, in which a key is NULL although its columns are not. */
+        struct lift_context reading = *context;
+        if (!context->select->has_rollup && bind_reads_by_alias(subquery, subquery->outer_slots[i]))
+            reading.is_any = true;
         for (uint32_t t = 0; t < context->select->table_count; t++) {
             struct bound_table *table = context->select->tables[t];
             for (uint32_t c = 0; c < table->column_count; c++) {
                 const struct bound_column *column = table->columns[c];
                 if (column == NULL || column->slot != subquery->outer_slots[i]) continue;
                 enum status status =
-                    lift_column(context, bind_column_of(context->binder, table, c));
+                    lift_column(&reading, bind_column_of(context->binder, table, c));
                 if (status != STATUS_OK) return status;
             }
         }
@@ -440,4 +445,16 @@ enum status bind_lift(struct binder *binder, struct bound_select *select, struct
                       const char *list, uint32_t number) {
     struct lift_context context = {binder, select, list, number, false};
     return lift(&context, expr);
+}
+
+enum status bind_lift_chained(struct binder *binder, struct bound_select *select) {
+    const struct lift_context context = {.binder = binder, .select = select};
+    for (uint32_t i = 0; i < binder->scope->chained_count; i++) {
+        const struct expr *result = binder->scope->chained[i];
+        if (select->has_rollup && is_of_rows(select, result->subquery))
+            return diagnostics_unsupported(
+                binder->diagnostics, "a subquery that names an alias of a subquery, with ROLLUP");
+        lift_result(&context, result);
+    }
+    return STATUS_OK;
 }

@@ -54,10 +54,13 @@ struct scope {
     enum clause clause;
     /* outer slots of `query` and `subquery` before an aggregate's args (bind/call.c) */
     uint32_t query_outer_mark, subquery_outer_mark;
-    uint32_t aggregate_depth;              /* inside the args of an aggregate */
-    uint8_t allows_aggregates;             /* the clause does */
-    uint8_t is_grouping_known;             /* the block's items are bound: names may mean them */
-    uint8_t chains_subqueries;             /* one reads the result of another, by its alias */
+    uint32_t aggregate_depth;     /* inside the args of an aggregate */
+    uint8_t allows_aggregates;    /* the clause does */
+    uint8_t is_grouping_known;    /* the block's items are bound: names may mean them */
+    const struct ast_select *ast; /* of `select`, once its items are being bound */
+    const struct expr **chained;  /* results of subqueries that others read by an alias */
+    uint32_t chained_count;
+    uint32_t alias_read_count; /* how often this block has named an alias of a block around it */
     const struct ast_windows *window_asts; /* WINDOW w AS (..), and the same bound: */
     struct bound_window **named_windows;
     struct dependence *dependence; /* on its group keys, once it was asked for (bind/group.c) */
@@ -347,6 +350,11 @@ void bind_finish_item(struct binder *binder, struct bound_item *item);
  * expression in its list, from 1. */
 MUST_USE enum status bind_lift(struct binder *binder, struct bound_select *select,
                                struct expr **expr, const char *list, uint32_t number);
+/* Keeps the results of the block's chained subqueries that run below the grouping for the readers
+ * above it. */
+MUST_USE enum status bind_lift_chained(struct binder *binder, struct bound_select *select);
+/* Returns true if the subquery reads the outer slot only through aliases of the select list. */
+bool bind_reads_by_alias(const struct bound_subquery *subquery, uint32_t slot);
 /* A group key's value above the grouping. */
 struct expr *bind_key_slot(struct binder *binder, const struct bound_select *select, uint32_t key);
 struct bound_aggregate *bind_add_aggregate(struct binder *binder, struct scope *scope,

@@ -146,14 +146,39 @@ struct expr *bind_by_clock(struct binder *binder, struct expr *key) {
 
 /* ---- outer references (SQL-BIND-2) ---- */
 
-static void list_slot(struct binder *binder, uint32_t **slots, uint32_t *count, uint32_t slot) {
-    for (uint32_t i = 0; i < *count; i++) {
-        if ((*slots)[i] == slot) return;
-    }
-    *BIND_PUSH(binder->arena, slots, count) = slot;
+/* Returns `count` if the slot is not listed. */
+static uint32_t find_slot(const uint32_t *slots, uint32_t count, uint32_t slot) {
+    uint32_t at = 0;
+    while (at < count && slots[at] != slot) at++;
+    return at;
 }
 
-void bind_note_outer(struct binder *binder, const struct scope *found, uint32_t slot) {
+static void list_slot(struct binder *binder, uint32_t **slots, uint32_t *count, uint32_t slot) {
+    if (find_slot(*slots, *count, slot) == *count) *BIND_PUSH(binder->arena, slots, count) = slot;
+}
+
+bool bind_reads_by_alias(const struct bound_subquery *subquery, uint32_t slot) {
+    return find_slot(subquery->alias_slots, subquery->alias_slot_count, slot) <
+           subquery->alias_slot_count;
+}
+
+enum outer_read { READ_BY_NAME, READ_BY_ALIAS };
+
+static void note_subquery_read(struct binder *binder, struct bound_subquery *subquery,
+                               uint32_t slot, enum outer_read read) {
+    uint32_t count_before = subquery->outer_slot_count;
+    subquery->is_correlated = 1;
+    list_slot(binder, &subquery->outer_slots, &subquery->outer_slot_count, slot);
+    if (read == READ_BY_ALIAS && subquery->outer_slot_count > count_before)
+        list_slot(binder, &subquery->alias_slots, &subquery->alias_slot_count, slot);
+    if (read == READ_BY_ALIAS) return;
+    uint32_t at = find_slot(subquery->alias_slots, subquery->alias_slot_count, slot);
+    if (at < subquery->alias_slot_count)
+        subquery->alias_slots[at] = subquery->alias_slots[--subquery->alias_slot_count];
+}
+
+static void note_outer(struct binder *binder, const struct scope *found, uint32_t slot,
+                       enum outer_read read) {
     for (struct scope *scope = binder->scope; scope != found; scope = scope->parent) {
         CHECK(scope != NULL);
         struct bound_subquery *subquery = scope->subquery;
@@ -162,11 +187,12 @@ void bind_note_outer(struct binder *binder, const struct scope *found, uint32_t 
             query->is_correlated = 1;
             list_slot(binder, &query->outer_slots, &query->outer_slot_count, slot);
         }
-        if (subquery != NULL) {
-            subquery->is_correlated = 1;
-            list_slot(binder, &subquery->outer_slots, &subquery->outer_slot_count, slot);
-        }
+        if (subquery != NULL) note_subquery_read(binder, subquery, slot, read);
     }
+}
+
+void bind_note_outer(struct binder *binder, const struct scope *found, uint32_t slot) {
+    note_outer(binder, found, slot, READ_BY_NAME);
 }
 
 void bind_inherit_outer(struct binder *binder, struct bound_query *query,
@@ -340,7 +366,7 @@ static struct expr *slot_of_key(struct binder *binder, const struct scope *found
 }
 
 /* The item once more, for a block inside: grouping replaces parts of the item itself. */
-static struct expr *copy_for_inner(struct binder *binder, const struct scope *found,
+static struct expr *copy_for_inner(struct binder *binder, struct scope *found,
                                    const struct expr *item) {
     struct expr *key = slot_of_key(binder, found, item);
     if (key != NULL) {
@@ -354,8 +380,10 @@ static struct expr *copy_for_inner(struct binder *binder, const struct scope *fo
     copy->flags &= (uint8_t)~EXPR_HAS_SUBQUERY; /* its result is an outer value like any */
     if (item->kind == EXPR_SLOT) copy->subquery = NULL;
     if (item->kind == EXPR_COLUMN || item->kind == EXPR_SLOT) {
-        bind_note_outer(binder, found, item->slot);
+        note_outer(binder, found, item->slot, READ_BY_ALIAS);
     }
+    if (item->kind == EXPR_SLOT && item->subquery != NULL)
+        *BIND_PUSH(binder->arena, &found->chained, &found->chained_count) = item;
     for (uint32_t i = 0; i < item->arg_count; i++) {
         copy->args[i] = copy_for_inner(binder, found, item->args[i]);
     }
@@ -379,6 +407,30 @@ static enum status bind_varying_alias(struct binder *binder, const struct ast_ex
     return STATUS_OK;
 }
 
+/* An aggregate of the block may also stand in a subquery of the item. */
+static bool reads_aggregate(const struct bound_select *select, const struct expr *item) {
+    const struct bound_subquery *subquery = item->kind == EXPR_SLOT ? item->subquery : NULL;
+    bool reads = (item->flags & EXPR_HAS_AGGREGATE) != 0;
+    for (uint32_t i = 0; subquery != NULL && i < select->aggregate_count && !reads; i++)
+        reads = find_slot(subquery->outer_slots, subquery->outer_slot_count,
+                          select->aggregates[i].slot) < subquery->outer_slot_count;
+    for (uint32_t i = 0; i < item->arg_count && !reads; i++)
+        reads = reads_aggregate(select, item->args[i]);
+    return reads;
+}
+
+/* Is the name an alias that a select list around defines only after the subquery? */
+static bool is_forward_reference(const struct scope *scope, struct slice name) {
+    for (; scope != NULL; scope = scope->outer) {
+        if (scope->ast == NULL || scope->is_grouping_known) continue;
+        for (uint32_t i = 0; i < scope->ast->items.count; i++) {
+            const struct ast_select_item *item = &scope->ast->items.items[i];
+            if (item->has_alias && slice_equal_nocase(item->alias, name)) return true;
+        }
+    }
+    return false;
+}
+
 /* An alias of a block around. NOT_FOUND: it has none of that name. */
 static enum status bind_outer_alias(struct binder *binder, const struct ast_expr *ast,
                                     struct scope *scope, struct expr **out) {
@@ -388,13 +440,13 @@ static enum status bind_outer_alias(struct binder *binder, const struct ast_expr
     if (item == NULL) return STATUS_NOT_FOUND;
     if (count > 1) return tell_ambiguous(binder, ast);
     if (bind_reads_window(scope->select, item)) return tell_of_window(binder, ast);
-    if ((item->flags & EXPR_HAS_AGGREGATE) != 0) {
+    if (reads_aggregate(scope->select, item)) {
         return diagnostics_error(binder->diagnostics, ER_ILLEGAL_REFERENCE,
                                  bind_column_text(binder, ast), "reference to group function");
     }
     if ((item->flags & EXPR_NOT_DETERMINISTIC) != 0)
         return bind_varying_alias(binder, ast, scope, out);
-    if ((item->flags & EXPR_HAS_SUBQUERY) != 0) scope->chains_subqueries = 1;
+    binder->scope->alias_read_count++;
     *out = copy_for_inner(binder, scope, item);
     return STATUS_OK;
 }
@@ -555,5 +607,8 @@ enum status bind_column(struct binder *binder, const struct ast_expr *ast, struc
         }
         if (status != STATUS_NOT_FOUND) return status;
     }
+    if (is_plain && is_forward_reference(own->outer, lookup.column))
+        return diagnostics_error(binder->diagnostics, ER_ILLEGAL_REFERENCE,
+                                 bind_column_text(binder, ast), "forward reference in item list");
     return bind_tell_unknown(binder, ast);
 }

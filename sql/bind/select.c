@@ -10,6 +10,8 @@
  *   (BIND-SELECT-2) A subquery of the select list belongs above the grouping, in a block without
  *       one to the rows.
  */
+#include <stdlib.h>
+
 #include "sql/bind/private.h"
 #include "sql/parse/ast_make.h"
 
@@ -257,6 +259,7 @@ static void stars_keep(struct binder *binder, const struct ast_select *ast,
 static enum status bind_items(struct binder *binder, const struct ast_select *ast,
                               struct bound_select *select) {
     binder->scope->clause = CLAUSE_FIELDS;
+    binder->scope->ast = ast;
     binder->scope->allows_aggregates = 1;
     for (uint32_t i = 0; i < ast->items.count; i++) {
         const struct ast_select_item *item = &ast->items.items[i];
@@ -394,7 +397,8 @@ static bool follows_from_items(const struct bound_select *select, const struct e
     if (expr->kind == EXPR_SLOT && expr->subquery == NULL) return false;
     const struct bound_subquery *subquery = expr->kind == EXPR_SLOT ? expr->subquery : NULL;
     for (uint32_t i = 0; subquery != NULL && i < subquery->outer_slot_count; i++) {
-        if (!is_item_slot(select, subquery->outer_slots[i])) return false;
+        uint32_t slot = subquery->outer_slots[i];
+        if (!is_item_slot(select, slot) && !bind_reads_by_alias(subquery, slot)) return false;
     }
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         if (!follows_from_items(select, expr->args[i])) return false;
@@ -587,12 +591,39 @@ static enum status bind_clauses(struct binder *binder, const struct ast_select *
     return status;
 }
 
+static bool is_read_by_row_subquery(const struct bound_select *select, uint32_t slot) {
+    for (uint32_t i = 0; i < select->row_subquery_count; i++) {
+        const struct bound_subquery *subquery = select->row_subqueries[i];
+        for (uint32_t k = 0; k < subquery->outer_slot_count; k++)
+            if (subquery->outer_slots[k] == slot) return true;
+    }
+    return false;
+}
+
+static int compare_result_slots(const void *a, const void *b) {
+    const struct bound_subquery *const *left = a, *const *right = b;
+    return ((*left)->slot > (*right)->slot) - ((*left)->slot < (*right)->slot);
+}
+
+/* A subquery that runs below the grouping needs there the subqueries whose aliases it names. They
+ * were bound before it, so one pass from the back finds them all, and slot order is a valid order
+ * of execution. */
+static void move_chained_subqueries(struct binder *binder, struct bound_select *select) {
+    const struct scope *scope = binder->scope;
+    for (uint32_t i = scope->chained_count; i > 0; i--) {
+        if (is_read_by_row_subquery(select, scope->chained[i - 1]->slot))
+            move_key_subqueries(binder, select, scope->chained[i - 1]);
+    }
+    if (scope->chained_count > 0 && select->row_subquery_count > 1)
+        qsort(select->row_subqueries, select->row_subquery_count, sizeof *select->row_subqueries,
+              compare_result_slots);
+}
+
 static enum status finish_block(struct binder *binder, struct bound_select *select) {
     select->is_grouped = select->group_count > 0 || select->aggregate_count > 0;
-    if (select->is_grouped && binder->scope->chains_subqueries) /* the grouping may part them */
-        return diagnostics_unsupported(binder->diagnostics,
-                                       "a subquery that names an alias of a subquery, with groups");
-    enum status status = select->is_grouped ? lift_all(binder, select) : STATUS_OK;
+    if (select->is_grouped) move_chained_subqueries(binder, select);
+    enum status status = select->is_grouped ? bind_lift_chained(binder, select) : STATUS_OK;
+    if (status == STATUS_OK && select->is_grouped) status = lift_all(binder, select);
     if (status == STATUS_OK) status = bind_finish_windows(binder, select);
     if (status != STATUS_OK) return status;
     if (!select->is_grouped) move_subqueries(binder, select);
