@@ -191,6 +191,7 @@ enum bound_origin_flag {
     ORIGIN_TIMESTAMP = 1024,
     ORIGIN_NO_DEFAULT = 4096,
     ORIGIN_ON_UPDATE_NOW = 8192,
+    ORIGIN_KEY_PART = 16384,
 };
 
 struct bound_item {

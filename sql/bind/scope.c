@@ -17,6 +17,7 @@
  * The rules are SQL-BIND-1 and SQL-BIND-2.
  */
 #include "sql/bind/private.h"
+#include "sql/common/primary_key.h"
 
 void scope_open(struct binder *binder, struct scope *scope, struct scope *outer) {
     *scope = (struct scope){.outer = outer, .parent = binder->scope, .clause = CLAUSE_FIELDS};
@@ -31,17 +32,10 @@ void scope_close(struct binder *binder, struct scope *scope) {
 /* _rowid is the primary key, or without one the first unique key that cannot be NULL, when that is
  * one integer column: manual, "CREATE INDEX Statement". */
 static int32_t find_row_id(const struct table_definition *definition) {
-    bool has_primary = table_row_id_column(definition) < 0;
-    for (uint32_t i = has_primary ? 0 : 1; i < definition->index_count; i++) {
-        const struct index_definition *index = &definition->indexes[i];
-        const struct column_type *type = &definition->columns[index->parts[0].column].type;
-        if (index->kind != INDEX_PRIMARY &&
-            (index->kind != INDEX_UNIQUE || column_type_is_nullable(type)))
-            continue;
-        bool is_it = index->part_count == 1 && column_kind_is_integer(type->kind);
-        return is_it ? (int32_t)index->parts[0].column : -1;
-    }
-    return -1;
+    const struct index_definition *primary = primary_key_presented(definition);
+    if (primary == NULL || primary->part_count != 1) return -1;
+    uint32_t column = primary->parts[0].column;
+    return column_kind_is_integer(definition->columns[column].type.kind) ? (int32_t)column : -1;
 }
 
 static int32_t find_base_column(const struct table_definition *definition, struct slice name) {

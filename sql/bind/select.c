@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "sql/bind/private.h"
+#include "sql/common/primary_key.h"
 #include "sql/parse/ast_make.h"
 
 /* ---- items ---- */
@@ -27,13 +28,15 @@ static uint16_t origin_flags(const struct table_definition *definition, uint32_t
     if (c->default_kind == DEFAULT_NONE && (flags & ORIGIN_AUTO_INCREMENT) == 0) {
         flags |= ORIGIN_NO_DEFAULT;
     }
+    const struct index_definition *primary = primary_key_presented(definition);
     for (uint32_t i = 0; i < definition->index_count; i++) {
         const struct index_definition *index = &definition->indexes[i];
         for (uint32_t p = 0; p < index->part_count; p++) {
             if (index->parts[p].column != column) continue;
-            if (index->kind == INDEX_PRIMARY) {
+            flags |= ORIGIN_KEY_PART;
+            if (index == primary) {
                 flags |= ORIGIN_PRIMARY_KEY;
-            } else if (p == 0) {
+            } else if (p == (index->kind == INDEX_INVERTED ? 1u : 0u)) {
                 bool is_unique = index->kind == INDEX_UNIQUE && index->part_count == 1;
                 flags |= is_unique ? ORIGIN_UNIQUE_KEY : ORIGIN_MULTIPLE_KEY;
             }
@@ -89,6 +92,10 @@ void bind_finish_item(struct binder *binder, struct bound_item *item) {
     item->slot =
         is_slot && !is_of_outer_block(binder, expr->slot) ? expr->slot : bind_new_slot(binder);
     if (expr->kind == EXPR_COLUMN) item_origin(item);
+    if (!item->is_nullable) return;
+    /* A NOT NULL column can be NULL after an outer join or a ROLLUP. */
+    item->origin_flags &= (uint16_t)~ORIGIN_NOT_NULL;
+    item->type.flags &= (uint8_t)~COLUMN_NOT_NULL;
 }
 
 static struct bound_item *item_push(struct binder *binder, struct bound_select *select,

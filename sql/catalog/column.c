@@ -1,5 +1,6 @@
 /* catalog/column.c: what SHOW, DESCRIBE and information_schema say of a column. */
 #include "sql/catalog/catalog.h"
+#include "sql/common/primary_key.h"
 
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
@@ -44,9 +45,8 @@ static bool leads(const struct index_definition *index, uint32_t column) {
 }
 
 const char *column_key(const struct table_definition *definition, uint32_t column) {
-    if (definition->index_count == 0) return "";
-    const struct index_definition *primary = &definition->indexes[0];
-    for (uint32_t i = 0; i < primary->part_count; i++)
+    const struct index_definition *primary = primary_key_presented(definition);
+    for (uint32_t i = 0; primary != NULL && i < primary->part_count; i++)
         if (primary->parts[i].column == column) return "PRI";
     const char *found = "";
     for (uint32_t i = 1; i < definition->index_count; i++) {

@@ -1,5 +1,6 @@
 sources = files(
     'error.c',
+    'primary_key.c',
     'quote.c',
     'reference.c',
 )

@@ -143,6 +143,8 @@ static enum status primary_add(struct ddl_table *table, const struct ast_key *ke
                                struct index_part *parts) {
     if (table->primary.part_count > 0)
         return diagnostics_error(table->diagnostics, ER_MULTIPLE_PRI_KEY);
+    if (key->visible == AST_NO)
+        return diagnostics_error(table->diagnostics, ER_PK_INDEX_CANT_BE_INVISIBLE);
     for (uint32_t i = 0; i < key->parts.count; i++) {
         struct column_definition *column = &table->columns[parts[i].column];
         if (column->options & COLUMN_GENERATED_VIRTUAL)

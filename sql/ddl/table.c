@@ -7,6 +7,7 @@
  * them.
  */
 #include "sql/catalog/privilege.h"
+#include "sql/common/primary_key.h"
 #include "sql/ddl/ddl.h"
 
 #define TABLE_COMMENT_CHARS_MAX 2048
@@ -182,13 +183,19 @@ static enum status check_auto_increment(struct ddl_table *table) {
     return STATUS_OK;
 }
 
-/* Place among the keys: unique ones without NULL, unique ones, others, FULLTEXT. */
+enum { KEY_RANK_ORDINARY = 4, KEY_RANK_FULL_TEXT = 5 };
+
+/* Unique keys come first: those without NULL before the others, and within each of the two groups
+ * those of whole columns before those with a prefix. */
 static int key_rank(const struct ddl_table *table, const struct index_definition *index) {
-    if (index->kind == INDEX_INVERTED) return 3;
-    if (index->kind != INDEX_UNIQUE) return 2;
-    for (uint32_t i = 0; i < index->part_count; i++)
-        if (column_type_is_nullable(&ddl_part_column(table, &index->parts[i])->type)) return 1;
-    return 0;
+    if (index->kind == INDEX_INVERTED) return KEY_RANK_FULL_TEXT;
+    if (index->kind != INDEX_UNIQUE) return KEY_RANK_ORDINARY;
+    bool is_nullable = false, has_prefix = false;
+    for (uint32_t i = 0; i < index->part_count; i++) {
+        is_nullable |= column_type_is_nullable(&ddl_part_column(table, &index->parts[i])->type);
+        has_prefix |= index->parts[i].prefix_chars != 0;
+    }
+    return 2 * is_nullable + has_prefix;
 }
 
 /* In MySQL's order, stable within a rank; a key that exists keeps its id wherever it stands. */
@@ -196,7 +203,7 @@ static struct index_definition *sorted_indexes(const struct ddl_table *table) {
     struct index_definition *sorted =
         arena_array(table->arena, struct index_definition, table->index_count + 1);
     uint32_t at = 1;
-    for (int rank = 0; rank <= 3; rank++)
+    for (int rank = 0; rank <= KEY_RANK_FULL_TEXT; rank++)
         for (uint32_t i = 0; i < table->index_count; i++)
             if (key_rank(table, &table->indexes[i]) == rank) sorted[at++] = table->indexes[i];
     CHECK(at == table->index_count + 1);
@@ -265,6 +272,9 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
         definition->partition_part_count = table->primary.part_count;
     else
         table_add_row_id(definition, table->arena);
+    const struct index_definition *presented = primary_key_presented(definition);
+    if (presented != NULL && presented->is_invisible)
+        return diagnostics_error(table->diagnostics, ER_PK_INDEX_CANT_BE_INVISIBLE);
     status = ddl_checks_finish(table, definition);
     if (status == STATUS_OK) status = ddl_references_finish(table, definition);
     if (status == STATUS_OK) status = ddl_partitions_finish(table, definition);

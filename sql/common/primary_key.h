@@ -1,0 +1,15 @@
+/* sql/common/primary_key.h: the key that MySQL presents as a table's primary key.
+ *
+ * In a table without a PRIMARY KEY, InnoDB clusters the rows by the first unique key whose parts
+ * are whole, stored and NOT NULL columns. Editors and ORMs look for that key under the name PRI.
+ * Tessera stores such a table under a hidden row id, so the choice only affects metadata.
+ */
+#ifndef SQL_COMMON_PRIMARY_KEY_H
+#define SQL_COMMON_PRIMARY_KEY_H
+
+#include "row/table.h"
+
+/* Returns the PRIMARY KEY, or else the unique key that stands for it, or else NULL. */
+const struct index_definition *primary_key_presented(const struct table_definition *table);
+
+#endif
