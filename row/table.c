@@ -357,7 +357,8 @@ enum status table_check(const struct table_definition *table) {
     if (!counts_legal || !name_legal(table->name) || !name_legal(table->database)) {
         return STATUS_INVALID;
     }
-    if (!text_legal(table->comment) || collation_find(table->collation) == NULL) {
+    if (!text_legal(table->comment) || !text_legal(table->storage_options) ||
+        collation_find(table->collation) == NULL) {
         return STATUS_INVALID;
     }
     for (uint32_t i = 0; i < table->column_count; i++) {

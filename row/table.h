@@ -92,6 +92,7 @@ struct index_definition {
     uint8_t kind;      /* enum index_kind */
     uint8_t state;     /* enum index_state */
     uint8_t is_invisible;
+    uint8_t names_btree; /* it was declared USING BTREE, which SHOW CREATE TABLE repeats */
     uint16_t part_count;
     const struct index_part *parts;
     uint64_t hidden_table_id; /* UNIQUE: the table that holds its entries; 0 otherwise */
@@ -218,7 +219,8 @@ struct table_definition {
     uint64_t base_table_id; /* of a hidden table: whose index or partition it is, else 0 */
     struct slice database, name;
     struct slice comment;
-    uint64_t auto_increment; /* first value, 0: 1 */
+    struct slice storage_options; /* ROW_FORMAT and the like: sql/catalog/storage_option.h */
+    uint64_t auto_increment;      /* first value, 0: 1 */
     uint64_t created_epoch_s;
     uint32_t options; /* enum table_option */
     /* AUTO_ID_CACHE: a SQL daemon caches this many values of a counter. 0 is the default. */

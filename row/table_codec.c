@@ -9,8 +9,9 @@
  */
 #include "row/row_private.h"
 
-/* 3: without partitions; 2: without constraints, too; 1: without born_version, too */
-#define TABLE_FORMAT 4
+/* 4: without storage options, and still written for a table that has none;
+ * 3: without partitions; 2: without constraints, too; 1: without born_version, too */
+#define TABLE_FORMAT 5
 /* Among the flags of a partitioning: that of its subpartitions follows. Then each item has a second
  * name, and the first of a partition alone its name and values. */
 #define HAS_SUBPARTITIONS 128u
@@ -40,7 +41,7 @@ static void put_index(struct buffer *out, const struct index_definition *index) 
     put_varint(out, index->id);
     put_varint(out, index->kind);
     put_varint(out, index->state);
-    put_varint(out, index->is_invisible);
+    put_varint(out, index->is_invisible + 2u * index->names_btree);
     put_varint(out, index->hidden_table_id);
     put_text(out, index->comment);
     put_varint(out, index->part_count);
@@ -113,7 +114,7 @@ static void put_partitioning(struct buffer *out, const struct table_definition *
 }
 
 void table_encode(const struct table_definition *table, struct buffer *out) {
-    put_varint(out, TABLE_FORMAT);
+    put_varint(out, table->storage_options.size > 0 ? TABLE_FORMAT : 4);
     put_varint(out, table->id);
     put_varint(out, table->schema_version);
     put_varint(out, table->born_version);
@@ -122,6 +123,7 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     put_text(out, table->database);
     put_text(out, table->name);
     put_text(out, table->comment);
+    if (table->storage_options.size > 0) put_text(out, table->storage_options);
     put_varint(out, table->auto_increment);
     put_varint(out, table->created_epoch_s);
     put_varint(out, table->options);
@@ -185,7 +187,9 @@ static void take_index(struct decoder *decoder, struct index_definition *index) 
     index->id = (uint32_t)take_number(decoder, UINT32_MAX);
     index->kind = (uint8_t)take_number(decoder, UINT8_MAX);
     index->state = (uint8_t)take_number(decoder, UINT8_MAX);
-    index->is_invisible = (uint8_t)take_number(decoder, 1);
+    uint64_t flags = take_number(decoder, 3);
+    index->is_invisible = (flags & 1) != 0;
+    index->names_btree = (flags & 2) != 0;
     index->hidden_table_id = take_number(decoder, UINT64_MAX);
     index->comment = take_text(decoder);
     index->part_count = take_count(decoder, INDEX_PART_COUNT_MAX);
@@ -317,6 +321,8 @@ static void take_head(struct decoder *decoder, struct table_definition *table, u
     table->database = take_text(decoder);
     table->name = take_text(decoder);
     table->comment = take_text(decoder);
+    if (format >= 5) table->storage_options = take_text(decoder);
+    if (format >= 5 && table->storage_options.size == 0) reader_fail(&decoder->reader);
     table->auto_increment = take_number(decoder, UINT64_MAX);
     table->created_epoch_s = take_number(decoder, UINT64_MAX);
     table->options = (uint32_t)take_number(decoder, UINT32_MAX);

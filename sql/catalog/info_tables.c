@@ -8,6 +8,7 @@
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/partition.h"
 #include "sql/catalog/privilege.h"
+#include "sql/catalog/storage_option.h"
 
 #define SIZES_WAIT_US 1000000
 
@@ -179,7 +180,7 @@ static enum status row_of_table(struct info_row *row, const struct table_definit
     if (is_virtual)
         info_null(row);
     else
-        info_literal(row, "Dynamic");
+        info_literal(row, storage_option_row_format(definition));
     put_sizes(row, base);
     if (is_virtual || table_auto_increment_column(definition) < 0)
         info_null(row);
@@ -192,7 +193,7 @@ static enum status row_of_table(struct info_row *row, const struct table_definit
     else
         info_literal(row, collation_find(definition->collation)->name);
     info_null(row);
-    info_literal(row, definition->partitioning != NULL ? "partitioned" : "");
+    info_text(row, storage_option_create_options(definition, row->arena));
     info_text(row, definition->comment);
     return info_emit(row);
 }

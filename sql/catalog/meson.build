@@ -21,6 +21,7 @@ sources = files(
     'privilege.c',
     'role.c',
     'routine.c',
+    'storage_option.c',
     'temporary.c',
     'view.c',
 )

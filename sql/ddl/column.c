@@ -100,11 +100,6 @@ enum status ddl_column_default(struct ddl_table *table, const struct ast_expr *a
 
 static const char *missing_of(const struct ast_column *ast) {
     if (ast->has_srid) return "SRID";
-    if (ast->format.size > 0 && !slice_equal_nocase(ast->format, SLICE_LITERAL("DEFAULT")))
-        return "COLUMN_FORMAT";
-    if (ast->storage.size > 0 && !slice_equal_nocase(ast->storage, SLICE_LITERAL("DEFAULT")) &&
-        !slice_equal_nocase(ast->storage, SLICE_LITERAL("MEMORY")))
-        return "STORAGE";
     return NULL;
 }
 
@@ -168,6 +163,7 @@ enum status ddl_column_make(struct ddl_table *table, const struct ast_column *as
     const char *missing = missing_of(ast);
     if (missing != NULL) return diagnostics_unsupported(table->diagnostics, missing);
     enum status status = check_name(table, ast->name);
+    if (status == STATUS_OK) status = ddl_storage_check_column(table, ast);
     if (status != STATUS_OK) return status;
     *out = (struct column_definition){.name = arena_copy(table->arena, ast->name),
                                       .default_kind = DEFAULT_VALUE,

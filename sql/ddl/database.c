@@ -55,6 +55,13 @@ static enum status check_options(struct session *session, const struct ast_optio
         bool is_off = slice_equal_nocase(option->value, SLICE_LITERAL("N")) ||
                       slice_equal(option->value, SLICE_LITERAL("0")) ||
                       slice_equal_nocase(option->value, SLICE_LITERAL("DEFAULT"));
+        is_off |= option->kind == AST_OPTION_READ_ONLY && option->value.size == 0;
+        if (option->kind == AST_OPTION_ENCRYPTION &&
+            !slice_equal_nocase(option->value, SLICE_LITERAL("N")) &&
+            !slice_equal_nocase(option->value, SLICE_LITERAL("Y")))
+            return diagnostics_error(session->frame->diagnostics, ER_WRONG_VALUE,
+                                     "argument (should be Y or N)",
+                                     arena_text(session->frame->arena, option->value));
         bool is_known = option->kind == AST_OPTION_CHARSET || option->kind == AST_OPTION_COLLATE;
         if (!is_known && !is_off)
             return diagnostics_unsupported(session->frame->diagnostics, "this database option");

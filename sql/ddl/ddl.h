@@ -101,6 +101,12 @@ int32_t ddl_table_find(const struct ddl_table *table, struct slice column);
 const char *ddl_text(const struct ddl_table *table, struct slice text);
 /* ENGINE, CHARSET, COMMENT ...; 1235 for what has an effect that does not exist here. */
 MUST_USE enum status ddl_table_option(struct ddl_table *table, const struct ast_option *option);
+/* storage_option.c: ROW_FORMAT, TABLESPACE and the other options of MySQL's engines. */
+MUST_USE enum status ddl_storage_option(struct ddl_table *table, const struct ast_option *option);
+MUST_USE enum status ddl_storage_check_tablespace(struct ddl_table *table, struct slice name);
+/* Checks COLUMN_FORMAT and STORAGE, which only NDB uses. */
+MUST_USE enum status ddl_storage_check_column(struct ddl_table *table,
+                                              const struct ast_column *column);
 
 /* The column alone; keys that its attributes ask for are ddl_column_keys. */
 MUST_USE enum status ddl_column_make(struct ddl_table *table, const struct ast_column *ast,

@@ -159,6 +159,7 @@ static enum status primary_add(struct ddl_table *table, const struct ast_key *ke
     }
     table->primary = (struct index_definition){.name = SLICE_LITERAL("PRIMARY"),
                                                .kind = INDEX_PRIMARY,
+                                               .names_btree = key->method == AST_KEY_BTREE,
                                                .part_count = (uint16_t)key->parts.count,
                                                .parts = parts,
                                                .comment = arena_copy(table->arena, key->comment)};
@@ -209,6 +210,7 @@ enum status ddl_index_add(struct ddl_table *table, const struct ast_key *key) {
     if (status != STATUS_OK) return status;
     made.name = arena_copy(table->arena, made.name);
     made.is_invisible = key->visible == AST_NO;
+    made.names_btree = key->method == AST_KEY_BTREE;
     made.comment = arena_copy(table->arena, key->comment);
     if (parts != NULL) made.part_count = (uint16_t)key->parts.count;
     if (parts != NULL) made.parts = parts;

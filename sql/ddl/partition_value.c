@@ -161,9 +161,11 @@ static enum status take_option(const struct listing *list, const struct ast_opti
                                struct partition_definition *out) {
     switch ((int)option->kind) {
     case AST_OPTION_COMMENT: out->comment = arena_copy(list->table->arena, option->value); break;
-    case AST_OPTION_ENGINE:
-    case AST_OPTION_MAX_ROWS:
-    case AST_OPTION_MIN_ROWS: return ddl_table_option(list->table, option);
+    case AST_OPTION_ENGINE: return ddl_table_option(list->table, option);
+    case AST_OPTION_TABLESPACE: return ddl_storage_check_tablespace(list->table, option->value);
+    case AST_OPTION_MAX_ROWS: /* hints for sizing and placing a partition, which the cluster does */
+    case AST_OPTION_MIN_ROWS:
+    case AST_OPTION_NODEGROUP: break;
     default: return diagnostics_unsupported(list->table->diagnostics, "this partition option");
     }
     return STATUS_OK;

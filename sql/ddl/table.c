@@ -2,9 +2,8 @@
  *
  *   columns -> keys of columns -> keys of the list -> options -> the whole is checked -> meta
  *
- * What MySQL would accept and we cannot do answers 1235. Options that tune what does not exist here
- * (ROW_FORMAT, STATS_.., MAX_ROWS) are accepted: any value of theirs is true; docs/MYSQL.md lists
- * them.
+ * What MySQL would accept and we cannot do answers 1235. The options of MySQL's storage engines
+ * are checked in storage_option.c.
  */
 #include "sql/catalog/privilege.h"
 #include "sql/common/primary_key.h"
@@ -86,11 +85,11 @@ static bool is_engine_of(struct slice name, const char *const *engines, size_t c
     return false;
 }
 
-/* MyISAM and MEMORY are engines that every MySQL has, so applications ask for them in any sql_mode:
- * they get this one and warning 1266. Other engines are substituted as sql_mode says. */
+/* Every MySQL has MyISAM, MEMORY, ARCHIVE and CSV, so applications ask for them in any sql_mode.
+ * They get this engine and warning 1266. Other engines are substituted as sql_mode says. */
 static enum status option_engine(struct ddl_table *table, struct slice name) {
-    static const char *const accepted[] = {"InnoDB", "ndbcluster", "NDB", "Tessera"};
-    static const char *const replaced[] = {"MyISAM", "MEMORY", "HEAP"};
+    static const char *const accepted[] = {"InnoDB", "innobase", "ndbcluster", "NDB", "Tessera"};
+    static const char *const replaced[] = {"MyISAM", "MEMORY", "HEAP", "ARCHIVE", "CSV"};
     if (is_engine_of(name, accepted, ARRAY_COUNT(accepted))) return STATUS_OK;
     const char *text = ddl_text(table, name);
     bool is_known = is_engine_of(name, replaced, ARRAY_COUNT(replaced));
@@ -141,7 +140,7 @@ enum status ddl_table_option(struct ddl_table *table, const struct ast_option *o
     case AST_OPTION_PACK_KEYS:
     case AST_OPTION_STATS_AUTO_RECALC:
     case AST_OPTION_STATS_PERSISTENT:
-    case AST_OPTION_STATS_SAMPLE_PAGES: return STATUS_OK;
+    case AST_OPTION_STATS_SAMPLE_PAGES:
     case AST_OPTION_COMPRESSION:
     case AST_OPTION_CONNECTION:
     case AST_OPTION_DATA_DIRECTORY:
@@ -158,8 +157,7 @@ enum status ddl_table_option(struct ddl_table *table, const struct ast_option *o
     case AST_OPTION_AUTOEXTEND_SIZE:
     case AST_OPTION_START_TRANSACTION:
     case AST_OPTION_READ_ONLY:
-    case AST_OPTION_NODEGROUP:
-        return diagnostics_unsupported(table->diagnostics, "this table option");
+    case AST_OPTION_NODEGROUP: return ddl_storage_option(table, option);
     }
     UNREACHABLE();
 }

@@ -3,6 +3,7 @@
  * A pool without a database `mysql` is new: the first daemon makes it, with root@localhost, who has
  * no password. Two daemons that do so at once find what the other made.
  */
+#include "base/hash.h"
 #include "base/text.h"
 #include "sql/catalog/account.h"
 #include "sql/catalog/fellow.h"
@@ -15,6 +16,19 @@
 #include "sql/statement/statement.h"
 
 #define STATEMENT_BYTES_DEFAULT (256 * MIB)
+
+/* Loaders record server_uuid to resume their work, so it must survive a restart. It is a hash of
+ * the daemon's host, directory and node, laid out as a UUID of version 8 (RFC 9562). */
+static struct slice server_uuid(struct sql_server *server) {
+    const struct value host = settings_global(server, VARIABLE_hostname);
+    const struct value directory = settings_global(server, VARIABLE_datadir);
+    uint64_t seed = hash_bytes_seeded(value_slice(&host), server->options.node);
+    unsigned long long high = hash_bytes_seeded(value_slice(&directory), seed);
+    unsigned long long low = hash_bytes_seeded(value_slice(&directory), high);
+    return slice_of_text(arena_printf(&server->arena, "%08llx-%04llx-8%03llx-8%03llx-%012llx",
+                                      high >> 32, high >> 16 & 0xffff, high & 0xfff, low >> 52,
+                                      low & 0xffffffffffff));
+}
 
 /* What server/ knows: port, socket, datadir; and what the build knows. */
 static void globals_load(struct sql_server *server, const struct sql_server_options *options) {
@@ -38,6 +52,8 @@ static void globals_load(struct sql_server *server, const struct sql_server_opti
     }
     struct value id = value_of_uint(options->node);
     variable_store_put(&server->globals, VARIABLE_server_id, &id);
+    struct value uuid = value_of_string(server_uuid(server), 255);
+    variable_store_put(&server->globals, VARIABLE_server_uuid, &uuid);
 }
 
 struct sql_server *sql_server_open(const struct sql_server_options *options) {

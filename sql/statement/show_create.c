@@ -16,6 +16,7 @@
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/partition.h"
 #include "sql/catalog/privilege.h"
+#include "sql/catalog/storage_option.h"
 #include "sql/common/reference.h"
 #include "sql/expr/full_text.h"
 #include "sql/parse/ast_print.h"
@@ -174,6 +175,7 @@ static void put_index(struct session *session, struct buffer *out,
     append(out, key_word(index));
     if (index->kind != INDEX_PRIMARY) session_quote_name(session, out, index->name);
     put_parts(session, out, definition, index);
+    if (index->names_btree) append(out, " USING BTREE");
     if (index->comment.size > 0) {
         append(out, " COMMENT ");
         append_string(out, index->comment);
@@ -208,7 +210,9 @@ static void put_options(struct buffer *out, const struct table_definition *defin
                         uint64_t next) {
     const struct collation *collation = collation_find(definition->collation);
     const struct charset *charset = collation_charset(definition->collation);
-    append(out, "\n) ENGINE=InnoDB");
+    append(out, "\n)");
+    storage_option_print_tablespace(definition, out);
+    append(out, " ENGINE=InnoDB");
     if (next > 1) buffer_printf(out, " AUTO_INCREMENT=%llu", (unsigned long long)next);
     buffer_printf(out, " DEFAULT CHARSET=%s", charset->name);
     if (!collation->is_default || charset->id == CHARSET_UTF8MB4)
@@ -216,6 +220,7 @@ static void put_options(struct buffer *out, const struct table_definition *defin
     if (definition->auto_id_cache != 0)
         buffer_printf(out, " /*T![auto_id_cache] AUTO_ID_CACHE=%u */",
                       (unsigned)definition->auto_id_cache);
+    storage_option_print_tuning(definition, out);
     if (definition->comment.size == 0) return;
     append(out, " COMMENT=");
     append_string(out, definition->comment);

@@ -1,0 +1,45 @@
+/* sql/catalog/storage_option.h: table options that tune the files of MySQL's storage engines.
+ *
+ * Tessera has no pages, tablespaces or sampled statistics of that kind, so these options change
+ * nothing in how a table is stored. The definition keeps them, because a schema must survive a dump
+ * and a schema comparison unchanged. It holds their values as one text, in the order of the enum
+ * and each followed by a comma. An option that is not set has an empty value.
+ */
+#ifndef SQL_CATALOG_STORAGE_OPTION_H
+#define SQL_CATALOG_STORAGE_OPTION_H
+
+#include "row/table.h"
+
+/* The order is stored in the dictionary, so new options go at the end. */
+enum storage_option {
+    STORAGE_OPTION_TABLESPACE,
+    STORAGE_OPTION_STORAGE,
+    STORAGE_OPTION_AUTOEXTEND_SIZE,
+    STORAGE_OPTION_MIN_ROWS,
+    STORAGE_OPTION_MAX_ROWS,
+    STORAGE_OPTION_AVG_ROW_LENGTH,
+    STORAGE_OPTION_PACK_KEYS,
+    STORAGE_OPTION_STATS_PERSISTENT,
+    STORAGE_OPTION_STATS_AUTO_RECALC,
+    STORAGE_OPTION_STATS_SAMPLE_PAGES,
+    STORAGE_OPTION_CHECKSUM,
+    STORAGE_OPTION_DELAY_KEY_WRITE,
+    STORAGE_OPTION_ROW_FORMAT,
+    STORAGE_OPTION_KEY_BLOCK_SIZE,
+    STORAGE_OPTION_COMPRESSION,
+    STORAGE_OPTION_COUNT,
+};
+
+/* An empty value unsets the option. The value must not contain a comma. */
+void storage_option_set(struct table_definition *table, enum storage_option option,
+                        struct slice value, struct arena *arena);
+
+/* The parts of SHOW CREATE TABLE before ENGINE and after the collation. */
+void storage_option_print_tablespace(const struct table_definition *table, struct buffer *out);
+void storage_option_print_tuning(const struct table_definition *table, struct buffer *out);
+/* The columns ROW_FORMAT and CREATE_OPTIONS of information_schema.TABLES. */
+const char *storage_option_row_format(const struct table_definition *table);
+struct slice storage_option_create_options(const struct table_definition *table,
+                                           struct arena *arena);
+
+#endif

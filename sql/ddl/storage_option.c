@@ -1,0 +1,170 @@
+/* sql/ddl/storage_option.c: checking the options that describe how MySQL's engines store a table.
+ *
+ * Dumps and the scripts that products ship for InnoDB and NDB carry these options. One that only
+ * tunes an engine is checked as MySQL checks it and is kept (sql/catalog/storage_option.h). An
+ * option that promises something which Tessera does not do, such as encryption, is refused.
+ */
+#include "sql/catalog/storage_option.h"
+#include "base/text.h"
+#include "sql/ddl/ddl.h"
+
+/* Returns the listed spelling of the word, or NULL. The list ends with NULL. */
+static const char *find_word(struct slice word, const char *const *words) {
+    while (*words != NULL && !slice_equal_nocase(word, slice_of_text(*words))) words++;
+    return *words;
+}
+
+static enum status keep(struct ddl_table *table, enum storage_option option, const char *value) {
+    storage_option_set(&table->definition, option, slice_of_text(value), table->arena);
+    return STATUS_OK;
+}
+
+static enum status report_syntax(struct ddl_table *table, struct slice word) {
+    return diagnostics_error_text(table->diagnostics, ER_PARSE_ERROR,
+                                  "You have an error in your SQL syntax near '%.80s'",
+                                  ddl_text(table, word));
+}
+
+static enum status report_illegal(struct ddl_table *table) {
+    return diagnostics_error(table->diagnostics, ER_ILLEGAL_HA,
+                             ddl_text(table, table->definition.name));
+}
+
+/* 0 means that the option is not set. */
+static enum status keep_number(struct ddl_table *table, enum storage_option option,
+                               uint64_t number) {
+    return keep(table, option,
+                number == 0 ? "" : arena_printf(table->arena, "%llu", (unsigned long long)number));
+}
+
+/* The value is 0, 1 or DEFAULT. */
+static enum status keep_switch(struct ddl_table *table, enum storage_option option,
+                               const struct ast_option *ast) {
+    if (ast->number > 1) return report_syntax(table, ast->value);
+    return keep(table, option, ast->value.size == 0 ? "" : ast->number == 0 ? "0" : "1");
+}
+
+/* FIXED is a format of MyISAM. Such a table is shown as one of InnoDB, which would refuse it. */
+static enum status keep_row_format(struct ddl_table *table, struct slice name) {
+    static const char *const kept[] = {"DYNAMIC", "COMPACT", "COMPRESSED", "REDUNDANT", NULL};
+    static const char *const dropped[] = {"DEFAULT", "FIXED", NULL};
+    const char *format = find_word(name, kept);
+    if (format == NULL && find_word(name, dropped) == NULL) return report_syntax(table, name);
+    return keep(table, STORAGE_OPTION_ROW_FORMAT, format == NULL ? "" : format);
+}
+
+static enum status keep_compression(struct ddl_table *table, struct slice name) {
+    static const char *const names[] = {"", "none", "zlib", "lz4", NULL};
+    if (find_word(name, names) == NULL) return report_illegal(table);
+    return keep(table, STORAGE_OPTION_COMPRESSION, ddl_text(table, name));
+}
+
+static enum status keep_storage(struct ddl_table *table, struct slice name) {
+    static const char *const names[] = {"DISK", "MEMORY", NULL};
+    const char *storage = find_word(name, names);
+    return storage == NULL ? report_syntax(table, name)
+                           : keep(table, STORAGE_OPTION_STORAGE, storage);
+}
+
+/* The size is a number of bytes, with an optional K, M or G. */
+static enum status keep_autoextend_size(struct ddl_table *table, struct slice text) {
+    static const char *const units[] = {"K", "M", "G"};
+    struct slice digits = text;
+    uint32_t shift = 0;
+    uint64_t number;
+    for (uint32_t i = 0; i < ARRAY_COUNT(units) && text.size > 0; i++) {
+        if (!slice_equal_nocase(slice_part(text, text.size - 1, 1), slice_of_text(units[i])))
+            continue;
+        shift = 10 * (i + 1);
+        digits.size--;
+    }
+    if (text_parse_u64(digits, &number) != STATUS_OK || number > UINT32_MAX)
+        return report_syntax(table, text);
+    return keep_number(table, STORAGE_OPTION_AUTOEXTEND_SIZE, number << shift);
+}
+
+/* There is no CREATE TABLESPACE, so only the tablespaces that every MySQL has exist. */
+enum status ddl_storage_check_tablespace(struct ddl_table *table, struct slice name) {
+    if (slice_equal(name, SLICE_LITERAL("innodb_system")) ||
+        slice_equal(name, SLICE_LITERAL("innodb_file_per_table")))
+        return STATUS_OK;
+    if (slice_equal(name, SLICE_LITERAL("mysql")))
+        return diagnostics_error(table->diagnostics, ER_RESERVED_TABLESPACE_NAME,
+                                 ddl_text(table, table->definition.name), "mysql");
+    if (!slice_equal(name, SLICE_LITERAL("innodb_temporary")))
+        return diagnostics_error(table->diagnostics, ER_TABLESPACE_MISSING_WITH_NAME,
+                                 ddl_text(table, name));
+    if ((table->definition.options & TABLE_TEMPORARY) != 0) return STATUS_OK;
+    return diagnostics_error_text(
+        table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
+        "InnoDB: Tablespace `innodb_temporary` can only contain TEMPORARY tables.");
+}
+
+static enum status keep_tablespace(struct ddl_table *table, struct slice name) {
+    enum status status = ddl_storage_check_tablespace(table, name);
+    return status == STATUS_OK ? keep(table, STORAGE_OPTION_TABLESPACE, ddl_text(table, name))
+                               : status;
+}
+
+/* The errors are those of a MySQL without a keyring. */
+static enum status check_encryption(struct ddl_table *table, struct slice value) {
+    if (value.size == 0 || slice_equal_nocase(value, SLICE_LITERAL("N"))) return STATUS_OK;
+    bool is_wanted = slice_equal_nocase(value, SLICE_LITERAL("Y"));
+    return diagnostics_error(table->diagnostics, is_wanted ? ER_CANNOT_FIND_KEY_IN_KEYRING
+                                                           : ER_INVALID_ENCRYPTION_OPTION);
+}
+
+/* These options are accepted with the value that turns their feature off. */
+static enum status check_unused(struct ddl_table *table, const struct ast_option *option,
+                                const char *off) {
+    if (option->tables.count == 0 && slice_equal_nocase(option->value, slice_of_text(off)))
+        return STATUS_OK;
+    return diagnostics_unsupported(table->diagnostics, "this table option");
+}
+
+enum status ddl_storage_option(struct ddl_table *table, const struct ast_option *option) {
+    uint64_t number = option->number;
+    switch ((int)option->kind) {
+    case AST_OPTION_MIN_ROWS: return keep_number(table, STORAGE_OPTION_MIN_ROWS, number);
+    case AST_OPTION_MAX_ROWS: return keep_number(table, STORAGE_OPTION_MAX_ROWS, number);
+    case AST_OPTION_AVG_ROW_LENGTH:
+        return keep_number(table, STORAGE_OPTION_AVG_ROW_LENGTH, number);
+    case AST_OPTION_STATS_SAMPLE_PAGES:
+        return keep_number(table, STORAGE_OPTION_STATS_SAMPLE_PAGES, number);
+    case AST_OPTION_KEY_BLOCK_SIZE:
+        return keep_number(table, STORAGE_OPTION_KEY_BLOCK_SIZE, number);
+    case AST_OPTION_CHECKSUM: return keep_number(table, STORAGE_OPTION_CHECKSUM, number != 0);
+    case AST_OPTION_DELAY_KEY_WRITE:
+        return keep_number(table, STORAGE_OPTION_DELAY_KEY_WRITE, number != 0);
+    case AST_OPTION_PACK_KEYS: return keep_switch(table, STORAGE_OPTION_PACK_KEYS, option);
+    case AST_OPTION_STATS_PERSISTENT:
+        return keep_switch(table, STORAGE_OPTION_STATS_PERSISTENT, option);
+    case AST_OPTION_STATS_AUTO_RECALC:
+        return keep_switch(table, STORAGE_OPTION_STATS_AUTO_RECALC, option);
+    case AST_OPTION_ROW_FORMAT: return keep_row_format(table, option->value);
+    case AST_OPTION_COMPRESSION: return keep_compression(table, option->value);
+    case AST_OPTION_STORAGE: return keep_storage(table, option->value);
+    case AST_OPTION_AUTOEXTEND_SIZE: return keep_autoextend_size(table, option->value);
+    case AST_OPTION_TABLESPACE: return keep_tablespace(table, option->value);
+    case AST_OPTION_ENCRYPTION: return check_encryption(table, option->value);
+    case AST_OPTION_INDEX_DIRECTORY: return report_illegal(table);
+    case AST_OPTION_INSERT_METHOD: return check_unused(table, option, "NO");
+    case AST_OPTION_SECONDARY_ENGINE: return check_unused(table, option, "NULL");
+    case AST_OPTION_UNION:
+    case AST_OPTION_CONNECTION:
+    case AST_OPTION_PASSWORD:
+    case AST_OPTION_SECONDARY_ENGINE_ATTRIBUTE: return check_unused(table, option, "");
+    case AST_OPTION_ENGINE_ATTRIBUTE:
+        if (option->value.size == 0) return STATUS_OK;
+        return diagnostics_error(table->diagnostics, ER_ENGINE_ATTRIBUTE_NOT_SUPPORTED, "InnoDB");
+    default: return diagnostics_unsupported(table->diagnostics, "this table option");
+    }
+}
+
+enum status ddl_storage_check_column(struct ddl_table *table, const struct ast_column *column) {
+    static const char *const formats[] = {"", "DEFAULT", "FIXED", "DYNAMIC", NULL};
+    static const char *const storages[] = {"", "DEFAULT", "DISK", "MEMORY", NULL};
+    if (find_word(column->format, formats) == NULL) return report_syntax(table, column->format);
+    return find_word(column->storage, storages) == NULL ? report_syntax(table, column->storage)
+                                                        : STATUS_OK;
+}
