@@ -83,6 +83,8 @@ enum status exec_refused(struct execution *execution, enum status status) {
     bool is_budget =
         status == STATUS_FULL && execution->context != NULL && is_over_budget(execution);
     if (is_budget) return tell_budget(execution);
+    if (status == STATUS_OUT_OF_RANGE && execution->context != NULL)
+        exec_report_pushed_overflow(execution);
     return diagnostics_status(execution->eval->diagnostics, status);
 }
 

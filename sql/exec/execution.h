@@ -95,6 +95,8 @@ MUST_USE static inline enum status exec_pause(struct execution *execution) {
 }
 /* A status from cluster/ into the diagnostics; returns it. */
 MUST_USE enum status exec_refused(struct execution *execution, enum status status);
+/* Sets ER_DATA_OUT_OF_RANGE (1690) with the arithmetic that was pushed to shards, if any. */
+void exec_report_pushed_overflow(struct execution *execution);
 /* Was something computed that strict mode refuses (sql/expr/cast.c)? Asked before rows are
  * written. */
 static inline bool exec_refuses(const struct execution *execution) {

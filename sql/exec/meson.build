@@ -16,6 +16,7 @@ sources = files(
     'match.c',
     'measure.c',
     'members.c',
+    'overflow.c',
     'partition.c',
     'partition_choice.c',
     'rows.c',
