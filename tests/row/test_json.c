@@ -91,3 +91,24 @@ Test(json, a_long_document_is_hashed_by_its_first_part_however_its_numbers_are_w
     cr_expect_eq(hashes[0], hashes[1]);
     fixture_close(&fixture);
 }
+
+Test(json, a_document_without_typed_values_is_stored_as_its_text) {
+    const struct slice text = SLICE_LITERAL("[1, \"2024-01-01\", 5000000000]");
+    struct json_parts parts = json_tags_split(text);
+    cr_expect(slice_equal(parts.text, text));
+    cr_expect_eq(parts.tags.size, 0);
+}
+
+Test(json, a_tag_makes_a_string_a_date) {
+    const struct slice string = SLICE_LITERAL("\"2024-01-01\"");
+    const struct slice date = SLICE_LITERAL("\"2024-01-01\"\0\0\0\0\4\14\0\0\0\1");
+    cr_expect(slice_equal(json_tags_split(date).text, string));
+    cr_expect_eq(json_root_kind(date), JSON_DATE);
+    cr_expect_eq(json_root_kind(string), JSON_STRING);
+    cr_expect_gt(json_text_compare(date, string), 0);
+}
+
+Test(json, a_damaged_trailer_counts_as_text) {
+    const struct slice damaged = SLICE_LITERAL("1\377\0\0\0\1");
+    cr_expect(slice_equal(json_tags_split(damaged).text, damaged));
+}
