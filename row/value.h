@@ -20,7 +20,7 @@
  *   BIT        u        the bits; size: bytes to show
  *   ENUM       u        index from 1, 0 is the error member ''; its text needs the type
  *   SET        u        bit mask of members; its text needs the type
- *   JSON       bytes    `size` bytes of normalised text, utf8mb4
+ *   JSON       bytes    `size` bytes: normalised text in utf8mb4, then tags (row/json_tags.h)
  */
 #ifndef ROW_VALUE_H
 #define ROW_VALUE_H
@@ -179,7 +179,7 @@ int value_truth(const struct value *value);
 /* Enough for all kinds but STRING and JSON. */
 #define VALUE_TEXT_BYTES_MAX 384
 
-/* The text that MySQL shows: for STRING and JSON the value's own bytes, otherwise ASCII in `memory`
+/* The text that MySQL shows: for STRING and JSON borrowed from the value, else ASCII in `memory`
  * (VALUE_TEXT_BYTES_MAX bytes; no NUL). NULL, and ENUM and SET as numbers (see value_text_typed).
  * BIT gives its raw bytes. TIMESTAMP prints UTC. */
 struct slice value_text(const struct value *value, uint8_t *memory);
