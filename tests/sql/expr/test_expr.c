@@ -34,7 +34,7 @@ Test(expr, arithmetic_keeps_exact_numbers_exact) {
         {"9223372036854775807 + 1",
          "error 1690: BIGINT value is out of range in '(9223372036854775807 + 1)'"},
         {"cast(1 as unsigned) - 2",
-         "error 1690: BIGINT UNSIGNED value is out of range in '(1 - 2)'"},
+         "error 1690: BIGINT UNSIGNED value is out of range in '(cast(1 as unsigned) - 2)'"},
     };
     EXPECT(cases);
 }

@@ -10,7 +10,7 @@ Test(function_numbers, exact_numbers_stay_exact) {
         {"abs('-3.5')", "3.5"},
         {"abs(NULL)", "NULL"},
         {"abs(-9223372036854775808)",
-         "error 1690: BIGINT value is out of range in 'abs(-9223372036854775808)'"},
+         "error 1690: BIGINT value is out of range in 'abs(-(9223372036854775808))'"},
         {"ceiling(1.23)", "2"},
         {"ceil(-1.23)", "-1"},
         {"ceil(1e20)", "1e20"},
