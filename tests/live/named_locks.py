@@ -73,13 +73,35 @@ def paused_holder_is_disconnected(c):
     expect(run(other, "SELECT * FROM t") == (), "the old holder has written")
 
 
+def read_lock_outlasts_the_system_primary(c):
+    wait_until(lambda: system_shard(c)[1] == 2)
+    holder, other = (connect(port) for port in c.sql_ports())
+    run(holder, "FLUSH TABLES WITH READ LOCK")
+    run(other, "SET lock_wait_timeout = 1")
+    with killed(c.pid(system_shard(c)[0])):
+        expect(run(other, "SELECT * FROM t") == (), "readers are kept out")
+        expect(error_of(other, "INSERT INTO t VALUES (3)") == LOCK_WAIT_TIMEOUT, "the read lock is gone")
+    run(holder, "UNLOCK TABLES")
+
+
+def restart_frees_locks(c):
+    c.mysql("CREATE DATABASE d")
+    holder = connect(c.port)
+    expect(value(holder, "GET_LOCK('job', 0)") == 1, "the lock is not free")
+    c.restart()
+    expect(value(connect(c.port), "GET_LOCK('job', 50)") == 1, "the lock has outlived its server")
+
+
 def main():
     cases = Cases()
     with Cluster("--storage", "2", "--replicas", "2", "--sql", "2") as c:
         c.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY)")
         cases.run("a holder outlasts kill -9 of the system primary", holder_outlasts_the_system_primary, c, killed)
         cases.run("a holder outlasts a pause of the system primary", holder_outlasts_the_system_primary, c, paused)
+        cases.run("a global read lock outlasts kill -9 of the system primary", read_lock_outlasts_the_system_primary, c)
         cases.run("a holder that was declared dead writes nothing", paused_holder_is_disconnected, c)
+    with Cluster("--embedded") as c:
+        cases.run("a restart frees the locks in the log", restart_frees_locks, c)
     cases.end()
 
 
