@@ -46,9 +46,8 @@ void named_lock_find_abandoned(struct shard *shard) {
 
 static bool shard_is_awaited(const struct named_locks *named,
                              const struct configuration_shard *entry) {
-    CHECK(entry->shard <= SHARDS_TOTAL_MAX);
     return entry->primary != 0 && entry->shard != SHARD_SYSTEM &&
-           !named->has_revision[entry->shard];
+           (entry->shard > SHARDS_TOTAL_MAX || !named->has_revision[entry->shard]);
 }
 
 static bool all_have_revision(const struct shard *shard) {
