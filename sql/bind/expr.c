@@ -224,6 +224,10 @@ static enum status bind_default_of(struct binder *binder, const struct ast_expr 
     const struct column_definition *definition = stored_column(binder, ast->args[0], column);
     if (definition == NULL)
         return diagnostics_error(binder->diagnostics, ER_WRONG_ARGUMENTS, "DEFAULT");
+    if ((definition->options & COLUMN_AUTO_INCREMENT) != 0) {
+        *out = bind_constant_int(binder, 0);
+        return STATUS_OK;
+    }
     if (definition->default_kind == DEFAULT_NONE) {
         return diagnostics_error(binder->diagnostics, ER_NO_DEFAULT_FOR_FIELD,
                                  bind_text(binder, definition->name));

@@ -296,6 +296,28 @@ static void store_recursive_arms(struct binder *binder, const struct bound_cte *
     }
 }
 
+/* Checks an arm from the first recursive one on. It has named the CTE `reference_count` times. A
+ * round sees only the rows of the round before, so other forms would give wrong answers. */
+static enum status check_recursive_arm(struct binder *binder, const struct bound_cte *cte,
+                                       const struct bound_arm *arm, uint32_t reference_count) {
+    const struct bound_select *select = arm->select;
+    bool is_in_from = false;
+    for (uint32_t i = 0; select != NULL && i < select->table_count; i++)
+        is_in_from |= select->tables[i]->kind == BOUND_CTE && select->tables[i]->cte == cte;
+    enum mysql_error error;
+    if (arm->op != ARM_UNION)
+        error = ER_CTE_RECURSIVE_REQUIRES_UNION;
+    else if (reference_count == 0)
+        error = ER_CTE_RECURSIVE_REQUIRES_NONRECURSIVE_FIRST;
+    else if (select != NULL && (reference_count > 1 || !is_in_from))
+        error = ER_CTE_RECURSIVE_REQUIRES_SINGLE_REFERENCE;
+    else if (select != NULL && (select->is_grouped || select->window_call_count > 0))
+        error = ER_CTE_RECURSIVE_FORBIDS_AGGREGATION;
+    else
+        return STATUS_OK;
+    return diagnostics_error(binder->diagnostics, error, bind_text(binder, cte->name));
+}
+
 static enum status bind_set(struct binder *binder, const struct arms *arms) {
     const struct ast_body *body = arms->ast->body;
     struct bound_query *query = arms->query;
@@ -315,7 +337,11 @@ static enum status bind_set(struct binder *binder, const struct arms *arms) {
         if (status != STATUS_OK) return status;
         query->arms[i].op = ops[arm->op];
         query->arms[i].is_all = arm->is_all;
+        uint32_t count_before = cte != NULL ? cte->reference_count : 0;
         status = bind_arm(binder, arms, arm->body, &query->arms[i]);
+        if (status == STATUS_OK && cte != NULL && cte->is_recursive)
+            status = check_recursive_arm(binder, cte, &query->arms[i],
+                                         cte->reference_count - count_before);
         if (status != STATUS_OK) return status;
         if (cte == NULL || !cte->is_recursive) seed_count++;
     }
@@ -380,7 +406,11 @@ static enum status bind_union_order(struct binder *binder, const struct ast_orde
         struct expr *expr;
         uint64_t number;
         enum status status = STATUS_OK;
-        if (!bind_ordinal(by, &number)) {
+        if (by->kind == AST_EXPR_COLUMN && by->column.table.size > 0) {
+            status = diagnostics_error(binder->diagnostics, ER_TABLENAME_NOT_ALLOWED_HERE,
+                                       bind_text(binder, by->column.table), "SELECT",
+                                       "global ORDER clause");
+        } else if (!bind_ordinal(by, &number)) {
             status = bind_union_expr(binder, by, query, &expr);
         } else if (number >= 1 && number <= query->column_count) {
             expr = union_column(binder, query, (uint32_t)number - 1);

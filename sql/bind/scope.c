@@ -337,6 +337,8 @@ static enum status bind_alias(struct binder *binder, const struct ast_expr *ast,
     bool is_outside = scope->clause != CLAUSE_ORDER || scope->aggregate_depth > 0 ||
                       scope->window_depth > 0; /* of where their results are known */
     if (is_of_window && is_outside && !is_misplaced) return tell_of_window(binder, ast);
+    if (scope->aggregate_depth > 0 && (alias->flags & EXPR_HAS_AGGREGATE) != 0)
+        return diagnostics_error(binder->diagnostics, ER_INVALID_GROUP_FUNC_USE);
     if (is_misplaced) {
         return diagnostics_error(binder->diagnostics, ER_WRONG_GROUP_FIELD,
                                  bind_column_text(binder, ast));

@@ -224,8 +224,8 @@ static enum status bind_star(struct binder *binder, const struct ast_select_item
     for (uint32_t i = 0; i < star.count; i++)
         star_column(binder, select, star.columns[i].table, star.columns[i].column);
     if (is_found) return STATUS_OK;
-    return diagnostics_error(binder->diagnostics, ER_UNKNOWN_TABLE, bind_text(binder, ast->table),
-                             "field list");
+    return diagnostics_error(binder->diagnostics, ER_BAD_TABLE_ERROR,
+                             bind_text(binder, ast->table));
 }
 
 /* `table`.`column`, with the schema where another table has the same name. */
@@ -459,6 +459,9 @@ static enum status bind_order_items(struct binder *binder, const struct ast_orde
         status = bind_expr(binder, by, &expr);
         if (status == STATUS_OK) status = bind_scalar(binder, expr);
         if (status != STATUS_OK) return status;
+        if (select->group_count == 0 && !is_one_group && (expr->flags & EXPR_HAS_AGGREGATE) != 0)
+            return diagnostics_error(binder->diagnostics, ER_AGGREGATE_ORDER_NON_AGG_QUERY,
+                                     (unsigned)i + 1);
         bool is_computed = (expr->flags & EXPR_HAS_SUBQUERY) != 0 || select->window_call_count > 0;
         if (expr->kind == EXPR_CONSTANT || (is_one_group && !is_computed)) continue;
         bool is_plain =
@@ -534,8 +537,8 @@ static enum status bind_lock(struct binder *binder, const struct ast_lock *lock)
         const struct ast_name *name = &lock->tables.items[i];
         struct bound_table *table = scope_find_table(scope, name->schema, name->object);
         if (table == NULL) {
-            return diagnostics_error(binder->diagnostics, ER_UNKNOWN_TABLE,
-                                     bind_text(binder, name->object), "locking clause");
+            return diagnostics_error(binder->diagnostics, ER_UNRESOLVED_TABLE_LOCK,
+                                     bind_text(binder, name->object));
         }
         lock_table(table, lock);
         bind_need(binder, table, privileges);

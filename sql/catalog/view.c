@@ -145,6 +145,29 @@ static const struct bound_query *bind_all(struct session *session, struct slice 
     return bind_statement(&bind, result.statement, &bound) == STATUS_OK ? bound->query : NULL;
 }
 
+/* A column of a view shows the default and the comment of the table's column that it selects. */
+static void inherit_from_origin(struct session *session, const struct bound_item *item,
+                                struct column_definition *column) {
+    struct arena *arena = session->frame->arena;
+    const struct table *table =
+        item->origin_table.size == 0
+            ? NULL
+            : schema_table(session->schema, item->origin_schema, item->origin_table);
+    int32_t place = table == NULL ? -1 : table_find_column(table->definition, item->origin_column);
+    if (place < 0) return;
+    const struct column_definition *origin = &table->definition->columns[place];
+    column->comment = arena_copy(arena, origin->comment);
+    if ((origin->options & COLUMN_GENERATED) != 0) return;
+    if ((origin->options & COLUMN_AUTO_INCREMENT) != 0) {
+        column->default_value = value_of_int(0);
+        return;
+    }
+    column->options = origin->options & COLUMN_ON_UPDATE_NOW;
+    column->default_kind = origin->default_kind;
+    column->default_value = value_copy(&origin->default_value, arena);
+    column->default_text = arena_copy(arena, origin->default_text);
+}
+
 const struct table_definition *view_definition(struct session *session, struct slice database,
                                                struct slice name) {
     struct arena *arena = session->frame->arena;
@@ -162,6 +185,7 @@ const struct table_definition *view_definition(struct session *session, struct s
                                              .default_kind = DEFAULT_VALUE,
                                              .default_value = value_null(),
                                              .absent_value = value_null()};
+    for (uint32_t i = 0; i < count; i++) inherit_from_origin(session, &query->items[i], &made[i]);
     *definition = (struct table_definition){.database = arena_copy(arena, database),
                                             .name = arena_copy(arena, name),
                                             .comment = SLICE_LITERAL("VIEW"),

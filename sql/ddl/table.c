@@ -245,9 +245,17 @@ static void place_expressions(const struct ddl_table *table, struct index_defini
     definition->column_count = (uint16_t)count;
 }
 
+static bool has_visible_column(const struct ddl_table *table) {
+    for (uint32_t i = 0; i < table->column_count; i++)
+        if ((table->columns[i].options & COLUMN_INVISIBLE) == 0) return true;
+    return false;
+}
+
 enum status ddl_table_finish(struct ddl_table *table, struct table_definition **definition_out) {
     if (table->column_count == 0)
         return diagnostics_error(table->diagnostics, ER_TABLE_MUST_HAVE_COLUMNS);
+    if (!has_visible_column(table))
+        return diagnostics_error(table->diagnostics, ER_TABLE_MUST_HAVE_A_VISIBLE_COLUMN);
     enum status status = ddl_full_texts_refresh(table);
     if (status == STATUS_OK) status = ddl_references_index(table);
     if (status == STATUS_OK) status = check_auto_increment(table);

@@ -179,7 +179,8 @@ static enum status eval_remove(const struct expr *expr, struct eval_context *con
     for (uint32_t i = 1; i < expr->arg_count && status == STATUS_OK && !is_null; i++) {
         status = json_read_path(expr, context, i, &path, &is_null);
         if (status != STATUS_OK || is_null) return status;
-        if (path.is_wild || path.count == 0)
+        if (path.count == 0) return diagnostics_error(context->diagnostics, ER_JSON_VACUOUS_PATH);
+        if (path.is_wild)
             return diagnostics_error(context->diagnostics, ER_INVALID_JSON_PATH_WILDCARD);
         struct json *place = find_again(&document, &path, &places);
         struct json *parent = place;

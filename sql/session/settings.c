@@ -445,12 +445,29 @@ static enum status put_checked(struct session *session, enum variable variable,
     return STATUS_OK;
 }
 
+/* The output of mysqlbinlog names character sets and collations by the number of a collation. */
+static enum status name_of_number(struct session *session, enum variable variable,
+                                  const struct value *number, struct value *name_out) {
+    const struct collation *collation =
+        number->u <= UINT16_MAX ? collation_find((uint16_t)number->u) : NULL;
+    bool is_charset = is_charset_variable(variable);
+    if (collation == NULL)
+        return diagnostics_error(session->frame->diagnostics,
+                                 is_charset ? ER_UNKNOWN_CHARACTER_SET : ER_UNKNOWN_COLLATION,
+                                 arena_printf(session->frame->arena, "%lld", (long long)number->i));
+    *name_out = text_of(is_charset ? collation_charset(collation->id)->name : collation->name);
+    return STATUS_OK;
+}
+
 enum status settings_put(struct session *session, enum variable variable,
                          const struct value *given) {
     struct arena *arena = session->frame->arena;
-    struct value value;
-    enum status status =
-        variable_accept(variable, given, arena, session->frame->diagnostics, &value);
+    struct value value, named = *given;
+    bool is_numbered = (given->kind == VALUE_INT || given->kind == VALUE_UINT) &&
+                       (is_charset_variable(variable) || is_collation_variable(variable));
+    enum status status = is_numbered ? name_of_number(session, variable, given, &named) : STATUS_OK;
+    if (status == STATUS_OK)
+        status = variable_accept(variable, &named, arena, session->frame->diagnostics, &value);
     if (status != STATUS_OK) return status;
     if (put_own(session, variable, &value)) return STATUS_OK;
     status = put_checked(session, variable, &value);
