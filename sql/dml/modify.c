@@ -580,6 +580,8 @@ static enum status modify_pushed(struct modification *modification) {
     struct change_spec spec;
     enum status status = change_spec_fill(execution, plan, &spec);
     if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
+    /* Strict mode may have refused a parameter or a bound, and the shard would commit at once. */
+    if (exec_refuses(execution)) return STATUS_INVALID;
     struct change_result changed;
     status = txn_change(execution->context->txn, &spec, execution->arena, &changed);
     if (is_about_value(status)) return value_refused(modification, status);
