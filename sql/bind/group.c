@@ -385,6 +385,8 @@ struct expr *bind_key_slot(struct binder *binder, const struct bound_select *sel
 static enum status lift_grouping(const struct lift_context *context, struct expr *expr) {
     struct binder *binder = context->binder;
     struct bound_select *select = context->select;
+    if (!select->has_rollup)
+        return diagnostics_error(binder->diagnostics, ER_INVALID_GROUP_FUNC_USE);
     if (!select->has_level) select->level_slot = bind_new_slot(binder);
     select->has_level = 1;
     struct expr **args = arena_array(binder->arena, struct expr *, expr->arg_count + 1);

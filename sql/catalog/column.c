@@ -27,12 +27,25 @@ struct slice column_default_text(const struct column_definition *column, struct 
     return value_text_typed(&column->default_value, &column->type, arena);
 }
 
+/* MySQL shows the default of a BINARY or VARBINARY column in hexadecimal, up to its first zero. */
+static struct slice binary_default_text(struct slice bytes, struct arena *arena) {
+    struct buffer text = buffer_of(arena);
+    if (bytes.size > 0) append(&text, "0x");
+    for (size_t i = 0; i < bytes.size && bytes.data[i] != 0; i++)
+        buffer_printf(&text, "%02X", bytes.data[i]);
+    return buffer_slice(&text);
+}
+
 struct value column_default(const struct column_definition *column, struct arena *arena) {
     uint16_t collation = COLLATION_UTF8MB3_GENERAL_CI;
     switch ((enum default_kind)column->default_kind) {
     case DEFAULT_NONE: return value_null();
     case DEFAULT_VALUE:
         if (value_is_null(&column->default_value)) return value_null();
+        if (column->default_value.kind == VALUE_STRING &&
+            column->type.collation == COLLATION_BINARY)
+            return value_of_string(binary_default_text(value_slice(&column->default_value), arena),
+                                   collation);
         return value_of_string(column_default_text(column, arena), collation);
     case DEFAULT_NOW: return value_of_string(column_now_text(&column->type, arena), collation);
     case DEFAULT_EXPRESSION: return value_of_string(column->default_text, collation);

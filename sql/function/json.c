@@ -93,10 +93,19 @@ static enum status eval_extract(const struct expr *expr, struct eval_context *co
 
 static enum status eval_length(const struct expr *expr, struct eval_context *context,
                                struct value *out) {
-    struct json *place;
+    struct json_search search;
     *out = value_null();
-    enum status status = json_read_place(expr, context, 1, &place);
-    if (status != STATUS_OK || place == NULL) return status;
+    enum status status = json_search_begin(expr, context, &search);
+    bool has_path = expr->arg_count > 1;
+    if (status == STATUS_OK && !search.is_null && has_path)
+        status = json_search_path(expr, context, 1, &search);
+    if (status != STATUS_OK || search.is_null || (has_path && search.places.count == 0))
+        return status;
+    if (search.is_wild) { /* the length of the array that JSON_EXTRACT would return */
+        *out = value_of_int(search.places.count);
+        return STATUS_OK;
+    }
+    const struct json *place = has_path ? search.places.items[0] : &search.document;
     *out = value_of_int(place->kind >= JSON_ARRAY ? place->count : 1);
     return STATUS_OK;
 }
