@@ -22,7 +22,7 @@ static bool members_are_kept(const struct column_type *from, const struct column
 
 static bool type_is_kept(const struct column_type *from, const struct column_type *to) {
     return from->kind == to->kind && from->flags == to->flags && from->precision == to->precision &&
-           from->scale == to->scale && from->collation == to->collation &&
+           from->scale == to->scale && from->collation == to->collation && from->srid == to->srid &&
            from->length <= to->length && members_are_kept(from, to);
 }
 

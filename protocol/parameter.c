@@ -19,8 +19,7 @@
 
 #define UNSIGNED_BIT     0x8000
 #define TYPE_BOOL        244 /* travels as a TINY */
-#define TYPE_GEOMETRY    255
-#define TIME_DAYS_MAX    34 /* of 838 hours */
+#define TIME_DAYS_MAX    34  /* of 838 hours */
 #define NULL_MAP_SIZE(n) (((size_t)(n) + 7) / 8)
 
 /* ---- One value ---- */
@@ -29,7 +28,7 @@ static bool type_is_known(uint8_t type) {
     switch (type) {
     case MYSQL_TYPE_NEWDATE: return false;
     case TYPE_BOOL: return true;
-    case TYPE_GEOMETRY: return false;
+    case MYSQL_TYPE_GEOMETRY: return false;
     default: return type <= MYSQL_TYPE_BIT || type >= MYSQL_TYPE_JSON;
     }
 }
@@ -151,6 +150,7 @@ static struct value read_value(struct parameter_reader *from, const struct param
     case MYSQL_TYPE_TINY_BLOB:
     case MYSQL_TYPE_MEDIUM_BLOB:
     case MYSQL_TYPE_LONG_BLOB:
+    case MYSQL_TYPE_GEOMETRY:
     case MYSQL_TYPE_BLOB: return read_string(reader, COLLATION_BINARY);
     case MYSQL_TYPE_NEWDATE:
     case MYSQL_TYPE_VARCHAR:

@@ -126,6 +126,43 @@ void table_add_row_id(struct table_definition *table, struct arena *arena) {
     table->partition_part_count = 1;
 }
 
+struct table_definition table_with_spatial_keys(const struct table_definition *table,
+                                                struct arena *arena) {
+    struct table_definition merged = *table;
+    if (table->spatial_key_count == 0) return merged;
+    merged.index_count += table->spatial_key_count;
+    merged.spatial_key_count = 0;
+    struct index_definition *keys = arena_array(arena, struct index_definition, merged.index_count);
+    for (uint32_t at = 0, index = 0, spatial = 0; at < merged.index_count; at++) {
+        bool is_spatial = spatial < table->spatial_key_count &&
+                          (index == table->index_count || table->spatial_keys[spatial].id <= index);
+        keys[at] = is_spatial ? table->spatial_keys[spatial++] : table->indexes[index++];
+    }
+    merged.indexes = keys;
+    return merged;
+}
+
+void table_split_spatial_keys(struct table_definition *table, struct arena *arena) {
+    uint16_t spatial_count = 0, kept = 0;
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].kind == INDEX_SPATIAL) spatial_count++;
+    table->spatial_key_count = spatial_count;
+    if (spatial_count == 0) return;
+    struct index_definition *keys = arena_array(arena, struct index_definition, table->index_count);
+    struct index_definition *spatial = keys + table->index_count - spatial_count;
+    table->spatial_keys = spatial;
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        if (table->indexes[i].kind == INDEX_SPATIAL) {
+            *spatial = table->indexes[i];
+            spatial++->id = kept;
+        } else {
+            keys[kept++] = table->indexes[i];
+        }
+    }
+    table->indexes = keys;
+    table->index_count = kept;
+}
+
 static bool is_listed(const uint16_t *columns, uint16_t count, uint16_t column) {
     for (uint16_t i = 0; i < count; i++) {
         if (columns[i] == column) return true;
@@ -278,6 +315,15 @@ static bool index_legal(const struct table_definition *table, uint32_t place) {
     return text_legal(index->comment);
 }
 
+/* The primary key stays the first one in table_with_spatial_keys, because the id is not 0. */
+static bool spatial_key_legal(const struct table_definition *table,
+                              const struct index_definition *key) {
+    if (key->kind != INDEX_SPATIAL || key->id == 0 || key->part_count != 1) return false;
+    if (!name_legal(key->name) || !text_legal(key->comment)) return false;
+    uint16_t column = key->parts[0].column;
+    return column < table->column_count && column_type_is_spatial(&table->columns[column].type);
+}
+
 /* A made name may be longer than others: the table has been renamed since. */
 static bool check_legal(const struct check_definition *check) {
     bool is_named = check->ordinal != 0 || name_legal(check->name);
@@ -366,6 +412,9 @@ enum status table_check(const struct table_definition *table) {
     }
     for (uint32_t i = 0; i < table->index_count; i++) {
         if (!index_legal(table, i)) return STATUS_INVALID;
+    }
+    for (uint32_t i = 0; i < table->spatial_key_count; i++) {
+        if (!spatial_key_legal(table, &table->spatial_keys[i])) return STATUS_INVALID;
     }
     for (uint32_t i = 0; i < table->check_count; i++) {
         if (!check_legal(&table->checks[i])) return STATUS_INVALID;

@@ -66,6 +66,8 @@ enum index_kind {
     /* the same with an entry for each key of a list (row/key_list.h); a row whose list is empty has
      * one entry, too. The first part is the list's column, the others what its keys are made of */
     INDEX_INVERTED = 3,
+    /* A SPATIAL key has no entries, so it is in spatial_keys and not in the indexes of a table. */
+    INDEX_SPATIAL = 4,
 };
 /* V3 */
 enum index_state {
@@ -233,6 +235,10 @@ struct table_definition {
         partition_part_count; /* leading parts of the primary key that choose the bucket, >= 1 */
     const struct column_definition *columns;
     const struct index_definition *indexes; /* [0] is the primary key */
+    /* Only DDL, SHOW and index hints look at SPATIAL keys. The id of one is the number of `indexes`
+     * that were declared before it. */
+    const struct index_definition *spatial_keys;
+    uint16_t spatial_key_count;
     uint16_t check_count, reference_count;
     const struct check_definition *checks;
     const struct reference_definition *references;
@@ -254,6 +260,12 @@ struct table_definition table_without_coming(const struct table_definition *tabl
                                              struct arena *arena);
 struct table_definition table_with_coming(const struct table_definition *table,
                                           struct arena *arena);
+
+/* Returns the definition as it was declared, with the SPATIAL keys among the indexes. */
+struct table_definition table_with_spatial_keys(const struct table_definition *table,
+                                                struct arena *arena);
+/* The reverse: moves the SPATIAL keys from the indexes to spatial_keys. */
+void table_split_spatial_keys(struct table_definition *table, struct arena *arena);
 
 /* By name without regard to case; -1 when there is none. Hidden columns have no name here. */
 int32_t table_find_column(const struct table_definition *table, struct slice name);

@@ -133,8 +133,9 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     put_constraints(out, table);
     put_varint(out, table->column_count);
     for (uint32_t i = 0; i < table->column_count; i++) put_column(out, &table->columns[i]);
-    put_varint(out, table->index_count);
+    put_varint(out, table->index_count + (uint64_t)table->spatial_key_count);
     for (uint32_t i = 0; i < table->index_count; i++) put_index(out, &table->indexes[i]);
+    for (uint32_t i = 0; i < table->spatial_key_count; i++) put_index(out, &table->spatial_keys[i]);
     put_partitioning(out, table);
     if (table->auto_id_cache != 0) put_varint(out, table->auto_id_cache);
 }
@@ -380,7 +381,12 @@ enum status table_decode(struct slice bytes, struct arena *arena, struct table_d
     for (uint32_t i = 0; i < table->index_count && !decoder.reader.failed; i++) {
         take_index(&decoder, &indexes[i]);
     }
+    while (table->index_count > 0 && indexes[table->index_count - 1].kind == INDEX_SPATIAL) {
+        table->index_count--; /* the SPATIAL keys end the list */
+        table->spatial_key_count++;
+    }
     table->indexes = indexes;
+    table->spatial_keys = indexes + table->index_count;
     if (format >= 4) take_partitioning(&decoder, table);
     if (format >= 4) take_auto_id_cache(&decoder, table);
     if (decoder.reader.failed || reader_left(&decoder.reader) > 0) return STATUS_CORRUPT;

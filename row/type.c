@@ -58,6 +58,13 @@ static const struct kind_facts *facts_of(uint8_t kind) {
 
 const char *column_kind_name(uint8_t kind) { return facts_of(kind)->name; }
 
+const char *column_type_name(const struct column_type *type) {
+    static const char *const spatial[] = {"geometry",     "point",         "linestring",
+                                          "polygon",      "multipoint",    "multilinestring",
+                                          "multipolygon", "geomcollection"};
+    return column_type_is_spatial(type) ? spatial[type->geometry] : column_kind_name(type->kind);
+}
+
 struct column_type column_type_bigint(uint8_t flags) {
     return (struct column_type){
         .kind = COLUMN_BIGINT, .flags = flags, .collation = COLLATION_BINARY};
@@ -85,8 +92,19 @@ struct column_type column_type_varchar(uint32_t length_chars, uint16_t collation
     uint8_t kind = collation == COLLATION_BINARY ? COLUMN_VARBINARY : COLUMN_VARCHAR;
     return (struct column_type){.kind = kind, .length = length_chars, .collation = collation};
 }
+struct column_type column_type_spatial(enum geometry_type geometry) {
+    return (struct column_type){.kind = COLUMN_LONGBLOB,
+                                .flags = COLUMN_SPATIAL,
+                                .geometry = (uint8_t)geometry,
+                                .collation = COLLATION_BINARY};
+}
 
 /* --- limits --- */
+
+static bool spatial_legal(const struct column_type *type) {
+    if (!column_type_is_spatial(type)) return (type->flags & COLUMN_HAS_SRID) == 0;
+    return type->kind == COLUMN_LONGBLOB && type->geometry <= GEOMETRY_COLLECTION;
+}
 
 static bool length_legal(const struct column_type *type) {
     switch ((enum column_kind)type->kind) {
@@ -128,8 +146,10 @@ static bool length_legal(const struct column_type *type) {
 }
 
 enum status column_type_check(const struct column_type *type) {
-    uint8_t flags_known = COLUMN_UNSIGNED | COLUMN_ZEROFILL | COLUMN_NOT_NULL;
-    if (type->kind >= COLUMN_KIND_COUNT || (type->flags & ~flags_known) != 0) {
+    uint8_t flags_known =
+        COLUMN_UNSIGNED | COLUMN_ZEROFILL | COLUMN_NOT_NULL | COLUMN_SPATIAL | COLUMN_HAS_SRID;
+    if (type->kind >= COLUMN_KIND_COUNT || (type->flags & ~flags_known) != 0 ||
+        !spatial_legal(type)) {
         return STATUS_INVALID;
     }
     bool has_members = type->kind == COLUMN_ENUM || type->kind == COLUMN_SET;
@@ -214,6 +234,7 @@ uint64_t column_type_int_max(const struct column_type *type) {
 /* --- as clients see it --- */
 
 enum mysql_type column_type_mysql(const struct column_type *type) {
+    if (column_type_is_spatial(type)) return MYSQL_TYPE_GEOMETRY;
     return (enum mysql_type)facts_of(type->kind)->mysql_type;
 }
 
@@ -285,7 +306,7 @@ static void print_number_flags(const struct column_type *type, struct buffer *ou
 }
 
 void column_type_print(const struct column_type *type, struct buffer *out) {
-    buffer_printf(out, "%s", column_kind_name(type->kind));
+    buffer_printf(out, "%s", column_type_name(type));
     switch (type->kind) {
     case COLUMN_TINYINT:
     case COLUMN_SMALLINT:
@@ -325,7 +346,7 @@ void column_type_print(const struct column_type *type, struct buffer *out) {
     }
 }
 
-/* --- codec: seven numbers, then the members --- */
+/* --- codec: seven numbers, the SRID if there is one, then the members --- */
 
 void column_type_encode(const struct column_type *type, struct buffer *out) {
     uint8_t head[] = {type->kind, type->flags, type->precision, type->scale};
@@ -333,6 +354,7 @@ void column_type_encode(const struct column_type *type, struct buffer *out) {
     put_varint(out, type->collation);
     put_varint(out, type->length);
     put_varint(out, type->member_count);
+    if (type->flags & COLUMN_HAS_SRID) put_varint(out, type->srid);
     for (uint16_t i = 0; i < type->member_count; i++) {
         put_varint(out, type->members[i].size);
         buffer_append(out, type->members[i]);
@@ -346,7 +368,8 @@ void column_type_decode(struct reader *reader, struct arena *arena, struct colum
                                 .scale = reader_u8(reader)};
     uint64_t collation = reader_varint(reader), length = reader_varint(reader);
     uint64_t member_count = reader_varint(reader);
-    bool bounded = collation <= UINT16_MAX && length <= UINT32_MAX &&
+    uint64_t srid = out->flags & COLUMN_HAS_SRID ? reader_varint(reader) : 0;
+    bool bounded = collation <= UINT16_MAX && srid <= UINT32_MAX && length <= UINT32_MAX &&
                    member_count <= ENUM_MEMBER_COUNT_MAX && member_count <= reader_left(reader);
     if (reader->failed || !bounded) {
         reader_fail(reader);
@@ -354,6 +377,7 @@ void column_type_decode(struct reader *reader, struct arena *arena, struct colum
     }
     out->collation = (uint16_t)collation;
     out->length = (uint32_t)length;
+    out->srid = (uint32_t)srid;
     out->member_count = (uint16_t)member_count;
     struct slice *members = arena_array(arena, struct slice, member_count);
     for (uint16_t i = 0; i < out->member_count; i++) {

@@ -50,6 +50,22 @@ enum column_flag {
     COLUMN_UNSIGNED = 1,
     COLUMN_ZEROFILL = 2, /* implies COLUMN_UNSIGNED */
     COLUMN_NOT_NULL = 4,
+    /* A spatial type. Its kind is LONGBLOB, because rows, messages and string functions treat a
+     * geometry as bytes, as they do in MySQL. The SQL layer validates the bytes that it stores. */
+    COLUMN_SPATIAL = 8,
+    COLUMN_HAS_SRID = 16, /* a spatial column that accepts only values with its `srid` */
+};
+
+/* The type codes of well-known binary (WKB). */
+enum geometry_type {
+    GEOMETRY_ANY = 0, /* the column type GEOMETRY; no value has this type */
+    GEOMETRY_POINT = 1,
+    GEOMETRY_LINESTRING = 2,
+    GEOMETRY_POLYGON = 3,
+    GEOMETRY_MULTIPOINT = 4,
+    GEOMETRY_MULTILINESTRING = 5,
+    GEOMETRY_MULTIPOLYGON = 6,
+    GEOMETRY_COLLECTION = 7,
 };
 
 #define DECIMAL_PRECISION_MAX 65
@@ -62,15 +78,19 @@ enum column_flag {
 #define BIT_LENGTH_MAX        64
 
 struct column_type {
-    uint8_t kind;       /* enum column_kind */
-    uint8_t flags;      /* enum column_flag */
-    uint8_t precision;  /* DECIMAL: digits in all, 1 to 65 */
+    uint8_t kind;  /* enum column_kind */
+    uint8_t flags; /* enum column_flag */
+    union {
+        uint8_t precision; /* DECIMAL: digits in all, 1 to 65 */
+        uint8_t geometry;  /* COLUMN_SPATIAL: enum geometry_type */
+    };
     uint8_t scale;      /* DECIMAL: digits behind the point, 0 to 30; temporal kinds: fsp, 0 to 6;
                            FLOAT, DOUBLE: digits behind the point or SCALE_NOT_FIXED */
     uint16_t collation; /* id (row/text/collation.h); COLLATION_BINARY for all that is not text */
     uint16_t member_count;       /* ENUM, SET */
     uint32_t length;             /* characters (text), bytes (binary strings), bits (BIT), display
                                     width (integers, FLOAT, DOUBLE; 0: none given) */
+    uint32_t srid;               /* COLUMN_HAS_SRID: the spatial reference system; otherwise 0 */
     const struct slice *members; /* ENUM, SET: names, borrowed */
 };
 
@@ -105,6 +125,9 @@ static inline bool column_type_is_unsigned(const struct column_type *type) {
 static inline bool column_type_is_nullable(const struct column_type *type) {
     return (type->flags & COLUMN_NOT_NULL) == 0;
 }
+static inline bool column_type_is_spatial(const struct column_type *type) {
+    return (type->flags & COLUMN_SPATIAL) != 0;
+}
 
 /* Types of expressions and of result columns that the server itself makes. */
 struct column_type column_type_bigint(uint8_t flags);
@@ -113,6 +136,7 @@ struct column_type column_type_double(void);
 struct column_type column_type_real(uint32_t scale);
 struct column_type column_type_decimal(uint8_t precision, uint8_t scale);
 struct column_type column_type_varchar(uint32_t length_chars, uint16_t collation);
+struct column_type column_type_spatial(enum geometry_type geometry);
 
 /* Checks kind, flags, precision, scale, length, collation and members against their limits: INVALID
  * for what no column can be. For types that came from foreign bytes and from the grammar. */
@@ -157,6 +181,7 @@ enum mysql_type {
     MYSQL_TYPE_BLOB = 252,
     MYSQL_TYPE_VAR_STRING = 253,
     MYSQL_TYPE_STRING = 254,
+    MYSQL_TYPE_GEOMETRY = 255,
 };
 
 /* Code of a result column's definition packet; all TEXT and BLOB kinds say BLOB, as MySQL does. */
@@ -171,6 +196,8 @@ uint8_t column_type_decimals(const struct column_type *type);
 void column_type_print(const struct column_type *type, struct buffer *out);
 /* DATA_TYPE of information_schema: "int", "varchar"; never NULL. */
 const char *column_kind_name(uint8_t kind);
+/* As column_kind_name, but a spatial type has its own name: "point", "geomcollection". */
+const char *column_type_name(const struct column_type *type);
 
 /* --- codec, for the dictionary and for programs --- */
 
