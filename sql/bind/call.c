@@ -11,6 +11,7 @@
 
 #include "row/temporal.h"
 #include "sql/expr/aggregate.h"
+#include "sql/expr/geometry/args.h"
 
 static_assert((int)AST_UNIT_YEAR_MONTH == (int)INTERVAL_YEAR_MONTH, "units are numbered alike");
 static_assert((int)AST_UNIT_DAY == (int)INTERVAL_DAY, "units are numbered alike");
@@ -189,7 +190,10 @@ static enum status resolve_aggregate(struct binder *binder, struct scope *owner,
     }
     node->function = aggregate->function;
     struct function_call call = bind_call_of(binder, node);
-    enum status status = aggregate->function->resolve(&call);
+    uint16_t kind = aggregate->function->kind;
+    bool refuses_geometry = kind >= AGGREGATE_KIND_SUM && kind <= AGGREGATE_KIND_MAX;
+    enum status status = refuses_geometry ? spatial_refuse_args(&call) : STATUS_OK;
+    if (status == STATUS_OK) status = aggregate->function->resolve(&call);
     if (status != STATUS_OK) return status;
     aggregate->args = node->args;
     aggregate->type = node->type;

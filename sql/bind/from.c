@@ -179,6 +179,8 @@ static enum status bind_hints(struct binder *binder, const struct ast_index_hint
                               struct bound_table *table) {
     struct ast_index_hints *hints = arena_new(binder->arena, struct ast_index_hints);
     if (ast->count == 0 || table->kind != BOUND_BASE) return STATUS_OK;
+    const struct table_definition declared =
+        table_with_spatial_keys(table->base->definition, binder->arena);
     *hints = *ast;
     hints->items = arena_array(binder->arena, struct ast_index_hint, ast->count);
     for (uint32_t i = 0; i < ast->count; i++) {
@@ -188,7 +190,7 @@ static enum status bind_hints(struct binder *binder, const struct ast_index_hint
         for (uint32_t n = 0; n < hint->indexes.count; n++) {
             struct slice name = ast->items[i].indexes.items[n];
             hint->indexes.items[n] = bind_copy(binder, name);
-            if (table_find_index(table->base->definition, name) >= 0) continue;
+            if (table_find_index(&declared, name) >= 0) continue;
             return diagnostics_error(binder->diagnostics, ER_KEY_DOES_NOT_EXITS,
                                      bind_text(binder, name), bind_text(binder, table->alias));
         }

@@ -92,10 +92,12 @@ static void name_all_indexes(const struct bound_table *table, struct arena *aren
 static void name_indexes(const struct hinted *hinted, const struct bound_table *table,
                          struct ast_identifiers *out) {
     const struct hint *hint = hinted->hint;
+    const struct table_definition declared =
+        table_with_spatial_keys(table->base->definition, hinted->binder->arena);
     out->items = arena_array(hinted->binder->arena, struct slice, hint->item_count);
     for (uint32_t i = 1; i < hint->item_count; i++) {
         struct slice name = hint->items[i].text;
-        if (table_find_index(table->base->definition, name) >= 0)
+        if (table_find_index(&declared, name) >= 0)
             out->items[out->count++] = bind_copy(hinted->binder, name);
         else
             warn_unresolved(hinted, hinted->block, name);

@@ -9,6 +9,7 @@
  */
 #include "sql/bind/private.h"
 #include "sql/expr/bits.h"
+#include "sql/expr/geometry/args.h"
 #include "sql/expr/in_set.h"
 
 #define NEGATED_DIGITS 20 /* of 2^64 */
@@ -44,7 +45,9 @@ static enum status compare_scalars(struct binder *binder, enum program_op op, st
     expr->args[0] = left;
     expr->args[1] = right;
     struct function_call call = bind_call_of(binder, expr);
-    enum status status = coerce_comparison(&call, 0, 2);
+    bool is_order = op >= PROGRAM_LT && op <= PROGRAM_GE;
+    enum status status = is_order ? spatial_refuse_args(&call) : STATUS_OK;
+    if (status == STATUS_OK) status = coerce_comparison(&call, 0, 2);
     if (status != STATUS_OK) return status;
     set_truth(expr);
     if (op == PROGRAM_NULL_SAFE_EQ) expr->flags &= (uint8_t)~EXPR_NULLABLE;
@@ -437,7 +440,15 @@ static enum status bind_arithmetic(struct binder *binder, const struct ast_expr 
     struct expr **args = arena_array(binder->arena, struct expr *, ast->arg_count);
     enum status status = bind_exprs(binder, ast->args, ast->arg_count, args);
     if (status != STATUS_OK) return status;
-    *out = bind_arithmetic_of(binder, arithmetic_of(binder, ast->kind), args, ast->arg_count);
+    const enum arithmetic_op op = arithmetic_of(binder, ast->kind);
+    struct expr uncast = {.kind = EXPR_ARITHMETIC,
+                          .operation = (uint16_t)op,
+                          .arg_count = ast->arg_count,
+                          .args = args};
+    const struct function_call call = bind_call_of(binder, &uncast);
+    status = spatial_refuse_args(&call);
+    if (status != STATUS_OK) return status;
+    *out = bind_arithmetic_of(binder, op, args, ast->arg_count);
     return STATUS_OK;
 }
 
@@ -593,6 +604,8 @@ enum status bind_cast(struct binder *binder, const struct ast_expr *ast, struct 
                                 binder->diagnostics, &type);
     }
     if (status != STATUS_OK) return status;
+    if (column_type_is_spatial(&type))
+        return diagnostics_unsupported(binder->diagnostics, "CAST to a spatial type");
     uint32_t length = CAST_NO_LENGTH;
     if (column_kind_is_string(type.kind)) {
         if (ast->cast.type->has_length) length = type.length;

@@ -281,7 +281,10 @@ static enum status kind_type(const struct type_source *source, struct column_typ
     case AST_TYPE_MULTIPOLYGON:
     case AST_TYPE_GEOMETRYCOLLECTION: break;
     }
-    return diagnostics_unsupported(source->diagnostics, "spatial types");
+    static_assert(AST_TYPE_GEOMETRYCOLLECTION - AST_TYPE_GEOMETRY == GEOMETRY_COLLECTION,
+                  "the spatial types are in the order of their WKB codes");
+    *type = column_type_spatial((enum geometry_type)(source->ast->kind - AST_TYPE_GEOMETRY));
+    return STATUS_OK;
 }
 
 static bool type_has_collation(enum ast_type_kind kind) {

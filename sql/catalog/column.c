@@ -62,6 +62,8 @@ const char *column_key(const struct table_definition *definition, uint32_t colum
     for (uint32_t i = 0; primary != NULL && i < primary->part_count; i++)
         if (primary->parts[i].column == column) return "PRI";
     const char *found = "";
+    for (uint32_t i = 0; i < definition->spatial_key_count; i++)
+        if (leads(&definition->spatial_keys[i], column)) found = "MUL";
     for (uint32_t i = 1; i < definition->index_count; i++) {
         const struct index_definition *index = &definition->indexes[i];
         if (index->state != INDEX_PUBLIC || !leads(index, column)) continue;

@@ -84,7 +84,7 @@ static void put_returns(struct info_row *row, const struct stored_routine *routi
         info_nulls(row, 8);
         return;
     }
-    info_literal(row, column_kind_name(routine->returns.kind));
+    info_literal(row, column_type_name(&routine->returns));
     info_type(row, &routine->returns);
     put_type_text(row, &routine->returns);
 }
@@ -147,7 +147,7 @@ static void put_place(struct info_row *row, struct slice database,
 
 static enum status end_parameter(struct info_row *row, const struct stored_routine *routine,
                                  const struct column_type *type) {
-    info_literal(row, column_kind_name(type->kind));
+    info_literal(row, column_type_name(type));
     info_type(row, type);
     put_type_text(row, type);
     info_literal(row, routine_kind_name((enum ast_routine_kind)routine->kind));

@@ -230,7 +230,7 @@ enum status info_views(struct info_row *row) { return info_each_table(row, row_o
 
 static void put_lengths(struct info_row *row, const struct column_type *type) {
     bool is_listed = type->kind == COLUMN_ENUM || type->kind == COLUMN_SET;
-    if (!column_kind_is_string(type->kind) && !is_listed) {
+    if ((!column_kind_is_string(type->kind) && !is_listed) || column_type_is_spatial(type)) {
         info_nulls(row, 2);
         return;
     }
@@ -308,7 +308,7 @@ static enum status row_of_column(struct info_row *row, const struct table_defini
     struct value text = column_default(column, row->arena);
     info_value(row, &text);
     info_literal(row, column_type_is_nullable(&column->type) ? "YES" : "NO");
-    info_literal(row, column_kind_name(column->type.kind));
+    info_literal(row, column_type_name(&column->type));
     info_type(row, &column->type);
     struct buffer type = buffer_of(row->arena);
     column_type_print(&column->type, &type);
@@ -319,7 +319,10 @@ static enum status row_of_column(struct info_row *row, const struct table_defini
     info_text(row, column->comment);
     bool is_generated = (column->options & COLUMN_GENERATED) != 0;
     info_text(row, is_generated ? column->default_text : SLICE_EMPTY);
-    info_null(row);
+    if (column->type.flags & COLUMN_HAS_SRID)
+        info_uint(row, column->type.srid);
+    else
+        info_null(row);
     return info_emit(row);
 }
 
@@ -365,30 +368,35 @@ static void put_part(struct info_row *row, const struct table_definition *defini
         info_literal(row, piece->flags & INDEX_PART_DESCENDING ? "D" : "A");
 }
 
-static enum status row_of_part(struct info_row *row, const struct table *base, uint32_t place,
-                               uint32_t part) {
+#define SPATIAL_SUB_PART 32 /* MySQL shows the size of a bounding box */
+
+static enum status row_of_part(struct info_row *row, const struct table *base,
+                               const struct index_definition *index, uint32_t part) {
     const struct table_definition *definition = base->definition;
-    const struct index_definition *index = &definition->indexes[place];
     const struct column_definition *column = &definition->columns[index->parts[part].column];
     info_literal(row, CATALOG);
     info_text(row, definition->database);
     info_text(row, definition->name);
     bool is_full_text = index->kind == INDEX_INVERTED;
-    info_int(row, is_full_text || index->kind == INDEX_ORDERED);
+    bool is_spatial = index->kind == INDEX_SPATIAL;
+    info_int(row, is_full_text || is_spatial || index->kind == INDEX_ORDERED);
     info_text(row, definition->database);
     info_text(row, index->name);
     put_part(row, definition, index, part);
     const struct table_statistics *statistics = is_read(row, 1) ? statistics_of(row, base) : NULL;
-    info_uint(row, statistics == NULL          ? 0
-                   : index_has_key_list(index) ? statistics->rows
-                                               : statistics->distinct[place]);
-    if (index->parts[part].prefix_chars == 0)
+    info_uint(row, statistics == NULL ? 0
+                   : index_has_key_list(index) || is_spatial
+                       ? statistics->rows
+                       : statistics->distinct[index - definition->indexes]);
+    if (is_spatial)
+        info_uint(row, SPATIAL_SUB_PART);
+    else if (index->parts[part].prefix_chars == 0)
         info_null(row);
     else
         info_uint(row, index->parts[part].prefix_chars);
     info_null(row);
     info_literal(row, column_type_is_nullable(&column->type) ? "YES" : "");
-    info_literal(row, is_full_text ? "FULLTEXT" : "BTREE");
+    info_literal(row, is_full_text ? "FULLTEXT" : is_spatial ? "SPATIAL" : "BTREE");
     info_literal(row, "");
     info_text(row, index->comment);
     info_literal(row, index->is_invisible ? "NO" : "YES");
@@ -408,8 +416,10 @@ static enum status rows_of_indexes(struct info_row *row, const struct table_defi
         if (definition->indexes[i].state != INDEX_PUBLIC) continue;
         uint32_t p = definition->indexes[i].kind == INDEX_INVERTED ? 1 : 0;
         for (; p < definition->indexes[i].part_count && status == STATUS_OK; p++)
-            status = row_of_part(row, base, i, p);
+            status = row_of_part(row, base, &base->definition->indexes[i], p);
     }
+    for (uint32_t i = 0; i < definition->spatial_key_count && status == STATUS_OK; i++)
+        status = row_of_part(row, base, &definition->spatial_keys[i], 0);
     return status;
 }
 

@@ -56,15 +56,16 @@ static enum status wanted_place(struct ddl_alter *alter, const struct ast_alter 
     return STATUS_OK;
 }
 
-/* Rows that are there would get 0000-00-00, which sql_mode forbids: whether there are any shows
- * when they are copied. */
+/* Existing rows would get a value that is refused: a date 0000-00-00 that sql_mode forbids, or no
+ * geometry. The copy shows whether the table has any rows. */
 static bool may_be_refused(const struct session *session, const struct column_definition *column) {
     const uint64_t strict = SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES;
     uint64_t mode = session->settings->sql_mode;
     bool has_date = column->type.kind == COLUMN_DATE || column->type.kind == COLUMN_DATETIME;
-    return has_date && !column_type_is_nullable(&column->type) &&
-           column->default_kind == DEFAULT_NONE && (mode & strict) != 0 &&
-           (mode & SQL_MODE_NO_ZERO_DATE) != 0;
+    if (column_type_is_nullable(&column->type) || column->default_kind != DEFAULT_NONE)
+        return false;
+    return column_type_is_spatial(&column->type) ||
+           (has_date && (mode & strict) != 0 && (mode & SQL_MODE_NO_ZERO_DATE) != 0);
 }
 
 static enum status add_column(struct ddl_alter *alter, const struct ast_alter *action) {
@@ -122,6 +123,7 @@ static enum status change_column(struct ddl_alter *alter, const struct ast_alter
     enum status status = wanted_place(alter, action, (uint32_t)place, &to);
     if (status == STATUS_OK) status = ddl_column_make(table, action->column, &made);
     if (status == STATUS_OK) status = ddl_reference_check_change(alter, (uint32_t)place, &made);
+    if (status == STATUS_OK) status = ddl_spatial_check_change(table, (uint32_t)place, &made);
     bool is_renamed = !slice_equal_nocase(name, action->column->name);
     if (status == STATUS_OK && is_renamed)
         status = ddl_partitions_check_column(alter, (uint32_t)place);

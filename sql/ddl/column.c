@@ -96,13 +96,6 @@ enum status ddl_column_default(struct ddl_table *table, const struct ast_expr *a
                    : literal_value(table, &value, column);
 }
 
-/* ---- what is not there yet ---- */
-
-static const char *missing_of(const struct ast_column *ast) {
-    if (ast->has_srid) return "SRID";
-    return NULL;
-}
-
 static enum status check_name(struct ddl_table *table, struct slice name) {
     bool is_wrong = name.size == 0 || name.data[name.size - 1] == ' ';
     if (is_wrong)
@@ -160,8 +153,6 @@ static enum status set_attributes(struct ddl_table *table, const struct ast_colu
 
 enum status ddl_column_make(struct ddl_table *table, const struct ast_column *ast,
                             struct column_definition *out) {
-    const char *missing = missing_of(ast);
-    if (missing != NULL) return diagnostics_unsupported(table->diagnostics, missing);
     enum status status = check_name(table, ast->name);
     if (status == STATUS_OK) status = ddl_storage_check_column(table, ast);
     if (status != STATUS_OK) return status;
@@ -171,6 +162,8 @@ enum status ddl_column_make(struct ddl_table *table, const struct ast_column *as
                                       .absent_value = value_null()};
     status = bind_column_type(ast, table->definition.collation, table->arena, table->diagnostics,
                               &out->type);
+    if (status == STATUS_OK && ast->has_srid)
+        status = ddl_spatial_srid(table, ast->srid, &out->type);
     if (status != STATUS_OK) return status;
     if (ast->null == AST_NULL_REFUSED || ast->is_primary) out->type.flags |= COLUMN_NOT_NULL;
     if (ast->null == AST_NULL_ALLOWED && ast->is_primary)

@@ -118,6 +118,18 @@ MUST_USE enum status ddl_column_push(struct ddl_table *table,
 MUST_USE enum status ddl_column_keys(struct ddl_table *table, const struct ast_column *ast);
 MUST_USE enum status ddl_column_default(struct ddl_table *table, const struct ast_expr *ast,
                                         struct column_definition *column);
+/* Spatial columns and keys (ddl/spatial.c). Gives the type the attribute SRID. */
+MUST_USE enum status ddl_spatial_srid(struct ddl_table *table, uint64_t srid,
+                                      struct column_type *type);
+/* A key is SPATIAL when it says so, and also when it has a spatial column. */
+bool ddl_key_is_spatial(const struct ddl_table *table, const struct ast_key *key);
+MUST_USE enum status ddl_spatial_parts(struct ddl_table *table, const struct ast_key *key,
+                                       struct index_definition *index);
+/* Checks whether the column at `place` may become `to`. */
+MUST_USE enum status ddl_spatial_check_change(const struct ddl_table *table, uint32_t place,
+                                              const struct column_definition *to);
+/* Checks the finished table, because ALTER TABLE can change the columns of existing keys. */
+MUST_USE enum status ddl_spatial_check(const struct ddl_table *table);
 /* An action of ALTER TABLE that is about columns (ddl/alter_column.c). */
 MUST_USE enum status ddl_columns_alter(struct ddl_alter *alter, const struct ast_alter *action);
 /* The first column that the expression names, of those whose byte in `columns` is set; or -1. */

@@ -213,6 +213,8 @@ static enum status check_part(struct ddl_table *table, const struct table_defini
         return STATUS_OK;
     }
     column->type = ddl_stored_type(&bound->type);
+    if (column_type_is_spatial(&column->type))
+        return diagnostics_error(table->diagnostics, ER_SPATIAL_FUNCTIONAL_INDEX);
     if (column->type.kind == COLUMN_JSON)
         return diagnostics_error(table->diagnostics,
                                  ER_FUNCTIONAL_INDEX_ON_JSON_OR_GEOMETRY_FUNCTION);

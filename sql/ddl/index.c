@@ -9,18 +9,6 @@
 #define INDEX_COMMENT_CHARS_MAX 1024
 #define FUNCTIONAL_NAME         SLICE_LITERAL("functional_index")
 
-static const char *missing_of(const struct ast_key *key) {
-    switch (key->kind) {
-    case AST_KEY_SPATIAL: return "SPATIAL";
-    case AST_KEY_FOREIGN:
-    case AST_KEY_FULLTEXT:
-    case AST_KEY_INDEX:
-    case AST_KEY_PRIMARY:
-    case AST_KEY_UNIQUE: break;
-    }
-    return NULL;
-}
-
 bool ddl_index_has_expression(const struct index_definition *index) {
     for (uint32_t i = 0; i < index->part_count; i++)
         if (ddl_part_is_expression(&index->parts[i])) return true;
@@ -193,11 +181,10 @@ enum status ddl_index_add(struct ddl_table *table, const struct ast_key *key) {
     struct index_definition made = {.kind =
                                         key->kind == AST_KEY_UNIQUE ? INDEX_UNIQUE : INDEX_ORDERED};
     struct index_part *parts = NULL;
-    const char *missing = missing_of(key);
-    if (missing != NULL) return diagnostics_unsupported(table->diagnostics, missing);
     if (key->kind == AST_KEY_FOREIGN) return ddl_reference_add(table, key);
-    enum status status = key->kind == AST_KEY_FULLTEXT ? ddl_full_text_parts(table, key, &made)
-                                                       : parts_make(table, key, &parts);
+    enum status status = key->kind == AST_KEY_FULLTEXT    ? ddl_full_text_parts(table, key, &made)
+                         : ddl_key_is_spatial(table, key) ? ddl_spatial_parts(table, key, &made)
+                                                          : parts_make(table, key, &parts);
     if (status != STATUS_OK) return status;
     if (charset_length(CHARSET_UTF8MB4, key->comment) > INDEX_COMMENT_CHARS_MAX)
         return diagnostics_error(table->diagnostics, ER_TOO_LONG_INDEX_COMMENT,

@@ -21,6 +21,7 @@ sources = files(
     'reference.c',
     'role.c',
     'select.c',
+    'spatial.c',
     'storage_option.c',
     'table.c',
     'trigger.c',

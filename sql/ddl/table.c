@@ -39,7 +39,9 @@ static void parts_to_expressions(struct ddl_table *table, uint32_t index, uint32
 }
 
 void ddl_table_of(struct ddl_table *table, struct session *session,
-                  const struct table_definition *definition) {
+                  const struct table_definition *stored) {
+    const struct table_definition declared = table_with_spatial_keys(stored, session->frame->arena);
+    const struct table_definition *definition = &declared;
     uint32_t columns = table_visible_column_count(definition);
     uint32_t indexes = definition->index_count - 1u;
     *table = (struct ddl_table){.session = session,
@@ -257,6 +259,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
     if (!has_visible_column(table))
         return diagnostics_error(table->diagnostics, ER_TABLE_MUST_HAVE_A_VISIBLE_COLUMN);
     enum status status = ddl_full_texts_refresh(table);
+    if (status == STATUS_OK) status = ddl_spatial_check(table);
     if (status == STATUS_OK) status = ddl_references_index(table);
     if (status == STATUS_OK) status = check_auto_increment(table);
     if (status == STATUS_OK) status = ddl_expressions_check(table, NULL);
@@ -278,6 +281,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
         definition->partition_part_count = table->primary.part_count;
     else
         table_add_row_id(definition, table->arena);
+    table_split_spatial_keys(definition, table->arena);
     const struct index_definition *presented = primary_key_presented(definition);
     if (presented != NULL && presented->is_invisible)
         return diagnostics_error(table->diagnostics, ER_PK_INDEX_CANT_BE_INVISIBLE);

@@ -13,6 +13,7 @@
 #include "row/temporal.h"
 #include "row/text/collation.h"
 #include "sql/dml/private.h"
+#include "sql/expr/geometry/geometry.h"
 #include "sql/expr/node.h"
 #include "sql/expr/timezone.h"
 
@@ -197,8 +198,32 @@ static enum status convert_null(struct execution *execution, const struct column
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     const char *name = arena_text(execution->eval->arena, column->name);
     if (on_null == DML_NULL_ERROR) return diagnostics_error(diagnostics, ER_BAD_NULL_ERROR, name);
+    if (column_type_is_spatial(&column->type)) /* there is no zero geometry to store instead */
+        return diagnostics_error(diagnostics, ER_BAD_NULL_ERROR_NOT_IGNORED, name);
     diagnostics_warn(diagnostics, CONDITION_WARNING, ER_BAD_NULL_ERROR, name);
     *out = column_type_zero(&column->type);
+    return STATUS_OK;
+}
+
+/* A value that is not a geometry of the column's type and SRID is an error in every sql_mode. */
+static enum status convert_geometry(struct eval_context *eval,
+                                    const struct column_definition *column,
+                                    const struct value *given, struct value *out) {
+    struct geometry_work work = {.arena = eval->arena, .waiter = eval->waiter};
+    struct geometry geometry;
+    uint32_t srid;
+    struct slice bytes = given->kind == VALUE_STRING ? value_slice(given) : SLICE_EMPTY;
+    const struct arena_mark mark = arena_mark(eval->arena);
+    bool is_read = geometry_decode(&work, bytes, &geometry, &srid);
+    arena_release(eval->arena, &mark);
+    if (work.status != STATUS_OK) return geometry_work_error(&work, eval->diagnostics);
+    if (!is_read || !geometry_type_accepts(column->type.geometry, geometry.type))
+        return diagnostics_error(eval->diagnostics, ER_CANT_CREATE_GEOMETRY_OBJECT);
+    if ((column->type.flags & COLUMN_HAS_SRID) != 0 && srid != column->type.srid)
+        return diagnostics_error(eval->diagnostics, ER_WRONG_SRID_FOR_COLUMN,
+                                 arena_text(eval->arena, column->name), (unsigned long)srid,
+                                 (unsigned long)column->type.srid);
+    *out = value_of_string(bytes, COLLATION_BINARY);
     return STATUS_OK;
 }
 
@@ -267,6 +292,8 @@ static bool is_long_foreign_text(const struct value *given, const struct column_
 enum status dml_convert(struct execution *execution, const struct column_definition *column,
                         enum dml_null on_null, const struct value *given, struct value *out) {
     if (value_is_null(given)) return convert_null(execution, column, on_null, out);
+    if (column_type_is_spatial(&column->type))
+        return convert_geometry(execution->eval, column, given, out);
     if (!is_long_foreign_text(given, &column->type) && value_fits(given, &column->type)) {
         *out = *given;
         if (out->kind == VALUE_STRING) out->collation = column->type.collation; /* for CHECK, NEW */
@@ -339,12 +366,16 @@ static enum status default_missing(struct execution *execution,
     *out = column_type_is_nullable(&column->type) ? value_null() : column_type_zero(&column->type);
     if (!column_type_is_nullable(&column->type) && is_zero_refused(execution, column))
         return complain(execution, column, out, STATUS_INVALID);
+    bool has_no_zero = column_type_is_spatial(&column->type);
+    if (has_no_zero && !column_type_is_nullable(&column->type) && execution->context->copy != NULL)
+        return diagnostics_error(execution->eval->diagnostics, ER_INVALID_USE_OF_NULL);
     bool is_free = column_type_is_nullable(&column->type) || column->type.kind == COLUMN_ENUM ||
                    execution->context->copy != NULL; /* a column that ALTER TABLE adds */
     if (is_free) return STATUS_OK;
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     const char *name = arena_text(execution->eval->arena, column->name);
-    if (is_strict(execution)) return diagnostics_error(diagnostics, ER_NO_DEFAULT_FOR_FIELD, name);
+    if (is_strict(execution) || has_no_zero)
+        return diagnostics_error(diagnostics, ER_NO_DEFAULT_FOR_FIELD, name);
     diagnostics_warn(diagnostics, CONDITION_WARNING, ER_NO_DEFAULT_FOR_FIELD, name);
     return STATUS_OK;
 }

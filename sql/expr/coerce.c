@@ -569,6 +569,20 @@ static enum status common_text(struct function_call *call, struct expr *const *a
     return status;
 }
 
+/* Spatial args have their common spatial type, without an SRID. Other args make it bytes. */
+static void keep_spatial(struct expr *const *args, uint32_t count, struct column_type *type) {
+    const struct column_type *first = NULL;
+    bool is_uniform = true;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct column_type *own = &args[i]->type;
+        if (own->kind == COLUMN_NULL) continue;
+        if (!column_type_is_spatial(own)) return;
+        if (first == NULL) first = own;
+        is_uniform &= own->geometry == first->geometry;
+    }
+    if (first != NULL) *type = column_type_spatial(is_uniform ? first->geometry : GEOMETRY_ANY);
+}
+
 static void finish_number(struct type_mix *mix) {
     struct column_type *type = &mix->type;
     if (type->kind == COLUMN_DECIMAL) {
@@ -601,6 +615,7 @@ enum status coerce_common(struct function_call *call, struct expr **args, uint32
     if (is_text) {
         enum status status = common_text(call, args, count, mix.text_chars);
         if (status != STATUS_OK) return status;
+        keep_spatial(args, count, &expr->type);
     }
     struct column_type target = expr->type;
     bool is_real = column_kind_is_real(target.kind);

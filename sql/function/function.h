@@ -41,7 +41,8 @@ extern const struct function_list function_strings, function_numbers, function_t
     function_searches, function_codes, function_clocks, function_shifts, function_formats,
     function_zones, function_regexps, function_networks, function_json, function_json_changes,
     function_json_merges, function_json_schema, function_json_searches, function_json_texts,
-    function_json_value, function_packs, function_servers;
+    function_json_value, function_packs, function_servers, function_spatial_formats,
+    function_spatial_measures, function_spatial_parts;
 
 /* Compiled regular expressions of one execution, for those whose pattern is the same for all
  * rows. */

@@ -76,10 +76,11 @@ static bool change_is_simple(const struct bound_modify *bound) {
 }
 
 /* A shard would make a document of a number or a date, which is error 3140 (dml/row.c); and
- * it has no names for members. */
+ * it has no names for members. It does not validate geometries either. */
 static bool is_storable(const struct column_definition *column, const struct expr *value) {
     uint8_t kind = value->type.kind;
     if (column_takes_names(&column->type, &value->type)) return false;
+    if (column_type_is_spatial(&column->type)) return false;
     return column->type.kind != COLUMN_JSON || kind == COLUMN_JSON || kind == COLUMN_NULL ||
            column_kind_is_string(kind);
 }

@@ -64,7 +64,7 @@ static void put_collation(struct buffer *out, const struct table_definition *def
 
 static void put_default(struct buffer *out, const struct column_definition *column,
                         struct arena *arena) {
-    bool is_long = column_kind_is_blob(column->type.kind);
+    bool is_long = column_kind_is_blob(column->type.kind) && !column_type_is_spatial(&column->type);
     switch ((enum default_kind)column->default_kind) {
     case DEFAULT_NONE: return;
     case DEFAULT_NOW:
@@ -111,6 +111,8 @@ static void put_column(struct session *session, struct buffer *out,
         append(out, " NOT NULL");
     else if (column->type.kind == COLUMN_TIMESTAMP && (column->options & COLUMN_GENERATED) == 0)
         append(out, " NULL");
+    if (column->type.flags & COLUMN_HAS_SRID)
+        buffer_printf(out, " /*!80003 SRID %u */", (unsigned)column->type.srid);
     if (column->options & COLUMN_AUTO_INCREMENT)
         append(out, " AUTO_INCREMENT");
     else
@@ -154,6 +156,7 @@ static const char *key_word(const struct index_definition *index) {
     case INDEX_UNIQUE: return "UNIQUE KEY ";
     case INDEX_ORDERED: return "KEY ";
     case INDEX_INVERTED: return "FULLTEXT KEY ";
+    case INDEX_SPATIAL: return "SPATIAL KEY ";
     }
     UNREACHABLE();
 }
@@ -236,9 +239,11 @@ struct slice show_create_table(struct session *session, const struct table_defin
     uint32_t columns = table_visible_column_count(definition);
     for (uint32_t i = 0; i < columns; i++) put_column(session, &out, definition, i);
     bool has_row_id = table_row_id_column(definition) >= 0;
-    for (uint32_t i = has_row_id ? 1 : 0; i < definition->index_count; i++) {
-        if (definition->indexes[i].state == INDEX_PUBLIC)
-            put_index(session, &out, definition, &definition->indexes[i]);
+    const struct table_definition declared =
+        table_with_spatial_keys(definition, session->frame->arena);
+    for (uint32_t i = has_row_id ? 1 : 0; i < declared.index_count; i++) {
+        if (declared.indexes[i].state == INDEX_PUBLIC)
+            put_index(session, &out, definition, &declared.indexes[i]);
     }
     const struct table_definition shown = table_without_coming(definition, session->frame->arena);
     put_references(&out, &shown);

@@ -1,6 +1,7 @@
 # Each name is a file fuzz_<name>.c here: a LLVMFuzzerTestOneInput for one reader of foreign bytes, and
 # the library it is in. Seeds, if any, are the files in <name>/.
 fuzzers = {
+    'geometry': sql_dep,
     'json': row_dep,
     'match': sql_dep,
     'message': wire_dep,

@@ -52,6 +52,11 @@ foreach room, names : sql_pool_tests
     endforeach
 endforeach
 
+test('expr/geometry',
+    executable('test_expr_geometry', 'expr/test_geometry.c', '../fuzz/fuzz_geometry.c',
+        dependencies: [sql_dep, criterion_dep]),
+    suite: 'sql', timeout: 120)
+
 test('expr/match',
     executable('test_expr_match', 'expr/test_match.c', '../fuzz/fuzz_match.c',
         dependencies: [sql_dep, criterion_dep]),

@@ -7,6 +7,7 @@
 #include "sql/expr/json/args.h"
 
 #include "sql/expr/base64.h"
+#include "sql/expr/geometry/geojson.h"
 
 static const char *name_of(const struct expr *expr, struct eval_context *context) {
     return expr->kind == EXPR_CALL ? function_name_lower(expr, context->arena) : "cast_as_json";
@@ -62,6 +63,10 @@ enum status json_document_of(const struct expr *expr, struct eval_context *conte
     return json_tell_text(expr, context, arg, &reading.fault);
 }
 
+static bool is_geometry(const struct expr *arg, const struct value *value) {
+    return column_type_is_spatial(&arg->type) && value->kind == VALUE_STRING;
+}
+
 static bool is_opaque(const struct value *value) {
     return value->kind == VALUE_BIT || (value->kind == VALUE_STRING &&
                                         collation_charset(value->collation)->id == CHARSET_BINARY);
@@ -89,6 +94,7 @@ static struct slice opaque_text(const struct expr *arg, struct eval_context *con
 enum status json_part_of(const struct expr *expr, struct eval_context *context, uint32_t arg,
                          const struct value *value, struct json *out) {
     if (value->kind == VALUE_JSON) return json_document_of(expr, context, arg, value, out);
+    if (is_geometry(expr->args[arg], value)) return geojson_of_value(expr, context, value, out);
     const struct value named = value_named(value, &expr->args[arg]->type, context->arena);
     value = &named;
     if (is_opaque(value)) {
@@ -252,7 +258,8 @@ enum status json_give(const struct json *json, struct eval_context *context, str
 enum status function_json_cast(const struct expr *expr, struct eval_context *context,
                                const struct value *value, struct value *out) {
     struct json json;
-    enum status status = expr->operation == CAST_EXPLICIT && value->kind == VALUE_STRING
+    bool is_text = value->kind == VALUE_STRING && !is_geometry(expr->args[0], value);
+    enum status status = expr->operation == CAST_EXPLICIT && is_text
                              ? json_document_of(expr, context, 0, value, &json)
                              : json_part_of(expr, context, 0, value, &json);
     return status == STATUS_OK ? json_give(&json, context, out) : status;

@@ -1,0 +1,165 @@
+/* geometry/args.c: decoding and checking the arguments of spatial functions, and their errors. */
+#include "sql/expr/geometry/args.h"
+
+#include <math.h>
+
+struct spatial_call spatial_call_of(const struct expr *expr, struct eval_context *context) {
+    return (struct spatial_call){.expr = expr,
+                                 .context = context,
+                                 .work = {.arena = context->arena, .waiter = context->waiter}};
+}
+
+/* ---- errors ---- */
+
+const char *spatial_name(const struct spatial_call *call) {
+    if (call->expr->kind != EXPR_CALL) return "cast_as_json";
+    return function_name_lower(call->expr, call->context->arena);
+}
+
+enum status spatial_status(const struct spatial_call *call) {
+    if (call->work.status == STATUS_OK) return STATUS_OK;
+    return geometry_work_error(&call->work, call->context->diagnostics);
+}
+
+enum status spatial_invalid(const struct spatial_call *call) {
+    if (call->work.status != STATUS_OK) return spatial_status(call);
+    return diagnostics_error(call->context->diagnostics, ER_GIS_INVALID_DATA, spatial_name(call));
+}
+
+enum status spatial_wrong_type(const struct spatial_call *call, const char *what, uint8_t type) {
+    return diagnostics_error(call->context->diagnostics, ER_UNEXPECTED_GEOMETRY_TYPE, what,
+                             geometry_type_name(type), spatial_name(call));
+}
+
+enum status spatial_not_implemented(const struct spatial_call *call, uint32_t count) {
+    static const enum mysql_error errors[] = {
+        [SRS_CARTESIAN] = ER_NOT_IMPLEMENTED_FOR_CARTESIAN_SRS,
+        [SRS_PROJECTED] = ER_NOT_IMPLEMENTED_FOR_PROJECTED_SRS,
+        [SRS_GEOGRAPHIC] = ER_NOT_IMPLEMENTED_FOR_GEOGRAPHIC_SRS};
+    const char *types = geometry_type_name(call->values[0].geometry.type);
+    if (count == 2)
+        types = arena_printf(call->context->arena, "%s, %s", types,
+                             geometry_type_name(call->values[1].geometry.type));
+    return diagnostics_error(call->context->diagnostics, errors[call->values[0].srs->kind],
+                             spatial_name(call), types);
+}
+
+enum status spatial_range_error(struct spatial_call *call, enum mysql_error number,
+                                double degrees) {
+    struct diagnostics *diagnostics = call->context->diagnostics;
+    bool is_longitude =
+        number == ER_LONGITUDE_OUT_OF_RANGE || number == ER_GEOMETRY_PARAM_LONGITUDE_OUT_OF_RANGE;
+    double limit = is_longitude ? 180 : 90;
+    if (number == ER_LONGITUDE_OUT_OF_RANGE || number == ER_LATITUDE_OUT_OF_RANGE)
+        return diagnostics_error(diagnostics, number, degrees, spatial_name(call), -limit, limit);
+    return diagnostics_error(diagnostics, number, spatial_name(call), degrees, -limit, limit);
+}
+
+/* ---- arguments ---- */
+
+enum status spatial_check_range(struct spatial_call *call, const struct spatial_value *value,
+                                enum spatial_origin origin) {
+    static const enum mysql_error errors[][2] = {
+        [SPATIAL_BUILT] = {ER_LONGITUDE_OUT_OF_RANGE, ER_LATITUDE_OUT_OF_RANGE},
+        [SPATIAL_ARGUMENT] = {ER_GEOMETRY_PARAM_LONGITUDE_OUT_OF_RANGE,
+                              ER_GEOMETRY_PARAM_LATITUDE_OUT_OF_RANGE}};
+    for (uint32_t i = 0; i < value->paths.count && srs_is_geographic(value->srs); i++) {
+        const struct geometry_path *path = &value->paths.items[i];
+        for (uint32_t p = 0; p < path->count && geometry_step(&call->work); p++) {
+            struct coordinate point = path->points[p];
+            if (fabs(point.x) > 180) return spatial_range_error(call, errors[origin][0], point.x);
+            if (fabs(point.y) > 90) return spatial_range_error(call, errors[origin][1], point.y);
+        }
+    }
+    return spatial_status(call);
+}
+
+enum status spatial_decode(struct spatial_call *call, const struct value *value,
+                           struct spatial_value *out) {
+    if (value->kind != VALUE_STRING ||
+        !geometry_decode(&call->work, value_slice(value), &out->geometry, &out->srid))
+        return spatial_invalid(call);
+    out->srs = srs_find(out->srid);
+    out->paths = geometry_flatten(&call->work, &out->geometry);
+    return geometry_is_finite(&call->work, &out->paths) ? STATUS_OK : spatial_invalid(call);
+}
+
+enum status spatial_set_srid(struct spatial_call *call, int64_t srid, struct spatial_value *value) {
+    struct diagnostics *diagnostics = call->context->diagnostics;
+    if (srid < 0 || srid > UINT32_MAX)
+        return diagnostics_error(diagnostics, ER_DATA_OUT_OF_RANGE, "SRID", spatial_name(call));
+    value->srid = (uint32_t)srid;
+    value->srs = srs_find(value->srid);
+    if (value->srs != NULL) return STATUS_OK;
+    return diagnostics_error(diagnostics, ER_SRS_NOT_FOUND, (unsigned)srid);
+}
+
+enum status spatial_finish(struct spatial_call *call, struct spatial_value *value) {
+    value->paths = geometry_flatten(&call->work, &value->geometry);
+    return geometry_is_well_formed(&call->work, &value->paths) ? STATUS_OK : spatial_invalid(call);
+}
+
+static enum status check_system(struct spatial_call *call, struct spatial_value *value) {
+    struct diagnostics *diagnostics = call->context->diagnostics;
+    if (value->srs == NULL)
+        return diagnostics_error(diagnostics, ER_SRS_NOT_FOUND, (unsigned)value->srid);
+    if (value->srid != call->values[0].srid)
+        return diagnostics_error(diagnostics, ER_GIS_DIFFERENT_SRIDS, spatial_name(call),
+                                 (unsigned)call->values[0].srid, (unsigned)value->srid);
+    return spatial_check_range(call, value, SPATIAL_ARGUMENT);
+}
+
+enum status spatial_read_args(struct spatial_call *call, const char *shape, struct value *out) {
+    enum status status = function_read(call->expr, call->context, shape, &call->in, out);
+    if (call->in.is_null) return status;
+    for (size_t i = 0; status == STATUS_OK && (shape[i] == 'g' || shape[i] == 'a'); i++) {
+        CHECK(i < ARRAY_COUNT(call->values));
+        status = spatial_decode(call, &call->in.args[i].value, &call->values[i]);
+        if (status == STATUS_OK && shape[i] == 'g') status = check_system(call, &call->values[i]);
+    }
+    return status;
+}
+
+/* ---- results ---- */
+
+enum status spatial_give_bytes(struct spatial_call *call, struct slice bytes, struct value *out) {
+    *out = value_null();
+    if (call->work.status == STATUS_OK &&
+        function_fits_packet(call->expr, call->context, bytes.size))
+        *out = function_text_result(call->expr, bytes);
+    return spatial_status(call);
+}
+
+enum status spatial_give(struct spatial_call *call, const struct geometry *geometry, uint32_t srid,
+                         struct value *out) {
+    return spatial_give_bytes(call, geometry_encode(&call->work, geometry, srid), out);
+}
+
+void spatial_set_type(struct function_call *call, enum geometry_type type) {
+    function_type_bytes(call, UINT32_MAX);
+    call->expr->type = column_type_spatial(type);
+}
+
+enum status spatial_refuse_args(const struct function_call *call) {
+    const struct expr *expr = call->expr;
+    for (uint32_t i = 0; i < expr->arg_count; i++) {
+        if (!column_type_is_spatial(&expr->args[i]->type)) continue;
+        const char *name = expr->kind == EXPR_CALL ? function_name_lower(expr, call->arena)
+                                                   : coerce_operation(expr);
+        name += strspn(name, " "); /* an arithmetic operator has spaces around it */
+        return diagnostics_error(call->diagnostics, ER_WRONG_ARGUMENTS,
+                                 arena_text(call->arena, slice_of(name, strcspn(name, " "))));
+    }
+    return STATUS_OK;
+}
+
+uint16_t spatial_variant(const struct function_call *call, const char *const *names, size_t count) {
+    for (size_t i = 0; i < count; i++)
+        if (strstr(call->expr->function->name, names[i]) != NULL) return (uint16_t)i;
+    UNREACHABLE();
+}
+
+enum status spatial_resolve(struct function_call *call) {
+    spatial_set_type(call, GEOMETRY_ANY);
+    return STATUS_OK;
+}

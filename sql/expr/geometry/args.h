@@ -1,0 +1,80 @@
+/* sql/expr/geometry/args.h: the arguments, results and errors of spatial functions. */
+#ifndef SQL_EXPR_GEOMETRY_ARGS_H
+#define SQL_EXPR_GEOMETRY_ARGS_H
+
+#include "sql/expr/function_read.h"
+#include "sql/expr/geometry/geometry.h"
+#include "sql/expr/geometry/srs.h"
+
+struct spatial_value {
+    struct geometry geometry;
+    struct geometry_paths paths;
+    uint32_t srid;
+    const struct srs *srs; /* NULL: the SRID is unknown */
+};
+
+/* One evaluation of a spatial function. */
+struct spatial_call {
+    const struct expr *expr;
+    struct eval_context *context;
+    struct geometry_work work;
+    struct function_input in;
+    struct spatial_value values[2]; /* the leading arguments that are geometries */
+};
+
+struct spatial_call spatial_call_of(const struct expr *expr, struct eval_context *context);
+/* Evaluates the arguments as function_read does. The shape begins with up to two more letters:
+ *   g  a geometry of a known system, with coordinates in its range; two have the same SRID
+ *   a  any geometry */
+MUST_USE enum status spatial_read_args(struct spatial_call *call, const char *shape,
+                                       struct value *out);
+/* Decodes an evaluated argument as the letter `a` does. */
+MUST_USE enum status spatial_decode(struct spatial_call *call, const struct value *value,
+                                    struct spatial_value *out);
+/* Sets the SRID of the value. Raises ER_DATA_OUT_OF_RANGE (1690) or ER_SRS_NOT_FOUND (3548). */
+MUST_USE enum status spatial_set_srid(struct spatial_call *call, int64_t srid,
+                                      struct spatial_value *value);
+/* Fills in the paths of a geometry that was just built. Refuses one that is not well formed. */
+MUST_USE enum status spatial_finish(struct spatial_call *call, struct spatial_value *value);
+
+/* MySQL has one pair of errors for a geometry that a function builds and one for an argument. */
+enum spatial_origin { SPATIAL_BUILT, SPATIAL_ARGUMENT };
+/* Checks the longitudes and latitudes of a geographic value. */
+MUST_USE enum status spatial_check_range(struct spatial_call *call,
+                                         const struct spatial_value *value,
+                                         enum spatial_origin origin);
+MUST_USE enum status spatial_range_error(struct spatial_call *call, enum mysql_error number,
+                                         double degrees);
+
+/* Returns the function's name as error messages show it. */
+const char *spatial_name(const struct spatial_call *call);
+/* Returns OK unless the work has ended early, in which case it raises the reason. */
+MUST_USE enum status spatial_status(const struct spatial_call *call);
+/* Raises ER_GIS_INVALID_DATA (3037), unless the work has ended early for another reason. */
+MUST_USE enum status spatial_invalid(const struct spatial_call *call);
+/* Raises ER_UNEXPECTED_GEOMETRY_TYPE (3516). */
+MUST_USE enum status spatial_wrong_type(const struct spatial_call *call, const char *what,
+                                        uint8_t type);
+/* Raises the error that says that the function is not defined for the types of its first `count`
+ * arguments in their kind of system. */
+MUST_USE enum status spatial_not_implemented(const struct spatial_call *call, uint32_t count);
+
+/* Results. One that exceeds max_allowed_packet is NULL with a warning. */
+MUST_USE enum status spatial_give_bytes(struct spatial_call *call, struct slice bytes,
+                                        struct value *out);
+MUST_USE enum status spatial_give(struct spatial_call *call, const struct geometry *geometry,
+                                  uint32_t srid, struct value *out);
+void spatial_set_type(struct function_call *call, enum geometry_type type);
+/* Raises ER_WRONG_ARGUMENTS (1210) if an operation on numbers or on an order has a spatial arg. */
+MUST_USE enum status spatial_refuse_args(const struct function_call *call);
+/* For functions that share their code: returns the index of the first of `names` that occurs in the
+ * name of the called function. The resolver keeps it in the node's `operation`. */
+uint16_t spatial_variant(const struct function_call *call, const char *const *names, size_t count);
+/* The result has the type GEOMETRY. */
+MUST_USE enum status spatial_resolve(struct function_call *call);
+
+/* The entry of a spatial function in a function list. As in MySQL, all of them are nullable. */
+#define SPATIAL_FUNCTION(name, args_min, args_max, resolve, eval)                                  \
+    { name, FUNCTION_SCALAR, args_min, args_max, FUNCTION_ALWAYS_NULLABLE, resolve, eval, 0 }
+
+#endif

@@ -1,0 +1,34 @@
+/* sql/expr/geometry/geojson.h: conversion between geometries and GeoJSON (RFC 7946). */
+#ifndef SQL_EXPR_GEOMETRY_GEOJSON_H
+#define SQL_EXPR_GEOMETRY_GEOJSON_H
+
+#include "row/json.h"
+#include "sql/expr/geometry/args.h"
+
+/* The bits of the third argument of ST_AsGeoJSON. */
+enum geojson_option { GEOJSON_BOX = 1, GEOJSON_SHORT_CRS = 2, GEOJSON_LONG_CRS = 4 };
+#define GEOJSON_OPTIONS_MAX 7
+#define GEOJSON_DIGITS_MAX  UINT32_MAX /* does not round */
+
+struct geojson_format {
+    uint32_t digits;  /* after the decimal point */
+    uint32_t options; /* enum geojson_option */
+};
+
+MUST_USE enum status geojson_write(struct spatial_call *call, const struct spatial_value *value,
+                                   struct geojson_format format, struct json *out);
+/* Converts a spatial argument of a JSON function or of a CAST. */
+MUST_USE enum status geojson_of_value(const struct expr *expr, struct eval_context *context,
+                                      const struct value *value, struct json *out);
+
+struct geojson_reader {
+    struct spatial_call *call;
+    bool drops_extra_dimensions; /* otherwise a third coordinate is an error */
+    uint32_t srid;               /* the reader replaces it if the document names a system */
+};
+
+/* A Feature without a geometry gives the type GEOMETRY_ANY. */
+MUST_USE enum status geojson_read(struct geojson_reader *reader, const struct json *document,
+                                  struct geometry *out);
+
+#endif

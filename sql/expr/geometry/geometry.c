@@ -1,0 +1,121 @@
+/* geometry/geometry.c: the types of geometries, their work budget, and walks over their points. */
+#include "sql/expr/geometry/geometry.h"
+
+#include <math.h>
+
+#include "base/grow.h"
+#include "base/wait.h"
+
+/* A step counts as this many bytes of text (WAIT-7), because it may call trigonometric functions
+ * or format two numbers. */
+#define STEP_BYTES   64
+#define STEPS_A_TURN (WAIT_TURN_BYTES / STEP_BYTES)
+
+uint8_t geometry_type_of_parts(uint8_t type) {
+    static const uint8_t parts[] = {[GEOMETRY_POLYGON] = GEOMETRY_LINESTRING,
+                                    [GEOMETRY_MULTIPOINT] = GEOMETRY_POINT,
+                                    [GEOMETRY_MULTILINESTRING] = GEOMETRY_LINESTRING,
+                                    [GEOMETRY_MULTIPOLYGON] = GEOMETRY_POLYGON,
+                                    [GEOMETRY_COLLECTION] = GEOMETRY_ANY};
+    return parts[type];
+}
+
+bool geometry_type_accepts(uint8_t wanted, uint8_t given) {
+    if (wanted == GEOMETRY_COLLECTION) return given >= GEOMETRY_MULTIPOINT;
+    return wanted == GEOMETRY_ANY || wanted == given;
+}
+
+const char *geometry_type_name(uint8_t type) {
+    static const char *const names[] = {"GEOMETRY",     "POINT",         "LINESTRING",
+                                        "POLYGON",      "MULTIPOINT",    "MULTILINESTRING",
+                                        "MULTIPOLYGON", "GEOMCOLLECTION"};
+    return names[type];
+}
+
+/* ---- memory and time ---- */
+
+bool geometry_step(struct geometry_work *work) {
+    if (work->status != STATUS_OK) return false;
+    if (arena_over_budget(work->arena)) work->status = STATUS_FULL;
+    /* waiter_count adds up many small operations, but only a wait notices KILL or a time limit. */
+    if (++work->steps % STEPS_A_TURN != 0 || work->waiter == NULL)
+        waiter_count(work->waiter, STEP_BYTES);
+    else if (waiter_wait(work->waiter, WAIT_YIELD) != WAIT_WOKEN)
+        work->status = STATUS_CANCELLED;
+    return work->status == STATUS_OK;
+}
+
+void *geometry_allocate(struct geometry_work *work, size_t count, size_t item_bytes) {
+    if (arena_has_room(work->arena, count * item_bytes))
+        return arena_array_bytes(work->arena, count, item_bytes);
+    work->status = STATUS_FULL;
+    return NULL;
+}
+
+enum status geometry_work_error(const struct geometry_work *work, struct diagnostics *diagnostics) {
+    if (work->status == STATUS_FULL) return diagnostics_over_budget(diagnostics);
+    return diagnostics_status(diagnostics, work->status);
+}
+
+/* ---- the leaves of a tree ---- */
+
+static void add_path(struct geometry_work *work, struct geometry_paths *paths,
+                     const struct geometry *leaf, enum path_role role) {
+    paths->items =
+        array_grow(work->arena, paths->items, paths->count, &paths->capacity, sizeof *paths->items);
+    paths->items[paths->count++] = (struct geometry_path){leaf->points, leaf->count, role};
+    paths->dimension = MAX(paths->dimension, role == PATH_POINT ? 0 : role == PATH_LINE ? 1 : 2);
+}
+
+static void add_paths(struct geometry_work *work, struct geometry_paths *paths,
+                      const struct geometry *geometry, uint32_t depth) {
+    paths->depth = MAX(paths->depth, depth);
+    if (geometry_type_has_points(geometry->type)) {
+        add_path(work, paths, geometry, geometry->type == GEOMETRY_POINT ? PATH_POINT : PATH_LINE);
+        return;
+    }
+    for (uint32_t i = 0; i < geometry->count && geometry_step(work); i++) {
+        if (geometry->type == GEOMETRY_POLYGON)
+            add_path(work, paths, &geometry->parts[i], i == 0 ? PATH_SHELL : PATH_HOLE);
+        else
+            add_paths(work, paths, &geometry->parts[i], depth + 1);
+    }
+}
+
+struct geometry_paths geometry_flatten(struct geometry_work *work,
+                                       const struct geometry *geometry) {
+    struct geometry_paths paths = {.dimension = -1,
+                                   .is_collection = geometry->type == GEOMETRY_COLLECTION};
+    add_paths(work, &paths, geometry, 1);
+    return paths;
+}
+
+bool geometry_is_finite(struct geometry_work *work, const struct geometry_paths *paths) {
+    for (uint32_t i = 0; i < paths->count; i++) {
+        const struct geometry_path *path = &paths->items[i];
+        for (uint32_t p = 0; p < path->count && geometry_step(work); p++)
+            if (!isfinite(path->points[p].x) || !isfinite(path->points[p].y)) return false;
+    }
+    return work->status == STATUS_OK;
+}
+
+static bool path_is_well_formed(const struct geometry_path *path) {
+    if (path->role == PATH_POINT) return true;
+    if (path->role == PATH_LINE) return path->count >= GEOMETRY_LINE_POINTS_MIN;
+    return path->count >= GEOMETRY_RING_POINTS_MIN &&
+           coordinate_equal(path->points[0], path->points[path->count - 1]);
+}
+
+bool geometry_is_well_formed(struct geometry_work *work, const struct geometry_paths *paths) {
+    for (uint32_t i = 0; i < paths->count && geometry_step(work); i++)
+        if (!path_is_well_formed(&paths->items[i])) return false;
+    return paths->depth <= GEOMETRY_DEPTH_MAX && geometry_is_finite(work, paths);
+}
+
+void geometry_swap_axes(struct geometry_work *work, const struct geometry_paths *paths) {
+    for (uint32_t i = 0; i < paths->count; i++) {
+        struct coordinate *points = paths->items[i].points;
+        for (uint32_t p = 0; p < paths->items[i].count && geometry_step(work); p++)
+            points[p] = (struct coordinate){points[p].y, points[p].x};
+    }
+}

@@ -1,0 +1,363 @@
+/* function/spatial_measures.c: the functions that measure geometries and relate them.
+ *
+ * MySQL's spatial functions that we lack are listed here too, so that they raise
+ * ER_NOT_SUPPORTED_YET (1235) and do not look like a missing stored function.
+ */
+#include <math.h>
+
+#include "sql/expr/geometry/args.h"
+#include "sql/expr/geometry/measure.h"
+#include "sql/expr/geometry/relate.h"
+#include "sql/function/private.h"
+
+#define SPHERE_RADIUS_M 6370986.0 /* MySQL's default for SRID 0 */
+
+static enum status resolve_missing(struct function_call *call) {
+    return diagnostics_unsupported(call->diagnostics,
+                                   function_lower_case(call->expr->function, call->arena));
+}
+
+/* ---- lengths, areas and distances ---- */
+
+/* Converts *length_io from metres to the unit in argument `arg`, if the call has that argument. */
+static enum status convert_unit(const struct spatial_call *call, uint32_t arg, double *length_io) {
+    if (arg >= call->expr->arg_count) return STATUS_OK;
+    struct diagnostics *diagnostics = call->context->diagnostics;
+    struct slice unit = call->in.args[arg].text;
+    double metres = srs_unit_metres(unit);
+    if (call->values[0].srs->kind == SRS_CARTESIAN)
+        return diagnostics_error(diagnostics, ER_GEOMETRY_IN_UNKNOWN_LENGTH_UNIT,
+                                 spatial_name(call), expr_text_shown(call->context->arena, unit));
+    if (metres == 0)
+        return diagnostics_error(diagnostics, ER_UNIT_NOT_FOUND,
+                                 expr_text_shown(call->context->arena, unit));
+    *length_io *= 1 / metres; /* rounds as MySQL does */
+    return STATUS_OK;
+}
+
+/* `what` names the number in the error for an overflow. */
+static enum status give_number(const struct spatial_call *call, double number, const char *what,
+                               struct value *out) {
+    if (call->work.status != STATUS_OK) return spatial_status(call);
+    if (!isfinite(number))
+        return diagnostics_error(call->context->diagnostics, ER_DATA_OUT_OF_RANGE, what,
+                                 spatial_name(call));
+    *out = value_of_double(number);
+    return STATUS_OK;
+}
+
+static enum status eval_length(const struct expr *expr, struct eval_context *context,
+                               struct value *out) {
+    struct spatial_call call = spatial_call_of(expr, context);
+    const struct spatial_value *given = &call.values[0];
+    enum status status = spatial_read_args(&call, "gt", out);
+    if (status != STATUS_OK || call.in.is_null) return status;
+    if (given->geometry.type != GEOMETRY_LINESTRING &&
+        given->geometry.type != GEOMETRY_MULTILINESTRING)
+        return STATUS_OK;
+    double length = measure_length(&call.work, given->srs, &given->paths);
+    status = convert_unit(&call, 1, &length);
+    return status == STATUS_OK ? give_number(&call, length, "Length", out) : status;
+}
+
+static enum status eval_area(const struct expr *expr, struct eval_context *context,
+                             struct value *out) {
+    struct spatial_call call = spatial_call_of(expr, context);
+    const struct spatial_value *given = &call.values[0];
+    enum status status = spatial_read_args(&call, "g", out);
+    if (status != STATUS_OK || call.in.is_null) return status;
+    if (given->geometry.type != GEOMETRY_POLYGON && given->geometry.type != GEOMETRY_MULTIPOLYGON)
+        return spatial_wrong_type(&call, "POLYGON/MULTIPOLYGON", given->geometry.type);
+    return give_number(&call, measure_area(&call.work, given->srs, &given->paths), "Result", out);
+}
+
+static bool has_empty_arg(const struct spatial_call *call) {
+    return call->values[0].paths.count == 0 || call->values[1].paths.count == 0;
+}
+
+static bool build_shapes(struct spatial_call *call, struct shape shapes[2]) {
+    const struct srs *srs = call->values[0].srs;
+    return shape_build(&call->work, srs, &call->values[0].paths, &shapes[0]) &&
+           shape_build(&call->work, srs, &call->values[1].paths, &shapes[1]);
+}
+
+static enum status eval_distance(const struct expr *expr, struct eval_context *context,
+                                 struct value *out) {
+    struct spatial_call call = spatial_call_of(expr, context);
+    struct shape shapes[2];
+    enum status status = spatial_read_args(&call, "ggt", out);
+    if (status != STATUS_OK || call.in.is_null || has_empty_arg(&call)) return status;
+    if (!build_shapes(&call, shapes)) return spatial_status(&call);
+    double distance = relate_distance(&shapes[0], &shapes[1]);
+    if (!isfinite(distance)) return spatial_invalid(&call);
+    status = convert_unit(&call, 2, &distance);
+    return status == STATUS_OK ? give_number(&call, distance, "Distance", out) : status;
+}
+
+/* Points with SRID 0 are read as degrees, so their range has not been checked yet. */
+static enum status check_on_sphere(struct spatial_call *call, const struct spatial_value *given) {
+    bool has_points =
+        given->geometry.type == GEOMETRY_POINT || given->geometry.type == GEOMETRY_MULTIPOINT;
+    if (!has_points || given->srs->kind == SRS_PROJECTED) return spatial_not_implemented(call, 2);
+    for (uint32_t i = 0; i < given->paths.count && given->srs->kind == SRS_CARTESIAN; i++) {
+        struct coordinate point = given->paths.items[i].points[0];
+        if (point.x <= -180 || point.x > 180)
+            return spatial_range_error(call, ER_LONGITUDE_OUT_OF_RANGE, point.x);
+        if (fabs(point.y) > 90) return spatial_range_error(call, ER_LATITUDE_OUT_OF_RANGE, point.y);
+    }
+    return STATUS_OK;
+}
+
+/* Returns the mean radius of an ellipsoid, (2a + b) / 3. */
+static double sphere_radius(const struct srs *srs) {
+    if (!srs_is_geographic(srs)) return SPHERE_RADIUS_M;
+    return (2 * srs->semi_major_m + srs->semi_major_m * (1 - srs->flattening)) / 3;
+}
+
+static enum status eval_distance_sphere(const struct expr *expr, struct eval_context *context,
+                                        struct value *out) {
+    struct spatial_call call = spatial_call_of(expr, context);
+    const struct geometry_paths *a = &call.values[0].paths, *b = &call.values[1].paths;
+    enum status status = spatial_read_args(&call, "ggd", out);
+    if (status != STATUS_OK || call.in.is_null) return status;
+    double radius = expr->arg_count > 2 ? call.in.args[2].d : sphere_radius(call.values[0].srs);
+    if (radius <= 0)
+        return diagnostics_error(context->diagnostics, ER_NONPOSITIVE_RADIUS, spatial_name(&call));
+    status = check_on_sphere(&call, &call.values[0]);
+    if (status == STATUS_OK) status = check_on_sphere(&call, &call.values[1]);
+    if (status != STATUS_OK) return status;
+    double least = HUGE_VAL;
+    for (uint32_t i = 0; i < a->count; i++) {
+        for (uint32_t j = 0; j < b->count && geometry_step(&call.work); j++) {
+            double arc =
+                measure_arc(call.values[0].srs, a->items[i].points[0], b->items[j].points[0]);
+            least = MIN(least, arc);
+        }
+    }
+    return give_number(&call, radius * least, "Distance", out);
+}
+
+/* ---- envelopes and centroids, which MySQL defines only in a plane ---- */
+
+/* A box without width or height is a line or a point. */
+static enum status give_box(struct spatial_call *call, const struct box *box, uint32_t srid,
+                            struct value *out) {
+    struct coordinate corners[] = {
+        box->low, {box->high.x, box->low.y}, box->high, {box->low.x, box->high.y}, box->low};
+    struct coordinate ends[] = {box->low, box->high};
+    struct geometry ring = {
+        .type = GEOMETRY_LINESTRING, .count = ARRAY_COUNT(corners), .points = corners};
+    const struct geometry by_dimension[] = {
+        {.type = GEOMETRY_POINT, .count = 1, .points = ends},
+        {.type = GEOMETRY_LINESTRING, .count = 2, .points = ends},
+        {.type = GEOMETRY_POLYGON, .count = 1, .parts = &ring}};
+    int dimension = (box->low.x < box->high.x) + (box->low.y < box->high.y);
+    return spatial_give(call, &by_dimension[dimension], srid, out);
+}
+
+static enum status eval_envelope(const struct expr *expr, struct eval_context *context,
+                                 struct value *out) {
+    struct spatial_call call = spatial_call_of(expr, context);
+    const struct spatial_value *given = &call.values[0];
+    enum status status = spatial_read_args(&call, "g", out);
+    if (status != STATUS_OK || call.in.is_null) return status;
+    if (srs_is_geographic(given->srs)) return spatial_not_implemented(&call, 1);
+    if (given->paths.count == 0)
+        return spatial_give(&call, &(struct geometry){.type = GEOMETRY_COLLECTION}, given->srid,
+                            out);
+    const struct box box = measure_extent(&call.work, &given->paths);
+    return give_box(&call, &box, given->srid, out);
+}
+
+static enum status eval_make_envelope(const struct expr *expr, struct eval_context *context,
+                                      struct value *out) {
+    struct spatial_call call = spatial_call_of(expr, context);
+    const struct geometry *a = &call.values[0].geometry, *b = &call.values[1].geometry;
+    enum status status = spatial_read_args(&call, "gg", out);
+    if (status != STATUS_OK || call.in.is_null) return status;
+    if (a->type != GEOMETRY_POINT || b->type != GEOMETRY_POINT)
+        return diagnostics_error(context->diagnostics, ER_WRONG_ARGUMENTS, spatial_name(&call));
+    if (srs_is_geographic(call.values[0].srs)) return spatial_not_implemented(&call, 2);
+    const struct box box = edge_box(call.values[0].srs, &(struct edge){a->points[0], b->points[0]});
+    return give_box(&call, &box, 0, out); /* MySQL drops the SRID here */
+}
+
+static enum status resolve_centroid(struct function_call *call) {
+    spatial_set_type(call, GEOMETRY_POINT);
+    return STATUS_OK;
+}
+
+static enum status eval_centroid(const struct expr *expr, struct eval_context *context,
+                                 struct value *out) {
+    struct spatial_call call = spatial_call_of(expr, context);
+    const struct spatial_value *given = &call.values[0];
+    enum status status = spatial_read_args(&call, "g", out);
+    if (status != STATUS_OK || call.in.is_null || given->paths.count == 0) return status;
+    if (srs_is_geographic(given->srs)) return spatial_not_implemented(&call, 1);
+    struct coordinate point = measure_centroid(&call.work, &given->paths);
+    if (!isfinite(point.x) || !isfinite(point.y)) return spatial_invalid(&call);
+    return spatial_give(&call,
+                        &(struct geometry){.type = GEOMETRY_POINT, .count = 1, .points = &point},
+                        given->srid, out);
+}
+
+/* ---- predicates ---- */
+
+enum predicate {
+    PREDICATE_CONTAINS,
+    PREDICATE_COVERED_BY,
+    PREDICATE_COVERS,
+    PREDICATE_CROSSES,
+    PREDICATE_DISJOINT,
+    PREDICATE_EQUALS,
+    PREDICATE_INTERSECTS,
+    PREDICATE_OVERLAPS,
+    PREDICATE_TOUCHES,
+    PREDICATE_WITHIN,
+};
+
+static enum status resolve_predicate(struct function_call *call) {
+    static const char *const names[] = {
+        [PREDICATE_CONTAINS] = "CONTAINS",     [PREDICATE_COVERED_BY] = "COVEREDBY",
+        [PREDICATE_COVERS] = "COVERS",         [PREDICATE_CROSSES] = "CROSSES",
+        [PREDICATE_DISJOINT] = "DISJOINT",     [PREDICATE_EQUALS] = "EQUALS",
+        [PREDICATE_INTERSECTS] = "INTERSECTS", [PREDICATE_OVERLAPS] = "OVERLAPS",
+        [PREDICATE_TOUCHES] = "TOUCHES",       [PREDICATE_WITHIN] = "WITHIN"};
+    call->expr->operation = spatial_variant(call, names, ARRAY_COUNT(names));
+    return function_resolve_bool(call);
+}
+
+/* The dimensions are those of the two geometries. */
+static bool predicate_holds(enum predicate predicate, const struct spatial_relation *relation,
+                            int first_dimension, int second_dimension) {
+    const bool shares = relation->shared_dimension >= 0;
+    const bool first_out = relation->sticks_out[0], second_out = relation->sticks_out[1];
+    switch (predicate) {
+    case PREDICATE_CONTAINS: return shares && !second_out;
+    case PREDICATE_WITHIN: return shares && !first_out;
+    case PREDICATE_COVERS: return !second_out;
+    case PREDICATE_COVERED_BY: return !first_out;
+    case PREDICATE_EQUALS: return !first_out && !second_out;
+    case PREDICATE_INTERSECTS: return relation->intersects;
+    case PREDICATE_DISJOINT: return !relation->intersects;
+    case PREDICATE_TOUCHES: return relation->intersects && !shares;
+    case PREDICATE_CROSSES:
+        return first_dimension == second_dimension ? relation->shared_dimension == 0
+                                                   : shares && first_out;
+    case PREDICATE_OVERLAPS:
+        return first_dimension == second_dimension &&
+               relation->shared_dimension == first_dimension && first_out && second_out;
+    }
+    UNREACHABLE();
+}
+
+/* Only equality is defined for an empty geometry. */
+static struct value predicate_of_empty(const struct spatial_call *call) {
+    if (call->expr->operation != PREDICATE_EQUALS) return value_null();
+    return value_of_int(call->values[0].paths.count == call->values[1].paths.count);
+}
+
+static bool predicate_is_defined(enum predicate predicate, int first_dimension,
+                                 int second_dimension) {
+    if (predicate == PREDICATE_CROSSES) return first_dimension < 2 && second_dimension > 0;
+    if (predicate == PREDICATE_TOUCHES) return first_dimension > 0 || second_dimension > 0;
+    return predicate != PREDICATE_OVERLAPS || first_dimension == second_dimension;
+}
+
+static enum status eval_relation(const struct expr *expr, struct eval_context *context,
+                                 struct value *out) {
+    struct spatial_call call = spatial_call_of(expr, context);
+    const enum predicate predicate = (enum predicate)expr->operation;
+    struct shape shapes[2];
+    enum status status = spatial_read_args(&call, "gg", out);
+    if (status != STATUS_OK || call.in.is_null) return status;
+    if (has_empty_arg(&call)) {
+        *out = predicate_of_empty(&call);
+        return STATUS_OK;
+    }
+    const int first = call.values[0].paths.dimension, second = call.values[1].paths.dimension;
+    if (!predicate_is_defined(predicate, first, second)) return STATUS_OK;
+    if (!build_shapes(&call, shapes)) return spatial_status(&call);
+    struct spatial_relation relation = {0};
+    if (predicate == PREDICATE_INTERSECTS || predicate == PREDICATE_DISJOINT)
+        relation.intersects = relate_intersects(&shapes[0], &shapes[1]);
+    else
+        relation = relate_shapes(&shapes[0], &shapes[1]);
+    *out = value_of_int(predicate_holds(predicate, &relation, first, second));
+    return spatial_status(&call);
+}
+
+static enum status eval_box_relation(const struct expr *expr, struct eval_context *context,
+                                     struct value *out) {
+    struct spatial_call call = spatial_call_of(expr, context);
+    enum status status = spatial_read_args(&call, "gg", out);
+    if (status != STATUS_OK || call.in.is_null) return status;
+    if (has_empty_arg(&call)) {
+        *out = predicate_of_empty(&call);
+        return STATUS_OK;
+    }
+    const struct srs *srs = call.values[0].srs;
+    struct box first = measure_box(&call.work, srs, &call.values[0].paths);
+    struct box second = measure_box(&call.work, srs, &call.values[1].paths);
+    if (srs_is_geographic(srs)) box_move_near(&second, &first);
+    const struct spatial_relation relation = relate_boxes(&first, &second);
+    *out = value_of_int(predicate_holds((enum predicate)expr->operation, &relation, 2, 2));
+    return spatial_status(&call);
+}
+
+#define PREDICATE(name, eval)                                                                      \
+    {                                                                                              \
+        name, FUNCTION_SCALAR, 2, 2, FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_TRUTH,                 \
+            resolve_predicate, eval, 0                                                             \
+    }
+#define MISSING(name) SPATIAL_FUNCTION(name, 0, FUNCTION_ARGS_ANY, resolve_missing, NULL)
+
+static const struct function functions[] = {
+    PREDICATE("MBRCONTAINS", eval_box_relation),
+    PREDICATE("MBRCOVEREDBY", eval_box_relation),
+    PREDICATE("MBRCOVERS", eval_box_relation),
+    PREDICATE("MBRDISJOINT", eval_box_relation),
+    PREDICATE("MBREQUALS", eval_box_relation),
+    PREDICATE("MBRINTERSECTS", eval_box_relation),
+    PREDICATE("MBROVERLAPS", eval_box_relation),
+    PREDICATE("MBRTOUCHES", eval_box_relation),
+    PREDICATE("MBRWITHIN", eval_box_relation),
+    SPATIAL_FUNCTION("ST_AREA", 1, 1, function_resolve_double, eval_area),
+    MISSING("ST_BUFFER"),
+    MISSING("ST_BUFFER_STRATEGY"),
+    SPATIAL_FUNCTION("ST_CENTROID", 1, 1, resolve_centroid, eval_centroid),
+    MISSING("ST_COLLECT"),
+    PREDICATE("ST_CONTAINS", eval_relation),
+    MISSING("ST_CONVEXHULL"),
+    PREDICATE("ST_CROSSES", eval_relation),
+    MISSING("ST_DIFFERENCE"),
+    PREDICATE("ST_DISJOINT", eval_relation),
+    SPATIAL_FUNCTION("ST_DISTANCE", 2, 3, function_resolve_double, eval_distance),
+    SPATIAL_FUNCTION("ST_DISTANCE_SPHERE", 2, 3, function_resolve_double, eval_distance_sphere),
+    SPATIAL_FUNCTION("ST_ENVELOPE", 1, 1, spatial_resolve, eval_envelope),
+    PREDICATE("ST_EQUALS", eval_relation),
+    MISSING("ST_FRECHETDISTANCE"),
+    MISSING("ST_GEOHASH"),
+    MISSING("ST_HAUSDORFFDISTANCE"),
+    MISSING("ST_INTERSECTION"),
+    PREDICATE("ST_INTERSECTS", eval_relation),
+    MISSING("ST_ISSIMPLE"),
+    MISSING("ST_ISVALID"),
+    MISSING("ST_LATFROMGEOHASH"),
+    SPATIAL_FUNCTION("ST_LENGTH", 1, 2, function_resolve_double, eval_length),
+    MISSING("ST_LINEINTERPOLATEPOINT"),
+    MISSING("ST_LINEINTERPOLATEPOINTS"),
+    MISSING("ST_LONGFROMGEOHASH"),
+    SPATIAL_FUNCTION("ST_MAKEENVELOPE", 2, 2, spatial_resolve, eval_make_envelope),
+    PREDICATE("ST_OVERLAPS", eval_relation),
+    MISSING("ST_POINTATDISTANCE"),
+    MISSING("ST_POINTFROMGEOHASH"),
+    MISSING("ST_SIMPLIFY"),
+    MISSING("ST_SYMDIFFERENCE"),
+    PREDICATE("ST_TOUCHES", eval_relation),
+    MISSING("ST_TRANSFORM"),
+    MISSING("ST_UNION"),
+    MISSING("ST_VALIDATE"),
+    PREDICATE("ST_WITHIN", eval_relation),
+};
+const struct function_list function_spatial_measures = {functions, ARRAY_COUNT(functions)};
