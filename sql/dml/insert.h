@@ -43,8 +43,7 @@ struct insertion {
     uint32_t redraw_count; /* DML-COUNTER-2 */
     struct drawn_range row_ids;
     /* ON DUPLICATE KEY UPDATE, REPLACE and IGNORE */
-    bool settles;           /* the statement has one of them, so the fields below are in use */
-    bool expects_conflicts; /* false: INSERT IGNORE has met no duplicate, and looks up no keys */
+    bool settles; /* the statement has one of them, so the fields below are in use */
     struct conflict_search search;
     struct counter_state counter_before; /* the row at hand */
     struct dml_batch piece;              /* the writes of a piece (DML-SETTLE-1) */

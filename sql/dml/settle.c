@@ -265,7 +265,6 @@ static bool may_write_again(const struct settling *row, const struct conflict *c
 static enum status row_find(struct settling *row, struct conflict *conflict_out) {
     struct insertion *insertion = row->insertion;
     if (row->piece == NULL) txn_begin_attempt(txn_of(insertion));
-    if (!insertion->expects_conflicts) return STATUS_NOT_FOUND;
     if (row->piece != NULL) {
         if (row->is_generated && !row->proposal.is_counter_fresh) return STATUS_BUSY;
         enum status status =
@@ -286,7 +285,6 @@ static enum status row_prepare_retry(struct settling *row, enum status refusal) 
     struct insertion *insertion = row->insertion;
     if (++row->try_count == TRIES_MAX)
         return exec_refused(insertion->execution, STATUS_LOCK_TIMEOUT);
-    insertion->expects_conflicts = true;
     row->index_from = 0;
     if (refusal != STATUS_DUPLICATE || !row->proposal.is_counter_fresh) return STATUS_OK;
     uint32_t index = txn_error(txn_of(insertion))->index;
@@ -396,8 +394,7 @@ static enum status piece_load(struct insertion *insertion, uint32_t at, uint32_t
     exec_aside_clear(execution, &insertion->settling);
     exec_aside_enter(execution, &insertion->settling);
     enum status status =
-        conflict_batch_load(&insertion->search, proposals, insertion->expects_conflicts ? count : 0,
-                            insertion->piece.arena);
+        conflict_batch_load(&insertion->search, proposals, count, insertion->piece.arena);
     exec_aside_leave(execution, &insertion->settling);
     if (status == STATUS_OK || status == STATUS_BUSY || status == STATUS_LOCK_NOWAIT) return status;
     return exec_refused(execution, status);
@@ -483,10 +480,6 @@ void insertion_settle_open(struct insertion *insertion) {
                                                  .table = insertion->table,
                                                  .use = use,
                                                  .counter_column = insertion->counter_column};
-    /* A write raises the counter before it is sent, which a skipped row must not do. */
-    bool names_counter =
-        insertion->counter_column >= 0 && insertion->is_given[insertion->counter_column];
-    insertion->expects_conflicts = use != CONFLICTS_SKIPPED || names_counter;
     insertion_source_open(insertion);
 }
 
@@ -503,10 +496,6 @@ static enum status settle_some(struct insertion *insertion, uint32_t *at_io,
             insertion->piece_rows =
                 MIN(2 * insertion->piece_rows, dml_batch_rows_max(&insertion->batch));
             return status;
-        }
-        if (!insertion->expects_conflicts) {
-            insertion->expects_conflicts = true;
-            return STATUS_OK;
         }
         insertion->piece_rows = MAX(count / 2, 2u);
     }

@@ -103,7 +103,7 @@ def no_deadlock(c, ports, columns, keys_of, statements_of):
 
 def requests_of(c, connection, statements):
     def sent():
-        return sum(node["detail"]["requests"] for node in c.status() if node["name"].startswith("sql"))
+        return sum(node["detail"]["cluster"]["requests"] for node in c.status() if node["name"].startswith("sql"))
 
     before = sent()
     for sql in statements:
