@@ -17,7 +17,7 @@ from case import Case, Step
 SEEDS_PER_SCHEMA = 16
 GENERATED_ID_FIRST = 1000000  # AUTO_INCREMENT values start here, so that the player can recognise them
 LEVELS = {"REPEATABLE READ": 5, "READ COMMITTED": 3, "SERIALIZABLE": 2, "READ UNCOMMITTED": 1}
-FILLER_ROWS = {0: 85, 40: 14, 16000: 1}  # further rows of t; the last is more than 1,000 for each of eight shards
+FILLER_ROWS = {0: 92, 400: 7, 16000: 1}  # further rows of t; the last is more than 1,000 for each of eight shards
 COLUMNS = {"t": "id, u, k, v", "c": "id, t_id, v"}
 TRIGGERS = (
     "BEFORE INSERT ON c FOR EACH ROW SET NEW.v = NEW.v + COALESCE((SELECT v FROM t WHERE id = NEW.t_id), 0)",
@@ -242,10 +242,13 @@ class Statements:
 
     def undone_part(self, kinds):
         """The statement after the rollback shares its packet, so that it reaches the shards while they still undo."""
-        write = self.chance.choice((f"UPDATE t FORCE INDEX (PRIMARY) SET v = v + {self.number()} WHERE id > 0",
-                                    self.chance.choice(kinds)(self)))
-        after = self.chance.choice((Statements.plain_read, Statements.insert_select, self.chance.choice(kinds)))(self)
-        return ["SAVEPOINT s", write, f"ROLLBACK TO SAVEPOINT s; {after}"]
+        write, after = (self.chance.choice(kinds)(self) for _ in range(2))
+        if self.chance.random() < 0.6:
+            write = f"UPDATE t FORCE INDEX (PRIMARY) SET v = v + {self.number()} WHERE id > 0"
+        if self.chance.random() < 0.6:
+            after = self.chance.choice((f"SELECT {COLUMNS['t']}", "INSERT INTO log (id, v) SELECT id, v")) + f" FROM {self.source('t')}"
+        snapshot = [self.plain_read()] * (self.chance.random() < 0.6)  # fetching one later would give the shards time
+        return [*snapshot, "SAVEPOINT s", write, f"ROLLBACK TO SAVEPOINT s; {after}"]
 
     def transaction(self, connection, kinds, savepoint_share):
         chance = self.chance
@@ -278,17 +281,18 @@ def interleave(chance, scripts):
     return tuple(steps)
 
 
-def generate(seed, filler_rows_max):
+def generate(seed, has_large_tables):
+    """Without has_large_tables a table has some hundred rows at most."""
     schema = Schema(random.Random(f"schema {seed // SEEDS_PER_SCHEMA}"))
     chance = random.Random(seed)
     statements = Statements(chance, schema)
     rows = statements.first_rows()
     filler_rows = weighted(chance, FILLER_ROWS)
     if filler_rows:
-        rows.append(filler(min(filler_rows, filler_rows_max)))
+        rows.append(filler(filler_rows if has_large_tables else min(filler_rows, 400)))
     kinds = chance.sample(Statements.KINDS, chance.choice((1, 2, 2, 3, 4, 6)))
     kinds += chance.sample((Statements.point_update, Statements.plain_read), chance.randint(0, 2))
-    savepoint_share = 0.7 if filler_rows else 0.05
+    savepoint_share = 0.7 if filler_rows else 0.08
     scripts = {name: statements.transaction(name, kinds, savepoint_share) for name in "ABCD"[:chance.choice((2, 2, 3, 3, 4))]}
     if len(scripts) < 4 and chance.random() < 0.04:
         scripts["D"] = [chance.choice(DDL), statements.point_update()]

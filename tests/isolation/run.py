@@ -10,10 +10,8 @@ import launch
 from case import parse
 from client import SqlError
 from compare import compare, compare_all
-from generate import FILLER_ROWS, generate
+from generate import generate
 from shrink import shrink
-
-SMALL_BATCH_FILLER_ROWS = 60  # thousands of rows would take thousands of round trips
 
 
 def arguments():
@@ -25,6 +23,7 @@ def arguments():
     parser.add_argument("--only", metavar="TEXT", help="skip the cases whose text does not contain this")
     parser.add_argument("--tessera", action="append", metavar="DEPLOYMENT",
                         help=f"{', '.join(launch.DEPLOYMENTS)} (all three), or PORT,PORT of running SQL daemons; may be repeated")
+    parser.add_argument("--small-tables", action="store_true", help="no large tables; implied by small-batches")
     parser.add_argument("--mysql-port", type=int, help="a running MySQL 8.4 (a private one is started)")
     parser.add_argument("--differences", type=int, default=3, help="leave a deployment after this many (3)")
     parser.add_argument("--no-shrink", action="store_true", help="print differences as they were found")
@@ -41,7 +40,7 @@ def cases_for(options, deployment, first_seed, seconds):
     for seed in itertools.islice(itertools.count(first_seed), options.count):
         if options.count is None and time.monotonic() > deadline:
             return
-        yield generate(seed, SMALL_BATCH_FILLER_ROWS if deployment == "small-batches" else max(FILLER_ROWS))
+        yield generate(seed, has_large_tables=deployment != "small-batches" and not options.small_tables)
 
 
 def run_deployment(options, mysql, tessera, cases):

@@ -16,7 +16,6 @@ from player import play
 
 PATH = os.path.join(os.path.dirname(os.path.abspath(__file__)), "sample.txt")
 HEADER = "# Cases and the traces that MySQL 8.4.2 gave for them. sample.py wrote this file; case.py describes the format.\n"
-FILLER_ROWS_MAX = 60
 
 
 def load():
@@ -41,7 +40,7 @@ def record(mysql, servers, byte_count):
     text = HEADER
     seeds = (seed for seed in itertools.count() if seed % SEEDS_PER_SCHEMA < SEEDS_PER_SCHEMA // 2)
     while len(text) < byte_count:
-        for verdict in compare_all(mysql, servers[0], generate(next(seeds), FILLER_ROWS_MAX)):
+        for verdict in compare_all(mysql, servers[0], generate(next(seeds), has_large_tables=False)):
             if not is_worth_keeping(verdict) or any(play(mysql, verdict.case) != verdict.mysql for _ in range(2)):
                 continue
             verdicts = [check(server, verdict.case, verdict.mysql) for server in servers for _ in range(2)]
