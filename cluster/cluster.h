@@ -211,7 +211,7 @@ MUST_USE enum status cluster_ddl_copied(struct cluster *cluster, struct waiter *
 /* ---- transactions ---- */
 
 enum isolation {
-    ISOLATION_READ_UNCOMMITTED = 0, /* served as READ COMMITTED */
+    ISOLATION_READ_UNCOMMITTED = 0, /* READ COMMITTED, but plain reads see uncommitted rows */
     ISOLATION_READ_COMMITTED = 1,
     ISOLATION_REPEATABLE_READ = 2,
     ISOLATION_SERIALIZABLE = 3, /* plain reads of explicit transactions take shared locks */

@@ -156,6 +156,7 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->statement_number = scan->statement;
     read->snapshot = scan_is_locking(scan) || scan->is_newest ? 0 : txn->snapshot;
     read->weight = entry == NULL ? 0 : txn_weight(txn);
+    read->is_dirty = txn_reads_dirty(txn);
     read->table_id = scan_table_id(spec->table, part->partition);
     read->index_id = scan_index_id(spec->table, spec->index);
     read->lock_mode = (uint8_t)spec->lock_mode;
@@ -189,7 +190,8 @@ static void part_forget_ask(struct scan_part *part) {
 static struct message *part_address(struct scan_part *part, const struct txn_shard *entry) {
     struct cluster *cluster = part->scan->txn->cluster;
     struct route_shard backup;
-    bool is_spread = entry == NULL && spread_choose(cluster, part->shard, &backup);
+    bool is_spread = entry == NULL && !txn_reads_dirty(part->scan->txn) &&
+                     spread_choose(cluster, part->shard, &backup);
     part->replica_flag = is_spread ? READ_AT_BACKUP : 0;
     if (is_spread) return ask_backup(cluster, &part->ask, MESSAGE_READ, &backup);
     struct message *message = ask_shard(cluster, &part->ask, MESSAGE_READ, part->shard);

@@ -119,6 +119,10 @@ static inline uint32_t txn_coming_batch(const struct txn *txn) {
 /* Undoes the batch that has this statement number, without waiting. */
 void txn_undo_from(struct txn *txn, uint32_t statement);
 void txn_set_error(struct txn *txn, const struct txn_error *error);
+/* Only a primary has uncommitted rows, so such a transaction never reads at a backup. */
+static inline bool txn_reads_dirty(const struct txn *txn) {
+    return txn->options.isolation == ISOLATION_READ_UNCOMMITTED;
+}
 static inline bool txn_is_autocommit(const struct txn *txn) {
     return txn->options.kind == TXN_AUTOCOMMIT;
 }

@@ -246,7 +246,7 @@ static bool items_append_rows(struct shard_items *scan, struct buffer *items, si
         .want = SCAN_VISIBLE,
         .range_flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE,
         .has_parts = true,
-        .view = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX},
+        .view = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX, false},
         .resume = buffer_slice(&scan->resume),
     };
     struct fragment_batch batch = {.rows = rows,

@@ -71,6 +71,7 @@ enum read_flags {
     F(u32, request_number)                                                                         \
     F(u32, statement_number)                                                                       \
     F(u64, snapshot)                                                                               \
+    F(u8, is_dirty) /* a plain read that also sees uncommitted rows */                             \
     F(u32, weight)                                                                                 \
     F(u32, table_id)                                                                               \
     F(u16, index_id)                                                                               \

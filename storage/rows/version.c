@@ -24,6 +24,7 @@
  */
 #include "storage/rows/version.h"
 
+#include "row/stub.h"
 #include "storage/rows/version_private.h"
 
 enum {
@@ -121,10 +122,27 @@ static enum version_found version_found_of(const struct version *version,
     return version_is_deletion(version) ? VERSION_ABSENT : VERSION_VISIBLE;
 }
 
+/* VERSION-6. Returns NULL if the usual rules decide, as they do for the reader's own writes. */
+static const struct version *version_find_dirty(const struct writers *writers, uint32_t newest,
+                                                const struct version_view *view) {
+    for (uint32_t at = newest; at != MEMORY_NONE;) {
+        const struct version *version = version_at(writers->memory, at);
+        at = version_older(version);
+        if (version_is_pending(version)) {
+            if (version_writer(version) == view->writer) return NULL;
+            if (writer_at(writers, version_writer(version))->state == WRITER_ABORTED) continue;
+        }
+        return row_is_stub(version_row(version)) ? NULL : version;
+    }
+    return NULL;
+}
+
 enum version_found version_find(const struct writers *writers, uint32_t newest,
                                 const struct version_view *view, struct version_read *read_out) {
     *read_out = (struct version_read){.writer = WRITER_NONE};
     CHECK(view->snapshot <= TIMESTAMP_MAX || view->snapshot >= SNAPSHOT_DECIDED);
+    const struct version *dirty = view->is_dirty ? version_find_dirty(writers, newest, view) : NULL;
+    if (dirty != NULL) return version_found_of(dirty, read_out);
     for (uint32_t at = newest; at != MEMORY_NONE;) {
         const struct version *version = version_at(writers->memory, at);
         at = version_older(version);

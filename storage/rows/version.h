@@ -17,6 +17,9 @@
  *   (VERSION-5) A version keeps only the low bits of its log position. They are needed only to
  *       order versions with the same timestamp, and those are close to each other in the log
  *       (CLOCK-1), so they are compared by serial number arithmetic (RFC 1982).
+ *   (VERSION-6) A dirty read (READ UNCOMMITTED) sees the newest version that is not rolled back. A
+ *       stub is the exception: its parts are fetched later, when they may be gone or not written
+ *       yet, so the reader falls back on VERSION-4 and its snapshot for that row.
  */
 #ifndef STORAGE_ROWS_VERSION_H
 #define STORAGE_ROWS_VERSION_H
@@ -202,13 +205,14 @@ struct version_view {
     uint32_t
         statement_below; /* of those, only versions of statements below this (UINT32_MAX: all): a
                             statement that scans what it changes does not meet its own work */
+    bool is_dirty;       /* VERSION-6 */
 };
 
 static inline struct version_view version_view_newest(void) {
-    return (struct version_view){SNAPSHOT_NEWEST, WRITER_NONE, UINT32_MAX};
+    return (struct version_view){SNAPSHOT_NEWEST, WRITER_NONE, UINT32_MAX, false};
 }
 static inline struct version_view version_view_snapshot(uint64_t snapshot) {
-    return (struct version_view){snapshot, WRITER_NONE, UINT32_MAX};
+    return (struct version_view){snapshot, WRITER_NONE, UINT32_MAX, false};
 }
 
 enum version_found {

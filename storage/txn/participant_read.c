@@ -76,6 +76,7 @@ static enum status read_view_plain(struct run *run, struct version_view *view_ou
     const struct read *read = &run->message->read;
     struct shard *shard = run->shard;
     *view_out = version_view_newest();
+    view_out->is_dirty = read->is_dirty != 0;
     if (read->txn_number != 0) {
         enum status own = read_view_own(run, view_out);
         if (own != STATUS_OK) return own;

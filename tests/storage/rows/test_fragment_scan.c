@@ -157,7 +157,7 @@ Test(fragment_scan, a_statement_does_not_meet_its_own_work) {
         STATUS_OK);
     struct fragment_scan all = {.index = TEST_INDEX_K,
                                 .range_flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE,
-                                .view = {SNAPSHOT_NEWEST, writer, 3}};
+                                .view = {SNAPSHOT_NEWEST, writer, 3, false}};
     cr_assert_eq(scan(&table, &all, &batch, room), SCAN_END);
     cr_assert_eq(batch.row_count, 1);
     cr_assert_eq(test_k(&table, room[0].row), 10);

@@ -61,7 +61,7 @@ Test(version, readers_pass_over_active_writers_and_wait_for_prepared_ones) {
     cr_assert_eq(read.writer, second);
     cr_assert_eq(test_read(&table, 5, version_view_snapshot(20), &read), VERSION_MUST_WAIT);
     cr_assert_eq(test_read(&table, 5, version_view_snapshot(19), &read), VERSION_VISIBLE);
-    struct version_view decided = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX};
+    struct version_view decided = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX, false};
     cr_assert_eq(test_read(&table, 5, decided, &read), VERSION_VISIBLE);
     cr_assert_eq(read.timestamp, 10);
     test_commit(&table, second, 25, 2);
@@ -70,6 +70,34 @@ Test(version, readers_pass_over_active_writers_and_wait_for_prepared_ones) {
     cr_assert_eq(test_read(&table, 5, version_view_snapshot(25), &read), VERSION_VISIBLE);
     cr_assert_eq(read.timestamp, 25);
     cr_assert_eq(read.position, 2);
+    test_table_close(&table);
+}
+
+Test(version, a_dirty_read_sees_pending_rows_except_stubs_and_aborted_ones) {
+    struct test_table table;
+    struct version_read read;
+    test_table_open(&table, 4 << 20, 2);
+    uint32_t first = test_writer(&table, 1);
+    cr_assert_eq(
+        test_write(&table, (struct test_write){first, 1, WRITE_INSERT, 5, 50, SLICE_EMPTY}),
+        STATUS_OK);
+    test_commit(&table, first, 10, 1);
+    uint32_t second = test_writer(&table, 2);
+    cr_assert_eq(
+        test_write(&table, (struct test_write){second, 1, WRITE_UPDATE, 5, 51, SLICE_EMPTY}),
+        STATUS_OK);
+    const struct version_view dirty = {10, WRITER_NONE, UINT32_MAX, true};
+    cr_assert_eq(test_read(&table, 5, dirty, &read), VERSION_VISIBLE);
+    cr_assert_eq(test_k(&table, version_row(read.version)), 51);
+    uint8_t *header = (uint8_t *)(uintptr_t)version_row(read.version).data;
+    store_le16(header, load_le16(header) ^ ROW_STUB);
+    cr_assert_eq(test_read(&table, 5, dirty, &read), VERSION_VISIBLE);
+    cr_assert_eq(test_k(&table, version_row(read.version)), 50);
+    store_le16(header, load_le16(header) ^ ROW_STUB);
+    writer_decide_abort(fragments_writers(table.fragments), second);
+    cr_assert_eq(test_read(&table, 5, dirty, &read), VERSION_VISIBLE);
+    cr_assert_eq(test_k(&table, version_row(read.version)), 50);
+    cr_assert(fragment_undo(table.fragments, second, 0, 10));
     test_table_close(&table);
 }
 
