@@ -17,6 +17,7 @@ import dataclasses
 import re
 
 DEADLOCK = "error 1213"
+CONSTRAINT_ERRORS = ("error 1062", "error 1451", "error 1452", "error 1761", "error 1762")  # duplicate and foreign keys
 CONTROL = re.compile(r"(BEGIN|START TRANSACTION|COMMIT|ROLLBACK$|XA )")
 ENDING = re.compile(r"(COMMIT|ROLLBACK$|XA COMMIT|XA ROLLBACK)")
 

@@ -11,6 +11,7 @@ The locks that InnoDB takes depend on the plan, and on tiny tables its optimizer
 names its index and its join order, and reads a column that no secondary index covers.
 """
 import random
+import re
 
 from case import Case, Step
 
@@ -144,6 +145,8 @@ class Statements:
     def join(self):
         outer, inner, index, on = self.chance.choice((("c", "t", "PRIMARY", "t.id = c.t_id"), ("t", "c", "t_id", "c.t_id = t.id")))
         outer_index, _, condition = self.access(outer, f"{outer}.")
+        if re.match(r"\w\.(id|u) (= \d+|IN \(\d+\))", condition):  # MySQL reads such tables before it tests any condition
+            condition = condition.split(" AND ")[0]
         return f"{outer} FORCE INDEX ({outer_index}) STRAIGHT_JOIN {inner} FORCE INDEX ({index}) ON {on}", condition
 
     # ---- the kinds of statements ----
@@ -220,7 +223,7 @@ class Statements:
 
     def joined_update(self):
         tables, condition = self.join()
-        return f"UPDATE {tables} SET {self.chance.choice(('c.v = c.v + t.v', 't.v = t.v + 1'))} WHERE {condition}"
+        return f"UPDATE {tables} SET {self.chance.choice(('c.v = c.v + t.v', 't.v = t.v + 1'))} WHERE {condition} AND c.v >= 0"
 
     def joined_delete(self):
         tables, condition = self.join()

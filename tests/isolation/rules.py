@@ -6,7 +6,7 @@ It excuses only that event. The rest of the history must still pass the checks i
 import dataclasses
 import re
 
-from case import DEADLOCK, Case, Trace
+from case import CONSTRAINT_ERRORS, DEADLOCK, Case, Trace
 
 
 @dataclasses.dataclass
@@ -69,7 +69,8 @@ def values_of(case, wait, column):
 
 def reaches_past_range(case, step, wait):
     """InnoDB finds the end of a range by locking the first record outside it. Only an ascending scan of the primary key
-    is spared that."""
+    is spared that, if it takes gap locks and the table has no partitions."""
+    spares_primary_key = case.locks_ranges and not (wait.table == "t" and "PARTITION" in case.schema[0])
     for column, operator, first, second in RANGE.findall(step.statement):
         if column not in COLUMNS.get(wait.table, ()):
             continue
@@ -77,7 +78,7 @@ def reaches_past_range(case, step, wait):
         if is_descending and operator not in ("<", "<="):
             if any(value < int(first) + (operator in (">", "IN")) * (1000 if operator == "IN" else 1) for value in values):
                 return True
-        elif column != "id" and operator in ("BETWEEN", "<", "<="):
+        elif not (column == "id" and spares_primary_key) and operator in ("BETWEEN", "<", "<="):
             if any(value > int(second or first) - (operator == "<") for value in values):
                 return True
     return False
@@ -95,6 +96,15 @@ def no_next_key_locks(divergence):
     case = divergence.case
     return any(reaches_past_range(case, step, wait) for wait in divergence.waits if wait.mode != "METADATA"
                for step in [case.steps[wait.step], *divergence.sent_by(wait.holder)])
+
+
+def first_error(divergence):
+    """A statement breaks two constraints, or fails with ER_DUP_ENTRY here before MySQL has run its foreign key actions."""
+    if divergence.late or not all(divergence.actual[step] in CONSTRAINT_ERRORS for step in divergence.steps):
+        return False
+    has_foreign_key = any("FOREIGN KEY" in sql for sql in divergence.case.schema)
+    return has_foreign_key and all(divergence.expected[step] in CONSTRAINT_ERRORS for step in divergence.wrong) and all(
+        divergence.case.steps[step].statement.startswith("UPDATE t SET id") for step in divergence.early)
 
 
 def deadlock_victim(divergence):
@@ -130,7 +140,8 @@ def wake_order(divergence):
 
 
 RULES = {"deadlock-victim": deadlock_victim, "fewer-deadlocks": fewer_deadlocks, "no-gap-locks": no_gap_locks,
-         "no-next-key-locks": no_next_key_locks, "ddl-and-readers": ddl_and_readers, "wake-order": wake_order}
+         "no-next-key-locks": no_next_key_locks, "ddl-and-readers": ddl_and_readers, "wake-order": wake_order,
+         "first-error": first_error}
 
 
 def rule_for(divergence):

@@ -9,11 +9,11 @@ as a mismatch.
 import dataclasses
 import itertools
 
-from case import DEADLOCK, Step
+from case import CONSTRAINT_ERRORS, DEADLOCK, Step
 from player import play
 
 ORDERS_MAX = 12
-LEFT_NO_TRACE = ("error 3572", "error 1412")  # ER_LOCK_NOWAIT, ER_TABLE_DEF_CHANGED
+LEFT_NO_TRACE = ("error 3572", "error 1412", *CONSTRAINT_ERRORS)  # the first two are ER_LOCK_NOWAIT and ER_TABLE_DEF_CHANGED
 
 
 def transactions_by_event(case, trace):
@@ -31,6 +31,9 @@ def transactions_by_event(case, trace):
 
 def is_ordered_by_locks(case, number):
     step = case.steps[number]
+    following = next((other for other in case.steps[number + 1:] if other.connection == step.connection), step)
+    if following.sql.startswith("ROLLBACK TO"):  # the rows that it inserted were unlocked when it was undone
+        return False
     if step.is_plain_read:
         return case.level == "SERIALIZABLE" and not case.is_autocommit(step.connection)
     return "SKIP LOCKED" not in step.statement
