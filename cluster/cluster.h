@@ -263,6 +263,11 @@ bool txn_may_have_committed(const struct txn *txn);
 /* A place to come back to; later statements are undone by txn_rollback_to. */
 uint32_t txn_savepoint(struct txn *txn);
 MUST_USE enum status txn_rollback_to(struct txn *txn, uint32_t savepoint);
+/* Whether the transaction has neither a snapshot nor a lock yet. */
+bool txn_is_untouched(const struct txn *txn);
+/* Like txn_rollback_to, for a savepoint that was set while the transaction was untouched. It also
+ * gives up all locks and the snapshot, as InnoDB does. */
+MUST_USE enum status txn_restart(struct txn *txn, uint32_t savepoint);
 /* Both free the txn whatever they return. OK: certainly committed. ABORTED: certainly not;
  * TOO_LARGE: nor ever will be. UNKNOWN_OUTCOME. The floor the session keeps comes out. */
 MUST_USE enum status txn_commit(struct txn *txn, uint64_t *session_floor_out);

@@ -271,6 +271,17 @@ enum status txn_rollback_to(struct txn *txn, uint32_t savepoint) {
     return STATUS_OK;
 }
 
+bool txn_is_untouched(const struct txn *txn) { return txn->snapshot == 0 && !txn_has_locks(txn); }
+
+enum status txn_restart(struct txn *txn, uint32_t savepoint) {
+    if (txn->life == TXN_LIFE_OPEN && txn->shard_count > 0) {
+        ending_abort(txn);
+        txn->mark.number = 0; /* the shards refuse the old number from now on */
+    }
+    snapshot_drop(txn->cluster, txn);
+    return txn_rollback_to(txn, savepoint); /* temporary tables */
+}
+
 /* ---- lock attempts ---- */
 
 bool txn_is_in_attempt(const struct txn *txn) { return txn->attempt_savepoint != 0; }

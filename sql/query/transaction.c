@@ -27,6 +27,7 @@ struct savepoint {
     struct slice name;
     uint32_t number;
     uint32_t use_count; /* tables that the transaction had used */
+    bool is_at_start;   /* it had used no table, and had no snapshot and no XA name */
 };
 
 static struct transaction *transaction_of(struct session *session) {
@@ -478,7 +479,9 @@ static void savepoint_set(struct session *session, struct slice name) {
     *savepoint = (struct savepoint){.next = transaction->savepoints,
                                     .name = arena_copy(&transaction->arena, name),
                                     .number = txn_savepoint(transaction->txn),
-                                    .use_count = session->table_uses.count};
+                                    .use_count = session->table_uses.count,
+                                    .is_at_start = session->table_uses.count == 0 &&
+                                                   txn_is_untouched(transaction->txn)};
     transaction->savepoints = savepoint;
 }
 
@@ -506,9 +509,11 @@ enum status savepoint_run(struct session *session, const struct ast_statement *s
     }
     transaction->savepoints = found;
     session->counts.transactions.savepoint_rollbacks++;
-    /* As in InnoDB, row locks outlive the savepoint, and the tables stay in use with them. */
+    /* As in InnoDB, row locks outlive the savepoint unless it precedes the transaction's first use
+     * of a table. The tables stay in use with their locks. */
+    enum status status = found->is_at_start ? txn_restart(transaction->txn, found->number)
+                                            : txn_rollback_to(transaction->txn, found->number);
     if (!txn_has_locks(transaction->txn)) table_lock_end_uses(session, found->use_count);
-    enum status status = txn_rollback_to(transaction->txn, found->number);
     if (status == STATUS_OK) return STATUS_OK;
     transaction_roll_back(session);
     return diagnostics_status(session->frame->diagnostics, status);

@@ -94,7 +94,7 @@ def many_tables(_, sql):
 
 def long_undo(_, sql):
     sql("CREATE TABLE t (id INT PRIMARY KEY, a INT, s VARCHAR(100))", f"INSERT INTO t SELECT n, 0, REPEAT('X', 90) FROM {numbers(2000000)}")
-    sql("BEGIN", "SAVEPOINT s", "UPDATE t SET a = 1", "ROLLBACK TO s", "COMMIT")
+    sql("START TRANSACTION WITH CONSISTENT SNAPSHOT", "SAVEPOINT s", "UPDATE t SET a = 1", "ROLLBACK TO s", "COMMIT")
     sql.gives("SELECT COUNT(*) FROM t WHERE REVERSE(REPEAT(s, 4)) = 'x'", 0)
     sql.gives("SELECT COUNT(*), MAX(a) FROM t", 2000000, 0)
 

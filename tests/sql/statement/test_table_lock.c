@@ -165,7 +165,7 @@ Test(table_lock, the_global_read_lock_stops_commits_instead_of_waiting) {
 
 /* mysqldump --single-transaction relies on this. */
 Test(table_lock, a_rollback_to_a_savepoint_releases_tables_unless_rows_are_locked) {
-    run(HOLDER, "BEGIN");
+    run(HOLDER, "START TRANSACTION WITH CONSISTENT SNAPSHOT");
     run(HOLDER, "SAVEPOINT s");
     run(HOLDER, "SELECT * FROM other");
     run(HOLDER, "ROLLBACK TO s");
