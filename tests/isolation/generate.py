@@ -32,7 +32,7 @@ DDL = (
     "ALTER TABLE t ADD COLUMN extra INT",
     "ALTER TABLE c ADD INDEX extra (v)",
     "TRUNCATE TABLE c",
-    "RENAME TABLE log TO renamed, renamed TO log",
+    "RENAME TABLE log TO renamed",
 )
 
 
@@ -124,7 +124,7 @@ class Statements:
         return f"{table} FORCE INDEX ({index}) WHERE {condition}"
 
     def order(self, column):
-        direction = " DESC" * (self.chance.random() < 0.25)
+        direction = " DESC" * (self.chance.random() < 0.25 and not self.schema.is_partitioned)  # there MySQL may sort instead
         return f" ORDER BY {column}{direction}" + f", id{direction}" * (column not in ("id", "u"))
 
     def limit(self):
@@ -298,5 +298,6 @@ def generate(seed, has_large_tables):
     savepoint_share = 0.7 if filler_rows else 0.08
     scripts = {name: statements.transaction(name, kinds, savepoint_share) for name in "ABCD"[:chance.choice((2, 2, 3, 3, 4))]}
     if len(scripts) < 4 and chance.random() < 0.04:
-        scripts["D"] = [chance.choice(DDL), statements.point_update()]
+        ddl = chance.choice(DDL)
+        scripts["D"] = [ddl, "RENAME TABLE renamed TO log" if ddl.startswith("RENAME") else statements.point_update()]
     return Case(str(seed), weighted(chance, LEVELS), schema.statements, tuple(rows), interleave(chance, scripts))

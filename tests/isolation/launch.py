@@ -54,7 +54,7 @@ def private_mysql():
         live.output_of([*command, "--initialize-insecure"])
         server = subprocess.Popen(
             [*command, f"--port={port}", "--bind-address=127.0.0.1", f"--socket={directory}/socket", "--mysqlx=0", "--sync-binlog=0",
-             "--innodb-flush-log-at-trx-commit=0", "--innodb-file-per-table=0", "--innodb-stats-persistent=0",
+             "--innodb-flush-log-at-trx-commit=0", "--innodb-stats-persistent=0",
              "--innodb-log-writer-threads=0"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         try:
             live.expect(live.wait_until(lambda: accepts_logins(port), 120), f"{program} did not start")

@@ -71,6 +71,8 @@ def reaches_past_range(case, step, wait):
     """InnoDB finds the end of a range by locking the first record outside it. Only an ascending scan of the primary key
     is spared that, if it takes gap locks and the table has no partitions."""
     spares_primary_key = case.locks_ranges and not (wait.table == "t" and "PARTITION" in case.schema[0])
+    if wait.table == "t" and "PARTITION" in case.schema[0] and " ORDER BY " in step.statement:
+        return True  # to merge the partitions, it also reads one row ahead in each
     for column, operator, first, second in RANGE.findall(step.statement):
         if column not in COLUMNS.get(wait.table, ()):
             continue
@@ -98,6 +100,46 @@ def no_next_key_locks(divergence):
                for step in [case.steps[wait.step], *divergence.sent_by(wait.holder)])
 
 
+def no_index_locks(divergence):
+    """InnoDB locks an entry of a secondary index before its row, and keeps that lock while it waits for the row or after it
+    has skipped the row. SKIP LOCKED and NOWAIT then fail on the entry, even for the row's owner."""
+    step = divergence.case.steps[divergence.mysql.events[divergence.at].step]
+    others = [other for name in "ABCD" if name != step.connection for other in divergence.sent_by(name)]
+    return divergence.steps == divergence.wrong == {divergence.mysql.events[divergence.at].step} and re.search(
+        r"INDEX \(k\).*(SKIP LOCKED|NOWAIT)", step.sql) and any(re.search(r"INDEX ?\((t `)?k", other.sql) for other in others) and (
+        rows_in(divergence.actual) > rows_in(divergence.expected) or "NOWAIT" in step.sql and "error 3572" not in divergence.actual.values())
+
+
+def rows_in(outcomes):
+    return sum(outcome.count("(") for outcome in outcomes.values())
+
+
+def no_deleted_row_locks(divergence):
+    """InnoDB keeps a deleted row until it is purged, and statements that look for the row lock that record."""
+    case, outcomes = divergence.case, divergence.mysql.outcomes
+    sent = [event.step for event in divergence.mysql.events[:divergence.at + 1]]
+    ended = {case.steps[i].connection for i in sent if "COMMIT" in case.steps[i].sql or case.is_autocommit(case.steps[i].connection)}
+    has_deletion = any(case.steps[i].connection in ended and re.match(r"DELETE|REPLACE|UPDATE \w SET (id|u|k|t_id)", case.steps[i].statement)
+                       and re.fullmatch(r"ok [1-9]\d*", outcomes[i]) for i in sent if i in outcomes)
+    return has_deletion and any(is_gone(divergence.tessera, wait) for wait in divergence.waits if wait.step in divergence.early)
+
+
+def is_gone(trace, wait):
+    """Whether the final rows lack the locked record."""
+    key = wait.record.split(", ")
+    rows = [row.split(",") for row in re.findall(r"\(([^()]*)\)", trace.final_rows.get(wait.table, ""))]
+    columns = COLUMNS.get(wait.table, ())
+    return wait.mode != "METADATA" and not any(
+        row[0] == key[-1] and (wait.index not in columns or row[columns.index(wait.index)] == key[0]) for row in rows)
+
+
+def dirty_batches(divergence):
+    """A blocked statement has not yet written the rows of its current batch, so a dirty read may miss those changes."""
+    step = divergence.mysql.events[divergence.at].step
+    return (divergence.case.level == "READ UNCOMMITTED" and divergence.steps == divergence.wrong == {step}
+            and "SELECT" in divergence.case.steps[step].statement and bool(divergence.mysql.blocked_after(divergence.at)))
+
+
 def first_error(divergence):
     """A statement breaks two constraints, or fails with ER_DUP_ENTRY here before MySQL has run its foreign key actions."""
     if divergence.late or not all(divergence.actual[step] in CONSTRAINT_ERRORS for step in divergence.steps):
@@ -117,8 +159,8 @@ def fewer_deadlocks(divergence):
     return divergence.kind == "deadlock only on MySQL"
 
 
-def ddl_and_readers(divergence):
-    """DDL need not wait for plain readers, and later statements need not queue behind it. It must wait for writers."""
+def ddl_queue(divergence):
+    """Statements need not queue after DDL that waits. The DDL itself must wait for the writers of its table."""
     case, outcomes = divergence.case, divergence.tessera.outcomes
     waits = [wait for wait in divergence.waits if wait.mode == "METADATA"]
     for wait in waits:
@@ -139,9 +181,18 @@ def wake_order(divergence):
     return len(blocked) > 1 and not is_one_queue and divergence.steps <= blocked
 
 
-RULES = {"deadlock-victim": deadlock_victim, "fewer-deadlocks": fewer_deadlocks, "no-gap-locks": no_gap_locks,
-         "no-next-key-locks": no_next_key_locks, "ddl-and-readers": ddl_and_readers, "wake-order": wake_order,
-         "first-error": first_error}
+RULES = {
+    "deadlock-victim": deadlock_victim,
+    "fewer-deadlocks": fewer_deadlocks,
+    "no-gap-locks": no_gap_locks,
+    "no-next-key-locks": no_next_key_locks,
+    "no-index-locks": no_index_locks,
+    "no-deleted-row-locks": no_deleted_row_locks,
+    "ddl-queue": ddl_queue,
+    "wake-order": wake_order,
+    "first-error": first_error,
+    "dirty-batches": dirty_batches,
+}
 
 
 def rule_for(divergence):

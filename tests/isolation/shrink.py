@@ -5,7 +5,7 @@ import re
 # Optional parts of the statements in generate.py.
 SCHEMA_PARTS = (r", FOREIGN KEY .*(?=\)$)", r" PARTITION BY .*")
 ROW_PARTS = (r"\([\d, ]+\), ", r", \([\d, ]+\)$")
-STEP_PARTS = (r" AND (\w\.)?v [<>] \d+", r"\((NULL|\d+)[\d, ]+\), ", r"(?<=\)), \((NULL|\d+)[\d, ]+\)", r"(?<=IN \()\d+, ",
+STEP_PARTS = (r" AND v [<>] \d+", r"\((NULL|\d+)[\d, ]+\), ", r"(?<=\)), \((NULL|\d+)[\d, ]+\)", r"(?<=IN \()\d+, ",
               r"ROLLBACK TO SAVEPOINT s; ")
 
 
