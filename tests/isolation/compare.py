@@ -62,7 +62,10 @@ def compare_all(mysql_server, tessera_server, case):
     """Yields the verdict on the case. If a rule excused a statement, the later ones were not compared step by step, so
     the case is played again without that statement, and so on."""
     while True:
-        verdict = compare(mysql_server, tessera_server, case)
+        try:
+            verdict = compare(mysql_server, tessera_server, case)
+        except OSError as error:
+            raise RuntimeError(f"a server was lost in this case:\n{case.text()}") from error
         yield verdict
         if verdict.step < 0:
             return
