@@ -90,12 +90,30 @@ static bool scan_entry_is_of(const struct fragment_scan *scan, const struct orde
     return ordered_key_equals(cursor, buffer_slice(key));
 }
 
+#define OPEN_VERSIONS_MAX 16 /* compared for one entry; with more, the scan just locks the row */
+
 /* Whether a pending version of another writer is on top: then only its outcome will tell. */
 static bool row_is_open(const struct fragment_scan *scan, uint32_t row) {
     const struct memory *memory = fragment_memory(scan->fragment);
     const struct version *newest = version_at(memory, row_at(memory, row)->newest);
     CHECK(scan->want == SCAN_CANDIDATES);
     return version_is_pending(newest) && version_writer(newest) != scan->view.writer;
+}
+
+/* Whether the open row can have the entry, depending on how its writer ends. An entry that only
+ * older versions have is kept for snapshots, and must not make a locking scan wait for the row. */
+static bool open_row_may_have(const struct fragment_scan *scan, const struct ordered_cursor *cursor,
+                              uint32_t row) {
+    const struct memory *memory = fragment_memory(scan->fragment);
+    uint32_t at = row_at(memory, row)->newest;
+    for (uint32_t count = 0; at != MEMORY_NONE; count++) {
+        const struct version *version = version_at(memory, at);
+        if (count == OPEN_VERSIONS_MAX) return true;
+        if (!version_is_deletion(version) && scan_entry_is_of(scan, cursor, row, version))
+            return true;
+        at = version_is_pending(version) ? version_older(version) : MEMORY_NONE;
+    }
+    return false;
 }
 
 static inline void batch_add(const struct fragment_scan *scan, struct fragment_batch *batch,
@@ -140,7 +158,7 @@ static bool scan_visit(const struct fragment_scan *scan, struct fragment_batch *
     }
     struct version_read read = {0};
     if (scan->want == SCAN_CANDIDATES && row_is_open(scan, row)) {
-        batch_add(scan, batch, cursor, anchor, &read);
+        if (open_row_may_have(scan, cursor, row)) batch_add(scan, batch, cursor, anchor, &read);
         return true;
     }
     switch (version_find(&fragment->owner->writers, anchor->newest, &scan->view, &read)) {
