@@ -27,6 +27,12 @@ def check(tessera, case, recorded):
     return judge(tessera, case, recorded, play(tessera, case, recorded))
 
 
+def check_on_new_tables(tessera, verdict):
+    """New tables have no statistics yet, so Tessera may plan the statements in another way."""
+    tessera.schema = None
+    return check(tessera, verdict.case, verdict.mysql)
+
+
 def is_worth_keeping(verdict):
     """The sample keeps cases in which transactions meet. It leaves out those whose trace depends on timing."""
     case, trace = verdict.case, verdict.mysql
@@ -43,7 +49,7 @@ def record(mysql, servers, byte_count):
         for verdict in compare_all(mysql, servers[0], generate(next(seeds), has_large_tables=False)):
             if not is_worth_keeping(verdict) or any(play(mysql, verdict.case) != verdict.mysql for _ in range(2)):
                 continue
-            verdicts = [check(server, verdict.case, verdict.mysql) for server in servers for _ in range(2)]
+            verdicts = [check_on_new_tables(server, verdict) for server in servers for _ in range(2)]
             if any(other.fault for other in verdicts):
                 print(f"left out {verdict.case.name}: {max(other.fault for other in verdicts)}", flush=True)
             else:
