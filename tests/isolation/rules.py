@@ -90,8 +90,8 @@ def reaches_past_range(case, step, wait):
 
 def no_gap_locks(divergence):
     """MySQL makes an insert wait for a lock on the whole gap. If the key lies in a range that was really read, and Tessera
-    lets it in, the serial replay shows the phantom."""
-    return divergence.case.locks_ranges and any("INSERT_INTENTION" in wait.mode for wait in divergence.waits)
+    lets it in, the serial replay shows the phantom. Under READ COMMITTED only a duplicate check locks a gap."""
+    return any("INSERT_INTENTION" in wait.mode and (divergence.case.locks_ranges or wait.index == "u") for wait in divergence.waits)
 
 
 def no_next_key_locks(divergence):
