@@ -32,10 +32,11 @@ MUST_USE enum status absent_lock(struct txn *txn, const struct absent_key *key, 
 static inline bool txn_locks_ranges(const struct txn *txn, enum wait_policy wait_policy) {
     return txn->options.isolation >= ISOLATION_REPEATABLE_READ && wait_policy != WAIT_SKIP_LOCKED;
 }
-/* A limit that several shards keep each for itself (SCAN-7). */
-static inline bool txn_limits_apart(const struct txn *txn, uint32_t row_limit,
-                                    uint32_t part_count) {
-    return row_limit != 0 && part_count > 1 && txn->options.isolation < ISOLATION_SERIALIZABLE;
+/* Whether the positions are one whole key of a unique index. At most one row has it, so the shards
+ * can wait for its lock at the same time without a lock order. */
+static inline bool absent_is_one_key(const struct absent_key *key) {
+    return key->position_kind == POSITION_POINTS && key->position_count == 1 &&
+           key->table->definition->indexes[key->index].kind <= INDEX_UNIQUE;
 }
 
 #endif

@@ -1,9 +1,13 @@
 /* change.c: UPDATE and DELETE by program, where the rows are.
  *
  * The positions are split as a scan's are; every shard changes its part, all at once, each until it
- * has no more. With a limit on the rows the shards take turns instead, or more rows than that would
- * be changed. A change that concerns one shard and is an autocommit statement carries the commit
+ * has no more. A change that concerns one shard and is an autocommit statement carries the commit
  * with its last request.
+ *
+ * Several shards that work at once take their locks in no order, so none of them waits for a lock
+ * (X14). If one meets a lock, the whole change is undone and its locks are taken back. The caller
+ * then reads the rows in index order (lock_scan.c). It does so from the start if there is a row
+ * limit, because only that order tells which rows are the first.
  */
 #include "cluster/absent.h"
 #include "cluster/cluster_private.h"
@@ -28,7 +32,8 @@ struct table_change {
     struct change_part *parts;
     uint32_t part_count;
     uint32_t statement;
-    uint8_t lock_flags; /* enum read_flags */
+    uint8_t lock_flags;  /* enum read_flags */
+    uint32_t lock_round; /* 0: the shards wait for locks */
     bool is_commit;
     struct change_result result;
 };
@@ -64,6 +69,7 @@ static enum status part_send(struct table_change *change, struct change_part *pa
     struct txn_shard *entry;
     enum status status = txn_shard_write(txn, part->shard, change->statement, &entry);
     if (status != STATUS_OK) return status;
+    entry->lock_round = change->lock_round;
     struct arena *out = txn->cluster->out->arena;
     struct message *message = ask_shard(txn->cluster, &part->ask, MESSAGE_CHANGE, part->shard);
     message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
@@ -76,12 +82,13 @@ static enum status part_send(struct table_change *change, struct change_part *pa
         .table_id = scan_table_id(spec->table, part->partition),
         .index_id = scan_index_id(spec->table, spec->index),
         .change_kind = (uint8_t)spec->kind,
-        .wait_policy = (uint8_t)spec->wait_policy,
+        .wait_policy = (uint8_t)(change->lock_round != 0 ? WAIT_NOWAIT : spec->wait_policy),
         .lock_wait_ms = txn->options.lock_wait_ms,
         .flags = (uint8_t)(spec->flags | change->lock_flags),
         .commit_mode = change->is_commit ? COMMIT_AFTER : COMMIT_NO,
         .position_kind = (uint8_t)spec->position_kind,
         .row_limit = spec->row_limit == 0 ? 0 : spec->row_limit - (uint32_t)change->result.matched,
+        .lock_round = change->lock_round,
         .program = arena_copy(out, spec->program),
         .parameters = arena_copy(out, spec->parameters),
         .positions = arena_copy(out, part->positions),
@@ -151,13 +158,12 @@ static enum status part_absorb(struct table_change *change, struct change_part *
     return STATUS_OK;
 }
 
-/* All parts that are not done, or with a limit the first of them. */
+/* The parts that are not done, at most PARTS_AT_ONCE of them. */
 static uint32_t change_count(const struct table_change *change, uint32_t *first_out) {
     uint32_t first = 0;
     while (first < change->part_count && change->parts[first].is_done) first++;
     *first_out = first;
-    if (first == change->part_count) return 0;
-    return change->spec->row_limit != 0 ? 1 : MIN(change->part_count - first, PARTS_AT_ONCE);
+    return MIN(change->part_count - first, PARTS_AT_ONCE);
 }
 
 /* One request to each of them. */
@@ -192,8 +198,7 @@ static uint8_t change_lock_flags(const struct table_change *change) {
     const struct change_spec *spec = change->spec;
     if (txn->options.isolation <= ISOLATION_READ_COMMITTED) return READ_RELEASE_FILTERED;
     const struct absent_key key = change_absent_key(spec);
-    bool is_ranged = txn_locks_ranges(txn, spec->wait_policy) && !absent_is_lockable(txn, &key) &&
-                     !txn_limits_apart(txn, spec->row_limit, change->part_count);
+    bool is_ranged = txn_locks_ranges(txn, spec->wait_policy) && !absent_is_lockable(txn, &key);
     return is_ranged ? READ_LOCK_RANGES : 0;
 }
 
@@ -210,23 +215,19 @@ static enum status change_run(struct table_change *change) {
         return STATUS_OK;
     }
     change_forget(change);
-    return status;
+    if (status != STATUS_LOCK_NOWAIT || change->lock_round == 0) return status;
+    txn_retract_locks(change->txn, change->lock_round);
+    return STATUS_UNSUPPORTED;
 }
 
-/* There was no row, and none may come. END: there may be one by now, try again (SCAN-7). */
+/* There was no row, and none may come. END: there may be one by now, so try again. */
 static enum status change_settle(struct table_change *change) {
     const struct txn *txn = change->txn;
     const struct absent_key key = change_absent_key(change->spec);
     bool is_there = true;
-    if (txn_is_autocommit(txn) || !txn_locks_ranges(txn, key.wait_policy)) return STATUS_OK;
-    if (absent_is_lockable(txn, &key)) {
-        enum status status = absent_lock(change->txn, &key, change->arena, &is_there);
-        if (status != STATUS_OK) return status;
-    } else if (change->lock_flags == 0) {
-        change->lock_flags = READ_LOCK_RANGES;
-    } else {
-        return STATUS_OK;
-    }
+    if (txn_is_autocommit(txn) || !absent_is_lockable(txn, &key)) return STATUS_OK;
+    enum status status = absent_lock(change->txn, &key, change->arena, &is_there);
+    if (status != STATUS_OK) return status;
     for (uint32_t i = 0; i < change->part_count; i++) {
         change->parts[i].resume = SLICE_EMPTY;
         change->parts[i].is_done = false;
@@ -250,6 +251,10 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     struct table_change change = {.txn = txn, .spec = spec, .arena = arena};
     const struct scan_split *splits =
         scan_split(txn->cluster, &split_spec, arena, &one, &change.part_count);
+    const struct absent_key key = change_absent_key(spec);
+    bool needs_order = change.part_count > 1 && !absent_is_one_key(&key);
+    if (needs_order && spec->row_limit != 0) return STATUS_UNSUPPORTED;
+    if (needs_order) change.lock_round = txn_next_lock_round(txn);
     change.parts = arena_array(arena, struct change_part, change.part_count);
     for (uint32_t i = 0; i < change.part_count; i++) {
         change.parts[i] = (struct change_part){.shard = splits[i].shard,

@@ -249,6 +249,7 @@ MUST_USE enum status txn_fail_statement(struct txn *txn);
  * statement again. */
 struct txn_outer {
     uint32_t statement_first;
+    bool reads_lock;
 };
 struct txn_outer txn_enter_statement(struct txn *txn);
 void txn_leave_statement(struct txn *txn, const struct txn_outer *outer);
@@ -338,7 +339,15 @@ struct txn_error {
     struct slice row; /* DUPLICATE: the row that was to be written; in the statement's arena */
 };
 const struct txn_error *txn_error(const struct txn *txn);
-/* Its plain reads take shared locks: SERIALIZABLE (SCAN-4). */
+/* Chooses what the plain reads of the current statement see. Each statement begins with
+ * READS_SNAPSHOT; txn_leave_statement restores the choice of the outer one. */
+enum statement_reads {
+    READS_SNAPSHOT,
+    READS_LOCKED,               /* the newest rows, with shared locks */
+    READS_LOCKED_IF_REPEATABLE, /* the same from REPEATABLE READ on, else the snapshot */
+};
+void txn_set_reads(struct txn *txn, enum statement_reads reads);
+/* Whether plain reads take shared locks now: by that choice, or under SERIALIZABLE (SCAN-4). */
 bool txn_reads_lock(const struct txn *txn);
 /* Requests that its scans have sent so far. */
 uint64_t txn_read_count(const struct txn *txn);
@@ -348,9 +357,10 @@ uint64_t txn_read_bytes(const struct txn *txn);
 /* ---- reading ---- */
 
 enum scan_order {
-    SCAN_ANY_ORDER,   /* as shards answer */
+    SCAN_ANY_ORDER,   /* the shards take turns, so the same rows come in the same order */
     SCAN_INDEX_ORDER, /* in key order over all shards (descending with READ_DESCENDING) */
-    SCAN_USUAL_ORDER, /* in key order when each shard's rows fit into one answer, else any */
+    SCAN_USUAL_ORDER, /* as InnoDB reads an index: in key order, one partition after the other */
+    SCAN_USUAL_ORDER_IF_SMALL, /* the same if each shard's rows fit into one answer, else ANY */
 };
 enum scan_extent {
     SCAN_PART,           /* other requests of the statement may follow */
@@ -387,27 +397,45 @@ struct scan_spec {
     /* Without a lock: all rows are wanted, and the transaction writes nothing meanwhile. So shards
      * are asked for their next ones while the caller has these. */
     uint8_t reads_ahead;
+    /* With a lock: the caller may stop at any row, so the scan locks only as many rows as
+     * scan_set_demand asks for. */
+    uint8_t locks_on_demand;
+    uint8_t rejects_rows; /* the caller has a filter of its own, and calls scan_reject */
+    /* An UPDATE reads the rows. Under READ COMMITTED it does not wait for a locked row whose last
+     * committed version fails the filter, which InnoDB calls a semi-consistent read. */
+    uint8_t is_for_update_statement;
     uint8_t takes_stubs; /* without a program: keys are all that is wanted of rows (row/stub.h) */
 };
 
 struct scan_row {
-    uint32_t ordinal;   /* of the position that found it, in spec.positions */
+    uint32_t ordinal; /* of the position that found it, in spec.positions */
+    uint32_t part;    /* private to the scan, like lock_hash */
+    uint64_t lock_hash;
     struct slice bytes; /* row/row.h: the program's output layout, else the table's */
 };
 struct scan_batch {
     const struct scan_row *rows;
     uint32_t count;
+    /* The last row is another transaction's, as it was last committed. The caller only filters it:
+     * unless it is rejected, the scan waits for its lock and then returns its newest version. */
+    bool ends_with_preview;
 };
 
 struct scan;
 /* Sends the first requests at once, so that several scans opened in a row run in parallel. Slices
  * of the spec are borrowed until scan_close. A program with groups or an order gives partial
- * results per shard: merge them. */
+ * results per shard: merge them. A locking scan takes its locks in the order of the index (X14). */
 MUST_USE enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct arena *arena,
                                struct scan **scan_out);
 /* OK with at least one row, END, or an error. Rows are valid until the next call on this scan.
  * FULL: the budget of the scan's arena has no room for a long one. */
 MUST_USE enum status scan_next(struct scan *scan, struct scan_batch *batch_out);
+/* With spec.locks_on_demand: the caller will take at least this many more rows, if there are so
+ * many. The demand is 1 at first. */
+void scan_set_demand(struct scan *scan, uint32_t row_count);
+/* With spec.rejects_rows: the caller's filter has rejected this row of the current batch. READ
+ * COMMITTED releases its lock. */
+void scan_reject(struct scan *scan, const struct scan_row *row);
 void scan_close(struct scan *scan);
 
 /* Whether txn_lock_entries serves the index: it is unique and not multi-valued, and the table is
@@ -475,8 +503,9 @@ struct change_spec {
 struct change_result {
     uint64_t matched, changed;
 };
-/* UPDATE or DELETE where the rows are. UNSUPPORTED when the change concerns unique indexes, or
- * values that are too long for a message: read and txn_write instead. */
+/* UPDATE or DELETE where the rows are. Returns UNSUPPORTED, having changed nothing, if the change
+ * concerns unique indexes or values that are too long for a message, or if it spans several shards
+ * and has a row limit or meets a lock. The caller then reads the rows and calls txn_write. */
 MUST_USE enum status txn_change(struct txn *txn, const struct change_spec *spec,
                                 struct arena *arena, struct change_result *result_out);
 

@@ -121,7 +121,7 @@ static enum status stretch_row(struct stretch *stretch, const struct local_row *
         return program_collect_alone(stretch->run, bytes);
     if (stretch->is_collected) return program_collect(stretch->run, bytes);
     stretch->count++;
-    *out = (struct scan_row){stretch->local->position, bytes}; /* LOCAL-1 */
+    *out = (struct scan_row){.ordinal = stretch->local->position, .bytes = bytes}; /* LOCAL-1 */
     if (stretch->run == NULL) return STATUS_OK;
     struct buffer output = buffer_of(&stretch->scan->scan_arena);
     return program_output(stretch->run, bytes, &output, &out->bytes);
@@ -168,7 +168,7 @@ static enum status stretch_collected(struct stretch *stretch) {
     while (status == STATUS_OK && (status = program_next(stretch->run, &row)) == STATUS_OK) {
         stretch->rows =
             array_grow(arena, stretch->rows, stretch->count, &capacity, sizeof *stretch->rows);
-        stretch->rows[stretch->count++] = (struct scan_row){0, row};
+        stretch->rows[stretch->count++] = (struct scan_row){.bytes = row};
     }
     return status == STATUS_END ? STATUS_OK : status;
 }
@@ -225,7 +225,7 @@ enum status local_scan_next(struct scan *scan, struct scan_batch *batch_out) {
             return status;
         }
         scan->rows_given += stretch.count;
-        *batch_out = (struct scan_batch){stretch.rows, stretch.count};
+        *batch_out = (struct scan_batch){.rows = stretch.rows, .count = stretch.count};
         if (stretch.count > 0) return STATUS_OK;
         if (!local->is_over && waiter_wait(scan->txn->waiter, WAIT_YIELD) == WAIT_CANCELLED)
             return STATUS_CANCELLED;

@@ -1,4 +1,4 @@
-/* scan.c: how do the answers of several shards become one stream of rows?
+/* scan.c: the requests of a scan, and the stream of rows that their answers become.
  *
  *   spec --split--> parts, one a shard:  idle -> asked -> full -> idle ... -> done
  *
@@ -11,24 +11,24 @@
  *       may be its row.
  *   (SCAN-3) A request that is refused is repeated from where its part stood: what was given out is
  *       not given again.
- *   (SCAN-4) SERIALIZABLE: a plain read of a transaction of several statements takes shared locks,
- *       as InnoDB's does.
- *   (SCAN-5) Nobody promises an order without ORDER BY, but people and their tests expect the one
- *       of the key. Where each part's rows fit into one answer, or one has all that is wanted, it
- *       costs a merge. An answer that ends before a prepared row was not too short for them.
+ *   (SCAN-4) A plain read takes shared locks where InnoDB's does: under SERIALIZABLE in a
+ *       transaction of several statements, and in a statement that writes (txn_set_reads).
+ *   (SCAN-5) SQL promises no order without ORDER BY, but applications rely on InnoDB's: that of the
+ *       index, one partition after the other. Only a caller that needs no order, such as an
+ *       aggregate, saves the merge once an answer is full. Even then the order does not depend on
+ *       which shard answers first.
  *   (SCAN-6) What a locking scan has looked through stays without new rows, from REPEATABLE READ on
  *       (X12): the shards lock ranges. A key of a unique index has its own way, absent.h.
- *   (SCAN-7) With a limit each shard looks further than the rows that are given, and must not close
- *       what had no part in it. So ranges are locked only when there was no row at all, by asking
- *       again; SERIALIZABLE closes too much instead.
+ *   (SCAN-7) A locking scan over several parts, or one whose caller may stop at any row, goes in
+ *       rounds that take its locks in index order (lock_scan.c).
  *   (SCAN-8) A table with many partitions has many parts: where no order needs all of them, some
  *       are asked at a time.
  *   (SCAN-9) A backup may be asked where the transaction has nothing in the shard (T11), for any
  *       request of a part. Only its rows count: whatever else it says, the primary is asked.
  *   (SCAN-10) Rows of an answer that has stubs are given one at a time, each finished in its turn
  *       (overflow.c): it may be as long as memory allows, or be dropped by the filter.
- *   (SCAN-11) With reads_ahead a part is asked again when its last row is given, not at the next
- *       call. Its two arenas take turns: it holds two answers at most.
+ *   (SCAN-11) With reads_ahead a part is asked again as soon as its answer has come. Its two arenas
+ *       take turns: it holds two answers at most.
  */
 #include "cluster/scan.h"
 
@@ -39,8 +39,7 @@
 #include "cluster/refusal.h"
 
 #define ANSWER_BYTES_MAX 65536
-#define SHORT_ROW_BYTES  16  /* converts a batch size in rows to the size of an answer */
-#define PARTS_AT_ONCE    256 /* SCAN-8 */
+#define SHORT_ROW_BYTES  16 /* converts a batch size in rows to the size of an answer */
 
 /* ---- life ---- */
 
@@ -91,7 +90,8 @@ static struct scan_part *part_take(struct scan *scan, const struct scan_split *s
     part->positions = split->positions;
     part->position_count = split->position_count;
     part->ordinals = split->ordinals;
-    part->has_more = part->has_head = false;
+    part->has_more = part->has_head = part->is_asked_ahead = false;
+    part->rejected = buffer_of(&scan->scan_arena);
     part->resume = SLICE_EMPTY;
     part->since_us = 0;
     part->ask.state = ASK_IDLE;
@@ -118,6 +118,11 @@ void scans_close(struct cluster *cluster) {
 }
 
 static bool scan_is_locking(const struct scan *scan) { return scan->spec.lock_mode != LOCK_NONE; }
+
+/* Whether the shards count its requests (X2). */
+static bool scan_is_counted(const struct scan *scan) {
+    return scan_is_locking(scan) && scan->locking.round != ROUND_PROBE;
+}
 
 static enum status scan_fail(struct scan *scan, enum status status) {
     CHECK(status != STATUS_OK);
@@ -163,7 +168,8 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->wait_policy = (uint8_t)spec->wait_policy;
     read->lock_wait_ms = txn->options.lock_wait_ms;
     read->flags =
-        (uint8_t)(spec->flags | part->replica_flag | (part->has_keys ? READ_WITH_KEYS : 0));
+        (uint8_t)(spec->flags | part->replica_flag | (part->asks_keys ? READ_WITH_KEYS : 0));
+    read->lock_flags = scan->lock_flags;
     read->position_kind = (uint8_t)spec->position_kind;
     read->byte_limit =
         SHORT_ROW_BYTES * cluster_batch_rows(txn->cluster, ANSWER_BYTES_MAX / SHORT_ROW_BYTES);
@@ -180,7 +186,7 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
 
 static void part_forget_ask(struct scan_part *part) {
     struct txn *txn = part->scan->txn;
-    if (scan_is_locking(part->scan))
+    if (scan_is_counted(part->scan))
         txn_forget_ask(txn, &part->ask);
     else
         ask_forget(txn->cluster, &part->ask);
@@ -190,7 +196,8 @@ static void part_forget_ask(struct scan_part *part) {
 static struct message *part_address(struct scan_part *part, const struct txn_shard *entry) {
     struct cluster *cluster = part->scan->txn->cluster;
     struct route_shard backup;
-    bool is_spread = entry == NULL && !txn_reads_dirty(part->scan->txn) &&
+    bool is_spread = entry == NULL && !scan_is_locking(part->scan) &&
+                     !txn_reads_dirty(part->scan->txn) &&
                      spread_choose(cluster, part->shard, &backup);
     part->replica_flag = is_spread ? READ_AT_BACKUP : 0;
     if (is_spread) return ask_backup(cluster, &part->ask, MESSAGE_READ, &backup);
@@ -203,17 +210,19 @@ static enum status part_ask(struct scan_part *part) {
     struct scan *scan = part->scan;
     struct txn *txn = scan->txn;
     struct txn_shard *entry;
-    if (scan_is_locking(scan)) {
+    if (scan_is_counted(scan)) {
         enum status status = txn_shard_touch(txn, part->shard, &entry);
         if (status != STATUS_OK) return scan_fail(scan, status);
+        entry->lock_round = scan->locking.lock_round;
     } else {
         entry = txn_shard_find(txn, part->shard);
     }
     struct message *message = part_address(part, entry);
-    part->has_keys = scan->merge == MERGE_BY_KEY || scan->merge == MERGE_UNDECIDED;
+    part->asks_keys = scan->merge == MERGE_BY_KEY || scan->merge == MERGE_UNDECIDED;
     bool is_ranged = scan->spec.position_kind == POSITION_RANGES;
     part->statement_below = is_ranged ? scan->statement : txn_coming_batch(txn);
     part_fill_read(part, entry, message);
+    if (scan->locking.round != ROUND_NONE) lock_scan_fill_read(part, &message->read);
     txn->read_count++;
     arena_reset(&part->part_arena);
     part->resume = arena_copy(&part->part_arena, message->read.resume); /* SCAN-3 */
@@ -223,10 +232,10 @@ static enum status part_ask(struct scan_part *part) {
 
 /* SCAN-8 */
 static enum status scan_ask_idle(struct scan *scan) {
-    uint32_t busy = 0;
-    for (uint32_t i = 0; i < scan->part_count; i++) {
-        if (scan->merge == MERGE_NOT && busy == PARTS_AT_ONCE) break;
-        busy += scan->parts[i]->state != PART_DONE;
+    uint32_t end = scan->part_end;
+    if (!scan_is_locking(scan)) /* the next partitions' first answers are on their way meanwhile */
+        end = MAX(end, MIN(scan->part_count, scan->part_first + SCAN_PARTS_AT_ONCE));
+    for (uint32_t i = scan->part_first; i < end; i++) {
         if (scan->parts[i]->state != PART_IDLE) continue;
         enum status status = part_ask(scan->parts[i]);
         if (status != STATUS_OK) return status;
@@ -242,10 +251,6 @@ static bool scan_may_be_newest(const struct scan *scan) {
            (txn_is_autocommit(txn) || txn->options.isolation <= ISOLATION_READ_COMMITTED);
 }
 
-bool txn_reads_lock(const struct txn *txn) {
-    return txn->options.isolation == ISOLATION_SERIALIZABLE && !txn_is_autocommit(txn);
-}
-
 /* SCAN-4 */
 static enum lock_mode scan_lock_mode(const struct txn *txn, const struct scan_spec *spec) {
     return spec->lock_mode == LOCK_NONE && txn_reads_lock(txn) ? LOCK_SHARED : spec->lock_mode;
@@ -257,31 +262,52 @@ static struct absent_key scan_absent_key(const struct scan_spec *spec) {
                                spec->wait_policy};
 }
 
-/* SCAN-6 */
-static void scan_guard(struct scan *scan) {
-    const struct txn *txn = scan->txn;
-    const struct scan_spec *spec = &scan->spec;
-    scan->absence = ABSENCE_SETTLED;
-    if (!scan_is_locking(scan) || !spec->locks_ranges) return;
-    if (!txn_locks_ranges(txn, spec->wait_policy)) return;
-    const struct absent_key key = scan_absent_key(spec);
-    enum scan_absence absence = ABSENCE_SETTLED;
-    if (!spec->is_collected && absent_is_lockable(txn, &key))
-        absence = ABSENCE_OF_KEY;
-    else if (txn_limits_apart(txn, spec->row_limit, scan->part_count))
-        absence = ABSENCE_OF_RANGE;
-    else
-        scan->spec.flags |= READ_LOCK_RANGES;
-    if (!txn_is_autocommit(txn)) scan->absence = absence;
-}
-
 static enum scan_merge scan_merge_of(const struct scan *scan) {
     const struct scan_spec *spec = &scan->spec;
-    if (spec->order == SCAN_ANY_ORDER || scan->part_count == 1) return MERGE_NOT;
-    bool is_hashed = spec->position_kind == POSITION_POINTS && spec->index == 0;
-    if (is_hashed) return MERGE_BY_ORDINAL;
-    if (spec->order == SCAN_INDEX_ORDER) return MERGE_BY_KEY;
-    return scan->part_count <= PARTS_AT_ONCE ? MERGE_UNDECIDED : MERGE_NOT;
+    if (scan->part_count == 1 || spec->is_collected) return MERGE_NOT;
+    if (index_has_key_list(&spec->table->definition->indexes[spec->index])) return MERGE_NOT;
+    bool is_locking = scan_is_locking(scan); /* a limit needs to know which rows are the first */
+    if (spec->order == SCAN_ANY_ORDER && !is_locking) return MERGE_NOT;
+    if (spec->position_kind == POSITION_POINTS && spec->index == 0) return MERGE_BY_ORDINAL;
+    if (spec->order != SCAN_USUAL_ORDER_IF_SMALL || is_locking) return MERGE_BY_KEY;
+    return scan->part_count <= SCAN_PARTS_AT_ONCE ? MERGE_UNDECIDED : MERGE_NOT;
+}
+
+static void scan_choose_order(struct scan *scan) {
+    scan->locking.round = ROUND_NONE;
+    scan->locking.lock_round = 0;
+    scan->lock_flags = 0;
+    scan->locks_absent_key = false;
+    scan->merge = scan_merge_of(scan);
+    scan->part_first = scan->turn = 0;
+    scan_merge_begin_group(scan);
+}
+
+/* READ COMMITTED keeps no lock on a row that a filter rejects. */
+static void scan_choose_release(struct scan *scan) {
+    struct scan_spec *spec = &scan->spec;
+    spec->flags |= READ_RELEASE_FILTERED;
+    if (spec->is_for_update_statement) scan->lock_flags |= READ_SEMI_CONSISTENT;
+    if (spec->rejects_rows && !spec->is_collected) scan->lock_flags |= READ_WITH_LOCK_HASH;
+}
+
+/* SCAN-6, SCAN-7 */
+static void scan_choose_locks(struct scan *scan) {
+    const struct txn *txn = scan->txn;
+    struct scan_spec *spec = &scan->spec;
+    const struct absent_key key = scan_absent_key(spec);
+    if (spec->locks_ranges && txn->options.isolation <= ISOLATION_READ_COMMITTED)
+        scan_choose_release(scan);
+    if (spec->locks_ranges && txn_locks_ranges(txn, spec->wait_policy)) {
+        if (spec->is_collected || !absent_is_lockable(txn, &key))
+            spec->flags |= READ_LOCK_RANGES;
+        else /* an autocommit statement may go on to write because the key is absent */
+            scan->locks_absent_key = !txn_is_autocommit(txn) || spec->lock_mode == LOCK_SHARED;
+    }
+    const uint8_t previews = READ_SEMI_CONSISTENT | READ_WITH_LOCK_HASH;
+    bool has_rounds =
+        scan->part_count > 1 || spec->locks_on_demand || (scan->lock_flags & previews) == previews;
+    if (has_rounds && scan->part_count > 0 && !absent_is_one_key(&key)) lock_scan_open(scan);
 }
 
 /* A snapshot that is older than the table's rows would see none of them. */
@@ -300,6 +326,7 @@ static enum status scan_open_local(struct txn *txn, const struct scan_spec *spec
     scan->spec = *spec;
     scan->arena = arena;
     scan->part_count = scan->rows_given = 0;
+    scan->lock_flags = 0;
     list_push_last(&txn->cluster->open_scans, &scan->link);
     enum status status = local_scan_open(scan);
     if (status != STATUS_OK) scan_close(scan);
@@ -340,13 +367,13 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
                       ? scan->parts_inline
                       : arena_array(&scan->scan_arena, struct scan_part *, split_count);
     for (uint32_t i = 0; i < split_count; i++) scan->parts[i] = part_take(scan, &splits[i]);
-    scan->merge = scan_merge_of(scan);
-    scan_guard(scan);
+    scan_choose_order(scan);
+    if (scan_is_locking(scan)) scan_choose_locks(scan);
     scan->is_newest = !scan_is_locking(scan) && scan_may_be_newest(scan);
     list_push_last(&cluster->open_scans, &scan->link);
     enum status status = STATUS_OK;
     if (!scan_is_locking(scan) && !scan->is_newest) status = scan_need_snapshot(scan);
-    if (status == STATUS_OK) status = scan_ask_idle(scan);
+    if (status == STATUS_OK && scan->locking.round == ROUND_NONE) status = scan_ask_idle(scan);
     if (status != STATUS_OK) {
         scan_close(scan);
         return status;
@@ -355,8 +382,21 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
     return STATUS_OK;
 }
 
+/* Sends the locks that scan_reject has collected back to their shards. */
+static void scan_unlock_rejected(struct scan *scan) {
+    if ((scan->lock_flags & READ_WITH_LOCK_HASH) == 0) return;
+    for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
+        struct scan_part *part = scan->parts[i];
+        if (part->rejected.size == 0) continue;
+        txn_unlock_rows(scan->txn, part->shard, scan_table_id(scan->spec.table, part->partition),
+                        buffer_slice(&part->rejected));
+        part->rejected.size = 0;
+    }
+}
+
 void scan_close(struct scan *scan) {
     struct cluster *cluster = scan->txn->cluster;
+    scan_unlock_rejected(scan);
     for (uint32_t i = 0; i < scan->part_count; i++) {
         struct scan_part *part = scan->parts[i];
         part_forget_ask(part);
@@ -390,7 +430,7 @@ static enum status part_refused(struct scan_part *part, enum status status) {
         part->state = PART_IDLE;
         return STATUS_OK;
     }
-    struct txn_refusal refusal = {&part->ask, status, scan_is_locking(scan)};
+    struct txn_refusal refusal = {&part->ask, status, scan_is_counted(scan)};
     struct txn_shard *entry = txn_shard_find(scan->txn, part->shard);
     if (refusal.is_counted && entry != NULL && refusal_is_taken(status)) entry->is_answered = true;
     status = scan_plan_status(scan->txn->cluster, scan->spec.table, status);
@@ -409,6 +449,20 @@ static void part_decide_merge(const struct scan_part *part, uint8_t more) {
     if (scan->merge == MERGE_UNDECIDED && is_long) scan->merge = MERGE_NOT;
 }
 
+/* SCAN-11 */
+static enum status part_ask_ahead(struct scan_part *part) {
+    const struct scan *scan = part->scan;
+    if (!part->has_more || !scan->spec.reads_ahead || scan_is_locking(scan)) return STATUS_OK;
+    if (scan->spec.row_limit != 0 || part->row_count == 0 || part->is_unfinished) return STATUS_OK;
+    const struct arena answered = part->part_arena;
+    part->part_arena = part->given_arena;
+    part->given_arena = answered;
+    enum status status = part_ask(part);
+    part->state = PART_FULL;
+    part->is_asked_ahead = status == STATUS_OK;
+    return status;
+}
+
 /* The part's ask is not under way any more: its rows, or what is to be done instead. */
 static enum status part_absorb(struct scan_part *part) {
     struct scan *scan = part->scan;
@@ -421,258 +475,148 @@ static enum status part_absorb(struct scan_part *part) {
     if (!is_rows) return scan_fail(scan, STATUS_CORRUPT);
     const struct rows *rows = &part->ask.answer.rows;
     if (scan->is_newest && rows->more) return scan_repeat_at_snapshot(scan);
-    if (scan_is_locking(scan)) {
+    if (scan_is_counted(scan)) {
         struct txn_shard *entry = txn_shard_find(scan->txn, part->shard);
         if (entry != NULL) entry->is_answered = true;
     }
     part->rows = reader_of(rows->rows);
     part->row_count = rows->row_count;
     scan->txn->read_bytes += rows->rows.size;
-    part->has_more = rows->more != ROWS_MORE_NONE;
+    part->has_more = rows->more != ROWS_MORE_NONE && scan->locking.round == ROUND_NONE;
+    part->has_keys = part->asks_keys;
     part->is_unfinished = rows->has_stubs || scan->keeps_program;
     part->resume = rows->resume;
     part->has_head = false;
     part->state = PART_FULL;
     part->since_us = 0;
     part_decide_merge(part, rows->more);
-    return STATUS_OK;
-}
-
-/* All rows of the part are taken. */
-static void part_drained(struct scan_part *part) {
-    part->state = part->has_more ? PART_IDLE : PART_DONE;
-}
-
-static void scan_make_room(struct scan *scan, uint32_t count) {
-    if (count <= scan->row_capacity) return;
-    scan->row_capacity = MAX(count, 64u);
-    scan->rows = arena_array(&scan->scan_arena, struct scan_row, scan->row_capacity);
-}
-
-static bool part_next_row(struct scan_part *part, struct scan_row *row_out) {
-    struct pack_row row;
-    if (!unpack_row(&part->rows, &row)) return false;
-    if (part->has_keys) {
-        struct reader reader = reader_of(row.bytes);
-        part->row_key = reader_take(&reader, reader_u16(&reader));
-        row.bytes = reader_take(&reader, reader_left(&reader));
-    }
-    row_out->bytes = row.bytes;
-    row_out->ordinal = part->ordinals != NULL && row.ordinal < part->position_count
-                           ? part->ordinals[row.ordinal]
-                           : row.ordinal;
-    return true;
-}
-
-/* Everything that one part has, or (SCAN-10). */
-static uint32_t scan_give_part(struct scan *scan, struct scan_part *part) {
-    uint32_t count_max = part->is_unfinished ? 1 : part->row_count;
-    scan_make_room(scan, count_max);
-    uint32_t count = 0;
-    while (count < count_max && part_next_row(part, &scan->rows[count])) count++;
-    if (part->is_unfinished && count > 0)
-        scan->unfinished = part;
-    else
-        part_drained(part);
-    return count;
-}
-
-/* ---- merging ---- */
-
-static bool part_load_head(struct scan_part *part) {
-    if (part->has_head) return true;
-    if (!part_next_row(part, &part->head)) {
-        part_drained(part);
-        return false;
-    }
-    part->has_head = true;
-    return true;
-}
-
-/* Of their next rows. Where nothing but habit asks for an order (SCAN-5), partitions come one after
- * the other. */
-static int part_order(const struct scan_part *a, const struct scan_part *b) {
-    bool is_usual = a->scan->spec.order == SCAN_USUAL_ORDER && a->scan->merge == MERGE_BY_KEY;
-    if (is_usual && a->partition != b->partition) return a->partition < b->partition ? -1 : 1;
-    if (a->head.ordinal != b->head.ordinal) return a->head.ordinal < b->head.ordinal ? -1 : 1;
-    if (a->scan->merge != MERGE_BY_KEY) return 0;
-    return a->scan->spec.flags & READ_DESCENDING ? slice_compare(b->row_key, a->row_key)
-                                                 : slice_compare(a->row_key, b->row_key);
-}
-
-/* Equal rows come in the order of the parts. */
-static bool merge_is_before(const struct scan *scan, uint32_t a, uint32_t b) {
-    int order = part_order(scan->parts[a], scan->parts[b]);
-    return order != 0 ? order < 0 : a < b;
-}
-
-/* Puts the part at `at`, or below it, where the heap holds already. */
-static void merge_sink(struct scan *scan, uint32_t at) {
-    uint32_t *heap = scan->heap, part = heap[at];
-    for (uint32_t child; (child = 2 * at + 1) < scan->heap_count; at = child) {
-        if (child + 1 < scan->heap_count && merge_is_before(scan, heap[child + 1], heap[child]))
-            child++;
-        if (!merge_is_before(scan, heap[child], part)) break;
-        heap[at] = heap[child];
-    }
-    heap[at] = part;
-}
-
-/* All parts that have rows; false: one is to be asked first (SCAN-2). */
-static bool merge_begin(struct scan *scan) {
-    if (scan->heap == NULL) scan->heap = arena_array(&scan->scan_arena, uint32_t, scan->part_count);
-    scan->heap_count = 0;
-    for (uint32_t i = 0; i < scan->part_count; i++) {
-        struct scan_part *part = scan->parts[i];
-        if (part->state == PART_FULL && part_load_head(part)) scan->heap[scan->heap_count++] = i;
-        if (part->state == PART_IDLE) return false;
-    }
-    for (uint32_t i = scan->heap_count / 2; i > 0; i--) merge_sink(scan, i - 1);
-    return true;
-}
-
-/* SCAN-2 */
-static uint32_t scan_give_merged(struct scan *scan) {
-    uint32_t count = 0, count_max = 0;
-    for (uint32_t i = 0; i < scan->part_count; i++)
-        if (scan->parts[i]->state == PART_FULL) count_max += scan->parts[i]->row_count;
-    scan_make_room(scan, count_max);
-    if (!merge_begin(scan)) return 0;
-    while (scan->heap_count > 0 && count < count_max) {
-        struct scan_part *first = scan->parts[scan->heap[0]];
-        if (first->is_unfinished && count > 0) break; /* SCAN-10 */
-        scan->rows[count++] = first->head;
-        first->has_head = false;
-        if (first->is_unfinished) {
-            scan->unfinished = first;
-            break;
-        }
-        if (!part_load_head(first)) {
-            if (first->state == PART_IDLE) break;
-            scan->heap[0] = scan->heap[--scan->heap_count];
-        }
-        if (scan->heap_count > 0) merge_sink(scan, 0);
-    }
-    return count;
+    return part_ask_ahead(part);
 }
 
 /* ---- taking ---- */
 
-/* All parts are done. END: so is the scan. OK: there was no row, now there may be one: the shards
- * are asked again. */
-static enum status scan_settle(struct scan *scan) {
-    enum scan_absence absence = scan->absence;
-    if (scan->rows_given > 0 || absence == ABSENCE_SETTLED) return STATUS_END;
-    scan->absence = ABSENCE_SETTLED;
-    if (absence == ABSENCE_OF_KEY) {
-        bool is_there;
-        const struct absent_key key = scan_absent_key(&scan->spec);
-        enum status status = absent_lock(scan->txn, &key, scan->arena, &is_there);
-        if (status != STATUS_OK) return scan_fail(scan, status);
-        if (!is_there) return STATUS_END;
-    } else {
-        scan->spec.flags |= READ_LOCK_RANGES;
-    }
+/* The parts are done, and there was no row with a key of a unique index. Returns END if there is
+ * none still, and OK if there may be one now: the shards are asked again. */
+static enum status scan_lock_absent_key(struct scan *scan) {
+    if (scan->rows_given > 0 || !scan->locks_absent_key) return STATUS_END;
+    scan->locks_absent_key = false;
+    bool is_there;
+    const struct absent_key key = scan_absent_key(&scan->spec);
+    enum status status = absent_lock(scan->txn, &key, scan->arena, &is_there);
+    if (status != STATUS_OK) return scan_fail(scan, status);
+    if (!is_there) return STATUS_END;
     for (uint32_t i = 0; i < scan->part_count; i++) {
         scan->parts[i]->resume = SLICE_EMPTY;
         scan->parts[i]->state = PART_IDLE;
     }
+    scan->part_first = scan->turn = 0;
+    scan_merge_begin_group(scan);
     return STATUS_OK;
 }
 
-/* Absorbs what has come; whether a batch can be given now. */
-static enum status scan_absorb(struct scan *scan, bool *is_ready_out, bool *is_end_out) {
-    uint32_t asked = 0, full = 0, idle = 0;
-    for (uint32_t i = 0; i < scan->part_count; i++) {
+/* Absorbs the answers that have come. *is_pending_out: a part has yet to answer. */
+static enum status scan_absorb(struct scan *scan, bool *is_pending_out) {
+    *is_pending_out = false;
+    for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
         struct scan_part *part = scan->parts[i];
         if (part->state == PART_ASKED && part->ask.state != ASK_SENT) {
             enum status status = part_absorb(part);
             if (status != STATUS_OK) return status;
         }
-        if (part->state == PART_FULL && part->row_count == 0) part_drained(part);
-        asked += part->state == PART_ASKED;
-        full += part->state == PART_FULL;
-        idle += part->state == PART_IDLE;
+        if (part->state == PART_FULL && part->row_count == 0) scan_part_drained(part);
+        *is_pending_out |= part->state == PART_ASKED || part->state == PART_IDLE;
     }
-    *is_ready_out = scan->merge == MERGE_NOT ? full > 0 : full > 0 && asked + idle == 0;
-    *is_end_out = asked + full + idle == 0;
     return STATUS_OK;
 }
 
-static uint32_t scan_give(struct scan *scan) {
-    if (scan->merge == MERGE_UNDECIDED) scan->merge = MERGE_BY_KEY;
-    if (scan->merge != MERGE_NOT) return scan_give_merged(scan);
-    for (uint32_t i = 0; i < scan->part_count; i++)
-        if (scan->parts[i]->state == PART_FULL) return scan_give_part(scan, scan->parts[i]);
-    return 0;
+/* Waits for an answer, unless one has come or a part is to be asked again. */
+static enum status scan_await(struct scan *scan) {
+    for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
+        const struct scan_part *part = scan->parts[i];
+        bool is_answered = part->state == PART_ASKED && part->ask.state != ASK_SENT;
+        if (is_answered || part->state == PART_IDLE) return STATUS_OK;
+    }
+    if (waiter_wait(scan->txn->waiter, WAIT_CLUSTER) == WAIT_WOKEN) return STATUS_OK;
+    for (uint32_t i = 0; i < scan->part_count; i++) part_forget_ask(scan->parts[i]);
+    return scan_fail(scan, STATUS_CANCELLED);
 }
 
-/* SCAN-11 */
-static enum status scan_ask_ahead(struct scan *scan) {
-    if (!scan->spec.reads_ahead || scan_is_locking(scan) || scan->spec.row_limit != 0)
-        return STATUS_OK;
-    for (uint32_t i = 0; i < scan->part_count; i++) {
-        struct scan_part *part = scan->parts[i];
-        if (part->state != PART_IDLE || !part->has_more) continue;
-        const struct arena given = part->part_arena;
-        part->part_arena = part->given_arena;
-        part->given_arena = given;
-        enum status status = part_ask(part);
+enum status scan_await_parts(struct scan *scan) {
+    for (;;) {
+        bool is_pending;
+        enum status status = scan_ask_idle(scan);
+        if (status == STATUS_OK) status = scan_absorb(scan, &is_pending);
+        if (status != STATUS_OK || !is_pending) return status;
+        status = scan_await(scan);
         if (status != STATUS_OK) return status;
     }
-    return STATUS_OK;
+}
+
+/* Whether the row is the last committed version of the one that blocks the scan. */
+static bool scan_row_is_preview(const struct scan *scan, const struct scan_row *row) {
+    const struct scan_part *blocked = scan->locking.blocked;
+    return scan->locking.round != ROUND_NONE && scan->locking.has_preview &&
+           blocked == scan->parts[row->part] && reader_left(&blocked->rows) == 0 &&
+           !blocked->has_head && row->lock_hash == blocked->head.lock_hash;
+}
+
+void scan_reject(struct scan *scan, const struct scan_row *row) {
+    if ((scan->lock_flags & READ_WITH_LOCK_HASH) == 0) return;
+    if (scan_row_is_preview(scan, row))
+        scan->locking.blocked = NULL;
+    else
+        pack_u64(&scan->parts[row->part]->rejected, row->lock_hash);
+}
+
+void scan_set_demand(struct scan *scan, uint32_t row_count) {
+    scan->locking.demand = MAX(row_count, 1u);
 }
 
 /* END: there is no row after all. */
 static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_out) {
     const struct scan_spec *spec = &scan->spec;
     scan->unfinished = NULL;
-    uint32_t count = scan_give(scan);
+    uint32_t count = scan_merge_rows(scan);
     if (scan->unfinished != NULL) {
         enum status status = overflow_finish(scan->unfinished, &scan->rows[0]);
+        if (status == STATUS_END) scan_reject(scan, &scan->rows[0]);
         if (status != STATUS_OK) return status == STATUS_END ? status : scan_fail(scan, status);
     }
     if (spec->row_limit != 0) count = MIN(count, spec->row_limit - scan->rows_given);
+    if (count == 0) return STATUS_END;
     scan->rows_given += count;
-    *batch_out = (struct scan_batch){scan->rows, count};
-    return count > 0 ? scan_ask_ahead(scan) : STATUS_END;
+    *batch_out =
+        (struct scan_batch){scan->rows, count, scan_row_is_preview(scan, &scan->rows[count - 1])};
+    return STATUS_OK;
 }
 
-static enum status scan_await(struct scan *scan) {
-    if (waiter_wait(scan->txn->waiter, WAIT_CLUSTER) == WAIT_WOKEN) return STATUS_OK;
-    for (uint32_t i = 0; i < scan->part_count; i++) part_forget_ask(scan->parts[i]);
-    return scan_fail(scan, STATUS_CANCELLED);
-}
-
-static bool scan_has_sent(const struct scan *scan) {
-    for (uint32_t i = 0; i < scan->part_count; i++)
-        if (scan->parts[i]->ask.state == ASK_SENT) return true;
-    return false;
+/* Waits until a batch can be given. Returns END when the scan has no more rows. */
+static enum status scan_await_batch(struct scan *scan) {
+    for (;;) {
+        bool is_pending;
+        enum status status = scan_ask_idle(scan);
+        if (status == STATUS_OK) status = scan_absorb(scan, &is_pending);
+        if (status != STATUS_OK || scan_merge_is_ready(scan)) return status;
+        if (is_pending)
+            status = scan_await(scan);
+        else if (scan->locking.round != ROUND_NONE)
+            status = lock_scan_next(scan);
+        else if (!scan_merge_advance(scan))
+            status = scan_lock_absent_key(scan);
+        if (status != STATUS_OK) return status;
+    }
 }
 
 enum status scan_next(struct scan *scan, struct scan_batch *batch_out) {
     const struct scan_spec *spec = &scan->spec;
     if (scan->local != NULL) return local_scan_next(scan, batch_out);
     while (scan->failed == STATUS_OK) {
+        scan_unlock_rejected(scan);
         if (spec->row_limit != 0 && scan->rows_given >= spec->row_limit) return STATUS_END;
-        enum status status = scan_ask_idle(scan);
+        enum status status = scan_await_batch(scan);
         if (status != STATUS_OK) return status;
-        bool is_ready, is_end;
-        status = scan_absorb(scan, &is_ready, &is_end);
-        if (status != STATUS_OK) return status;
-        if (is_end) {
-            status = scan_settle(scan);
-            if (status != STATUS_OK) return status;
-            continue;
-        }
-        if (is_ready) {
-            status = scan_give_batch(scan, batch_out);
-            if (status != STATUS_END) return status;
-            continue;
-        }
-        if (!scan_has_sent(scan)) continue; /* something is to be asked again */
-        status = scan_await(scan);
-        if (status != STATUS_OK) return status;
+        status = scan_give_batch(scan, batch_out);
+        if (status != STATUS_END) return status;
     }
     return scan->failed;
 }

@@ -1,4 +1,6 @@
-/* cluster/scan.h: a scan inside cluster/: its parts, one a shard. */
+/* cluster/scan.h: the state of a scan over several shards, which scan.c (requests), scan_merge.c
+ * (row order) and lock_scan.c (lock order) share. A scan has one part for each shard of each
+ * partition that it reads. */
 #ifndef CLUSTER_SCAN_H
 #define CLUSTER_SCAN_H
 
@@ -7,7 +9,7 @@
 enum part_state {
     PART_IDLE,  /* to be asked, at the next call */
     PART_ASKED, /* a READ is on its way */
-    PART_FULL,  /* rows are there */
+    PART_FULL,  /* rows are there; the next READ may be on its way (SCAN-11) */
     PART_DONE,
 };
 
@@ -21,6 +23,8 @@ struct scan_part {
     uint16_t shard;
     uint16_t partition; /* place from 1; 0: the table has none */
     bool has_more;
+    bool is_asked_ahead;  /* SCAN-11 */
+    bool asks_keys;       /* its last request had READ_WITH_KEYS */
     bool has_keys;        /* its rows bring them */
     bool is_unfinished;   /* some of its rows are as they are stored (SCAN-10) */
     uint8_t replica_flag; /* of its last request: READ_AT_BACKUP or 0 */
@@ -32,24 +36,46 @@ struct scan_part {
     uint32_t row_count;
     uint32_t statement_below; /* own writes that its last request saw */
     bool has_head;
-    struct scan_row head; /* ordered scans: the next row */
-    struct slice row_key; /* of the row that was read last, with has_keys */
-    uint64_t since_us;    /* of repetitions; 0: none */
+    struct scan_row head;   /* ordered scans: the next row */
+    struct slice row_key;   /* of the row that was read last, with has_keys */
+    uint64_t since_us;      /* of repetitions; 0: none */
+    struct buffer rejected; /* packed hashes of the locks that scan_reject has given up */
 };
 
 /* How the shards' rows become one stream. */
 enum scan_merge {
-    MERGE_NOT,        /* as they come */
+    MERGE_NOT,        /* the parts take turns, each with a whole answer */
     MERGE_BY_ORDINAL, /* points of the primary key */
     MERGE_BY_KEY,     /* rows bring their index keys (READ_WITH_KEYS) */
     MERGE_UNDECIDED,  /* by key, unless a part's first answer is too short (SCAN-5) */
 };
 
-/* When a locking scan has found no row: whether one may come behind it. */
-enum scan_absence {
-    ABSENCE_SETTLED,  /* that is the shards' affair, or nobody's */
-    ABSENCE_OF_KEY,   /* it must not: a key of a unique index, see absent.h */
-    ABSENCE_OF_RANGE, /* it must not: SCAN-7 */
+/* A place in the order of a scan: just after this index entry of a position, or before the
+ * position if the entry is empty. `position` counts in the spec's positions. */
+struct scan_cursor {
+    uint32_t position;
+    struct slice entry;
+};
+
+enum lock_round_kind {
+    ROUND_NONE,      /* the scan does not go in rounds: each part waits for its own locks */
+    ROUND_PROBE,     /* the parts lock nothing and report how far they could go */
+    ROUND_TENTATIVE, /* the parts lock up to `until`, but stop at a locked row */
+    ROUND_WAIT,      /* one part waits for the row before `until` */
+};
+
+/* The rounds of a scan that takes its locks in index order (lock_scan.c). */
+struct lock_scan {
+    enum lock_round_kind round; /* that is under way, or was the last */
+    uint32_t lock_round;        /* of a tentative one */
+    uint32_t row_limit;         /* of the round; 0: none */
+    uint32_t demand;            /* scan_set_demand */
+    uint32_t batch_count;
+    struct scan_cursor from, until;
+    struct buffer from_entry, until_entry; /* their bytes */
+    struct scan_part *blocked;             /* whose row before `until` is locked; or NULL */
+    bool has_preview;                      /* that row is the last one that the part has */
+    bool is_long;                          /* the last round ended because an answer was full */
 };
 
 /* The spec's program, where it is run by this daemon. */
@@ -66,11 +92,15 @@ struct scan {
     struct scan_spec spec;
     struct arena *arena; /* the statement's */
     enum scan_merge merge;
-    bool is_newest; /* T8 */
-    enum scan_absence absence;
+    bool is_newest;        /* T8 */
+    bool locks_absent_key; /* if it finds no row, it locks a key of a unique index (absent.h) */
+    uint8_t lock_flags;    /* enum read_lock_flags */
+    struct lock_scan locking;
     struct scan_part **parts;
     struct scan_part *parts_inline[4];
     uint32_t part_count;
+    uint32_t part_first, part_end; /* the parts whose rows are being given (SCAN-8) */
+    uint32_t turn;                 /* MERGE_NOT: the part whose answer is given next */
     uint32_t rows_given;
     uint32_t statement;    /* whose writes, and later ones, ranges leave out */
     enum status failed;    /* OK: not */
@@ -84,6 +114,46 @@ struct scan {
     struct arena scan_arena;      /* keeps a chunk over its lives */
     struct arena row_arena;       /* of the row that was finished last */
 };
+
+#define SCAN_PARTS_AT_ONCE 256 /* SCAN-8 */
+
+/* Whether the scan reads one partition after the other (SCAN-5). */
+static inline bool scan_goes_by_partition(const struct scan *scan) {
+    return scan->merge == MERGE_BY_KEY && scan->spec.order != SCAN_INDEX_ORDER;
+}
+/* All rows of the part's answer are taken. */
+static inline void scan_part_drained(struct scan_part *part) {
+    part->state = part->is_asked_ahead ? PART_ASKED : part->has_more ? PART_IDLE : PART_DONE;
+    part->is_asked_ahead = false;
+}
+
+/* ---- scan.c ---- */
+
+/* (fiber) Asks the idle parts from part_first to part_end, and waits until all have answered. */
+MUST_USE enum status scan_await_parts(struct scan *scan);
+
+/* ---- scan_merge.c ---- */
+
+/* Moves part_first and part_end past the parts that are done. Returns false if all are. */
+bool scan_merge_advance(struct scan *scan);
+/* Sets part_end to the end of the parts that are merged with the one at part_first. */
+void scan_merge_begin_group(struct scan *scan);
+/* Whether the answers that the next batch needs are there. */
+bool scan_merge_is_ready(struct scan *scan);
+/* Puts the next rows into scan->rows and returns their number, which may be 0. */
+uint32_t scan_merge_rows(struct scan *scan);
+/* Finds the cursor after the row_count'th row of the parts' answers, and takes none of them.
+ * Returns false if they have fewer rows, or no common order. */
+bool scan_merge_find_row(struct scan *scan, uint32_t row_count, struct scan_cursor *cursor_out);
+
+/* ---- lock_scan.c ---- */
+
+void lock_scan_open(struct scan *scan);
+/* Sets the fields of a READ that depend on the round. */
+void lock_scan_fill_read(const struct scan_part *part, struct read *read);
+/* (fiber) Locks the next rows, once all earlier ones were given. Returns OK if the parts have new
+ * answers, which may be empty, END, or the error that has failed the scan. */
+MUST_USE enum status lock_scan_next(struct scan *scan);
 
 /* Into scan->home, once; in the statement's arena. */
 MUST_USE enum status scan_program_open(struct scan *scan);

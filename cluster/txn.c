@@ -184,7 +184,7 @@ static uint32_t txn_next_number(struct txn *txn) {
 void txn_begin_statement(struct txn *txn) {
     if (txn->incarnation == 0) txn->incarnation = txn->cluster->incarnation;
     txn->statement_first = txn_next_number(txn);
-    txn->has_batch = false;
+    txn->has_batch = txn->reads_lock = false;
     txn->error = (struct txn_error){0};
     txn_end_statement(txn);
 }
@@ -194,9 +194,9 @@ void txn_end_statement(struct txn *txn) {
 }
 
 struct txn_outer txn_enter_statement(struct txn *txn) {
-    const struct txn_outer outer = {txn->statement_first};
+    const struct txn_outer outer = {txn->statement_first, txn->reads_lock};
     txn->statement_first = txn_next_number(txn);
-    txn->has_batch = false;
+    txn->has_batch = txn->reads_lock = false;
     txn->error = (struct txn_error){0};
     return outer;
 }
@@ -204,7 +204,19 @@ struct txn_outer txn_enter_statement(struct txn *txn) {
 /* The outer one's next batch comes behind all that was written inside it. */
 void txn_leave_statement(struct txn *txn, const struct txn_outer *outer) {
     txn->statement_first = outer->statement_first;
+    txn->reads_lock = outer->reads_lock;
     txn->has_batch = true;
+}
+
+void txn_set_reads(struct txn *txn, enum statement_reads reads) {
+    bool is_repeatable = txn->options.isolation >= ISOLATION_REPEATABLE_READ;
+    txn->reads_lock =
+        reads == READS_LOCKED || (reads == READS_LOCKED_IF_REPEATABLE && is_repeatable);
+}
+
+bool txn_reads_lock(const struct txn *txn) {
+    return txn->reads_lock ||
+           (txn->options.isolation == ISOLATION_SERIALIZABLE && !txn_is_autocommit(txn));
 }
 
 void txn_set_lock_wait(struct txn *txn, uint32_t lock_wait_ms) {
@@ -217,8 +229,40 @@ uint32_t txn_next_batch(struct txn *txn) {
     return is_first ? txn->statement_first : txn_next_number(txn);
 }
 
-/* Answers are not waited for: the next request to the shard comes behind it, and a lost one shows
- * in the count that COMMIT and PREPARE carry (X2). */
+/* Counts a request whose answer is not waited for, and returns its message; NULL if the shard's
+ * primary is gone. The next request to the shard comes after it, and a lost one shows in the count
+ * that COMMIT and PREPARE carry (X2). */
+static struct message *txn_tell_shard(struct txn *txn, struct txn_shard *entry,
+                                      enum message_kind kind) {
+    entry->request_count++;
+    const struct route_shard *route = route_shard_find(&txn->cluster->route, entry->shard);
+    if (route == NULL || !route->is_reachable || route->term != entry->term) return NULL;
+    return cluster_message_to_shard(txn->cluster, kind, route);
+}
+
+static void txn_send_unlock(struct txn *txn, struct txn_shard *entry, struct unlock unlock) {
+    struct message *message = txn_tell_shard(txn, entry, MESSAGE_UNLOCK);
+    if (message == NULL) return;
+    unlock.incarnation = txn->incarnation;
+    unlock.txn_number = txn->mark.number;
+    unlock.request_number = entry->request_count;
+    unlock.key_hashes = arena_copy(txn->cluster->out->arena, unlock.key_hashes);
+    message->unlock = unlock;
+}
+
+void txn_retract_locks(struct txn *txn, uint32_t lock_round) {
+    if (txn->life != TXN_LIFE_OPEN || lock_round == 0) return;
+    for (uint32_t i = 0; i < txn->shard_count; i++)
+        if (txn->shards[i].lock_round == lock_round)
+            txn_send_unlock(txn, &txn->shards[i], (struct unlock){.lock_round = lock_round});
+}
+
+void txn_unlock_rows(struct txn *txn, uint16_t shard, uint32_t table_id, struct slice key_hashes) {
+    struct txn_shard *entry = txn_shard_find(txn, shard);
+    if (txn->life != TXN_LIFE_OPEN || entry == NULL) return;
+    txn_send_unlock(txn, entry, (struct unlock){.table_id = table_id, .key_hashes = key_hashes});
+}
+
 void txn_undo_from(struct txn *txn, uint32_t statement) {
     if (txn->locals != NULL) local_undo_from(txn->locals, statement, txn->waiter);
     if (txn->life != TXN_LIFE_OPEN) return;
@@ -231,10 +275,8 @@ void txn_undo_from(struct txn *txn, uint32_t statement) {
             return;
         }
         entry->is_waiting = false;
-        entry->request_count++;
-        const struct route_shard *route = route_shard_find(&txn->cluster->route, entry->shard);
-        if (route == NULL || !route->is_reachable || route->term != entry->term) continue;
-        struct message *message = cluster_message_to_shard(txn->cluster, MESSAGE_ROLL_BACK, route);
+        struct message *message = txn_tell_shard(txn, entry, MESSAGE_ROLL_BACK);
+        if (message == NULL) continue;
         message->roll_back =
             (struct roll_back){txn->incarnation, txn->mark.number, entry->request_count, statement};
     }

@@ -27,6 +27,7 @@ struct txn_shard {
     uint32_t term;
     uint32_t request_count;
     uint32_t write_statement; /* internal number of its last write */
+    uint32_t lock_round;      /* of its last tentative request (X14) */
     bool has_written;
     bool is_answered; /* one of its requests was accepted here */
     bool is_waiting;  /* one was left unanswered by a killed statement: the next undo ends it */
@@ -48,6 +49,8 @@ struct txn {
     uint32_t statement, statement_first; /* TXN-3 */
     bool has_batch;                      /* of this statement: the first has its number */
     uint32_t attempt_savepoint;          /* of the lock attempt under way; 0: there is none */
+    bool reads_lock;                     /* txn_set_reads */
+    uint32_t lock_round_last;            /* X14 */
     struct txn_shard *shards;            /* TXN-1 */
     uint32_t shard_count, shard_capacity;
     struct txn_shard shards_inline[4];
@@ -118,6 +121,16 @@ static inline uint32_t txn_coming_batch(const struct txn *txn) {
 }
 /* Undoes the batch that has this statement number, without waiting. */
 void txn_undo_from(struct txn *txn, uint32_t statement);
+/* The number of a new round of tentative lock requests (X14). */
+static inline uint32_t txn_next_lock_round(struct txn *txn) {
+    if (++txn->lock_round_last == 0) txn->lock_round_last = 1;
+    return txn->lock_round_last;
+}
+/* Takes back the locks of that round in all shards, without waiting. The caller has undone the
+ * round's writes. */
+void txn_retract_locks(struct txn *txn, uint32_t lock_round);
+/* Releases the locks of rows that were read and rejected (packed u64 hashes), without waiting. */
+void txn_unlock_rows(struct txn *txn, uint16_t shard, uint32_t table_id, struct slice key_hashes);
 void txn_set_error(struct txn *txn, const struct txn_error *error);
 /* Only a primary has uncommitted rows, so such a transaction never reads at a backup. */
 static inline bool txn_reads_dirty(const struct txn *txn) {

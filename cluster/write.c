@@ -18,6 +18,10 @@
  *       it in the other, with its entries.
  *   (WRITE-6) A row that is too long for a record goes as a stub. When all groups are accepted, its
  *       parts follow under the batch's number, one under way at a time (NOTES: Long values).
+ *   (WRITE-7) Locks are taken in the order of the writes, a row before its unique entries, as in
+ *       InnoDB (X14). Several groups are therefore sent with tentative locks and do not wait. If
+ *       one meets a lock, all are undone and the batch is written in pieces: the writes before the
+ *       locked one, that write with one waiting group at a time, and then the rest.
  */
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
@@ -31,6 +35,9 @@
 #define GROUP_BYTES_MAX MIB
 #define GROUP_OPS_MAX   1000
 #define OP_HEAD_BYTES   16 /* its kind and two sizes */
+/* The piece after a lock wait is small and the next ones double, so that a batch with many locked
+ * rows is not sent again and again as a whole. */
+#define PIECE_WRITES_FIRST 16
 
 struct write_origin {
     uint32_t write, index;
@@ -77,11 +84,15 @@ struct write_batch {
     uint32_t group_count, group_capacity;
     struct long_row *long_rows;
     uint32_t long_count, long_capacity;
+    uint32_t write_first, write_end; /* the piece that is being written (WRITE-7) */
     uint32_t write_at;
-    size_t group_bytes; /* about what a group of the table's own ops will hold */
-    uint32_t statement; /* WRITE-1 */
-    bool is_commit;     /* WRITE-3 */
-    bool is_too_large;  /* even a stub is: lists of keys are not cut */
+    uint32_t lock_round;      /* of its groups; 0: they wait for locks */
+    uint32_t locked_at;       /* the earliest write that has met a lock; UINT32_MAX: none */
+    size_t group_bytes;       /* about what a group of the table's own ops will hold */
+    uint32_t statement;       /* WRITE-1 */
+    uint32_t statement_first; /* of its first piece */
+    bool is_commit;           /* WRITE-3 */
+    bool is_too_large;        /* even a stub is: lists of keys are not cut */
 };
 
 /* ---- building ---- */
@@ -332,16 +343,16 @@ static enum status batch_build(struct write_batch *batch) {
     batch->map = route_map_of(&batch->txn->cluster->route, table);
     batch->partitions = arena_array(batch->arena, struct write_targets *, partition_count);
     memset(batch->partitions, 0, partition_count * sizeof(struct write_targets *));
-    batch->group_count = batch->group_capacity = batch->long_count = 0;
-    const struct row_write *first = &batch->spec->writes[0];
+    batch->group_count = batch->group_capacity = batch->long_count = batch->long_capacity = 0;
+    const struct row_write *first = &batch->spec->writes[batch->write_first];
     size_t op_bytes =
         2 * MAX(first->row.size, first->old_row.size); /* the key is part of the row */
-    batch->group_bytes =
-        MIN(batch->spec->count * op_bytes / ((size_t)batch->map->shard_count * partition_count),
-            (size_t)GROUP_BYTES_MAX);
+    batch->group_bytes = MIN((batch->write_end - batch->write_first) * op_bytes /
+                                 ((size_t)batch->map->shard_count * partition_count),
+                             (size_t)GROUP_BYTES_MAX);
     enum status status = STATUS_OK;
-    batch->write_at = 0;
-    for (; batch->write_at < batch->spec->count && status == STATUS_OK; batch->write_at++)
+    batch->write_at = batch->write_first;
+    for (; batch->write_at < batch->write_end && status == STATUS_OK; batch->write_at++)
         status = batch_place_row(batch, &batch->spec->writes[batch->write_at]);
     return status == STATUS_OK && batch->is_too_large ? STATUS_TOO_LARGE : status;
 }
@@ -353,6 +364,7 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
     struct txn_shard *entry;
     enum status status = txn_shard_write(txn, group->shard, batch->statement, &entry);
     if (status != STATUS_OK) return status;
+    entry->lock_round = batch->lock_round;
     struct message *message = ask_shard(txn->cluster, &group->ask, MESSAGE_WRITE, group->shard);
     message->header.schema_version = (uint32_t)batch->spec->table->definition->schema_version;
     message->write = (struct write){
@@ -362,20 +374,13 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
         .statement_number = batch->statement,
         .weight = txn_weight(txn),
         .table_id = group->target->table_id,
+        .wait_policy = batch->lock_round != 0 ? WAIT_NOWAIT : WAIT_TIMEOUT,
         .lock_wait_ms = txn->options.lock_wait_ms,
+        .lock_round = batch->lock_round,
         .commit_mode = batch->is_commit ? COMMIT_AFTER : COMMIT_NO,
         .op_count = group->op_count,
         .ops = arena_copy(txn->cluster->out->arena, buffer_slice(&group->ops)),
     };
-    return STATUS_OK;
-}
-
-/* All groups; those behind one that could not be sent are forgotten by the caller. */
-static enum status batch_send(struct write_batch *batch) {
-    for (uint32_t i = 0; i < batch->group_count; i++) {
-        enum status status = group_send(batch, batch->groups[i]);
-        if (status != STATUS_OK) return status;
-    }
     return STATUS_OK;
 }
 
@@ -384,18 +389,34 @@ static void batch_forget(struct write_batch *batch) {
         txn_forget_ask(batch->txn, &batch->groups[i]->ask);
 }
 
-/* Every group's status; CANCELLED when the fiber is. */
-static enum status batch_await(struct write_batch *batch) {
+/* Sets the group's status. Returns CANCELLED when the fiber is. */
+static enum status group_await(struct write_batch *batch, struct write_group *group) {
+    group->status = ask_wait(batch->txn->cluster, &group->ask);
+    if (group->status == STATUS_CANCELLED) {
+        txn_note_waiting(batch->txn, group->shard);
+        return STATUS_CANCELLED;
+    }
+    if (group->status == STATUS_OK) group->status = ask_status(&group->ask);
+    struct txn_shard *entry = txn_shard_find(batch->txn, group->shard);
+    if (entry != NULL && group->status == STATUS_OK) entry->is_answered = true;
+    return STATUS_OK;
+}
+
+static enum status batch_send_at_once(struct write_batch *batch) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < batch->group_count && status == STATUS_OK; i++)
+        status = group_send(batch, batch->groups[i]);
+    for (uint32_t i = 0; i < batch->group_count && status == STATUS_OK; i++)
+        status = group_await(batch, batch->groups[i]);
+    return status;
+}
+
+/* The groups after a refused one are not sent, and keep the status OK. */
+static enum status batch_send_in_order(struct write_batch *batch) {
     for (uint32_t i = 0; i < batch->group_count; i++) {
-        struct write_group *group = batch->groups[i];
-        group->status = ask_wait(batch->txn->cluster, &group->ask);
-        if (group->status == STATUS_CANCELLED) {
-            txn_note_waiting(batch->txn, group->shard);
-            return STATUS_CANCELLED;
-        }
-        if (group->status == STATUS_OK) group->status = ask_status(&group->ask);
-        struct txn_shard *entry = txn_shard_find(batch->txn, group->shard);
-        if (entry != NULL && group->status == STATUS_OK) entry->is_answered = true;
+        enum status status = group_send(batch, batch->groups[i]);
+        if (status == STATUS_OK) status = group_await(batch, batch->groups[i]);
+        if (status != STATUS_OK || batch->groups[i]->status != STATUS_OK) return status;
     }
     return STATUS_OK;
 }
@@ -411,20 +432,22 @@ static struct write_origin group_origin(const struct write_group *group) {
     return origin;
 }
 
+/* A group that has met a lock has not tried its earlier ops, so no other refusal counts yet. */
+static bool group_precedes(const struct write_group *group, const struct write_group *other) {
+    bool is_locked = group->status == STATUS_LOCK_NOWAIT;
+    if (is_locked != (other->status == STATUS_LOCK_NOWAIT)) return is_locked;
+    const struct write_origin own = group_origin(group), others = group_origin(other);
+    return own.write < others.write || (own.write == others.write && own.index < others.index);
+}
+
 /* NULL: all went well. What ends the transaction comes first, then (WRITE-2). */
 static struct write_group *batch_refused(const struct write_batch *batch) {
     struct write_group *worst = NULL;
-    struct write_origin worst_origin = {0, 0};
     for (uint32_t i = 0; i < batch->group_count; i++) {
         struct write_group *group = batch->groups[i];
         if (group->status == STATUS_OK) continue;
         if (refusal_is_beyond_statement(group->status)) return group;
-        struct write_origin origin = group_origin(group);
-        bool is_earlier = worst == NULL || origin.write < worst_origin.write ||
-                          (origin.write == worst_origin.write && origin.index < worst_origin.index);
-        if (!is_earlier) continue;
-        worst = group;
-        worst_origin = origin;
+        if (worst == NULL || group_precedes(group, worst)) worst = group;
     }
     return worst;
 }
@@ -437,8 +460,23 @@ static enum status batch_fail(struct write_batch *batch, const struct write_grou
         .status = status, .table = spec->table, .index = origin.index, .op = origin.write};
     if (status == STATUS_DUPLICATE) error.row = spec->writes[origin.write].row;
     txn_set_error(batch->txn, &error);
-    txn_undo_from(batch->txn, batch->statement); /* WRITE-1 */
+    txn_undo_from(batch->txn, batch->statement_first); /* WRITE-1 */
     return status;
+}
+
+/* Undoes the piece, so that it can be sent again. Returns END. */
+static enum status batch_take_back(struct write_batch *batch) {
+    txn_undo_from(batch->txn, batch->statement);
+    txn_retract_locks(batch->txn, batch->lock_round);
+    batch->statement = txn_next_batch(batch->txn);
+    return STATUS_END;
+}
+
+/* WRITE-7: the next try ends before the locked write, or is that write alone. */
+static enum status batch_meet_lock(struct write_batch *batch, const struct write_group *group) {
+    batch->locked_at = MAX(group_origin(group).write, batch->write_first);
+    batch->write_end = MAX(batch->locked_at, batch->write_first + 1);
+    return batch_take_back(batch);
 }
 
 /* WRITE-3: OK: committed after all. END: send it again. */
@@ -463,8 +501,8 @@ static enum status part_send(struct write_batch *batch, const struct long_row *r
     batch->group_count = 0;
     batch->group_bytes = key.size + bytes.size + OP_HEAD_BYTES;
     group_put(group_add(batch, row->target, row->shard), &op, row->write);
-    enum status status = batch_send(batch);
-    return status == STATUS_OK ? batch_await(batch) : status;
+    batch->lock_round = 0;
+    return batch_send_at_once(batch);
 }
 
 /* Until one is refused: then that is the batch's only group. */
@@ -489,10 +527,13 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     struct txn *txn = batch->txn;
     enum status status = batch_build(batch);
     if (status != STATUS_OK) return status;
+    bool is_whole = batch->write_end - batch->write_first == batch->spec->count;
     batch->is_commit = batch->spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
-                       batch->group_count == 1 && batch->long_count == 0 && txn->shard_count == 0;
-    status = batch_send(batch);
-    if (status == STATUS_OK) status = batch_await(batch);
+                       is_whole && batch->group_count == 1 && batch->long_count == 0 &&
+                       txn->shard_count == 0;
+    bool is_tentative = batch->group_count > 1 && batch->write_first != batch->locked_at;
+    batch->lock_round = is_tentative ? txn_next_lock_round(txn) : 0;
+    status = is_tentative ? batch_send_at_once(batch) : batch_send_in_order(batch);
     if (status == STATUS_OK && batch->long_count > 0 && batch_refused(batch) == NULL)
         status = batch_send_parts(batch);
     if (status != STATUS_OK) {
@@ -511,13 +552,35 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     bool may_be_committed =
         batch->is_commit && group->ask.node != 0 && refusal_leaves_doubt(group->status);
     if (may_be_committed) return batch_resolve(batch, group);
+    if (group->status == STATUS_LOCK_NOWAIT) return batch_meet_lock(batch, group);
     if (!refusal_is_beyond_statement(group->status)) return batch_fail(batch, group, group->status);
     struct txn_refusal refusal = {&group->ask, group->status, true};
     status = txn_on_refusal(txn, &refusal, since_us);
     if (status != STATUS_OK) return batch_fail(batch, group, status);
-    txn_undo_from(txn, batch->statement); /* (WRITE-1) what other shards took would meet itself */
-    batch->statement = txn_next_batch(txn);
-    return STATUS_END;
+    return batch_take_back(batch); /* (WRITE-1) what other shards took would meet itself */
+}
+
+/* Chooses the piece after the one that was written (WRITE-7). */
+static void batch_next_piece(struct write_batch *batch) {
+    uint32_t written = batch->write_end - batch->write_first;
+    uint32_t count = MAX(2 * written, (uint32_t)PIECE_WRITES_FIRST);
+    batch->write_first = batch->write_end;
+    if (batch->locked_at >= batch->write_first)
+        count = MAX(1u, MIN(count, batch->locked_at - batch->write_first));
+    batch->write_end += MIN(count, batch->spec->count - batch->write_first);
+    batch->statement = txn_next_batch(batch->txn);
+}
+
+static enum status batch_write(struct write_batch *batch) {
+    const struct arena_mark mark = arena_mark(batch->arena);
+    uint64_t since_us = 0;
+    for (;;) {
+        enum status status = batch_try(batch, &since_us);
+        if (status == STATUS_OK && batch->write_end == batch->spec->count) return STATUS_OK;
+        if (status != STATUS_OK && status != STATUS_END) return status;
+        if (status == STATUS_OK) batch_next_piece(batch);
+        arena_release(batch->arena, &mark);
+    }
 }
 
 enum status txn_write(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
@@ -531,10 +594,11 @@ enum status txn_write(struct txn *txn, const struct write_spec *spec, struct are
                                 .spec = spec,
                                 .entry = schema_table_of(spec->table),
                                 .arena = arena,
+                                .write_end = spec->count,
+                                .locked_at = UINT32_MAX,
                                 .statement = txn_next_batch(txn)};
-    uint64_t since_us = 0;
-    do status = batch_try(&batch, &since_us);
-    while (status == STATUS_END);
+    batch.statement_first = batch.statement;
+    status = batch_write(&batch);
     if (status == STATUS_OK) txn->rows_written += spec->count;
     return status;
 }

@@ -157,6 +157,7 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_WRITE:
     case MESSAGE_CHANGE:
     case MESSAGE_ROLL_BACK:
+    case MESSAGE_UNLOCK:
     case MESSAGE_COMMIT:
     case MESSAGE_PREPARE:
     case MESSAGE_COMPLETE:
@@ -236,6 +237,7 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_WRITE:
     case MESSAGE_CHANGE:
     case MESSAGE_ROLL_BACK:
+    case MESSAGE_UNLOCK:
     case MESSAGE_COMMIT:
     case MESSAGE_PREPARE:
     case MESSAGE_COMPLETE:

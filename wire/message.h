@@ -52,6 +52,7 @@
     M(27, DECIDE, decide, DECIDE_FIELDS)                                                           \
     M(36, LOCK_WAITS, lock_waits, LOCK_WAITS_FIELDS)                                               \
     M(37, LOCK_WAIT_LIST, lock_wait_list, LOCK_WAIT_LIST_FIELDS)                                   \
+    M(39, UNLOCK, unlock, UNLOCK_FIELDS)                                                           \
     M(40, INQUIRE, inquire, INQUIRE_FIELDS)                                                        \
     M(41, INQUIRED, inquired, INQUIRED_FIELDS)                                                     \
     M(42, EDGES, edges, EDGES_FIELDS)                                                              \

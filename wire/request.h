@@ -20,6 +20,10 @@
  * first shard only. `weight` tells how much work the transaction has done in all shards; the
  * lightest transaction of a deadlock is its victim (X10).
  *
+ * A READ, WRITE or CHANGE whose lock_round is not 0 takes tentative locks, and does not wait for a
+ * transaction that is still running. UNLOCK can take back all locks of the transaction's latest
+ * round. A request of another round, or of none, makes those locks final (X14).
+ *
  * Packed lists inside `bytes` fields are read and written by wire/pack.h:
  *   points   per key:   varint size, key bytes (row/key.h: memcmp form of all key parts)
  *   ranges   per range: flags (RANGE_*), varint size + lower bound, varint size + upper bound
@@ -60,11 +64,27 @@ enum read_flags {
     READ_AT_BACKUP = 128, /* a plain read without a transaction, sent to a listed backup (T11) */
 };
 
+/* Of a READ with a lock mode. */
+enum read_lock_flags {
+    /* The shard takes no lock and does not count the request. It reports how far the same request
+     * would get, and with a row_limit the keys of the rows that it would return. */
+    READ_PROBE = 1,
+    READ_ONLY_LAST = 2,      /* the scan visits only the entry at which `until` ends */
+    READ_WITH_LOCK_HASH = 4, /* each row is preceded by the u64 that names its lock, for UNLOCK */
+    /* Semi-consistent read: a row that another transaction has locked is skipped if the filter
+     * rejects its last committed version. */
+    READ_SEMI_CONSISTENT = 8,
+};
+
 /* READ: SQL daemon -> primary. snapshot 0 is a read of the newest committed versions (T8); with a
  * lock mode it is a current read. index_id 0 is the primary key; points on it use the hash index,
  * ranges its ordered index. program (row/program.h) may be empty: all columns of all rows. resume
  * is what the previous ROWS of the same READ gave, else empty. row_limit 0: none. byte_limit bounds
- * one answer, not the scan. */
+ * one answer, not the scan.
+ *
+ * resume and until are cursors: | u32 place in positions | index entry |. A cursor lies just after
+ * that entry, or before the position if the entry is empty. The scan ends at until, unless that is
+ * empty. */
 #define READ_FIELDS(F)                                                                             \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
@@ -81,12 +101,20 @@ enum read_flags {
     F(u8, flags)                                                                                   \
     F(u8, position_kind)                                                                           \
     F(u32, row_limit)                                                                              \
-    F(u32, byte_limit) F(bytes, program) F(bytes, parameters) F(bytes, positions) F(bytes, resume)
+    F(u32, byte_limit)                                                                             \
+    F(u8, lock_flags)                                                                              \
+    F(u32, lock_round)                                                                             \
+    F(bytes, program) F(bytes, parameters) F(bytes, positions) F(bytes, resume) F(bytes, until)
 
 enum rows_more {
     ROWS_MORE_NONE = 0,
     ROWS_MORE_FULL = 1,    /* the answer, or the step that made it, takes no more */
     ROWS_MORE_OUTCOME = 2, /* the next row waits for the outcome of a prepared transaction */
+    /* A tentative request or a probe met a locked row, and resume lies just after that row. */
+    ROWS_MORE_LOCKED = 3,
+    /* The same for a semi-consistent read. The last row of the answer is the locked row's last
+     * committed version. */
+    ROWS_MORE_LOCKED_ROW = 4,
 };
 
 /* ROWS: primary -> SQL daemon, the answer to READ. more (enum rows_more): ask again with resume.
@@ -120,7 +148,8 @@ enum commit_mode {
     F(u32, statement_number)                                                                       \
     F(u32, weight)                                                                                 \
     F(u32, table_id)                                                                               \
-    F(u8, wait_policy) F(u32, lock_wait_ms) F(u8, commit_mode) F(u32, op_count) F(bytes, ops)
+    F(u8, wait_policy)                                                                             \
+    F(u32, lock_wait_ms) F(u32, lock_round) F(u8, commit_mode) F(u32, op_count) F(bytes, ops)
 
 /* CHANGE: SQL daemon -> primary. UPDATE or DELETE by program: locks the rows of the positions X,
  * keeps those that pass the filter, applies the assignments or deletes. Assignments never touch the
@@ -146,7 +175,8 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
     F(u8, flags)                                                                                   \
     F(u8, commit_mode)                                                                             \
     F(u8, position_kind)                                                                           \
-    F(u32, row_limit) F(bytes, program) F(bytes, parameters) F(bytes, positions) F(bytes, resume)
+    F(u32, row_limit)                                                                              \
+    F(u32, lock_round) F(bytes, program) F(bytes, parameters) F(bytes, positions) F(bytes, resume)
 
 /* WRITTEN: the answer to WRITE and CHANGE. On a refusal nothing of the request stays. error_detail:
  * ordinal of the op (WRITE) or of the assigned column (CHANGE). timestamp: of the commit, with
@@ -161,6 +191,15 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
  * Answer: DONE. */
 #define ROLL_BACK_FIELDS(F)                                                                        \
     F(u32, incarnation) F(u64, txn_number) F(u32, request_number) F(u32, statement_number)
+
+/* UNLOCK: a counted request that releases locks before the transaction ends. With a lock_round it
+ * takes back the tentative locks of that round, whose writes are undone already. Otherwise it
+ * releases the rows that key_hashes (packed u64) names, unless the transaction has asked for them
+ * more than once. It has no answer: a lost one shows in the request count (X2). */
+#define UNLOCK_FIELDS(F)                                                                           \
+    F(u32, incarnation)                                                                            \
+    F(u64, txn_number)                                                                             \
+    F(u32, request_number) F(u32, lock_round) F(u32, table_id) F(bytes, key_hashes)
 
 /* COMMIT: one-shard commit, or, for a transaction that wrote nowhere, the check that term and locks
  * hold (X6). request_count: how many requests the shard must hold of it (X2). Answer: DONE with
@@ -293,6 +332,7 @@ MESSAGE_STRUCT(write, WRITE_FIELDS)
 MESSAGE_STRUCT(change, CHANGE_FIELDS)
 MESSAGE_STRUCT(written, WRITTEN_FIELDS)
 MESSAGE_STRUCT(roll_back, ROLL_BACK_FIELDS)
+MESSAGE_STRUCT(unlock, UNLOCK_FIELDS)
 MESSAGE_STRUCT(commit, COMMIT_FIELDS)
 MESSAGE_STRUCT(prepare, PREPARE_FIELDS)
 MESSAGE_STRUCT(prepared, PREPARED_FIELDS)

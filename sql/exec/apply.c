@@ -78,6 +78,7 @@ static enum status run_scalar(struct execution *execution, const struct bound_su
 
 static enum status run_exists(struct execution *execution, const struct bound_subquery *subquery,
                               struct stage *root) {
+    if (exec_locks_rows(execution)) exec_demand(root, 1);
     enum status status = stage_step(root, execution);
     if (status != STATUS_OK && status != STATUS_END) return status;
     result_fill(execution, subquery, value_of_int(status == STATUS_OK));

@@ -16,6 +16,7 @@
 #include "base/lengthy.h"
 
 #define RADIX_SORTED_MIN 64
+#define EXACT_BATCHES    64          /* see asking_size */
 #define ASKING_BYTES_MAX (16u << 20) /* of outer rows that wait for their answers */
 
 /* ---- outer rows ---- */
@@ -30,12 +31,22 @@ void asking_open(struct asking *asking, struct execution *execution, const struc
     slot_image_open(&asking->left, execution->arena, node->input);
 }
 
+/* Rows that are locked are not read ahead of the demand, unless many batches have not met it. */
+static uint32_t asking_size(struct asking *asking, const struct stage *input) {
+    if (input->demand == 0) return asking->size;
+    uint32_t growth =
+        ++asking->demanded_count > EXACT_BATCHES ? asking->demanded_count - EXACT_BATCHES : 0;
+    return MIN(asking->size, MAX(input->demand, growth));
+}
+
 enum status asking_read(struct asking *asking, struct execution *execution, struct stage *input) {
     arena_reset(asking->arena);
     row_store_open(&asking->rows, asking->arena, asking->left.slots, asking->left.slot_count);
     slot_image_restore(&asking->left, execution->slots);
-    while (asking->rows.count < asking->size && !asking->is_input_done &&
+    const uint32_t size = asking_size(asking, input);
+    while (asking->rows.count < size && !asking->is_input_done &&
            asking->arena->used_bytes < ASKING_BYTES_MAX) {
+        if (input->demand != 0) exec_demand(input, size - asking->rows.count);
         enum status status = stage_step(input, execution);
         if (status == STATUS_END) {
             asking->is_input_done = true;
@@ -177,12 +188,12 @@ static enum status take_rows(struct waiter *waiter, struct scan *scan, struct ar
         if (status != STATUS_OK) break;
         for (uint32_t i = 0; i < batch.count; i++) {
             rows = array_grow(arena, rows, count, &capacity, sizeof *rows);
-            rows[count++] = (struct scan_row){batch.rows[i].ordinal,
-                                              lengthy_keep(waiter, arena, batch.rows[i].bytes)};
+            rows[count] = batch.rows[i];
+            rows[count++].bytes = lengthy_keep(waiter, arena, batch.rows[i].bytes);
             bytes += batch.rows[i].bytes.size + sizeof *rows;
         }
     }
-    *taken_out = (struct scan_batch){rows, count};
+    *taken_out = (struct scan_batch){.rows = rows, .count = count};
     return status;
 }
 
@@ -221,5 +232,6 @@ struct scan_batch answered_rows(const struct answered *answered, uint32_t outer)
     uint32_t ordinal = answered->ordinals[outer];
     if (ordinal == ROW_NONE) return (struct scan_batch){0};
     uint32_t first = answered->firsts[ordinal];
-    return (struct scan_batch){answered->rows + first, answered->firsts[ordinal + 1] - first};
+    return (struct scan_batch){.rows = answered->rows + first,
+                               .count = answered->firsts[ordinal + 1] - first};
 }

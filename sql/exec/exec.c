@@ -62,6 +62,20 @@ enum status stage_open(struct execution *execution, const struct plan_node *node
     return status;
 }
 
+/* Whether one row of the node's input can become several of its own. */
+static bool may_multiply_rows(const struct plan_node *node) {
+    if (node->inner == NULL || exec_join_asks(node->join)) return false;
+    const struct access_path *path = node->kind == PLAN_LOOKUP ? node->inner->scan->path : NULL;
+    return path == NULL || path->kind != ACCESS_POINT || !access_is_batched(path);
+}
+
+void exec_demand(struct stage *stage, uint64_t row_count) {
+    for (; stage != NULL && stage->node->is_hasty; stage = stage->input) {
+        if (may_multiply_rows(stage->node)) row_count = 1;
+        stage->demand = (uint32_t)MIN(row_count, (uint64_t)UINT32_MAX);
+    }
+}
+
 /* SQL-EXEC-3 */
 static void stages_close(struct execution *execution) {
     for (uint32_t i = 0; i < execution->context->plan->node_count; i++) {

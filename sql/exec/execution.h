@@ -48,6 +48,7 @@ struct stage {
     void (*rewind)(struct stage *stage, struct execution *execution);
     void (*close)(struct stage *stage, struct execution *execution); /* NULL: nothing to close */
     struct stage *input, *inner;
+    uint32_t demand; /* exec_demand; 0: its consumer takes all rows, or no row is locked */
 };
 
 /* Before the first operator and after the last; what was opened is closed, whatever the status. */
@@ -58,6 +59,14 @@ MUST_USE enum status stage_open(struct execution *execution, const struct plan_n
                                 struct stage **out);
 MUST_USE static inline enum status stage_step(struct stage *stage, struct execution *execution) {
     return stage->next(stage, execution);
+}
+
+/* Tells the operators from `stage` down that their consumer may stop after `row_count` more rows.
+ * InnoDB locks a row only when it is needed, so they must not lock ahead of that. A consumer calls
+ * it before each step, if exec_locks_rows. */
+void exec_demand(struct stage *stage, uint64_t row_count);
+static inline bool exec_locks_rows(const struct execution *execution) {
+    return execution->context->plan->locks_rows || txn_reads_lock(execution->context->txn);
 }
 
 /* One maker per kind; they fill next, rewind, close. */
@@ -121,8 +130,10 @@ MUST_USE enum status exec_parameters(struct execution *execution, struct expr **
 struct scan_run {
     const struct access_positions *positions; /* at least one */
     enum scan_order order;
-    struct arena *arena; /* of what it needs until it is closed */
-    bool reads_ahead;    /* see exec_may_read_ahead */
+    struct arena *arena;  /* of what it needs until it is closed */
+    bool reads_ahead;     /* see exec_may_read_ahead */
+    bool locks_on_demand; /* see exec_demand */
+    bool takes_previews;  /* the caller knows scan_batch.ends_with_preview */
 };
 /* The partitions that a scan or change asks: those that the conditions leave (`plan`, or NULL) of
  * those that the statement names. NULL: all, or there are none. (partition_choice.c) */

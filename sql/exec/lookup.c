@@ -6,17 +6,19 @@
  *   row <-- conditions <-- outer rows that asked for the position <-- inner row +
  *
  *   (LOOKUP-2) LEFT and ANTI: rows of the batch without match come at its end, inner slots NULL.
- *   (LOOKUP-4) The first rows come in the order of the outer ones, each with its matches by their
- *       keys, as people expect of a small result. Later, and when a batch finds much, they come as
- *       inner rows do, which copies nothing.
+ *   (LOOKUP-4) Rows come in the order of the outer ones, each with its matches by their keys, as
+ *       from a nested-loop join. If the matches of a batch are too many to keep, each outer row is
+ *       looked up by itself. A join that need not keep the order does so only for its first rows;
+ *       later ones come as the inner rows do, which copies nothing.
  *   (LOOKUP-5) Where all rows will be read and none is locked or changed, the next batch is asked
  *       for before this one is joined: the shards work meanwhile.
  */
 #include "row/text/collation.h"
 #include "sql/exec/asked.h"
 
-#define ORDERED_OUTERS_MAX 1024         /* LOOKUP-4 */
-#define ORDERED_BYTES_MAX  (256u << 10) /* of inner rows that are put in order */
+#define ORDERED_OUTERS_MAX   1024         /* LOOKUP-4 */
+#define ORDERED_BYTES_MAX    (256u << 10) /* of inner rows that are put in order */
+#define KEPT_ORDER_BYTES_MAX (4u << 20)   /* the same if the join must keep the order */
 
 /* The inner rows of a batch, found from its outer ones (LOOKUP-4). */
 struct ordered {
@@ -24,6 +26,7 @@ struct ordered {
     uint32_t outer;          /* at hand */
     struct scan_batch inner; /* that it is joined with */
     uint32_t at;             /* the next of them */
+    bool is_one_by_one;      /* `inner` comes from a scan for that outer row alone */
 };
 
 /* Outer rows, and the scan for their inner ones. */
@@ -57,25 +60,46 @@ static void close_scan(struct batch *batch) {
     batch->scan = NULL;
 }
 
-static void begin_outer(struct ordered *ordered, uint32_t outer, uint64_t outer_count) {
-    ordered->outer = outer;
-    ordered->at = 0;
-    ordered->inner =
-        outer < outer_count ? answered_rows(&ordered->found, outer) : (struct scan_batch){0};
+/* Opens a scan for the outer row at hand, unless its key can match nothing. */
+static enum status ask_one(struct lookup_stage *self, struct execution *execution) {
+    const struct plan_scan *plan = self->stage.node->inner->scan;
+    struct arena *arena = self->batch.asking.arena;
+    struct access_positions positions;
+    row_store_load(&self->batch.asking.rows, self->ordered->outer, execution->slots);
+    enum status status = access_positions(plan->path, execution->eval, arena, &positions);
+    if (status != STATUS_OK || positions.count == 0) return status;
+    const struct scan_run run = {
+        .positions = &positions, .order = SCAN_USUAL_ORDER, .arena = arena};
+    status = exec_scan_start(execution, plan, &run, &self->batch.scan);
+    if (status != STATUS_OK) self->batch.scan = NULL;
+    return status;
 }
 
-/* (LOOKUP-4) When the inner rows are too many the scan stays open. */
+static enum status begin_outer(struct lookup_stage *self, struct execution *execution,
+                               uint32_t outer) {
+    struct ordered *ordered = self->ordered;
+    close_scan(&self->batch);
+    ordered->outer = outer;
+    ordered->at = 0;
+    ordered->inner = (struct scan_batch){0};
+    if (outer == self->batch.asking.rows.count) return STATUS_OK;
+    if (ordered->is_one_by_one) return ask_one(self, execution);
+    ordered->inner = answered_rows(&ordered->found, outer);
+    return STATUS_OK;
+}
+
+/* (LOOKUP-4) If the inner rows are too many and need no order, the scan stays open. */
 static enum status order_batch(struct lookup_stage *self, struct execution *execution) {
-    struct ordered *ordered = arena_new(self->batch.asking.arena, struct ordered);
+    struct asking *asking = &self->batch.asking;
+    struct ordered *ordered = arena_new(asking->arena, struct ordered);
     enum status status =
-        answered_take(&ordered->found, &self->batch.asked, &self->batch.asking, self->batch.scan);
+        answered_take(&ordered->found, &self->batch.asked, asking, self->batch.scan);
     self->inner = ordered->found.taken;
     if (status != STATUS_OK) return exec_refused(execution, status);
-    if (!ordered->found.is_whole) return STATUS_OK;
-    close_scan(&self->batch);
-    begin_outer(ordered, 0, self->batch.asking.rows.count);
+    ordered->is_one_by_one = !ordered->found.is_whole;
+    if (ordered->is_one_by_one && !self->stage.node->join->keeps_order) return STATUS_OK;
     self->ordered = ordered;
-    return STATUS_OK;
+    return begin_outer(self, execution, 0);
 }
 
 /* END: no outer row is left. */
@@ -86,14 +110,16 @@ static enum status ask_batch(struct lookup_stage *self, struct execution *execut
     enum status status = asking_read(asking, execution, self->stage.input);
     if (status == STATUS_OK) status = asked_find(&batch->asked, asking, execution, plan->path);
     if (status != STATUS_OK) return status;
-    batch->is_ordered = self->outer_count < ORDERED_OUTERS_MAX;
+    bool keeps_order = self->stage.node->join->keeps_order;
+    batch->is_ordered = keeps_order || self->outer_count < ORDERED_OUTERS_MAX;
     self->outer_count += asking->rows.count;
     asking->size = access_is_batched(plan->path) ? MIN(asking->size * 2, asking->size_max) : 1;
     if (batch->asked.wanted_count == 0) return STATUS_OK;
     struct access_positions positions;
     access_pack(&batch->asked.positions, asking->arena, &positions);
+    enum scan_order order = batch->is_ordered ? SCAN_USUAL_ORDER_IF_SMALL : SCAN_ANY_ORDER;
     const struct scan_run run = {.positions = &positions,
-                                 .order = batch->is_ordered ? SCAN_USUAL_ORDER : SCAN_ANY_ORDER,
+                                 .order = keeps_order ? SCAN_USUAL_ORDER : order,
                                  .arena = asking->arena};
     status = exec_scan_start(execution, plan, &run, &batch->scan);
     if (status != STATUS_OK) batch->scan = NULL;
@@ -162,7 +188,10 @@ static enum status next_inner(struct lookup_stage *self, struct execution *execu
         enum status status = exec_conditions(execution, plan->filter, plan->filter_count, &passes);
         if (status == STATUS_OK) status = exec_pause(execution);
         if (status != STATUS_OK) return status;
-        if (!passes) continue;
+        if (!passes) {
+            scan_reject(self->batch.scan, row);
+            continue;
+        }
         self->pair_at = self->batch.asked.firsts[row->ordinal];
         self->pair_end = self->batch.asked.firsts[row->ordinal + 1];
         return STATUS_OK;
@@ -215,16 +244,28 @@ static enum status try_pair(struct lookup_stage *self, struct execution *executi
     return exec_join_passes(execution, self->stage.node, passes_out);
 }
 
+/* Makes sure that an inner row of the outer one at hand is there. END: it has no more. */
+static enum status fetch_of_outer(struct lookup_stage *self, struct execution *execution) {
+    struct ordered *ordered = self->ordered;
+    if (ordered->at < ordered->inner.count) return STATUS_OK;
+    if (self->batch.scan == NULL) return STATUS_END;
+    ordered->at = ordered->inner.count = 0;
+    enum status status = scan_next(self->batch.scan, &ordered->inner);
+    return status == STATUS_OK || status == STATUS_END ? status : exec_refused(execution, status);
+}
+
 /* The next row of the outer one at hand. END: it has no more. */
 static enum status next_of_outer(struct lookup_stage *self, struct execution *execution) {
     struct ordered *ordered = self->ordered;
     const struct plan_join *join = self->stage.node->join;
     bool *has_matched = &self->has_matched[ordered->outer];
-    while (ordered->at < ordered->inner.count && !(*has_matched && exec_join_asks(join))) {
+    while (!(*has_matched && exec_join_asks(join))) {
+        enum status status = fetch_of_outer(self, execution);
+        if (status != STATUS_OK) return status;
         row_store_load(&self->batch.asking.rows, ordered->outer, execution->slots);
         bool passes;
         struct slice inner = ordered->inner.rows[ordered->at++].bytes;
-        enum status status = try_pair(self, execution, inner, &passes);
+        status = try_pair(self, execution, inner, &passes);
         if (status == STATUS_OK && !passes) status = exec_pause(execution);
         if (status != STATUS_OK) return status;
         if (!passes) continue;
@@ -240,7 +281,8 @@ static enum status next_in_order(struct lookup_stage *self, struct execution *ex
         enum status status = next_of_outer(self, execution);
         if (status != STATUS_END) return status;
         uint32_t outer = ordered->outer;
-        begin_outer(ordered, outer + 1, self->batch.asking.rows.count);
+        status = begin_outer(self, execution, outer + 1);
+        if (status != STATUS_OK) return status;
         if (self->has_matched[outer] || !exec_join_gives_alone(self->stage.node->join)) continue;
         row_store_load(&self->batch.asking.rows, outer, execution->slots);
         exec_null_slots(execution, self->stage.node->inner);
@@ -290,7 +332,8 @@ struct stage *exec_lookup_open(struct execution *execution, const struct plan_no
     self->stage.rewind = lookup_rewind;
     self->stage.close = lookup_close;
     asking_open(&self->batch.asking, execution, node);
-    self->batch.asking.found_bytes_max = ORDERED_BYTES_MAX;
+    self->batch.asking.found_bytes_max =
+        node->join->keeps_order ? KEPT_ORDER_BYTES_MAX : ORDERED_BYTES_MAX;
     if (!access_is_batched(node->inner->scan->path)) self->batch.asking.size = 1; /* ASKED-2 */
     return &self->stage;
 }

@@ -96,6 +96,14 @@ bool exec_may_read_ahead(const struct execution *execution, const struct plan_no
            !plan->bound->has_routine && !txn_reads_lock(execution->context->txn);
 }
 
+/* Whether the scan finds the rows of an UPDATE of one table that has no ORDER BY. */
+static bool is_updated(const struct execution *execution, const struct plan_scan *scan) {
+    if (scan->row_slot == UINT32_MAX) return false;
+    const struct bound_modify *bound = execution->context->plan->modify->bound;
+    return !bound->is_delete && bound->source->table_count == 1 &&
+           (bound->order_count == 0 || scan->order == SCAN_INDEX_ORDER);
+}
+
 enum status exec_scan_start(struct execution *execution, const struct plan_scan *plan,
                             const struct scan_run *run, struct scan **scan_out) {
     struct buffer parameters = buffer_of(run->arena);
@@ -109,6 +117,10 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
                              .wait_policy = plan->bound->wait_policy,
                              .locks_ranges = 1,
                              .reads_ahead = run->reads_ahead,
+                             .locks_on_demand = run->locks_on_demand,
+                             .rejects_rows = plan->filter_count > 0,
+                             .is_for_update_statement =
+                                 run->takes_previews && is_updated(execution, plan),
                              .is_collected = plan->is_grouped || plan->is_top,
                              .flags = scan_flags(plan),
                              .order = plan->path->array != NULL ? SCAN_ANY_ORDER : run->order,
@@ -153,14 +165,20 @@ static enum status scan_start(struct scan_stage *self, struct execution *executi
     access_pack(&list, self->arena, &positions);
     self->is_done = positions.count == 0;
     if (self->is_done) return STATUS_OK;
-    const struct scan_run run = {&positions, plan->order, self->arena,
-                                 exec_may_read_ahead(execution, self->stage.node, plan->bound)};
+    const struct scan_run run = {.positions = &positions,
+                                 .order = plan->order,
+                                 .arena = self->arena,
+                                 .reads_ahead =
+                                     exec_may_read_ahead(execution, self->stage.node, plan->bound),
+                                 .locks_on_demand = self->stage.demand != 0 && plan->limit == NULL,
+                                 .takes_previews = true};
     status = exec_scan_start(execution, plan, &run, &self->scan);
     self->is_open = status == STATUS_OK;
     return status;
 }
 
 static enum status scan_fetch(struct scan_stage *self, struct execution *execution) {
+    if (self->stage.demand != 0) scan_set_demand(self->scan, self->stage.demand);
     enum status status = scan_next(self->scan, &self->batch);
     self->at = 0;
     if (status == STATUS_OK) return STATUS_OK;
@@ -188,10 +206,13 @@ static enum status scan_stage_next(struct stage *stage, struct execution *execut
             status = scan_fetch(self, execution);
             if (status != STATUS_OK) return status;
         }
-        exec_load_row(execution, plan, self->batch.rows[self->at++].bytes);
+        const struct scan_row *row = &self->batch.rows[self->at++];
+        exec_load_row(execution, plan, row->bytes);
         bool passes;
         status = exec_conditions(execution, plan->filter, plan->filter_count, &passes);
-        if (status != STATUS_OK || passes) return status;
+        bool is_preview = self->batch.ends_with_preview && self->at == self->batch.count;
+        if (status != STATUS_OK || (passes && !is_preview)) return status;
+        if (!passes && self->is_open) scan_reject(self->scan, row);
         exec_forget(execution);
         status = exec_pause(execution);
         if (status != STATUS_OK) return status;

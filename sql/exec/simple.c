@@ -152,6 +152,14 @@ struct limit_stage {
     bool is_started;
 };
 
+/* The next row of the input, of which `wanted` more are needed. */
+static enum status limit_step(struct limit_stage *self, struct execution *execution,
+                              uint64_t wanted) {
+    if (self->stage.demand != 0) wanted = MIN(wanted, (uint64_t)self->stage.demand);
+    if (exec_locks_rows(execution)) exec_demand(self->stage.input, wanted);
+    return stage_step(self->stage.input, execution);
+}
+
 static enum status limit_start(struct limit_stage *self, struct execution *execution) {
     const struct plan_node *node = self->stage.node;
     enum status status = exec_count(execution, node->limit.limit, UINT64_MAX, &self->limit);
@@ -162,7 +170,7 @@ static enum status limit_start(struct limit_stage *self, struct execution *execu
         self->offset = 0;
     }
     while (status == STATUS_OK && self->seen < self->offset && self->limit > 0) {
-        status = stage_step(self->stage.input, execution);
+        status = limit_step(self, execution, self->offset - self->seen);
         if (status != STATUS_OK) return status;
         self->seen++;
         exec_forget(execution);
@@ -190,7 +198,7 @@ static enum status limit_next(struct stage *stage, struct execution *execution) 
     bool is_full = status == STATUS_OK && self->given == self->limit;
     if (is_full && stage->node->limit.counts_all) return limit_count_all(self, execution);
     if (is_full) return STATUS_END;
-    if (status == STATUS_OK) status = stage_step(stage->input, execution);
+    if (status == STATUS_OK) status = limit_step(self, execution, self->limit - self->given);
     if (status == STATUS_OK) {
         self->given++;
         self->seen++;

@@ -5,8 +5,9 @@
  *   @n := ..    after the sort and the limit (plan/user_variable.c)
  *   DISTINCT    by the sort, when it tells the same rows apart
  *
- * Without ORDER BY rows come as the keys are, while that costs nothing.
+ * Without ORDER BY rows come in the order of the index that is read.
  */
+#include "sql/expr/aggregate.h"
 #include "sql/expr/node.h"
 #include "sql/plan/private.h"
 
@@ -141,9 +142,9 @@ bool plan_scan_in_order(struct planner *planner, struct plan_scan *scan,
                       access_part_is_single(scan->path, 0) && scan->path->part_count == 1;
     if (is_one_row) return true;
     bool goes_back = false;
-    if (scan->path->kind == ACCESS_POINT ||
-        !plan_path_gives_order(planner, scan, query, select, &goes_back))
-        return false;
+    /* Sorting a list of keys costs little, but would lock its rows in another order. */
+    bool is_sorted = scan->path->kind == ACCESS_POINT && scan->bound->lock_mode == LOCK_NONE;
+    if (is_sorted || !plan_path_gives_order(planner, scan, query, select, &goes_back)) return false;
     scan->order = SCAN_INDEX_ORDER;
     scan->is_descending = goes_back;
     return true;
@@ -231,16 +232,32 @@ void plan_mark_hasty(struct plan_node *node) {
     }
 }
 
-/* What has no order of its own, rows without ORDER BY or those of a GROUP_CONCAT, is as the keys
- * are while that costs nothing. */
-static void keep_usual_order(struct plan_node *root) {
+/* Whether the result of an aggregate shows the order of its rows. */
+static bool group_shows_order(const struct plan_group *group) {
+    for (uint32_t i = 0; i < group->aggregate_count; i++) {
+        enum aggregate_kind kind = aggregate_kind_of(&group->aggregates[i]);
+        if (kind == AGGREGATE_KIND_GROUP_CONCAT || kind == AGGREGATE_KIND_JSON_ARRAY ||
+            kind == AGGREGATE_KIND_JSON_OBJECT || kind == AGGREGATE_KIND_ANY_VALUE)
+            return true;
+    }
+    return false;
+}
+
+/* Makes rows come in the order of the index that is read, as on InnoDB. Below an aggregate and on
+ * the build side of a hash join that order is kept only while it costs little. */
+static void keep_usual_order(struct plan_node *root, enum scan_order order) {
     struct plan_node *node = root;
-    for (; node->input != NULL; node = node->input)
-        if (node->kind == PLAN_HASH || node->kind == PLAN_LOOP) keep_usual_order(node->inner);
+    for (; node->input != NULL; node = node->input) {
+        if (node->kind == PLAN_GROUP && !group_shows_order(node->group))
+            order = SCAN_USUAL_ORDER_IF_SMALL;
+        if (node->kind == PLAN_LOOKUP) node->join->keeps_order |= order == SCAN_USUAL_ORDER;
+        if (node->kind == PLAN_LOOP) keep_usual_order(node->inner, order);
+        if (node->kind == PLAN_HASH) keep_usual_order(node->inner, SCAN_USUAL_ORDER_IF_SMALL);
+    }
     bool is_plain = node->kind == PLAN_SCAN && node->scan->order == SCAN_ANY_ORDER;
     if (is_plain && !node->scan->is_grouped && !node->scan->is_top &&
         !access_is_inverted(node->scan->path))
-        node->scan->order = SCAN_USUAL_ORDER;
+        node->scan->order = order;
 }
 
 /* ---- all together ---- */
@@ -256,7 +273,7 @@ struct plan_node *plan_sort_and_limit(struct planner *planner, struct plan_node 
     if (sorts) root = sort_make(planner, root, query, select);
     if (sorts && planner->modify == NULL && late == NULL) sort_keep_items(planner, root, query);
     if (root->kind == PLAN_DISTINCT && query->order_count > 0) root->project.keeps_order = 1;
-    keep_usual_order(root);
+    keep_usual_order(root, SCAN_USUAL_ORDER);
     if (query->limit == NULL && query->offset == NULL && !counts_all) return root;
     struct plan_node *limit = node_new(planner, PLAN_LIMIT, root);
     limit->limit.limit = query->limit;

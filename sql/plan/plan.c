@@ -586,6 +586,7 @@ enum status plan_statement(const struct plan_input *input, struct plan **plan_ou
     }
     plan->node_count = planner.node_count;
     plan->slot_count = planner.slot_count;
+    plan->locks_rows = planner.locks_rows;
     plan->rules_used = planner.rules_used;
     if (status == STATUS_OK) plan_keep_ranges(&planner, plan);
     if (status == STATUS_OK) plan->reads = plan_reads_of(plan);

@@ -146,6 +146,7 @@ struct plan_join {
     uint32_t hashed_count;   /* HASH: so many of the first of those are its pairs of keys */
     uint32_t decided_count;  /* LOOKUP: of those, what is true of all rows that the keys find */
     struct plan_node *apply; /* subqueries that the conditions read, run for each pair; or NULL */
+    uint8_t keeps_order;     /* LOOKUP: its rows must come in the order of the outer ones */
     uint8_t is_automatic_index; /* HASH: the outer side is ONCE (plan/automatic_index.c) */
 };
 
@@ -331,6 +332,7 @@ struct plan {
     struct plan_node **on_duplicate;    /* as plan_modify.applies */
     struct plan_node **view_applies;    /* of INSERT's view_check */
     uint32_t node_count, slot_count; /* more than the bound statement's: see plan_scan.row_slot */
+    uint8_t locks_rows;              /* a scan of it has a lock mode */
     uint64_t rules_used;             /* bits of enum plan_rule */
     struct plan_reads reads;
     struct plan_size *sizes; /* none when there was nothing to choose: whole keys of one table */

@@ -36,6 +36,7 @@ struct planner {
     struct plan_size *sizes;           /* tables whose statistics were asked for; room for all */
     uint32_t size_count;
     bool wants_first_rows;                 /* the block has ORDER BY .. LIMIT */
+    bool locks_rows;                       /* a scan has a lock mode */
     bool has_order;                        /* its rows are sorted in the end */
     const struct bound_query *limited;     /* the block's, when its LIMIT may be early */
     struct first_groups *first_groups;     /* of a block that groups under a LIMIT; or NULL */

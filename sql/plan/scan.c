@@ -438,6 +438,7 @@ enum status plan_scan_with(struct planner *planner, const struct scan_want *want
     scan_columns(planner, scan);
     scan_split(planner, scan, want);
     planner->scan_count++;
+    planner->locks_rows |= want->table->lock_mode != LOCK_NONE;
     planner->last_scan = scan;
     planner->has_choice |= path->kind != ACCESS_POINT || planner->scan_count > 1;
     *out = scan;

@@ -19,4 +19,7 @@ struct bind_input query_bind_input(const struct query *query, struct arena *aren
 /* Two numbers for each RAND(n); never NULL. */
 uint64_t *query_rand_states(struct arena *arena, uint32_t count);
 
+/* The statement with the parameters of the session's current frame. */
+struct query query_of_tree(const struct session *session, const struct ast_statement *ast);
+
 #endif

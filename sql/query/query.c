@@ -5,6 +5,8 @@
  *   (SQL-QUERY-3) A table that is being changed refuses writes with OLD_SCHEMA until the change is
  *       over. It is waited for as a row lock is (1205); who holds locks, for which the change may
  *       be waiting, loses soon (1213).
+ *   (SQL-QUERY-4) Only SELECT reads a snapshot. Other statements read the newest rows with shared
+ *       locks, so that no stale value is written, with the exceptions that InnoDB makes.
  */
 #include "sql/query/private.h"
 
@@ -174,6 +176,18 @@ static enum transaction_use use_of(const struct query *query, const struct bound
            (bound->has_routine ? TRANSACTION_HAS_INNER : 0);
 }
 
+/* SQL-QUERY-4, as observed on MySQL 8.4. READ COMMITTED reads its snapshot in INSERT .. SELECT and
+ * in an UPDATE of one table. ALTER TABLE copies without locks, since its source is frozen. */
+static enum statement_reads reads_of(const struct session *session, const struct query *query,
+                                     const struct bound_statement *bound) {
+    if (bound->kind == BOUND_QUERY) return query->is_expression ? READS_LOCKED : READS_SNAPSHOT;
+    if (session->frame->copy != NULL) return READS_SNAPSHOT;
+    if (bound->kind == BOUND_INSERT)
+        return bound->insert->query != NULL ? READS_LOCKED_IF_REPEATABLE : READS_LOCKED;
+    bool is_plain_update = !bound->modify->is_delete && bound->modify->source->table_count == 1;
+    return is_plain_update ? READS_LOCKED_IF_REPEATABLE : READS_LOCKED;
+}
+
 /* Once a statement of a client, whatever is repeated or done inside it. */
 static enum status count_query(struct session *session, const struct query *query,
                                const struct plan_entry *entry) {
@@ -195,6 +209,7 @@ static enum status query_attempt(struct session *session, const struct query *qu
     const struct bound_statement *bound = entry->bound;
     if (status == STATUS_OK) status = transaction_begin_statement(session, use_of(query, bound));
     if (status == STATUS_OK) {
+        transaction_set_reads(session, reads_of(session, query, bound));
         if (!query->is_explained) time_limit_begin(session, entry->ast);
         status = time_limit_end(session, cause_of(session, attempt_exec(&attempt)));
         bool needs_no_transaction = bound->access_count + bound->temporary_count == 0 &&
@@ -304,9 +319,13 @@ static enum status query_inside(struct session *session, const struct query *que
     if (status == STATUS_OK) status = check_free(session, entry->bound);
     if (status == STATUS_OK)
         status = transaction_enter_statement(session, use_of(query, entry->bound), &outer);
-    if (status == STATUS_OK)
+    if (status == STATUS_OK) {
+        /* As in InnoDB, the outermost statement decides for all but a plain SELECT. */
+        if (reads_of(session, query, entry->bound) != READS_SNAPSHOT)
+            txn_set_reads(session->transaction->txn, session->transaction->outermost_reads);
         status =
             transaction_leave_statement(session, &outer, cause_of(session, attempt_exec(&attempt)));
+    }
     session->frame->entry = NULL;
     plan_cache_give(session->server->plans, entry);
     return status;
@@ -347,14 +366,18 @@ bool query_run_text(struct session *session, struct slice text, enum status *sta
     return true;
 }
 
-enum status query_run_tree(struct session *session, const struct ast_statement *ast) {
+struct query query_of_tree(const struct session *session, const struct ast_statement *ast) {
     const struct frame *frame = session->frame;
-    const struct query query = {.text = ast->source,
-                                .ast = ast,
-                                .parse_mode = session->settings->parse_mode,
-                                .parameters = frame->parameters,
-                                .parameter_count = frame->parameter_count,
-                                .parameter_types = frame->parameter_types};
+    return (struct query){.text = ast->source,
+                          .ast = ast,
+                          .parse_mode = session->settings->parse_mode,
+                          .parameters = frame->parameters,
+                          .parameter_count = frame->parameter_count,
+                          .parameter_types = frame->parameter_types};
+}
+
+enum status query_run_tree(struct session *session, const struct ast_statement *ast) {
+    const struct query query = query_of_tree(session, ast);
     return query_run(session, &query);
 }
 

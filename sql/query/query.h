@@ -23,10 +23,11 @@ struct query {
     uint32_t literal_count, parameter_count;
     const struct column_type *parameter_types; /* as in struct bind_input */
     enum explain_format explain;
-    uint8_t is_explained; /* not run */
-    uint8_t is_analyzed;  /* run, and explained instead of answered */
-    uint8_t is_own;       /* of the server: limits that clients set are not for it */
-    uint8_t is_lenient;   /* a value that does not fit is made to, with a warning */
+    uint8_t is_explained;  /* not run */
+    uint8_t is_analyzed;   /* run, and explained instead of answered */
+    uint8_t is_own;        /* of the server: limits that clients set are not for it */
+    uint8_t is_expression; /* it computes a value for SET, DO, CALL or a stored program's step */
+    uint8_t is_lenient;    /* a value that does not fit is made to, with a warning */
 };
 MUST_USE enum status query_run(struct session *session, const struct query *query);
 /* The same for a tree whose parameters are the frame's. */

@@ -185,6 +185,12 @@ enum status transaction_begin_statement(struct session *session, enum transactio
     return STATUS_OK;
 }
 
+void transaction_set_reads(struct session *session, enum statement_reads reads) {
+    struct transaction *transaction = transaction_of(session);
+    transaction->outermost_reads = reads;
+    if (reads != READS_SNAPSHOT) txn_set_reads(transaction->txn, reads);
+}
+
 /* Taken while the transaction is there: whoever ends it forgets how many statements it
  * had (TRANSACTION-3). */
 static struct transaction_again again_of(const struct transaction *transaction) {

@@ -36,6 +36,7 @@ struct transaction {
     uint8_t is_begun;      /* by START TRANSACTION; else by a table's use */
     uint8_t has_read, has_written, has_sent_rows; /* for clients that track it (track.c) */
     uint32_t statement_count;
+    enum statement_reads outermost_reads; /* of the statement that is under way */
     /* SET TRANSACTION without SESSION: of the next one only. */
     uint8_t next_isolation, next_access; /* enum ast_isolation, enum ast_access */
     struct transaction_again again;      /* of the last statement that ended */
@@ -55,6 +56,8 @@ enum transaction_use { /* bits */
 };
 /* A statement that reads or writes tables begins. */
 MUST_USE enum status transaction_begin_statement(struct session *session, enum transaction_use use);
+/* Chooses what the plain reads of that statement see. */
+void transaction_set_reads(struct session *session, enum statement_reads reads);
 /* Its end: commits what ends with it, undoes what failed; the status that the client is told. */
 MUST_USE enum status transaction_end_statement(struct session *session, enum status status);
 /* A statement inside of the one under way, of a stored function or a trigger. What it wrote is

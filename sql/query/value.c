@@ -103,8 +103,10 @@ static enum status eval_query(struct session *session, const struct ast_expr *as
     struct frame *frame = frame_push(session);
     frame->sink = &recorder.sink;
     frame->answer = &answer;
-    enum status status =
-        query_run_tree(session, ast_make_query(arena, ast_make_select(arena, &list, NULL, NULL)));
+    struct query query =
+        query_of_tree(session, ast_make_query(arena, ast_make_select(arena, &list, NULL, NULL)));
+    query.is_expression = 1;
+    enum status status = query_run(session, &query);
     frame_pop(session);
     if (status != STATUS_OK) return status;
     *value_out = value_null();

@@ -86,7 +86,8 @@ enum status routine_eval(struct routine_run *run, const struct ast_fragment *fra
                          const struct query *query, struct value *out) {
     *out = value_null();
     if (fragment->expr == NULL) return STATUS_OK;
-    const struct query bound = routine_bind(run, fragment, query);
+    struct query bound = routine_bind(run, fragment, query);
+    bound.is_expression = 1;
     if (bound.text.size > 0) return eval_query(run, &bound, out);
     return query_eval(run->session, fragment->expr, out);
 }

@@ -64,7 +64,7 @@ static void record_body_print(struct buffer *buffer, const struct record *record
 /* ---- verification ---- */
 
 static bool op_is_sound(const struct record_op *op) {
-    if (op->kind == RECORD_OP_RANGE)
+    if (record_op_is_range(op))
         return op->key.size >= RECORD_RANGE_HEAD_BYTES &&
                op->key.data[4] <= RECORD_RANGE_SIDE_MAX && op->key.data[5] <= RECORD_RANGE_SIDE_MAX;
     if (op->kind == RECORD_OP_BRANCH) return op->key.size > 0 && op->row.size == 0;

@@ -194,6 +194,8 @@ enum record_op_kind {
     RECORD_OP_RANGE = 5,
     /* The first of a PREPARE's own: it is the branch of this name (X13). table 0; row is empty. */
     RECORD_OP_BRANCH = 6,
+    /* As RECORD_OP_RANGE, and the range also stands for shared locks on the rows in it. */
+    RECORD_OP_SHARED_RANGE = 7,
 };
 #define RECORD_RANGE_HEAD_BYTES 6
 #define RECORD_RANGE_SIDE_MAX   2
@@ -205,7 +207,10 @@ struct record_op {
 
 /* It changes no row. */
 static inline bool record_op_is_lock(const struct record_op *op) {
-    return op->kind >= RECORD_OP_SHARE && op->kind <= RECORD_OP_BRANCH;
+    return op->kind >= RECORD_OP_SHARE && op->kind <= RECORD_OP_SHARED_RANGE;
+}
+static inline bool record_op_is_range(const struct record_op *op) {
+    return op->kind == RECORD_OP_RANGE || op->kind == RECORD_OP_SHARED_RANGE;
 }
 size_t record_op_size(const struct record_op *op);
 void record_op_append(struct buffer *ops, const struct record_op *op);

@@ -207,7 +207,7 @@ static enum status lock_make(struct lock_table *table, const struct lock_request
         .key_hash = name.key_hash,
         .table_id = name.table_id,
         .next = *bucket,
-        .holding = {.owner = wanted->owner, .mode = (uint16_t)wanted->mode, .is_lone = true}};
+        .holding = {.owner = wanted->owner, .mode = (uint8_t)wanted->mode, .is_lone = true}};
     *bucket = *lock_out;
     table->lock_count++;
     holding_insert(table, *lock_out);
@@ -250,7 +250,7 @@ static enum status claim_make(struct lock_table *table, uint32_t lock,
         memory_take(table->memory, sizeof(struct lock_claim), lock_need(wanted), claim_out);
     if (status != STATUS_OK) return status;
     *claim_at(table, *claim_out) = (struct lock_claim){
-        .lock = lock, .holding = {.owner = wanted->owner, .mode = (uint16_t)wanted->mode}};
+        .lock = lock, .holding = {.owner = wanted->owner, .mode = (uint8_t)wanted->mode}};
     return STATUS_OK;
 }
 
@@ -443,14 +443,27 @@ static enum lock_outcome acquire_wait(struct lock_table *table, uint32_t lock, u
     return LOCK_QUEUED;
 }
 
+/* Moves a final holding among the tentative ones, so that lock_retract can make it shared again. */
+static void holding_note_upgrade(struct lock_table *table, uint32_t held) {
+    struct lock_holding *holding = holding_at(table, held);
+    struct lock_owner *owner = owner_at(table, holding->owner);
+    if (owner->lock_round == 0 || owner->final_count == 0) return;
+    holding_remove(table, held);
+    holding_insert(table, held);
+    holding->origin = HOLDING_UPGRADED;
+    owner->final_count--;
+}
+
 static enum lock_outcome acquire_upgrade(struct lock_table *table, uint32_t lock, uint32_t held,
                                          const struct lock_request *wanted) {
     struct lock_holding *granted = holding_at(table, held);
     CHECK(granted->owner == wanted->owner);
+    if (granted->origin == HOLDING_NEW) granted->origin = HOLDING_REQUESTED;
     if (granted->mode == LOCK_EXCLUSIVE || wanted->mode == LOCK_SHARED) return LOCK_GRANTED;
     if (!granted->is_lone && lock_at(table, lock)->granted_count > 1)
         return acquire_wait(table, lock, held, wanted);
     granted->mode = LOCK_EXCLUSIVE;
+    holding_note_upgrade(table, held);
     return LOCK_GRANTED;
 }
 
@@ -473,13 +486,25 @@ enum lock_outcome lock_acquire(struct lock_table *table, const struct lock_reque
     if (is_refused_at_once(table, lock, wanted)) return LOCK_REFUSED;
     if (lock_open(table, wanted, &lock) != STATUS_OK) return LOCK_FULL;
     struct lock_claim probe = {.lock = lock,
-                               .holding = {.owner = wanted->owner, .mode = (uint16_t)wanted->mode}};
+                               .holding = {.owner = wanted->owner, .mode = (uint8_t)wanted->mode}};
     bool is_next = lock_at(table, lock)->waiting_first == MEMORY_NONE; /* LOCK-2 */
     if (!is_next || !granted_admit(table, &probe))
         return acquire_wait(table, lock, MEMORY_NONE, wanted);
     if (claim_make(table, lock, wanted, &claim) != STATUS_OK) return LOCK_FULL;
     granted_insert(table, claim);
     return LOCK_GRANTED;
+}
+
+bool lock_is_available(const struct lock_table *table, const struct lock_request *wanted) {
+    uint32_t lock = lock_find(table, wanted->name);
+    if (lock == MEMORY_NONE) return true;
+    const struct lock *here = lock_at(table, lock);
+    bool is_shared = wanted->mode == LOCK_SHARED;
+    if (granted_find(table, lock, wanted->owner) != MEMORY_NONE)
+        return is_shared || here->holding.is_lone || here->granted_count == 1;
+    if (here->holding.is_lone) return is_shared && here->holding.mode == LOCK_SHARED;
+    return is_shared && here->waiting_first == MEMORY_NONE &&
+           holding_at(table, here->granted_first)->mode == LOCK_SHARED;
 }
 
 enum lock_mode lock_held(const struct lock_table *table, struct lock_name name, uint32_t owner) {
@@ -576,6 +601,53 @@ enum status lock_release_one(struct lock_table *table, struct lock_name name, ui
     return STATUS_OK;
 }
 
+void lock_release_unneeded(struct lock_table *table, struct lock_name name, uint32_t owner) {
+    uint32_t lock = lock_find(table, name), held = MEMORY_NONE;
+    if (lock != MEMORY_NONE) held = granted_find(table, lock, owner);
+    if (held != MEMORY_NONE && holding_at(table, held)->origin == HOLDING_NEW)
+        release_held(table, held);
+}
+
+void lock_enter_round(struct lock_table *table, uint32_t number, uint32_t lock_round) {
+    struct lock_owner *owner = owner_at(table, number);
+    if (owner->lock_round == lock_round) return;
+    owner->lock_round = lock_round;
+    owner->final_count = owner->count;
+    owner->retract_next = MEMORY_NONE;
+}
+
+/* Takes back one tentative holding. The gate stays as long as its owner has ranges. */
+static void holding_retract(struct lock_table *table, struct lock_owner *owner, uint32_t held) {
+    struct lock_holding *holding = holding_at(table, held);
+    if (range_is_gate_of(table, holding->owner, holding_name(table, held))) {
+        owner->final_count++;
+    } else if (holding->origin == HOLDING_UPGRADED) {
+        holding->mode = LOCK_SHARED;
+        holding->origin = HOLDING_REQUESTED;
+        owner->final_count++;
+        if (!holding->is_lone) lock_advance(table, claim_at(table, held)->lock);
+    } else {
+        release_held(table, held);
+    }
+}
+
+bool lock_retract(struct lock_table *table, uint32_t number, uint32_t lock_round,
+                  uint32_t *budget_io) {
+    struct lock_owner *owner = owner_at(table, number);
+    if (owner->lock_round != lock_round) return true;
+    if (!range_retract(table, number, budget_io)) return false;
+    if (owner->retract_next == MEMORY_NONE) owner->retract_next = owner->first;
+    for (; owner->count > owner->final_count; --*budget_io) {
+        if (*budget_io == 0) return false;
+        uint32_t held = owner->retract_next;
+        owner->retract_next = holding_at(table, held)->next;
+        holding_retract(table, owner, held);
+    }
+    lock_enter_round(table, number, 0);
+    range_reopen_gate(table, number);
+    return true;
+}
+
 /* The holding behind this one in its owner's list; starts to fetch what the release of this one
  * will touch. */
 static uint32_t release_fetch(const struct lock_table *table, uint32_t held) {
@@ -596,7 +668,7 @@ bool lock_release_all(struct lock_table *table, uint32_t number, uint32_t budget
         release_held(table, owner->first);
     }
     CHECK((owner->first == MEMORY_NONE) == (owner->count == 0));
-    if (owner->first == MEMORY_NONE) owner->gate = 0;
+    if (owner->first == MEMORY_NONE) owner->gate = owner->lock_round = 0;
     return owner->first == MEMORY_NONE;
 }
 

@@ -16,6 +16,8 @@
  *   - Grants are queued in the order in which they happen; the shard takes them with
  *     lock_grant_next and resumes the requests. Nothing depends on addresses.
  *   - Locks stay when a statement is undone, as in InnoDB.
+ *   - The locks and ranges of an owner's latest round are tentative: lock_retract takes them back
+ *     (X14). They are the newest in the owner's lists, so making them final costs nothing.
  *   - Table 0 is none: locks of that number are the gates of range_lock.h.
  */
 #ifndef STORAGE_ROWS_LOCK_H
@@ -65,6 +67,8 @@ void lock_table_close(struct lock_table *table);
 
 MUST_USE enum lock_outcome lock_acquire(struct lock_table *table,
                                         const struct lock_request *request);
+/* Whether lock_acquire would grant the request at once. The owner may be WRITER_NONE. */
+bool lock_is_available(const struct lock_table *table, const struct lock_request *request);
 /* Starts to fetch what lock_acquire will look at: the bucket; and, some time later, the first lock
  * in it. */
 void lock_fetch(const struct lock_table *table, struct lock_name name);
@@ -95,6 +99,17 @@ bool lock_held_next(const struct lock_table *table, uint32_t owner, uint32_t *cu
  * held. The owner must not wait for it. */
 MUST_USE enum status lock_release_one(struct lock_table *table, struct lock_name name,
                                       uint32_t owner);
+/* Releases a lock that the owner has asked for only once, because it did not need the row after all.
+ * Any other lock stays. The owner must not be waiting. */
+void lock_release_unneeded(struct lock_table *table, struct lock_name name, uint32_t owner);
+/* Makes the locks of the owner's earlier rounds final. The locks that it takes from now on are
+ * tentative, unless lock_round is 0. One round takes locks of one mode. */
+void lock_enter_round(struct lock_table *table, uint32_t owner, uint32_t lock_round);
+/* Takes back the tentative locks and ranges of that round, at most *budget_io of them, and counts
+ * them off the budget. Returns false if some are left: call it again before any other request of
+ * the owner. */
+MUST_USE bool lock_retract(struct lock_table *table, uint32_t owner, uint32_t lock_round,
+                           uint32_t *budget_io);
 /* Releases up to `budget` ranges and locks of the owner, newest first; true when none is left. Its
  * wait, if any, is cancelled first. */
 MUST_USE bool lock_release_all(struct lock_table *table, uint32_t owner, uint32_t budget);

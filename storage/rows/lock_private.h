@@ -9,11 +9,19 @@
 #define OWNER_NONE  UINT32_MAX
 #define RANGE_LISTS 64
 
+/* How the owner came by a lock. It decides whether the lock may be released early. */
+enum holding_origin {
+    HOLDING_NEW,       /* one request has asked for it */
+    HOLDING_REQUESTED, /* a second request has asked for it, and may rely on it */
+    HOLDING_UPGRADED,  /* it was shared until a tentative request made it exclusive */
+};
+
 /* What its owner knows of a lock: the second half of a claim, or of a lone lock. */
 struct lock_holding {
     uint32_t owner;
     uint32_t next, previous; /* granted ones of the owner */
-    uint16_t mode;           /* enum lock_mode */
+    uint8_t mode;            /* enum lock_mode */
+    uint8_t origin;          /* enum holding_origin */
     uint8_t is_written;      /* lock_note_written */
     uint8_t is_lone;
 };
@@ -66,6 +74,9 @@ struct lock_owner {
     /* range_lock.c: newest of its ranges; how many; beyond which they are joined */
     uint32_t range_first, range_count, range_max;
     uint64_t gate; /* 0: it has none (RANGE-LOCK-2) */
+    /* While lock_round is not 0, all holdings but the oldest final_count are tentative. */
+    uint32_t lock_round, final_count;
+    uint32_t retract_next; /* the holding at which lock_retract goes on; or MEMORY_NONE */
 };
 
 struct lock_buckets {
@@ -110,5 +121,13 @@ static inline struct lock_owner *owner_at(const struct lock_table *table, uint32
 
 /* Releases up to *budget of the owner's ranges, and takes them off it; true when none is left. */
 bool range_release(struct lock_table *table, uint32_t owner, uint32_t *budget);
+
+/* Releases up to *budget of the ranges that the owner locked in its current round, and counts them
+ * off the budget. Returns true when none is left. */
+bool range_retract(struct lock_table *table, uint32_t owner, uint32_t *budget);
+/* Whether the lock is the gate that the owner holds for its ranges. */
+bool range_is_gate_of(const struct lock_table *table, uint32_t owner, struct lock_name name);
+/* Lets the writers that wait for the owner's ranges look again, because some ranges are gone. */
+void range_reopen_gate(struct lock_table *table, uint32_t owner);
 
 #endif

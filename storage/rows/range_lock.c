@@ -5,7 +5,8 @@
  *
  * A scan that goes on from step to step locks from its begin to where it is, each time further: a
  * range that begins where one of the owner's does, or ends where his newest one does, takes its
- * place. So does the same question asked again.
+ * place. So does the same question asked again. A tentative range replaces no final one, because
+ * the final one has to stay when the tentative one is taken back.
  *
  *   (RANGE-LOCK-5) A set exists while it has ranges.
  */
@@ -18,6 +19,8 @@ struct range_set {
     uint32_t next; /* in the list of its tables */
     uint32_t root;
     uint32_t lowest, highest, joined; /* while an owner's ranges are joined: RANGE-LOCK-3 */
+    bool joins_covering;              /* one of the ranges that are being joined covers rows */
+    uint32_t covering_count;          /* ranges that cover rows (RANGE-LOCK-6) */
 };
 
 static struct range_set *set_at(const struct lock_table *table, uint32_t set) {
@@ -96,6 +99,9 @@ static enum status range_make(struct lock_table *table, uint32_t set,
     struct range *range = range_at(table->memory, *range_out);
     range->set = set;
     range->owner = wanted->owner;
+    range->lock_round = owner_at(table, wanted->owner)->lock_round;
+    range->covers_rows = wanted->covers_rows;
+    set_at(table, set)->covering_count += wanted->covers_rows;
     range->lower_size = (uint16_t)lower.size;
     range->upper_size = (uint16_t)upper.size;
     range->lower_side = (uint8_t)wanted->lower.side;
@@ -119,6 +125,7 @@ static void range_drop(struct lock_table *table, uint32_t handle) {
     else
         owner->range_first = range->owner_next;
     owner->range_count--;
+    set_at(table, set)->covering_count -= range->covers_rows;
     memory_give(table->memory, handle, range_bytes(range->lower_size, range->upper_size));
     if (*root == MEMORY_NONE) set_forget(table, set);
 }
@@ -131,12 +138,23 @@ bool range_release(struct lock_table *table, uint32_t number, uint32_t *budget) 
     return owner->range_first == MEMORY_NONE;
 }
 
+bool range_retract(struct lock_table *table, uint32_t number, uint32_t *budget) {
+    const struct lock_owner *owner = owner_at(table, number);
+    for (; owner->range_first != MEMORY_NONE; (*budget)--) {
+        if (range_at(table->memory, owner->range_first)->lock_round != owner->lock_round) break;
+        if (*budget == 0) return false;
+        range_drop(table, owner->range_first);
+    }
+    return true;
+}
+
 /* ---- too many (RANGE-LOCK-3) ---- */
 
 static void join_look(const struct lock_table *table, uint32_t handle) {
     const struct range *range = range_at(table->memory, handle);
     struct range_set *set = set_at(table, range->set);
     if (set->lowest == MEMORY_NONE) set->lowest = set->highest = handle;
+    set->joins_covering |= range->covers_rows;
     struct range_end lower = range_lower(range), upper = range_upper(range);
     struct range_end lowest = range_lower(range_at(table->memory, set->lowest));
     struct range_end highest = range_upper(range_at(table->memory, set->highest));
@@ -149,13 +167,17 @@ static void join_make(struct lock_table *table, uint32_t number, uint32_t handle
     struct range_set *set = set_at(table, handle);
     if (set->joined != MEMORY_NONE) return;
     if (set->lowest == set->highest) {
+        struct range *widest = range_at(table->memory, set->lowest);
+        set->covering_count += set->joins_covering && !widest->covers_rows;
+        widest->covers_rows = set->joins_covering;
         set->joined = set->lowest;
         return;
     }
     const struct range_request wanted = {.lower = range_lower(range_at(table->memory, set->lowest)),
                                          .upper =
                                              range_upper(range_at(table->memory, set->highest)),
-                                         .owner = number};
+                                         .owner = number,
+                                         .covers_rows = set->joins_covering};
     if (range_make(table, handle, &wanted, &set->joined) != STATUS_OK) set->joined = MEMORY_NONE;
 }
 
@@ -174,6 +196,8 @@ static void ranges_join(struct lock_table *table, uint32_t number) {
     for (at = owner->range_first; at != MEMORY_NONE; at = range_at(table->memory, at)->owner_next) {
         struct range_set *set = set_at(table, range_at(table->memory, at)->set);
         set->lowest = set->highest = set->joined = MEMORY_NONE;
+        set->joins_covering = false;
+        range_at(table->memory, at)->lock_round = 0; /* it may stand for final ones */
     }
     owner->range_max = MAX(2 * owner->range_count, (uint32_t)RANGES_OF_OWNER_MAX);
 }
@@ -199,6 +223,41 @@ static enum status gate_take(struct lock_table *table, const struct range_reques
     CHECK(outcome == LOCK_GRANTED);
     owner->gate = ++table->gate_last;
     return STATUS_OK;
+}
+
+bool range_is_gate_of(const struct lock_table *table, uint32_t number, struct lock_name name) {
+    uint64_t gate = owner_at(table, number)->gate;
+    return lock_is_gate(&name) && gate != 0 && name.key_hash == gate_name(gate).key_hash;
+}
+
+void range_reopen_gate(struct lock_table *table, uint32_t number) {
+    struct lock_owner *owner = owner_at(table, number);
+    const uint64_t old = owner->gate;
+    if (old == 0) return;
+    owner->gate = 0;
+    const struct range_request wanted = {.owner = number, .need = MEMORY_APPLY};
+    if (owner->range_count > 0 && gate_take(table, &wanted) != STATUS_OK) {
+        owner->gate = old; /* without memory the writers go on waiting, which is safe */
+        return;
+    }
+    enum status status = lock_release_one(table, gate_name(old), number);
+    CHECK(status == STATUS_OK);
+}
+
+static bool range_contains(const struct range *range, const struct range_request *wanted) {
+    struct range_end lower = range_lower(range), upper = range_upper(range);
+    return range->covers_rows >= wanted->covers_rows &&
+           range_end_compare(&lower, &wanted->lower) <= 0 &&
+           range_end_compare(&upper, &wanted->upper) >= 0;
+}
+
+static bool range_is_replaced(const struct lock_table *table, const struct range *range,
+                              const struct range_request *wanted) {
+    uint32_t lock_round = owner_at(table, wanted->owner)->lock_round;
+    struct range_end upper = range_upper(range);
+    return (lock_round == 0 || range->lock_round == lock_round) &&
+           range->covers_rows <= wanted->covers_rows &&
+           range_end_compare(&upper, &wanted->upper) <= 0;
 }
 
 /* The owner's range whose place this one may take; MEMORY_NONE. */
@@ -231,11 +290,8 @@ enum status range_lock(struct lock_table *table, const struct range_request *req
     uint32_t set = set_find(table, wanted.place), old = MEMORY_NONE, made;
     if (set != MEMORY_NONE) old = range_continued(table, set, &wanted);
     if (old != MEMORY_NONE) {
-        struct range_end lower = range_lower(range_at(table->memory, old));
-        struct range_end upper = range_upper(range_at(table->memory, old));
-        bool is_held = range_end_compare(&lower, &wanted.lower) <= 0 &&
-                       range_end_compare(&upper, &wanted.upper) >= 0;
-        if (is_held) return STATUS_OK;
+        if (range_contains(range_at(table->memory, old), &wanted)) return STATUS_OK;
+        if (!range_is_replaced(table, range_at(table->memory, old), &wanted)) old = MEMORY_NONE;
     }
     if (set == MEMORY_NONE) status = set_make(table, &wanted, &set);
     if (status == STATUS_OK) status = range_make(table, set, &wanted, &made);
@@ -251,12 +307,21 @@ enum status range_lock(struct lock_table *table, const struct range_request *req
 
 /* ---- what is in the way ---- */
 
+bool range_covers_rows_in(const struct lock_table *table, struct range_place place) {
+    uint32_t set = set_find(table, place);
+    return set != MEMORY_NONE && set_at(table, set)->covering_count > 0;
+}
+
+static bool range_bars(const struct range *range, const struct range_entry *entry) {
+    return range->owner != entry->owner && (range->covers_rows || !entry->is_existing);
+}
+
 bool range_is_barred(const struct lock_table *table, const struct range_entry *entry,
                      struct lock_name *gate_out) {
     uint32_t set = set_find(table, entry->place);
     if (set == MEMORY_NONE) return false;
     uint32_t at = range_tree_first(table->memory, set_at(table, set)->root, entry->key);
-    while (at != MEMORY_NONE && range_at(table->memory, at)->owner == entry->owner)
+    while (at != MEMORY_NONE && !range_bars(range_at(table->memory, at), entry))
         at = range_tree_next(table->memory, at, entry->key);
     if (at == MEMORY_NONE) return false;
     *gate_out = gate_name(owner_at(table, range_at(table->memory, at)->owner)->gate);
@@ -272,6 +337,7 @@ bool range_held_next(const struct lock_table *table, uint32_t owner, uint32_t *c
     *cursor = next;
     *held_out = (struct range_held){.place = set_at(table, range->set)->place,
                                     .lower = range_lower(range),
-                                    .upper = range_upper(range)};
+                                    .upper = range_upper(range),
+                                    .covers_rows = range->covers_rows};
     return true;
 }

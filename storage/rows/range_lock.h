@@ -15,6 +15,9 @@
  *       are joined to one, from the first begin to the last end; they are fewer then than the
  *       indexes that he has read.
  *   (RANGE-LOCK-4) Nobody pays for a table without ranges but with one test (range_is_any).
+ *   (RANGE-LOCK-6) Lock escalation: a range may also stand for shared locks on all rows in it. A
+ *       transaction that wants such a row exclusively waits for the gate first. So a large shared
+ *       scan needs no memory for each row.
  */
 #ifndef STORAGE_ROWS_RANGE_LOCK_H
 #define STORAGE_ROWS_RANGE_LOCK_H
@@ -33,6 +36,7 @@ struct range_request {
     struct range_end lower, upper;
     uint32_t owner;
     enum memory_need need; /* SHRINK at least */
+    bool covers_rows;      /* RANGE-LOCK-6 */
 };
 /* FULL: there is no memory. The owner does not wait for a lock. */
 MUST_USE enum status range_lock(struct lock_table *table, const struct range_request *wanted);
@@ -41,11 +45,14 @@ MUST_USE enum status range_lock(struct lock_table *table, const struct range_req
 bool range_is_any(const struct lock_table *table, uint32_t table_id);
 /* Whether somebody has some in this index. */
 bool range_is_in(const struct lock_table *table, struct range_place place);
+/* Whether some range in this index covers its rows (RANGE-LOCK-6). */
+bool range_covers_rows_in(const struct lock_table *table, struct range_place place);
 /* An entry that another owner's range holds: his gate in gate_out; false: there is none. */
 struct range_entry {
     struct range_place place;
     struct slice key;
-    uint32_t owner; /* who brings it */
+    uint32_t owner;   /* who brings it */
+    bool is_existing; /* the row is there already, so only a range that covers rows is in the way */
 };
 bool range_is_barred(const struct lock_table *table, const struct range_entry *entry,
                      struct lock_name *gate_out);
@@ -55,6 +62,7 @@ static inline bool lock_is_gate(const struct lock_name *name) { return name->tab
 struct range_held {
     struct range_place place;
     struct range_end lower, upper;
+    bool covers_rows;
 };
 bool range_held_next(const struct lock_table *table, uint32_t owner, uint32_t *cursor,
                      struct range_held *held_out);

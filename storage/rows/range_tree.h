@@ -29,7 +29,9 @@ struct range {
     uint32_t set; /* of range_lock.c, and so are the next three */
     uint32_t owner;
     uint32_t owner_next, owner_previous;
+    uint32_t lock_round; /* in which it was locked; 0: it was final at once */
     uint16_t lower_size, upper_size;
+    uint8_t covers_rows;            /* RANGE-LOCK-6 */
     uint8_t lower_side, upper_side; /* enum ordered_side */
     uint8_t bytes[];                /* both keys */
 };

@@ -46,7 +46,8 @@ struct run_end branch_on_enter(struct run *run) {
     const struct branch *branch = &run->message->branch;
     const struct txn_request request = {{branch->incarnation, branch->txn_number},
                                         branch->request_number,
-                                        branch->statement_number};
+                                        branch->statement_number,
+                                        0};
     bool is_sound = branch->txn_number != 0 && branch->name.size > 0 &&
                     branch->name.size <= BRANCH_NAME_BYTES_MAX;
     enum status status = is_sound ? txn_enter(run, &request) : STATUS_INVALID;

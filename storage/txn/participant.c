@@ -90,7 +90,7 @@ enum status txn_enter(struct run *run, const struct txn_request *request) {
         if (begun != STATUS_OK) return begun;
         run->txn->request_count = 1;
         txn_note_statement(run->txn,
-                           &(struct txn_request){request->id, 1, request->statement_number});
+                           &(struct txn_request){request->id, 1, request->statement_number, 0});
         return STATUS_OK;
     }
     run->txn = participant_find(shard, request->id);
@@ -104,6 +104,7 @@ enum status txn_enter(struct run *run, const struct txn_request *request) {
     run->txn->request_count++;
     run->txn->gate_since_us = 0;
     txn_note_statement(run->txn, request);
+    lock_enter_round(shard->locks, run->txn->slot, request->lock_round);
     return STATUS_OK;
 }
 
@@ -191,6 +192,36 @@ enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock) {
     request.policy = WAIT_TIMEOUT;
     request.deadline_us = shard->store->now_us + wait_us;
     return lock_acquire(shard->locks, &request);
+}
+
+enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
+                                 const struct txn_lock *lock) {
+    const struct lock_request request = {
+        .name = lock->name, .owner = owner, .mode = lock->mode, .deadline_us = LOCK_ENDING_US};
+    if (lock_is_available(shard->locks, &request)) return LOCK_GRANTED;
+    return txn_lock_ending_us(shard, &request) != 0 ? LOCK_QUEUED : LOCK_REFUSED;
+}
+
+struct run_end participant_on_unlock(struct run *run) {
+    const struct unlock *unlock = &run->message->unlock;
+    const struct txn_request request = {.id = {unlock->incarnation, unlock->txn_number},
+                                        .request_number = unlock->request_number,
+                                        .lock_round = unlock->lock_round};
+    if (unlock->txn_number == 0) return run_done();
+    enum status status = txn_enter(run, &request);
+    if (status == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, run->txn->slot};
+    if (status != STATUS_OK) return run_done(); /* the transaction's next request is refused, too */
+    struct lock_table *locks = run->shard->locks;
+    uint32_t *left = &run->shard->participants->work_left;
+    if (unlock->lock_round != 0 && !lock_retract(locks, run->txn->slot, unlock->lock_round, left))
+        return (struct run_end){RUN_AGAIN, WRITER_NONE};
+    struct reader hashes = reader_of(unlock->key_hashes);
+    while (unlock->table_id != 0 && reader_left(&hashes) >= sizeof(uint64_t)) {
+        const struct lock_name name = {unlock->table_id, reader_u64(&hashes)};
+        lock_release_unneeded(locks, name, run->txn->slot);
+        *left -= MIN(*left, 1u);
+    }
+    return run_done();
 }
 
 /* ---- answers ---- */
@@ -311,6 +342,7 @@ static struct run_end run_dispatch(struct run *run) {
     case MESSAGE_WRITE: return participant_write(run);
     case MESSAGE_CHANGE: return participant_change(run);
     case MESSAGE_ROLL_BACK: return on_roll_back(run);
+    case MESSAGE_UNLOCK: return participant_on_unlock(run);
     case MESSAGE_COMMIT: return participant_on_commit(run);
     case MESSAGE_PREPARE: return participant_on_prepare(run);
     case MESSAGE_COMPLETE: return participant_on_complete(run);

@@ -121,7 +121,7 @@ static enum status txn_add_ranges(struct shard *shard, struct transaction *txn,
         buffer_append(&key, slice_of(head, sizeof head));
         if (held.lower.key.size > 0) buffer_append(&key, held.lower.key);
         struct record_op op = {.table_id = held.place.table_id,
-                               .kind = RECORD_OP_RANGE,
+                               .kind = held.covers_rows ? RECORD_OP_SHARED_RANGE : RECORD_OP_RANGE,
                                .key = buffer_slice(&key),
                                .row = held.upper.key};
         enum status status = part_ops_add(part, &op);

@@ -6,8 +6,10 @@
  *
  * A shard's step is not interrupted: what a scan passes in a step and locks at its end was never
  * open to others in between. So it is known how far it came, and a LIMIT closes no more than what
- * decided about it.
+ * decided about it. A scan that reports a locked row closes the gap before that row, as a waiting
+ * next-key lock does in InnoDB.
  */
+#include "row/stub.h"
 #include "storage/rows/range_lock.h"
 #include "storage/txn/participant_scan.h"
 
@@ -39,18 +41,21 @@ enum status position_scan_close_range(struct position_scan *scan, const struct p
     if (stop == SCAN_STOP_LOCK || stop == SCAN_STOP_FAILED) return STATUS_OK; /* it begins again */
     bool is_done = stop == SCAN_STOP_NONE;
     if (!is_done && scan->entry.size == 0) return STATUS_OK;
+    bool is_descending = (scan->flags & READ_DESCENDING) != 0;
     const struct table_definition *definition =
         fragment_schema_of(scan->table->fragment)->definition;
     struct range_request request = {
         .place = {scan->table->table_id, index_id_of(definition, scan->ordinal)},
         .lower = range_begin_of(range),
         .upper = range_end_of(range),
-        .owner = scan->run->txn->slot};
-    struct range_end reached = {buffer_slice(&scan->entry), ORDERED_AFTER};
-    if (!is_done && (scan->flags & READ_DESCENDING) != 0)
-        request.lower = (struct range_end){reached.key, ORDERED_BEFORE};
-    else if (!is_done)
-        request.upper = reached;
+        .owner = scan->run->txn->slot,
+        .covers_rows = scan->covers_rows};
+    bool is_entry_passed = stop != SCAN_STOP_LOCKED;
+    const struct range_end reached = {buffer_slice(&scan->entry), is_entry_passed != is_descending
+                                                                      ? ORDERED_AFTER
+                                                                      : ORDERED_BEFORE};
+    if (!is_done) *(is_descending ? &request.lower : &request.upper) = reached;
+    if (range_end_compare(&request.lower, &request.upper) >= 0) return STATUS_OK;
     return range_lock(scan->run->shard->locks, &request);
 }
 
@@ -65,14 +70,14 @@ void txn_leave_gate(struct shard *shard, struct transaction *txn) {
 
 /* One gate after the other, all within the time that a request waits for one lock. */
 static enum lock_outcome txn_wait_for_gate(struct run *run, struct lock_name gate,
-                                           const struct txn_arrival *arrival) {
+                                           uint8_t wait_policy, uint32_t lock_wait_ms) {
     struct transaction *txn = run->txn;
     uint64_t now_us = run->shard->store->now_us;
     if (txn->gate_since_us == 0) txn->gate_since_us = now_us;
     uint64_t waited_ms = (now_us - txn->gate_since_us) / 1000;
-    uint32_t wait_ms = arrival->wait_ms == 0 ? TXN_LOCK_WAIT_MS : arrival->wait_ms;
+    uint32_t wait_ms = lock_wait_ms == 0 ? TXN_LOCK_WAIT_MS : lock_wait_ms;
     txn->gate = gate.key_hash;
-    const struct txn_lock lock = {gate, LOCK_SHARED, arrival->wait_policy,
+    const struct txn_lock lock = {gate, LOCK_SHARED, wait_policy,
                                   wait_ms - (uint32_t)MIN(waited_ms, wait_ms - 1)};
     enum lock_outcome outcome = txn_lock(run, &lock);
     CHECK(outcome != LOCK_GRANTED); /* RANGE-LOCK-2 */
@@ -107,6 +112,50 @@ enum lock_outcome txn_pass_ranges(struct run *run, const struct txn_arrival *arr
     uint32_t index_count = fragment_schema_of(arrival->table->fragment)->definition->index_count;
     struct lock_name gate;
     for (uint32_t i = 0; i < index_count; i++)
-        if (arrival_is_barred(run, arrival, i, &gate)) return txn_wait_for_gate(run, gate, arrival);
+        if (arrival_is_barred(run, arrival, i, &gate))
+            return txn_wait_for_gate(run, gate, arrival->wait_policy, arrival->wait_ms);
     return LOCK_GRANTED;
+}
+
+/* ---- rows that a range covers (RANGE-LOCK-6) ---- */
+
+/* The row as it was last committed. Returns false if there is none. */
+static bool row_last_committed(const struct table *table, const struct fragment_key *key,
+                               struct slice *row_out) {
+    const struct version_view view = version_view_snapshot(SNAPSHOT_DECIDED);
+    struct version_read read;
+    if (fragment_read(table->fragment, key, &view, &read) != VERSION_VISIBLE) return false;
+    *row_out = version_row(read.version);
+    return !row_is_part(*row_out);
+}
+
+bool txn_finds_row_covered(const struct run *run, uint32_t owner, const struct table *table,
+                           const struct fragment_key *key, struct lock_name *gate_out) {
+    const struct lock_table *locks = run->shard->locks;
+    const struct table_definition *definition = fragment_schema_of(table->fragment)->definition;
+    for (uint32_t i = 0; i < definition->index_count; i++) {
+        struct range_entry entry = {.place = {table->table_id, index_id_of(definition, i)},
+                                    .owner = owner,
+                                    .is_existing = true};
+        if (!range_covers_rows_in(locks, entry.place)) continue;
+        struct fragment_entries entries = {
+            .fragment = table->fragment, .index = i, .key = key->bytes};
+        struct buffer bytes = buffer_of(run->out->arena);
+        if (!row_last_committed(table, key, &entries.row)) return false;
+        if (!fragment_entries_next(&entries, &bytes)) continue;
+        entry.key = buffer_slice(&bytes);
+        if (range_is_barred(locks, &entry, gate_out)) return true;
+    }
+    return false;
+}
+
+enum lock_outcome txn_lock_row(struct run *run, const struct table *table,
+                               const struct fragment_key *key, const struct txn_lock *lock) {
+    const struct lock_table *locks = run->shard->locks;
+    struct lock_name gate;
+    bool is_covered = lock->mode == LOCK_EXCLUSIVE && range_is_any(locks, table->table_id) &&
+                      txn_finds_row_covered(run, run->txn->slot, table, key, &gate) &&
+                      lock_held(locks, lock->name, run->txn->slot) != LOCK_EXCLUSIVE;
+    if (is_covered) return txn_wait_for_gate(run, gate, lock->wait_policy, lock->wait_ms);
+    return txn_lock(run, lock);
 }

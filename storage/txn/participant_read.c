@@ -13,7 +13,10 @@
  *   (PARTICIPANT-READ-6) A stub whose cut values are wanted is given as it is stored, and its parts
  *       to further requests. So it is no answer to a newest read, which has no second step.
  *   (PARTICIPANT-READ-7) A row that the program has given up becomes a stub without parts.
+ *   (PARTICIPANT-READ-8) A probe is only a hint for the locking read that follows it. It leaves
+ *       nothing behind, so it needs no transaction, no request number and no proof.
  */
+#include "base/hash.h"
 #include "row/stub.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/participant_parts.h"
@@ -26,6 +29,7 @@ struct read_answer {
     struct buffer rows;
     uint32_t row_count, byte_limit;
     size_t arena_bytes_max; /* PARTICIPANT-READ-5: the arena holds what is collected */
+    size_t probed_bytes;    /* that the rows of a probe would take */
     bool is_collected, is_keys_only, is_with_keys, has_stubs;
 };
 
@@ -90,12 +94,32 @@ static enum status read_view_plain(struct run *run, struct version_view *view_ou
     return STATUS_OK;
 }
 
+/* PARTICIPANT-READ-8 */
+static struct version_view read_view_probe(const struct run *run) {
+    const struct read *read = &run->message->read;
+    const struct writer_id id = {read->incarnation, read->txn_number};
+    const struct transaction *txn = id.txn_number == 0 ? NULL : participant_find(run->shard, id);
+    struct version_view view = version_view_newest();
+    if (txn == NULL || txn->machine.state != TXN_ACTIVE) return view;
+    view.writer = txn->slot;
+    if (read->position_kind == POSITION_RANGES)
+        view.statement_below = txn_statement_first(txn, read->statement_number);
+    return view;
+}
+
 static enum status read_view(struct run *run, struct version_view *view_out) {
     const struct read *read = &run->message->read;
     if (read->lock_mode == LOCK_NONE) return read_view_plain(run, view_out);
-    if (read->lock_mode > LOCK_EXCLUSIVE || read->txn_number == 0) return STATUS_INVALID;
-    struct txn_request request = {
-        {read->incarnation, read->txn_number}, read->request_number, read->statement_number};
+    if (read->lock_mode > LOCK_EXCLUSIVE) return STATUS_INVALID;
+    if (read->lock_flags & READ_PROBE) {
+        *view_out = read_view_probe(run);
+        return STATUS_OK;
+    }
+    if (read->txn_number == 0) return STATUS_INVALID;
+    struct txn_request request = {{read->incarnation, read->txn_number},
+                                  read->request_number,
+                                  read->statement_number,
+                                  read->lock_round};
     enum status status = txn_enter(run, &request);
     if (status != STATUS_OK && status != STATUS_END) return status;
     *view_out = version_view_newest();
@@ -120,18 +144,31 @@ static void read_put_key(struct position_scan *scan, struct slice key, struct sl
     store_le16(rows->data + at, (uint16_t)(rows->size - at - 2));
 }
 
+/* Opens a row of the answer with the prefixes that the request asks for. */
+static size_t read_open_row(struct position_scan *scan, struct slice key, struct slice row) {
+    struct read_answer *answer = scan->context;
+    size_t opened = pack_row_open(&answer->rows, answer->is_collected ? 0 : scan->position);
+    if (answer->is_with_keys) read_put_key(scan, key, row, &answer->rows);
+    if ((scan->lock_flags & READ_WITH_LOCK_HASH) != 0) {
+        uint8_t hash[sizeof(uint64_t)];
+        store_le64(hash, hash_bytes(key));
+        buffer_append(&answer->rows, slice_of(hash, sizeof hash));
+    }
+    return opened;
+}
+
 /* A row into the answer, through the program's outputs. BUSY: the answer is as it was. */
 static enum status read_put(struct position_scan *scan, struct slice key, struct slice row) {
     CHECK(!((struct read_answer *)scan->context)->is_collected);
     struct read_answer *answer = scan->context;
-    if (scan->program_run == NULL && !answer->is_with_keys && !answer->is_keys_only) {
+    bool is_bare = !answer->is_with_keys && (scan->lock_flags & READ_WITH_LOCK_HASH) == 0;
+    if (scan->program_run == NULL && is_bare && !answer->is_keys_only) {
         pack_row(&answer->rows, scan->position, row);
         answer->row_count++;
         return STATUS_OK;
     }
     enum status status = STATUS_OK;
-    size_t before = answer->rows.size, opened = pack_row_open(&answer->rows, scan->position);
-    if (answer->is_with_keys) read_put_key(scan, key, row, &answer->rows);
+    size_t before = answer->rows.size, opened = read_open_row(scan, key, row);
     struct slice output;
     if (answer->is_keys_only) {
         /* nothing more: that it exists is the answer */
@@ -160,8 +197,7 @@ static enum scan_stop read_put_stub(struct position_scan *scan, struct slice key
     const struct read *read = &scan->run->message->read;
     struct read_answer *answer = scan->context;
     if (read->lock_mode == LOCK_NONE && read->snapshot == 0) return SCAN_STOP_FULL;
-    size_t opened = pack_row_open(&answer->rows, answer->is_collected ? 0 : scan->position);
-    if (answer->is_with_keys) read_put_key(scan, key, row, &answer->rows);
+    size_t opened = read_open_row(scan, key, row);
     stub_append_uncut(row, &answer->rows);
     pack_row_close(&answer->rows, opened);
     answer->row_count++;
@@ -192,6 +228,19 @@ static enum scan_stop read_accept(struct position_scan *scan, struct slice key, 
     return SCAN_STOP_FAILED;
 }
 
+/* A probe counts the bytes that the row would take, and returns at most its key. */
+static enum scan_stop read_accept_probe(struct position_scan *scan, struct slice key,
+                                        struct slice row) {
+    struct read_answer *answer = scan->context;
+    size_t bytes = answer->probed_bytes + key.size + row.size;
+    if (answer->probed_bytes > 0 && bytes > answer->byte_limit) return SCAN_STOP_FULL;
+    answer->probed_bytes = bytes;
+    if (scan->row_limit == 0) return SCAN_STOP_NONE;
+    pack_row_close(&answer->rows, read_open_row(scan, key, row));
+    answer->row_count++;
+    return SCAN_STOP_NONE;
+}
+
 /* Groups and top-n of what this request saw, as partial rows. */
 static enum status read_collected(struct position_scan *scan, struct read_answer *answer) {
     CHECK(scan->program_run != NULL && answer->is_collected);
@@ -215,12 +264,21 @@ static enum answer_proof read_proof(const struct run *run) {
     return run->message->header.fence > run->shard->times.fence_proven ? ANSWER_PROVEN : ANSWER_NOW;
 }
 
+static enum rows_more read_more(struct position_scan *scan, enum scan_stop stop) {
+    if (stop == SCAN_STOP_OUTCOME) return ROWS_MORE_OUTCOME;
+    if (stop == SCAN_STOP_FULL) return ROWS_MORE_FULL;
+    if (!scan->reports_locks) return ROWS_MORE_NONE;
+    if (stop != SCAN_STOP_LOCKED) return stop == SCAN_STOP_LIMIT ? ROWS_MORE_FULL : ROWS_MORE_NONE;
+    /* A semi-consistent read is of the primary key, whose entries are the rows' keys. */
+    bool adds_row = scan->locked_row.size > 0 && (scan->lock_flags & READ_WITH_LOCK_HASH) != 0 &&
+                    read_put(scan, buffer_slice(&scan->entry), scan->locked_row) == STATUS_OK;
+    return adds_row ? ROWS_MORE_LOCKED_ROW : ROWS_MORE_LOCKED;
+}
+
 static void read_give(struct run *run, struct position_scan *scan, struct read_answer *rows,
                       enum scan_stop stop) {
     CHECK(stop != SCAN_STOP_FAILED && stop != SCAN_STOP_LOCK);
-    enum rows_more more = stop == SCAN_STOP_FULL      ? ROWS_MORE_FULL
-                          : stop == SCAN_STOP_OUTCOME ? ROWS_MORE_OUTCOME
-                                                      : ROWS_MORE_NONE;
+    enum rows_more more = read_more(scan, stop);
     struct message answer;
     shard_answer_open(run->shard, run->message, MESSAGE_ROWS, &answer);
     const struct read *read = &run->message->read;
@@ -258,6 +316,7 @@ static struct run_end read_stopped(struct run *run, struct position_scan *scan,
         if (is_newest) return read_failed(run, STATUS_TOO_LARGE, 0); /* T8 */
         break;
     case SCAN_STOP_NONE:
+    case SCAN_STOP_LOCKED:
     case SCAN_STOP_END:
     case SCAN_STOP_LIMIT: break;
     }
@@ -272,6 +331,22 @@ static struct run_end read_stopped(struct run *run, struct position_scan *scan,
 static bool read_only_counts(const struct position_scan *scan) {
     return scan->lock_mode == LOCK_NONE && !scan->is_inverted &&
            (scan->flags & READ_ONE_OF_EACH) == 0 && program_only_counts(scan->program);
+}
+
+/* What only a locking read has, once its index and its program are known. */
+static enum status read_open_locking(struct position_scan *scan, struct read_answer *answer) {
+    const struct read *read = &scan->run->message->read;
+    bool is_probe = (read->lock_flags & READ_PROBE) != 0;
+    if (answer->is_collected && (read->lock_flags & READ_WITH_LOCK_HASH) != 0)
+        return STATUS_INVALID;
+    scan->lock_flags = read->lock_flags;
+    scan->reports_locks = is_probe || read->lock_round != 0;
+    scan->is_semi_consistent = (read->lock_flags & READ_SEMI_CONSISTENT) != 0 &&
+                               read->position_kind == POSITION_RANGES && scan->ordinal == 0;
+    if (!is_probe) return STATUS_OK;
+    scan->accept = read_accept_probe;
+    answer->is_collected = false;
+    return STATUS_OK;
 }
 
 struct run_end participant_read(struct run *run) {
@@ -301,11 +376,13 @@ struct run_end participant_read(struct run *run) {
         status = table_index_ordinal(scan.table, run->message->header.schema_version,
                                      read->index_id, &scan.ordinal);
     if (status == STATUS_OK) status = position_scan_program(&scan, read->program, read->parameters);
-    if (status == STATUS_OK) status = position_scan_open(&scan, read->resume);
+    if (status == STATUS_OK) status = position_scan_open(&scan, read->resume, read->until);
     if (status != STATUS_OK) return read_failed(run, status, 0);
     if (read->flags & READ_PART) parts_view(scan.table, read->positions, &scan.view);
     rows.is_collected = scan.program != NULL && program_is_collected(scan.program);
     if (rows.is_collected) scan.row_limit = 0; /* a limit of groups is the program's own */
     scan.only_counts = rows.is_collected && read_only_counts(&scan);
+    if (read->lock_mode != LOCK_NONE) status = read_open_locking(&scan, &rows);
+    if (status != STATUS_OK) return read_failed(run, status, 0);
     return read_stopped(run, &scan, &rows, position_scan_run(&scan));
 }

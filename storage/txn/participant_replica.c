@@ -215,7 +215,8 @@ static enum status restore_range(struct shard *shard, const struct transaction *
                   (enum ordered_side)op->key.data[4]},
         .upper = {op->row, (enum ordered_side)op->key.data[5]},
         .owner = txn->slot,
-        .need = MEMORY_APPLY};
+        .need = MEMORY_APPLY,
+        .covers_rows = op->kind == RECORD_OP_SHARED_RANGE};
     return range_lock(shard->locks, &range);
 }
 
@@ -223,7 +224,7 @@ static enum status restore_op(struct shard *shard, struct transaction *txn,
                               const struct record_op *op) {
     if (op->kind == RECORD_OP_BRANCH) return STATUS_OK; /* participant_apply_prepare */
     branch_note_locked(shard, txn, op->table_id);
-    if (op->kind == RECORD_OP_RANGE) return restore_range(shard, txn, op);
+    if (record_op_is_range(op)) return restore_range(shard, txn, op);
     if (record_op_is_lock(op)) {
         struct lock_name name = {op->table_id, load_le64(op->key.data)};
         return restore_lock(shard, txn, name,

@@ -17,9 +17,11 @@
 
 #include "base/effort.h"
 #include "row/stub.h"
+#include "storage/rows/range_lock.h"
 
-#define SCAN_BATCH_ROWS 64
-#define POINTS_AHEAD    16
+#define SCAN_BATCH_ROWS  64
+#define POINTS_AHEAD     16
+#define ESCALATION_STEPS 4 /* a transaction's row locks, in steps, before RANGE-LOCK-6 applies */
 
 enum status position_scan_program(struct position_scan *scan, struct slice program_bytes,
                                   struct slice parameters) {
@@ -55,7 +57,8 @@ static bool positions_skip(struct position_scan *scan, uint32_t count) {
     return true;
 }
 
-enum status position_scan_open(struct position_scan *scan, struct slice resume) {
+enum status position_scan_open(struct position_scan *scan, struct slice resume,
+                               struct slice until) {
     CHECK(scan->accept != NULL);
     scan->entry = buffer_of(scan->run->out->arena);
     scan->reader = reader_of(scan->positions);
@@ -66,6 +69,11 @@ enum status position_scan_open(struct position_scan *scan, struct slice resume) 
     bool is_usable = scan->position_kind == POSITION_RANGES &&
                      (scan->flags & (READ_DESCENDING | READ_WITH_KEYS)) == 0;
     if (scan->is_inverted && !is_usable) return STATUS_INVALID;
+    scan->until = (struct position_cursor){UINT32_MAX, SLICE_EMPTY};
+    if (until.size > 0 && until.size < 4) return STATUS_CORRUPT;
+    if (until.size > 0)
+        scan->until =
+            (struct position_cursor){load_le32(until.data), slice_part(until, 4, until.size)};
     if (resume.size == 0) return STATUS_OK;
     if (resume.size < 4) return STATUS_CORRUPT;
     scan->position = load_le32(resume.data);
@@ -153,9 +161,9 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
                     scan->run->txn->slot); /* PARTICIPANT-3: the next request waits */
         return SCAN_STOP_FULL;
     case LOCK_REFUSED:
-        if (scan->wait_policy != WAIT_SKIP_LOCKED) return scan_fail(scan, STATUS_LOCK_NOWAIT);
-        *skip_out = true;
-        return SCAN_STOP_NONE;
+        *skip_out = scan->wait_policy == WAIT_SKIP_LOCKED;
+        if (*skip_out) return SCAN_STOP_NONE;
+        return scan->reports_locks ? SCAN_STOP_LOCKED : scan_fail(scan, STATUS_LOCK_NOWAIT);
     case LOCK_FULL: return scan_fail(scan, STATUS_FULL);
     }
     UNREACHABLE();
@@ -165,7 +173,7 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
  * UPDATE, which would give the row back anyway, does not wait for it in vain. */
 static bool scan_passes_held(struct position_scan *scan, const struct fragment_key *key) {
     bool accepts = true;
-    if (!scan->is_semi_consistent || !scan->has_filter) return false;
+    if (!scan->is_semi_consistent) return false;
     struct version_read read;
     switch (fragment_read(scan->table->fragment, key, &scan->view, &read)) {
     case VERSION_MUST_WAIT: return false;
@@ -173,24 +181,47 @@ static bool scan_passes_held(struct position_scan *scan, const struct fragment_k
     case VERSION_VISIBLE: break;
     }
     const struct slice row = version_row(read.version);
-    if (row_is_part(row) || scan_cannot_judge(scan, row)) return false;
-    return program_accepts(scan->program_run, row, &accepts) == STATUS_OK && !accepts;
+    if (row_is_part(row) || (scan->has_filter && scan_cannot_judge(scan, row))) return false;
+    if (scan->has_filter && program_accepts(scan->program_run, row, &accepts) != STATUS_OK)
+        return false;
+    if (accepts && !row_is_stub(row)) scan->locked_row = row;
+    return !accepts;
+}
+
+static inline bool scan_is_probe(const struct position_scan *scan) {
+    return (scan->lock_flags & READ_PROBE) != 0;
+}
+
+static enum scan_stop scan_probe_key(struct position_scan *scan, const struct txn_lock *lock,
+                                     const struct fragment_key *key, bool *skip_out) {
+    const struct shard *shard = scan->run->shard;
+    const uint32_t owner = scan->view.writer;
+    struct txn_lock gate = {.mode = LOCK_SHARED};
+    bool is_covered = lock->mode == LOCK_EXCLUSIVE &&
+                      range_is_any(shard->locks, scan->table->table_id) &&
+                      txn_finds_row_covered(scan->run, owner, scan->table, key, &gate.name);
+    enum lock_outcome outcome = txn_probe_lock(shard, owner, is_covered ? &gate : lock);
+    *skip_out = outcome == LOCK_REFUSED &&
+                (scan->wait_policy == WAIT_SKIP_LOCKED || scan_passes_held(scan, key));
+    return outcome == LOCK_GRANTED || *skip_out ? SCAN_STOP_NONE : SCAN_STOP_LOCKED;
 }
 
 static enum scan_stop scan_lock_key(struct position_scan *scan, const struct lock_name *name,
                                     const struct fragment_key *key, bool *skip_out) {
+    struct shard *shard = scan->run->shard;
     struct txn_lock lock = {*name, scan->lock_mode, scan->wait_policy, scan->lock_wait_ms};
-    enum lock_outcome outcome = txn_lock(scan->run, &lock);
-    if (outcome != LOCK_QUEUED || !scan_passes_held(scan, key))
+    scan->locked_row = SLICE_EMPTY;
+    *skip_out = false;
+    if (scan_is_probe(scan)) return scan_probe_key(scan, &lock, key, skip_out);
+    if (scan->covers_rows && txn_probe_lock(shard, scan->view.writer, &lock) == LOCK_GRANTED)
+        return SCAN_STOP_NONE;
+    enum lock_outcome outcome = txn_lock_row(scan->run, scan->table, key, &lock);
+    bool is_held = outcome != LOCK_GRANTED && outcome != LOCK_FULL;
+    if (!is_held || !scan_passes_held(scan, key))
         return position_scan_locked(scan, outcome, skip_out);
-    (void)lock_cancel(scan->run->shard->locks, scan->run->txn->slot);
+    (void)lock_cancel(shard->locks, scan->run->txn->slot);
     *skip_out = true;
     return SCAN_STOP_NONE;
-}
-
-static void scan_unlock(struct position_scan *scan, const struct lock_name *name) {
-    enum status status = lock_release_one(scan->run->shard->locks, *name, scan->run->txn->slot);
-    CHECK(status == STATUS_OK || status == STATUS_NOT_FOUND);
 }
 
 #define KEYS_BYTES_A_ROW 1024 /* of a row, whose keys are looked through as fast as rows are */
@@ -211,11 +242,8 @@ static bool scan_leaves_for_later(struct position_scan *scan, const struct fragm
 static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice key_bytes,
                                       struct slice entry) {
     CHECK(key_bytes.size > 0);
-    struct shard *shard = scan->run->shard;
     struct fragment_key key = fragment_key_of(key_bytes);
     struct lock_name name = {scan->table->table_id, key.hash};
-    uint32_t slot = scan->run->txn->slot;
-    bool was_held = lock_held(shard->locks, name, slot) != LOCK_NONE;
     bool skip;
     enum scan_stop stop = scan_lock_key(scan, &name, &key, &skip);
     if (stop != SCAN_STOP_NONE || skip) return stop;
@@ -237,8 +265,11 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
         if (!kept) stop = scan_judge(scan, key.bytes, row.row, &kept);
         break;
     }
-    bool may_release = (scan->flags & READ_RELEASE_FILTERED) != 0;
-    if (!kept && may_release && !was_held) scan_unlock(scan, &name);
+    /* A row that did not fit the answer lies after the place that the scan reports as reached. */
+    bool is_unneeded =
+        stop == SCAN_STOP_FULL || (!kept && (scan->flags & READ_RELEASE_FILTERED) != 0);
+    if (is_unneeded && !scan_is_probe(scan) && !scan->covers_rows)
+        lock_release_unneeded(scan->run->shard->locks, name, scan->run->txn->slot);
     return stop;
 }
 
@@ -278,7 +309,7 @@ static void points_read_ahead(const struct position_scan *scan) {
 
 static enum scan_stop scan_points(struct position_scan *scan) {
     struct slice key;
-    for (uint32_t done = 0;; done++) {
+    for (uint32_t done = 0; scan->position < scan->until.position; done++) {
         struct reader before = scan->reader;
         if (!unpack_point(&scan->reader, &key)) break;
         if (done % POINTS_AHEAD == 0) points_read_ahead(scan);
@@ -291,6 +322,7 @@ static enum scan_stop scan_points(struct position_scan *scan) {
             stop = scan_point(scan, key);
         if (stop != SCAN_STOP_NONE) {
             scan->reader = before;
+            scan->position += stop == SCAN_STOP_LIMIT || stop == SCAN_STOP_LOCKED;
             return stop;
         }
         scan->position++;
@@ -336,7 +368,7 @@ static enum scan_stop scan_batch_rows(struct position_scan *scan,
         if (stop == SCAN_STOP_NONE && scan->has_enough) return SCAN_STOP_NONE;
         if (stop != SCAN_STOP_NONE) {
             /* stopped before the row: go on behind the one before it; or with it, at the limit */
-            if (stop == SCAN_STOP_LIMIT && scan->lock_mode != LOCK_NONE)
+            if (is_locking && (stop == SCAN_STOP_LIMIT || stop == SCAN_STOP_LOCKED))
                 scan_pass(scan, row);
             else if (i > 0)
                 scan_pass(scan, &batch->rows[i - 1]);
@@ -398,6 +430,36 @@ static bool scan_next_range(struct position_scan *scan, struct pack_range *range
     return true;
 }
 
+static void range_set_lower(struct pack_range *range, struct slice key, uint8_t flags) {
+    range->lower = key;
+    range->flags = (range->flags & ~(RANGE_LOWER_NONE | RANGE_LOWER_OPEN)) | flags;
+}
+
+static void range_set_upper(struct pack_range *range, struct slice key, uint8_t flags) {
+    range->upper = key;
+    range->flags = (range->flags & (RANGE_LOWER_NONE | RANGE_LOWER_OPEN)) | flags;
+}
+
+/* Cuts the range at hand down to what this request visits, so that it locks no more than that.
+ * Returns false if the range lies after the scan's end. */
+static bool scan_narrow_range(struct position_scan *scan, struct pack_range *range) {
+    const struct position_cursor *until = &scan->until;
+    bool is_descending = (scan->flags & READ_DESCENDING) != 0;
+    bool is_last = scan->position == until->position;
+    if (scan->position > until->position || (is_last && until->entry.size == 0)) return false;
+    if (scan->reports_locks && scan->entry.size > 0) { /* earlier rounds have locked the rest */
+        const struct slice passed = arena_copy(scan->run->out->arena, buffer_slice(&scan->entry));
+        if (is_descending)
+            range_set_upper(range, passed, RANGE_UPPER_OPEN);
+        else
+            range_set_lower(range, passed, RANGE_LOWER_OPEN);
+    }
+    bool is_one_entry = (scan->lock_flags & READ_ONLY_LAST) != 0;
+    if (is_last && (is_descending || is_one_entry)) range_set_lower(range, until->entry, 0);
+    if (is_last && (!is_descending || is_one_entry)) range_set_upper(range, until->entry, 0);
+    return true;
+}
+
 /* NONE: all of it is passed. */
 static enum scan_stop scan_range(struct position_scan *scan, const struct pack_range *range,
                                  const struct ordered_cursor *begin) {
@@ -416,7 +478,8 @@ static enum scan_stop scan_range(struct position_scan *scan, const struct pack_r
  * row gets no other one. */
 static bool scan_closes_range(const struct position_scan *scan) {
     if (store_has_fault(scan->run->shard->store, FAULT_OPEN_RANGES)) return false;
-    bool is_asked = scan->lock_mode != LOCK_NONE && (scan->flags & READ_LOCK_RANGES) != 0;
+    bool is_asked = scan->lock_mode != LOCK_NONE && (scan->flags & READ_LOCK_RANGES) != 0 &&
+                    !scan_is_probe(scan);
     return is_asked && (scan->position_kind == POSITION_RANGES || !scan->has_met);
 }
 
@@ -449,6 +512,7 @@ static enum scan_stop scan_ranges(struct position_scan *scan) {
         scan->range = range;
         bool is_point = scan->position_kind == POSITION_POINTS;
         if (is_point && range.lower.size == 0) return scan_fail(scan, STATUS_INVALID);
+        if (scan->lock_mode != LOCK_NONE && !scan_narrow_range(scan, &range)) break;
         enum scan_stop stop = scan_range(scan, &range, begin);
         if (scan_closes_range(scan)) {
             enum status status = position_scan_close_range(scan, &range, stop);
@@ -463,8 +527,17 @@ static enum scan_stop scan_ranges(struct position_scan *scan) {
     return SCAN_STOP_END;
 }
 
+/* Whether a shared scan stops locking single rows, because its transaction holds many locks. */
+static bool scan_escalates(const struct position_scan *scan) {
+    return scan->lock_mode == LOCK_SHARED && scan->position_kind == POSITION_RANGES &&
+           !scan->is_inverted && scan_closes_range(scan) &&
+           lock_count_of(scan->run->shard->locks, scan->run->txn->slot) >=
+               ESCALATION_STEPS * (uint64_t)scan->run->shard->store->step_rows;
+}
+
 enum scan_stop position_scan_run(struct position_scan *scan) {
-    CHECK(scan->lock_mode == LOCK_NONE || scan->run->txn != NULL);
+    CHECK(scan->lock_mode == LOCK_NONE || scan_is_probe(scan) || scan->run->txn != NULL);
+    scan->covers_rows = scan_escalates(scan);
     bool is_hashed = scan->position_kind == POSITION_POINTS && scan->ordinal == 0;
     enum scan_stop stop = is_hashed ? scan_points(scan) : scan_ranges(scan);
     uint32_t *left = &scan->run->shard->participants->work_left;

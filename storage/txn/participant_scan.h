@@ -18,8 +18,15 @@ enum scan_stop {
     SCAN_STOP_FULL,    /* a limit of this step or answer: more from resume on */
     SCAN_STOP_LIMIT,   /* the row limit: nothing more is wanted */
     SCAN_STOP_LOCK,    /* the row behind resume is locked: the lock request is queued */
+    SCAN_STOP_LOCKED,  /* the row before resume is locked, and the scan only reports that */
     SCAN_STOP_OUTCOME, /* the row behind resume is prepared by `waits_for` */
     SCAN_STOP_FAILED,  /* `status` */
+};
+
+/* A place in a scan's order, as wire/request.h describes it. */
+struct position_cursor {
+    uint32_t position;
+    struct slice entry;
 };
 
 struct position_scan {
@@ -28,6 +35,7 @@ struct position_scan {
     uint32_t ordinal; /* of the index */
     enum lock_mode lock_mode;
     uint8_t wait_policy, position_kind, flags;
+    uint8_t lock_flags; /* enum read_lock_flags */
     uint32_t lock_wait_ms;
     uint32_t row_limit; /* accepted rows; 0: none */
     struct version_view view;
@@ -43,11 +51,12 @@ struct position_scan {
     enum scan_stop (*accept)(struct position_scan *scan, struct slice key, struct slice row);
     void *context;
 
-    uint32_t position;       /* ordinal of the point or range at hand */
-    struct buffer entry;     /* entry key behind which to go on in it; empty: from its begin */
-    struct reader reader;    /* of positions, behind the one at hand */
-    struct pack_range range; /* at hand */
-    bool is_inverted;        /* the index has several entries a row (FRAGMENT-INVERTED-2) */
+    uint32_t position;            /* ordinal of the point or range at hand */
+    struct buffer entry;          /* entry key behind which to go on in it; empty: from its begin */
+    struct position_cursor until; /* where the scan ends */
+    struct reader reader;         /* of positions, behind the one at hand */
+    struct pack_range range;      /* at hand */
+    bool is_inverted;             /* the index has several entries a row (FRAGMENT-INVERTED-2) */
     uint32_t accepted, examined;
     bool is_unjudged;  /* the row at hand: a stub without its values, or too much for a step */
     bool has_met;      /* a row of the position at hand, dropped by the filter or not */
@@ -58,6 +67,10 @@ struct position_scan {
     /* a row that another transaction holds is passed over, not waited for, when the filter drops
      * what was committed last */
     bool is_semi_consistent;
+    bool reports_locks; /* a locked row ends the scan with LOCKED instead of a wait or an error */
+    bool covers_rows;   /* its ranges stand for the shared locks of their rows (RANGE-LOCK-6) */
+    /* With LOCKED in a semi-consistent read: the row's last committed version; or empty. */
+    struct slice locked_row;
     uint32_t waits_for;
     enum status status;
     uint32_t error_detail;
@@ -66,8 +79,10 @@ struct position_scan {
 /* Opens program and parameters: OK, CORRUPT, INVALID. */
 MUST_USE enum status position_scan_program(struct position_scan *scan, struct slice program,
                                            struct slice parameters);
-/* Begins at `resume` (PARTICIPANT-SCAN-1): CORRUPT when it is none. */
-MUST_USE enum status position_scan_open(struct position_scan *scan, struct slice resume);
+/* Begins at the cursor `resume` and ends at `until` (PARTICIPANT-SCAN-1). Either may be empty.
+ * Returns CORRUPT if one is malformed. */
+MUST_USE enum status position_scan_open(struct position_scan *scan, struct slice resume,
+                                        struct slice until);
 /* Runs until it stops. */
 enum scan_stop position_scan_run(struct position_scan *scan);
 /* What a lock said: go on, `skip_out` without the row, or stop. */

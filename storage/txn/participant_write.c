@@ -152,11 +152,11 @@ static enum lock_outcome op_lock(struct run *run, struct table *table,
     struct txn_lock lock = {
         {write->table_id, next->key.hash}, LOCK_EXCLUSIVE, write->wait_policy, write->lock_wait_ms};
     enum write_kind kind = next->op.kind;
-    if (kind == WRITE_DELETE || !range_is_any(run->shard->locks, write->table_id))
-        return txn_lock(run, &lock);
+    if (!range_is_any(run->shard->locks, write->table_id)) return txn_lock(run, &lock);
+    if (kind == WRITE_DELETE) return txn_lock_row(run, table, &next->key, &lock);
     enum lock_outcome outcome = LOCK_GRANTED;
     if (kind != WRITE_UPDATE) outcome = op_pass_ranges(run, table, next);
-    if (outcome == LOCK_GRANTED) outcome = txn_lock(run, &lock);
+    if (outcome == LOCK_GRANTED) outcome = txn_lock_row(run, table, &next->key, &lock);
     if (outcome == LOCK_GRANTED && kind == WRITE_UPDATE) outcome = op_pass_ranges(run, table, next);
     return outcome;
 }
@@ -250,8 +250,10 @@ static enum status write_use_table(struct run *run, uint32_t table_id, struct ta
 struct run_end participant_write(struct run *run) {
     CHECK(run->message->header.kind == MESSAGE_WRITE);
     const struct write *write = &run->message->write;
-    struct txn_request request = {
-        {write->incarnation, write->txn_number}, write->request_number, write->statement_number};
+    struct txn_request request = {{write->incarnation, write->txn_number},
+                                  write->request_number,
+                                  write->statement_number,
+                                  write->lock_round};
     struct table *table = NULL;
     uint32_t at = 0;
     enum status status = txn_enter(run, &request);
@@ -377,6 +379,7 @@ static struct run_end change_stopped(struct run *run, struct position_scan *scan
         }
         has_more = true;
         break;
+    case SCAN_STOP_LOCKED: UNREACHABLE(); /* only a READ reports a lock */
     case SCAN_STOP_NONE:
     case SCAN_STOP_END:
     case SCAN_STOP_LIMIT: break;
@@ -400,7 +403,7 @@ static enum status change_open(struct run *run, struct position_scan *scan) {
     bool assigns = scan->program != NULL && program_has_assignments(scan->program);
     if (change->change_kind == CHANGE_UPDATE && !assigns) return STATUS_INVALID;
     if (change->change_kind > CHANGE_DELETE || change->change_kind == 0) return STATUS_INVALID;
-    return position_scan_open(scan, change->resume);
+    return position_scan_open(scan, change->resume, SLICE_EMPTY);
 }
 
 /* READ COMMITTED's UPDATE that looks for rows, as InnoDB does it: not for one that it names, where
@@ -415,7 +418,8 @@ struct run_end participant_change(struct run *run) {
     const struct change *change = &run->message->change;
     struct txn_request request = {{change->incarnation, change->txn_number},
                                   change->request_number,
-                                  change->statement_number};
+                                  change->statement_number,
+                                  change->lock_round};
     struct position_scan scan = {.run = run,
                                  .lock_mode = LOCK_EXCLUSIVE,
                                  .wait_policy = change->wait_policy,

@@ -41,6 +41,7 @@ uint64_t txn_draw_timestamp(struct shard *shard, const struct transaction *txn);
 struct run_end participant_read(struct run *run);
 struct run_end participant_write(struct run *run);
 struct run_end participant_change(struct run *run);
+struct run_end participant_on_unlock(struct run *run);
 struct run_end participant_on_commit(struct run *run);
 struct run_end participant_on_prepare(struct run *run);
 struct run_end participant_on_complete(struct run *run);
@@ -50,6 +51,7 @@ struct run_end participant_on_abort(struct run *run);
 struct txn_request {
     struct writer_id id;
     uint32_t request_number, statement_number;
+    uint32_t lock_round; /* 0: its locks are final at once (X14) */
 };
 /* Finds or begins the transaction of a counted request and counts it (PARTICIPANT-1); when it runs
  * again: its transaction as it was. OK; ABORTED, WRONG_ORDER, BUSY: refuse. END: an earlier request
@@ -103,6 +105,11 @@ struct txn_lock {
     uint32_t wait_ms;
 };
 enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock);
+/* Predicts txn_lock for a request that must not wait, and changes nothing. Returns GRANTED,
+ * REFUSED, or QUEUED if only decided transactions are in the way. `owner` may be
+ * WRITER_NONE. */
+enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
+                                 const struct txn_lock *lock);
 
 /* participant_range.c (X12) */
 
@@ -116,6 +123,14 @@ struct txn_arrival {
     uint32_t wait_ms;
 };
 enum lock_outcome txn_pass_ranges(struct run *run, const struct txn_arrival *arrival);
+/* Whether another transaction's range stands for a shared lock on the row with this primary key
+ * (RANGE-LOCK-6). If so, *gate_out is the lock to wait for. `owner` may be WRITER_NONE. */
+bool txn_finds_row_covered(const struct run *run, uint32_t owner, const struct table *table,
+                           const struct fragment_key *key, struct lock_name *gate_out);
+/* As txn_lock, for the row with this primary key. An exclusive lock first waits for the ranges that
+ * cover the row. */
+enum lock_outcome txn_lock_row(struct run *run, const struct table *table,
+                               const struct fragment_key *key, const struct txn_lock *lock);
 /* It runs again, or anew: what it asked for to wait is given back. */
 void txn_leave_gate(struct shard *shard, struct transaction *txn);
 

@@ -254,6 +254,24 @@ static struct slice addition(struct realm_fiber *fiber) {
     return buffer_slice(&bytes);
 }
 
+/* Waits for the locks of the change's rows in index order, as sql/ does before it writes them. */
+static enum status lock_rows(struct realm_fiber *fiber, struct txn *txn,
+                             const struct change_spec *change) {
+    const struct scan_spec spec = {.table = change->table,
+                                   .position_kind = change->position_kind,
+                                   .positions = change->positions,
+                                   .position_count = change->position_count,
+                                   .lock_mode = LOCK_EXCLUSIVE,
+                                   .locks_ranges = 1};
+    struct scan *scan;
+    struct scan_batch batch;
+    enum status status = scan_open(txn, &spec, &fiber->arena, &scan);
+    if (status != STATUS_OK) return status;
+    while ((status = scan_next(scan, &batch)) == STATUS_OK) {}
+    scan_close(scan);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
 enum status realm_change_rows(struct realm_fiber *fiber, struct txn *txn, const struct table *table,
                               int64_t more, struct change_result *result_out) {
     struct buffer range = buffer_of(&fiber->arena), parameters = buffer_of(&fiber->arena);
@@ -271,6 +289,10 @@ enum status realm_change_rows(struct realm_fiber *fiber, struct txn *txn, const 
                                .extent = WRITE_WHOLE_STATEMENT};
     txn_begin_statement(txn);
     enum status status = txn_change(txn, &spec, &fiber->arena, result_out);
+    if (status == STATUS_UNSUPPORTED) { /* it has met a lock */
+        status = lock_rows(fiber, txn, &spec);
+        if (status == STATUS_OK) status = txn_change(txn, &spec, &fiber->arena, result_out);
+    }
     if (status != STATUS_OK) {
         enum status undone = txn_fail_statement(txn);
         CHECK(undone == STATUS_OK || txn_is_over(txn));

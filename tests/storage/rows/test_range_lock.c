@@ -45,7 +45,7 @@ static void lock_text(struct ranges *ranges, uint32_t owner, const char *lower, 
 static bool barred_in(const struct ranges *ranges, uint32_t owner, uint32_t index_id,
                       struct slice key) {
     struct lock_name gate;
-    struct range_entry entry = {{TABLE, index_id}, key, owner};
+    struct range_entry entry = {{TABLE, index_id}, key, owner, false};
     if (!range_is_barred(ranges->table, &entry, &gate)) return false;
     cr_assert(lock_is_gate(&gate));
     cr_assert_eq(lock_held(ranges->table, gate, owner), LOCK_NONE);
@@ -87,12 +87,12 @@ Test(range_lock, ranges_overlap_and_who_writes_waits_for_one_after_the_other) {
     for (uint32_t owner = 0; owner < 3; owner++)
         lock_text(&ranges, owner, "a", "z"); /* RANGE-LOCK-1 */
     for (uint32_t holder = 0; holder < 2; holder++) {
-        struct range_entry entry = {{TABLE, 0}, text("m"), 2};
+        struct range_entry entry = {{TABLE, 0}, text("m"), 2, false};
         struct lock_request wait = {.owner = 2, .mode = LOCK_SHARED, .deadline_us = 100};
         cr_assert(range_is_barred(ranges.table, &entry, &wait.name));
         cr_assert_eq(lock_acquire(ranges.table, &wait), LOCK_QUEUED);
         uint32_t first = lock_held(ranges.table, wait.name, 0) == LOCK_EXCLUSIVE ? 0 : 1;
-        struct range_entry other = {{TABLE, 0}, text("m"), first};
+        struct range_entry other = {{TABLE, 0}, text("m"), first, false};
         if (holder == 1) {
             struct lock_request circle = {.owner = first, .mode = LOCK_SHARED};
             cr_assert(range_is_barred(ranges.table, &other, &circle.name));
