@@ -32,8 +32,8 @@ MUST_USE enum status absent_lock(struct txn *txn, const struct absent_key *key, 
 static inline bool txn_locks_ranges(const struct txn *txn, enum wait_policy wait_policy) {
     return txn->options.isolation >= ISOLATION_REPEATABLE_READ && wait_policy != WAIT_SKIP_LOCKED;
 }
-/* Whether the positions are one whole key of a unique index. At most one row has it, so the shards
- * can wait for its lock at the same time without a lock order. */
+/* Whether the positions are one whole key of a unique index. At most one row has it, so there is
+ * no order between rows to keep (but see SCAN-12). */
 static inline bool absent_is_one_key(const struct absent_key *key) {
     return key->position_kind == POSITION_POINTS && key->position_count == 1 &&
            key->table->definition->indexes[key->index].kind <= INDEX_UNIQUE;

@@ -267,11 +267,17 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     change.is_commit = spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
                        change.part_count == 1 && txn->shard_count == 0;
     change.lock_flags = change_lock_flags(&change);
+    /* A change by a unique key leaves waiting to the caller's read, which keeps to SCAN-12. */
+    if (spec->index != 0 && absent_is_one_key(&key) && !change.is_commit) {
+        txn_begin_attempt(txn);
+        change.lock_round = txn->attempt_round;
+    }
     status = change_run(&change);
     if (status == STATUS_OK && change.result.matched == 0) {
         status = change_settle(&change);
         if (status == STATUS_END) status = change_run(&change);
     }
+    txn_end_attempt(txn);
     *result_out = change.result;
     return status;
 }

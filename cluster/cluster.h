@@ -274,12 +274,16 @@ MUST_USE enum status txn_restart(struct txn *txn, uint32_t savepoint);
 MUST_USE enum status txn_commit(struct txn *txn, uint64_t *session_floor_out);
 void txn_rollback(struct txn *txn, uint64_t *session_floor_out);
 
-/* A lock attempt is a part of a statement whose writes can be undone. Its locks stay. Attempts do
- * not nest. Ending or undoing does nothing outside of an attempt. */
+/* A lock attempt is a part of a statement that can be undone together with its locks, so that the
+ * statement can take them again in another order. Its writes return LOCK_NOWAIT instead of waiting.
+ * Its scans wait as their specs say, but lock in no particular order. Attempts do not nest. Ending
+ * or undoing does nothing outside of an attempt. */
 bool txn_is_in_attempt(const struct txn *txn);
 void txn_begin_attempt(struct txn *txn);
 void txn_end_attempt(struct txn *txn);
 void txn_undo_attempt(struct txn *txn);
+/* Undoes the attempt and begins another. */
+void txn_restart_attempt(struct txn *txn);
 
 /* Branches of distributed transactions, which others decide (X13). */
 /* (fiber) The transaction, which has done nothing yet, is the branch of this name. LOCK_NOWAIT:

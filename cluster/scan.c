@@ -29,6 +29,9 @@
  *       (overflow.c): it may be as long as memory allows, or be dropped by the filter.
  *   (SCAN-11) With reads_ahead a part is asked again as soon as its answer has come. Its two arenas
  *       take turns: it holds two answers at most.
+ *   (SCAN-12) A scan of one unique key waits for a row only while it holds no other lock of that
+ *       key. The key may move between rows, and a writer locks the row before the key's entry, so
+ *       waiting with the entry or with the key's former row in hand would deadlock.
  */
 #include "cluster/scan.h"
 
@@ -170,6 +173,7 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->flags =
         (uint8_t)(spec->flags | part->replica_flag | (part->asks_keys ? READ_WITH_KEYS : 0));
     read->lock_flags = scan->lock_flags;
+    read->lock_round = scan->locking.lock_round;
     read->position_kind = (uint8_t)spec->position_kind;
     read->byte_limit =
         SHORT_ROW_BYTES * cluster_batch_rows(txn->cluster, ANSWER_BYTES_MAX / SHORT_ROW_BYTES);
@@ -277,7 +281,7 @@ static void scan_choose_order(struct scan *scan) {
     scan->locking.round = ROUND_NONE;
     scan->locking.lock_round = 0;
     scan->lock_flags = 0;
-    scan->locks_absent_key = false;
+    scan->locks_absent_key = scan->locks_unique_key = false;
     scan->merge = scan_merge_of(scan);
     scan->part_first = scan->turn = 0;
     scan_merge_begin_group(scan);
@@ -307,6 +311,11 @@ static void scan_choose_locks(struct scan *scan) {
     const uint8_t previews = READ_SEMI_CONSISTENT | READ_WITH_LOCK_HASH;
     bool has_rounds =
         scan->part_count > 1 || spec->locks_on_demand || (scan->lock_flags & previews) == previews;
+    scan->locking.lock_round = txn->attempt_round;
+    if (txn_is_in_attempt(txn)) return; /* The whole attempt is one round. */
+    scan->locks_unique_key = spec->index != 0 && absent_is_one_key(&key) && !spec->is_collected &&
+                             spec->wait_policy == WAIT_TIMEOUT &&
+                             scan->part_end == scan->part_count;
     if (has_rounds && scan->part_count > 0 && !absent_is_one_key(&key)) lock_scan_open(scan);
 }
 
@@ -373,7 +382,8 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
     list_push_last(&cluster->open_scans, &scan->link);
     enum status status = STATUS_OK;
     if (!scan_is_locking(scan) && !scan->is_newest) status = scan_need_snapshot(scan);
-    if (status == STATUS_OK && scan->locking.round == ROUND_NONE) status = scan_ask_idle(scan);
+    bool asks_at_once = scan->locking.round == ROUND_NONE && !scan->locks_unique_key;
+    if (status == STATUS_OK && asks_at_once) status = scan_ask_idle(scan);
     if (status != STATUS_OK) {
         scan_close(scan);
         return status;
@@ -479,10 +489,14 @@ static enum status part_absorb(struct scan_part *part) {
         struct txn_shard *entry = txn_shard_find(scan->txn, part->shard);
         if (entry != NULL) entry->is_answered = true;
     }
+    bool is_blocked = rows->more == ROWS_MORE_LOCKED && scan->locking.round == ROUND_NONE;
+    if (is_blocked && !scan->locks_unique_key) return scan_fail(scan, STATUS_LOCK_NOWAIT);
+    if (is_blocked) scan->locking.blocked = part; /* SCAN-12 */
     part->rows = reader_of(rows->rows);
     part->row_count = rows->row_count;
     scan->txn->read_bytes += rows->rows.size;
-    part->has_more = rows->more != ROWS_MORE_NONE && scan->locking.round == ROUND_NONE;
+    part->has_more =
+        rows->more != ROWS_MORE_NONE && scan->locking.round == ROUND_NONE && !is_blocked;
     part->has_keys = part->asks_keys;
     part->is_unfinished = rows->has_stubs || scan->keeps_program;
     part->resume = rows->resume;
@@ -590,6 +604,61 @@ static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_o
     return STATUS_OK;
 }
 
+/* ---- one unique key (SCAN-12) ---- */
+
+/* Asks all parts without waiting, or only `waited` with a wait. Returns NOT_FOUND if no row came. */
+static enum status unique_key_ask(struct scan *scan, const struct scan_part *waited) {
+    scan->spec.wait_policy = waited == NULL ? WAIT_NOWAIT : WAIT_TIMEOUT;
+    scan->locking.lock_round = scan->txn->attempt_round;
+    scan->locking.blocked = NULL;
+    for (uint32_t i = 0; i < scan->part_count; i++) {
+        scan->parts[i]->resume = SLICE_EMPTY;
+        scan->parts[i]->state = waited == NULL || waited == scan->parts[i] ? PART_IDLE : PART_DONE;
+    }
+    enum status status = scan_await_parts(scan);
+    scan->spec.wait_policy = WAIT_TIMEOUT;
+    for (uint32_t i = 0; i < scan->part_count && status == STATUS_OK; i++)
+        if (scan->parts[i]->state == PART_FULL) return STATUS_OK;
+    return status == STATUS_OK ? STATUS_NOT_FOUND : status;
+}
+
+/* Waits for the key's entry at most. Returns NOT_FOUND with `blocked` set if a row is locked. */
+static enum status unique_key_try(struct scan *scan) {
+    enum status status = unique_key_ask(scan, NULL);
+    if (status != STATUS_NOT_FOUND || scan->locking.blocked != NULL || !scan->locks_absent_key)
+        return status;
+    bool is_there;
+    const struct absent_key key = scan_absent_key(&scan->spec);
+    status = absent_lock(scan->txn, &key, scan->arena, &is_there);
+    if (status != STATUS_OK) return scan_fail(scan, status);
+    return is_there ? unique_key_ask(scan, NULL) : STATUS_NOT_FOUND;
+}
+
+static enum status scan_lock_unique_key(struct scan *scan) {
+    struct txn *txn = scan->txn;
+    uint64_t until_us = txn->cluster->now_us + (uint64_t)txn->options.lock_wait_ms * 1000;
+    txn_begin_attempt(txn);
+    enum status status = unique_key_try(scan);
+    const struct scan_part *waited = NULL;
+    while (status == STATUS_NOT_FOUND && scan->locking.blocked != NULL) {
+        bool is_same_part = waited == scan->locking.blocked;
+        waited = scan->locking.blocked;
+        txn_restart_attempt(txn);
+        status = unique_key_ask(scan, waited);
+        /* The row is gone, or the filter has rejected it. The lock of a row that is gone must not
+         * stay. Scans whose filters reject a row would pass its lock around for ever, though. */
+        if (status == STATUS_NOT_FOUND && !is_same_part) txn_restart_attempt(txn);
+        if (status == STATUS_NOT_FOUND) status = unique_key_try(scan);
+        bool is_late = txn->options.lock_wait_ms != 0 && txn->cluster->now_us > until_us;
+        if (status == STATUS_NOT_FOUND && scan->locking.blocked != NULL && is_late)
+            status = scan_fail(scan, STATUS_LOCK_TIMEOUT);
+    }
+    txn_end_attempt(txn);
+    scan->locking.lock_round = 0;
+    scan->locks_unique_key = scan->locks_absent_key = false;
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
 /* Waits until a batch can be given. Returns END when the scan has no more rows. */
 static enum status scan_await_batch(struct scan *scan) {
     for (;;) {
@@ -610,6 +679,10 @@ static enum status scan_await_batch(struct scan *scan) {
 enum status scan_next(struct scan *scan, struct scan_batch *batch_out) {
     const struct scan_spec *spec = &scan->spec;
     if (scan->local != NULL) return local_scan_next(scan, batch_out);
+    if (scan->locks_unique_key) {
+        enum status status = scan_lock_unique_key(scan);
+        if (status != STATUS_OK) return status;
+    }
     while (scan->failed == STATUS_OK) {
         scan_unlock_rejected(scan);
         if (spec->row_limit != 0 && scan->rows_given >= spec->row_limit) return STATUS_END;

@@ -94,6 +94,7 @@ struct scan {
     enum scan_merge merge;
     bool is_newest;        /* T8 */
     bool locks_absent_key; /* if it finds no row, it locks a key of a unique index (absent.h) */
+    bool locks_unique_key; /* it has yet to lock the row of one unique key (SCAN-12) */
     uint8_t lock_flags;    /* enum read_lock_flags */
     struct lock_scan locking;
     struct scan_part **parts;

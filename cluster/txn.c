@@ -326,20 +326,27 @@ enum status txn_restart(struct txn *txn, uint32_t savepoint) {
 
 /* ---- lock attempts ---- */
 
-bool txn_is_in_attempt(const struct txn *txn) { return txn->attempt_savepoint != 0; }
+bool txn_is_in_attempt(const struct txn *txn) { return txn->attempt_round != 0; }
 
 void txn_begin_attempt(struct txn *txn) {
-    CHECK(txn->attempt_savepoint == 0);
+    CHECK(!txn_is_in_attempt(txn));
+    txn->attempt_round = txn_next_lock_round(txn);
     txn->has_batch = true; /* The attempt's writes get numbers of their own. */
     txn->attempt_savepoint = txn_savepoint(txn);
 }
 
-void txn_end_attempt(struct txn *txn) { txn->attempt_savepoint = 0; }
+void txn_end_attempt(struct txn *txn) { txn->attempt_round = 0; }
 
 void txn_undo_attempt(struct txn *txn) {
-    if (txn->attempt_savepoint == 0) return;
+    if (!txn_is_in_attempt(txn)) return;
     txn_undo_from(txn, txn->attempt_savepoint);
+    txn_retract_locks(txn, txn->attempt_round);
     txn_end_attempt(txn);
+}
+
+void txn_restart_attempt(struct txn *txn) {
+    txn_undo_attempt(txn);
+    txn_begin_attempt(txn);
 }
 
 /* ---- refusals ---- */

@@ -48,7 +48,8 @@ struct txn {
     struct ticket ticket;
     uint32_t statement, statement_first; /* TXN-3 */
     bool has_batch;                      /* of this statement: the first has its number */
-    uint32_t attempt_savepoint;          /* of the lock attempt under way; 0: there is none */
+    uint32_t attempt_round;              /* of the lock attempt under way; 0: there is none */
+    uint32_t attempt_savepoint;          /* undoing it returns here */
     bool reads_lock;                     /* txn_set_reads */
     uint32_t lock_round_last;            /* X14 */
     struct txn_shard *shards;            /* TXN-1 */

@@ -9,9 +9,10 @@
  *       undone with it, and nothing else of the statement (X9).
  *   (WRITE-2) The refusal that is reported is the one of the earliest write, of the earliest index:
  *       as if rows had been written one after the other.
- *   (WRITE-3) A batch that is one group of an autocommit transaction carries the commit with it.
- *       When its answer is lost, the outcome is asked for (X7); if it is certainly aborted, it is
- *       sent again under a new number (X8).
+ *   (WRITE-3) A batch that is one group, in the only shard of an autocommit transaction, carries
+ *       the commit with it. When its answer is lost, the outcome is asked for (X7). If it is
+ *       certainly aborted and was the transaction's first request, it is sent again under a new
+ *       number (X8).
  *   (WRITE-4) An index that is not public yet may lack the entry of an old row: a delete is a put
  *       and a delete, so that it succeeds either way (V3).
  *   (WRITE-5) An update that brings a row into another partition deletes it in the one and inserts
@@ -21,7 +22,8 @@
  *   (WRITE-7) Locks are taken in the order of the writes, a row before its unique entries, as in
  *       InnoDB (X14). Several groups are therefore sent with tentative locks and do not wait. If
  *       one meets a lock, all are undone and the batch is written in pieces: the writes before the
- *       locked one, that write with one waiting group at a time, and then the rest.
+ *       locked one, that write with one waiting group at a time, and then the rest. In a lock
+ *       attempt the batch fails instead, and the caller chooses the order.
  */
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
@@ -92,6 +94,7 @@ struct write_batch {
     uint32_t statement;       /* WRITE-1 */
     uint32_t statement_first; /* of its first piece */
     bool is_commit;           /* WRITE-3 */
+    bool is_first_request;    /* of its transaction */
     bool is_too_large;        /* even a stub is: lists of keys are not cut */
 };
 
@@ -467,7 +470,7 @@ static enum status batch_fail(struct write_batch *batch, const struct write_grou
 /* Undoes the piece, so that it can be sent again. Returns END. */
 static enum status batch_take_back(struct write_batch *batch) {
     txn_undo_from(batch->txn, batch->statement);
-    txn_retract_locks(batch->txn, batch->lock_round);
+    if (!txn_is_in_attempt(batch->txn)) txn_retract_locks(batch->txn, batch->lock_round);
     batch->statement = txn_next_batch(batch->txn);
     return STATUS_END;
 }
@@ -485,6 +488,10 @@ static enum status batch_resolve(struct write_batch *batch, const struct write_g
     struct change_result rows; /* a write knows them */
     enum status status = txn_resolve_autocommit(txn, group->shard, &rows);
     if (status != STATUS_ABORTED) return status;
+    if (!batch->is_first_request) { /* The locks under which the rows were read are gone. */
+        txn_abandon(txn);
+        return STATUS_ABORTED;
+    }
     txn->mark.number = 0;
     return STATUS_END;
 }
@@ -522,6 +529,17 @@ static enum status batch_send_parts(struct write_batch *batch) {
 
 /* ---- the whole ---- */
 
+static bool is_only_shard(const struct txn *txn, uint16_t shard) {
+    return txn->shard_count == 0 || (txn->shard_count == 1 && txn->shards[0].shard == shard);
+}
+
+/* WRITE-7. Returns 0 if the piece may wait for its locks. */
+static uint32_t batch_lock_round(const struct write_batch *batch) {
+    if (txn_is_in_attempt(batch->txn)) return batch->txn->attempt_round;
+    bool is_tentative = batch->group_count > 1 && batch->write_first != batch->locked_at;
+    return is_tentative ? txn_next_lock_round(batch->txn) : 0;
+}
+
 /* One try. END: to be repeated. */
 static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     struct txn *txn = batch->txn;
@@ -530,10 +548,10 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     bool is_whole = batch->write_end - batch->write_first == batch->spec->count;
     batch->is_commit = batch->spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
                        is_whole && batch->group_count == 1 && batch->long_count == 0 &&
-                       txn->shard_count == 0;
-    bool is_tentative = batch->group_count > 1 && batch->write_first != batch->locked_at;
-    batch->lock_round = is_tentative ? txn_next_lock_round(txn) : 0;
-    status = is_tentative ? batch_send_at_once(batch) : batch_send_in_order(batch);
+                       is_only_shard(txn, batch->groups[0]->shard);
+    batch->is_first_request = txn->shard_count == 0;
+    batch->lock_round = batch_lock_round(batch);
+    status = batch->lock_round != 0 ? batch_send_at_once(batch) : batch_send_in_order(batch);
     if (status == STATUS_OK && batch->long_count > 0 && batch_refused(batch) == NULL)
         status = batch_send_parts(batch);
     if (status != STATUS_OK) {
@@ -552,7 +570,8 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     bool may_be_committed =
         batch->is_commit && group->ask.node != 0 && refusal_leaves_doubt(group->status);
     if (may_be_committed) return batch_resolve(batch, group);
-    if (group->status == STATUS_LOCK_NOWAIT) return batch_meet_lock(batch, group);
+    if (group->status == STATUS_LOCK_NOWAIT && !txn_is_in_attempt(txn))
+        return batch_meet_lock(batch, group);
     if (!refusal_is_beyond_statement(group->status)) return batch_fail(batch, group, group->status);
     struct txn_refusal refusal = {&group->ask, group->status, true};
     status = txn_on_refusal(txn, &refusal, since_us);

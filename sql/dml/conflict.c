@@ -172,11 +172,6 @@ static enum status read_index(const struct conflict_search *search, struct looku
 
 /* ---- one row, with waits ---- */
 
-static void attempt_restart(const struct conflict_search *search) {
-    txn_undo_attempt(search->execution->context->txn);
-    txn_begin_attempt(search->execution->context->txn);
-}
-
 /* Returns END when the locks of the earlier indexes were given up to wait (DML-CONFLICT-1). The
  * state then has the row that is locked instead, if that row still holds the key. */
 static enum status find_in_index(const struct conflict_search *search, struct slice row,
@@ -195,12 +190,12 @@ static enum status find_in_index(const struct conflict_search *search, struct sl
     if (index != 0) lookup.wait_policy = WAIT_NOWAIT;
     if (status == STATUS_OK) status = read_rows(search, &lookup);
     if (status != STATUS_LOCK_NOWAIT) return status;
-    attempt_restart(search);
+    txn_restart_attempt(search->execution->context->txn);
     lookup.wait_policy = WAIT_TIMEOUT;
     status = read_rows(search, &lookup);
     if (status != STATUS_OK) return status;
     if (state->status != KEY_STORED || !conflict_keys_equal(search, index, row, state->row)) {
-        attempt_restart(search);
+        txn_restart_attempt(search->execution->context->txn);
         *state = (struct key_state){KEY_UNKNOWN, SLICE_EMPTY};
     }
     return STATUS_END;

@@ -170,6 +170,10 @@ static uint32_t *lock_link(const struct lock_table *table, uint32_t lock) {
     return link;
 }
 
+static uint32_t round_tag_of(const struct lock_owner *owner) {
+    return owner->lock_round == 0 ? 0 : 1 + owner->lock_round % 63;
+}
+
 static void holding_insert(struct lock_table *table, uint32_t cell) {
     struct lock_holding *holding = holding_at(table, cell);
     struct lock_owner *owner = owner_at(table, holding->owner);
@@ -178,6 +182,7 @@ static void holding_insert(struct lock_table *table, uint32_t cell) {
     if (owner->first != MEMORY_NONE) holding_at(table, owner->first)->previous = cell;
     owner->first = cell;
     owner->count++;
+    holding->round_tag = round_tag_of(owner) & 63u;
 }
 
 static void holding_remove(struct lock_table *table, uint32_t cell) {
@@ -448,6 +453,8 @@ static void holding_note_upgrade(struct lock_table *table, uint32_t held) {
     struct lock_holding *holding = holding_at(table, held);
     struct lock_owner *owner = owner_at(table, holding->owner);
     if (owner->lock_round == 0 || owner->final_count == 0) return;
+    /* A holding of this round is tentative already. If only the tags agree, it stays exclusive. */
+    if (holding->round_tag == round_tag_of(owner)) return;
     holding_remove(table, held);
     holding_insert(table, held);
     holding->origin = HOLDING_UPGRADED;

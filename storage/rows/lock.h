@@ -103,7 +103,7 @@ MUST_USE enum status lock_release_one(struct lock_table *table, struct lock_name
  * Any other lock stays. The owner must not be waiting. */
 void lock_release_unneeded(struct lock_table *table, struct lock_name name, uint32_t owner);
 /* Makes the locks of the owner's earlier rounds final. The locks that it takes from now on are
- * tentative, unless lock_round is 0. One round takes locks of one mode. */
+ * tentative, unless lock_round is 0. */
 void lock_enter_round(struct lock_table *table, uint32_t owner, uint32_t lock_round);
 /* Takes back the tentative locks and ranges of that round, at most *budget_io of them, and counts
  * them off the budget. Returns false if some are left: call it again before any other request of

@@ -178,6 +178,10 @@ def main():
         for name, columns, keys_of, statements_of in [
             ("one row by a unique key", BY_UNIQUE, one_key, counting),
             ("a new row by two unique keys", BY_TWO, new_key, counting),
+            ("one row beside other statements", BY_UNIQUE, one_key, mixed),
+            ("sorted batches by the primary key", BY_PRIMARY, sorted_keys, mixed),
+            ("sorted batches of new rows by two unique keys", BY_TWO, sorted_new_keys, counting),
+            ("sorted batches beside other statements", BY_UNIQUE, sorted_keys, mixed),
         ]:
             cases.run(f"no deadlock: {name}", no_deadlock, c, ports, columns, keys_of, statements_of)
         for name, columns in ("primary", BY_PRIMARY), ("unique", BY_UNIQUE):
