@@ -507,7 +507,8 @@ bool lock_is_available(const struct lock_table *table, const struct lock_request
     if (lock == MEMORY_NONE) return true;
     const struct lock *here = lock_at(table, lock);
     bool is_shared = wanted->mode == LOCK_SHARED;
-    if (granted_find(table, lock, wanted->owner) != MEMORY_NONE)
+    if (wanted->owner < table->owner_count &&
+        granted_find(table, lock, wanted->owner) != MEMORY_NONE)
         return is_shared || here->holding.is_lone || here->granted_count == 1;
     if (here->holding.is_lone) return is_shared && here->holding.mode == LOCK_SHARED;
     return is_shared && here->waiting_first == MEMORY_NONE &&
