@@ -606,7 +606,7 @@ static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_o
 
 /* ---- one unique key (SCAN-12) ---- */
 
-/* Asks all parts without waiting, or only `waited` with a wait. Returns NOT_FOUND if no row came. */
+/* Asks all parts without waiting, or only `waited` with a wait. NOT_FOUND means no row came. */
 static enum status unique_key_ask(struct scan *scan, const struct scan_part *waited) {
     scan->spec.wait_policy = waited == NULL ? WAIT_NOWAIT : WAIT_TIMEOUT;
     scan->locking.lock_round = scan->txn->attempt_round;
