@@ -29,7 +29,7 @@ enum status absent_lock(struct txn *txn, const struct absent_key *key, struct ar
                                    .position_kind = POSITION_POINTS,
                                    .positions = entry_point(key, arena),
                                    .position_count = 1,
-                                   .lock_mode = key->lock_mode,
+                                   .lock_mode = LOCK_SHARED,
                                    .wait_policy = key->wait_policy,
                                    .flags = READ_KEYS_ONLY};
     struct scan *scan;

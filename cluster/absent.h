@@ -2,8 +2,8 @@
  *
  * All shards were asked, and none has a row with the key. Whoever brings one writes its entry into
  * the index's hidden table as well, in the one shard where that belongs. So the entry's lock, of a
- * row that is not there, keeps him away; and who has locked it before him makes him wait here, not
- * in a deadlock later. If the entry is there by now, a row has come since the shards were asked:
+ * row that is not there, keeps him away. The lock is shared, like InnoDB's gap lock, so searches for
+ * the same key do not wait for each other. If the entry is there by now, a row has come since the shards were asked:
  * they are asked again, and with the lock held the second answer stands.
  */
 #ifndef CLUSTER_ABSENT_H
@@ -17,7 +17,6 @@ struct absent_key {
     enum position_kind position_kind;
     struct slice positions;
     uint32_t position_count;
-    enum lock_mode lock_mode;
     enum wait_policy wait_policy;
 };
 /* Whether it is a whole key of a unique index whose entry can be told, and new rows are to be kept

@@ -187,7 +187,6 @@ static struct absent_key change_absent_key(const struct change_spec *spec) {
                                .position_kind = spec->position_kind,
                                .positions = spec->positions,
                                .position_count = spec->position_count,
-                               .lock_mode = LOCK_EXCLUSIVE,
                                .wait_policy = spec->wait_policy};
 }
 

@@ -261,9 +261,8 @@ static enum lock_mode scan_lock_mode(const struct txn *txn, const struct scan_sp
 }
 
 static struct absent_key scan_absent_key(const struct scan_spec *spec) {
-    return (struct absent_key){spec->table,      spec->index,          spec->position_kind,
-                               spec->positions,  spec->position_count, spec->lock_mode,
-                               spec->wait_policy};
+    return (struct absent_key){spec->table,     spec->index,          spec->position_kind,
+                               spec->positions, spec->position_count, spec->wait_policy};
 }
 
 static enum scan_merge scan_merge_of(const struct scan *scan) {

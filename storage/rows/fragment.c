@@ -327,6 +327,12 @@ enum version_found fragment_read(const struct fragment *fragment, const struct f
     return version_find(&fragment->owner->writers, newest, view, read_out);
 }
 
+bool fragment_key_is_vacant(const struct fragment *fragment, const struct fragment_key *key) {
+    const struct memory *memory = fragment_memory(fragment);
+    uint32_t row = fragment_row_find(fragment, key->bytes, key->hash);
+    return row == MEMORY_NONE || version_is_vacancy(memory, row_at(memory, row)->newest);
+}
+
 void fragment_read_ahead(const struct fragment *fragment, const struct fragment_key *key) {
     CHECK(fragment->state == FRAGMENT_OPEN);
     if (fragment->hash.group_count > 0) hash_index_fetch(&fragment->hash, key->hash);

@@ -132,6 +132,8 @@ static inline struct fragment_key fragment_key_of(struct slice bytes) {
     return (struct fragment_key){bytes, key_hash(bytes)};
 }
 
+/* Whether the key has no row, and no open transaction has written to it. */
+bool fragment_key_is_vacant(const struct fragment *fragment, const struct fragment_key *key);
 /* What `view` sees under the key; read_out as for version_find. */
 MUST_USE enum version_found fragment_read(const struct fragment *fragment,
                                           const struct fragment_key *key,
@@ -182,6 +184,10 @@ MUST_USE bool fragment_commit(struct fragments *fragments, uint32_t writer, uint
  * true: done. Roll back of a statement (X9) for an ACTIVE writer; 0 after writer_decide_abort. */
 MUST_USE bool fragment_undo(struct fragments *fragments, uint32_t writer, uint32_t statement,
                             uint32_t budget);
+/* Whether the next write that fragment_undo would remove is an insert into a vacant key. If so, it
+ * returns that key's table and hash. */
+bool fragment_undo_vacates(const struct fragments *fragments, uint32_t writer, uint32_t statement,
+                           uint32_t *table_id_out, uint64_t *key_hash_out);
 
 /* ---- committed state from elsewhere: replicas, recovery, checkpoint load, learners ---- */
 

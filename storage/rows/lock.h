@@ -15,7 +15,7 @@
  *       in the system shard finds cycles over several shards from lock_wait_of (X10).
  *   - Grants are queued in the order in which they happen; the shard takes them with
  *     lock_grant_next and resumes the requests. Nothing depends on addresses.
- *   - Locks stay when a statement is undone, as in InnoDB.
+ *   - Locks stay when a statement is undone, as in InnoDB, except those of its inserts.
  *   - The locks and ranges of an owner's latest round are tentative: lock_retract takes them back
  *     (X14). They are the newest in the owner's lists, so making them final costs nothing.
  *   - Table 0 is none: locks of that number are the gates of range_lock.h.

@@ -188,6 +188,12 @@ static inline struct row_anchor *row_at(const struct memory *memory, uint32_t ro
 static inline struct version *version_at(const struct memory *memory, uint32_t version) {
     return memory_at(memory, version);
 }
+/* Whether a chain that begins here is empty, or begins with a committed deletion. */
+static inline bool version_is_vacancy(const struct memory *memory, uint32_t version) {
+    if (version == MEMORY_NONE) return true;
+    const struct version *newest = version_at(memory, version);
+    return version_is_deletion(newest) && !version_is_pending(newest);
+}
 static inline struct slice row_key(const struct row_anchor *row) {
     return (struct slice){row->key, row->key_size};
 }

@@ -6,6 +6,7 @@ sources = files(
     'participant.c',
     'participant_commit.c',
     'participant_end.c',
+    'participant_key.c',
     'participant_parts.c',
     'participant_range.c',
     'participant_read.c',

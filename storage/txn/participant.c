@@ -110,7 +110,7 @@ enum status txn_enter(struct run *run, const struct txn_request *request) {
 
 void txn_undo_request(struct shard *shard, struct transaction *txn, uint32_t request_number) {
     CHECK(txn->machine.state == TXN_ACTIVE);
-    while (!fragment_undo(shard->fragments, txn->slot, request_number, STEP_ROWS_MAX)) {}
+    while (!txn_undo_writes(shard, txn, request_number, STEP_ROWS_MAX)) {}
 }
 
 bool txn_may_wait_for_memory(const struct run *run) {
@@ -186,12 +186,16 @@ enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock) {
     };
     enum lock_outcome outcome = lock_acquire(shard->locks, &request);
     bool is_impatient = run->request != NULL && run->request->is_last_try;
-    if (outcome != LOCK_REFUSED || is_impatient) return outcome;
-    uint64_t wait_us = txn_lock_ending_us(shard, &request);
-    if (wait_us == 0) return outcome;
-    request.policy = WAIT_TIMEOUT;
-    request.deadline_us = shard->store->now_us + wait_us;
-    return lock_acquire(shard->locks, &request);
+    uint64_t wait_us =
+        outcome == LOCK_REFUSED && !is_impatient ? txn_lock_ending_us(shard, &request) : 0;
+    if (wait_us != 0) {
+        request.policy = WAIT_TIMEOUT;
+        request.deadline_us = shard->store->now_us + wait_us;
+        outcome = lock_acquire(shard->locks, &request);
+    }
+    if (outcome == LOCK_QUEUED)
+        run->txn->awaited = (struct awaited_lock){lock->name, lock->mode, run->txn->request_count};
+    return outcome;
 }
 
 enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
@@ -306,7 +310,7 @@ static bool roll_back_some(struct shard *shard, struct transaction *txn) {
     uint32_t *left = &shard->participants->work_left;
     const struct writer_slot *writer = writer_at(shard->writers, txn->slot);
     uint64_t before = writer->write_count;
-    bool is_done = fragment_undo(shard->fragments, txn->slot, txn->undo_from, MAX(*left, 1u));
+    bool is_done = txn_undo_writes(shard, txn, txn->undo_from, MAX(*left, 1u));
     *left -= (uint32_t)MIN(*left, before - writer->write_count);
     if (is_done) txn->undo_from = 0;
     return is_done;

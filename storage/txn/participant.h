@@ -53,6 +53,12 @@ struct txn_statement {
     uint32_t statement_number;
     uint32_t first_request;
 };
+/* The lock that a request of the transaction has last waited for (participant_key.c). */
+struct awaited_lock {
+    struct lock_name name;
+    enum lock_mode mode;
+    uint32_t request_number; /* 0: there is none that may be given back */
+};
 struct transaction {
     struct machine machine; /* enum transaction_state */
     struct list_link link;  /* in participants->transactions, by age */
@@ -87,6 +93,7 @@ struct transaction {
     struct log_waiter waiter;
     uint64_t gate;          /* hash of the last gate that it waited for (RANGE-LOCK-2); 0: none */
     uint64_t gate_since_us; /* since when its request waits for gates, one after the other */
+    struct awaited_lock awaited;
     struct request *suspended;       /* PARTICIPANT-2: waits, or is ready */
     struct list queued;              /* PARTICIPANT-2: requests behind it */
     struct list waiters;             /* requests of others that wait for its outcome */

@@ -3,8 +3,9 @@
  *   plain:    fragment_read / SCAN_VISIBLE               -> filter -> accept
  *   locking:  lock the key -> fragment_read (newest, own) -> still that entry? -> filter -> accept
  *
- * A point of the primary key goes by the hash index and is locked even when there is no row. A
- * point of another index is the range of the entries that begin with it. A locking scan takes
+ * A point of the primary key goes by the hash index and is locked even when there is no row
+ * (participant_key.c).
+ * A point of another index is the range of the entries that begin with it. A locking scan takes
  * candidates, in entry order, so that each row comes once although its entry may change under it.
  * Of an inverted index, where a row has several entries, the last one counts: a locking scan looks
  * for later ones with the row's lock in hand, and keeps it, so that nobody takes them away.
@@ -212,6 +213,11 @@ static enum scan_stop scan_lock_key(struct position_scan *scan, const struct loc
     struct txn_lock lock = {*name, scan->lock_mode, scan->wait_policy, scan->lock_wait_ms};
     scan->locked_row = SLICE_EMPTY;
     *skip_out = false;
+    if (scan->position_kind == POSITION_POINTS && scan->ordinal == 0) {
+        txn_choose_search_lock(scan->run, scan->table, key, scan->flags, &lock);
+        *skip_out = lock.mode == LOCK_NONE;
+        if (*skip_out) return SCAN_STOP_NONE;
+    }
     if (scan_is_probe(scan)) return scan_probe_key(scan, &lock, key, skip_out);
     if (scan->covers_rows && txn_probe_lock(shard, scan->view.writer, &lock) == LOCK_GRANTED)
         return SCAN_STOP_NONE;

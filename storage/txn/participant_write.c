@@ -8,11 +8,12 @@
  *           and runs again (PARTICIPANT-3).
  *
  *   (PARTICIPANT-WRITE-1) After a refusal nothing of the request stays (txn_undo_request); its
- *       locks do, as in InnoDB. It may wait then, when memory was lacking and old rows are on their
+ *       locks on existing rows do, as in InnoDB.
+ *       It may wait then, when memory was lacking and old rows are on their
  *       way out: who has deleted inserts again.
  *   (PARTICIPANT-WRITE-2) Foreign rows are verified against the table's layout before they are
  *       stored.
- *   (PARTICIPANT-WRITE-3) Both passes of a WRITE meet a cache miss or two at every op of a large
+ *   (PARTICIPANT-WRITE-3) The first pass of a WRITE meets a few cache misses at every op of a large
  *       table; fetching ahead lets them overlap.
  *   (PARTICIPANT-WRITE-4) A row that no record of the log can hold is refused with its statement:
  *       at COMMIT it would take the transaction along. SQL daemons send such rows as stubs.
@@ -85,7 +86,7 @@ struct op_ahead {
 struct op_walk {
     struct reader reader;
     const struct lock_table *locks;  /* of the pass for the locks, or NULL */
-    const struct fragment *fragment; /* of the other pass, or NULL */
+    const struct fragment *fragment; /* the same: that pass brings the rows into the cache */
     uint32_t table_id;
     uint32_t first, count; /* of `ahead`, a ring */
     struct op_ahead ahead[OPS_AHEAD];
@@ -146,15 +147,18 @@ static enum lock_outcome op_pass_ranges(struct run *run, struct table *table,
 
 /* Who brings a new row waits before he has locked its key: the one whose range it is may write that
  * very row. */
-static enum lock_outcome op_lock(struct run *run, struct table *table,
-                                 const struct op_ahead *next) {
+static enum lock_outcome op_lock(struct run *run, struct table *table, const struct op_ahead *next,
+                                 bool *is_duplicate_out) {
     const struct write *write = &run->message->write;
     struct txn_lock lock = {
         {write->table_id, next->key.hash}, LOCK_EXCLUSIVE, write->wait_policy, write->lock_wait_ms};
     enum write_kind kind = next->op.kind;
+    enum lock_outcome outcome = LOCK_GRANTED;
+    *is_duplicate_out =
+        kind == WRITE_INSERT && txn_lock_duplicate(run, table, &next->key, &lock, &outcome);
+    if (*is_duplicate_out) return outcome;
     if (!range_is_any(run->shard->locks, write->table_id)) return txn_lock(run, &lock);
     if (kind == WRITE_DELETE) return txn_lock_row(run, table, &next->key, &lock);
-    enum lock_outcome outcome = LOCK_GRANTED;
     if (kind != WRITE_UPDATE) outcome = op_pass_ranges(run, table, next);
     if (outcome == LOCK_GRANTED) outcome = txn_lock_row(run, table, &next->key, &lock);
     if (outcome == LOCK_GRANTED && kind == WRITE_UPDATE) outcome = op_pass_ranges(run, table, next);
@@ -169,12 +173,14 @@ static bool write_lock_ops(struct run *run, struct table *table, enum status *st
     struct op_walk walk;
     op_walk_open(&walk, write);
     walk.locks = run->shard->locks;
+    walk.fragment = table->fragment;
     const struct op_ahead *next;
     for (*at_out = 0; (next = op_walk_next(&walk)) != NULL; (*at_out)++) {
-        enum lock_outcome outcome = op_lock(run, table, next);
+        bool is_duplicate;
+        enum lock_outcome outcome = op_lock(run, table, next, &is_duplicate);
         *status_out = write_lock_status(outcome);
         if (outcome == LOCK_QUEUED) return false;
-        if (*status_out != STATUS_OK) return true;
+        if (*status_out != STATUS_OK || is_duplicate) return true; /* PARTICIPANT-KEY-2 */
     }
     bool is_damaged = walk.reader.failed || *at_out != write->op_count;
     *status_out = is_damaged ? STATUS_CORRUPT : STATUS_OK;
@@ -221,7 +227,6 @@ static enum status write_op(struct run *run, struct table *table, const struct o
 static enum status write_apply_ops(struct run *run, struct table *table, uint32_t *at_out) {
     struct op_walk walk;
     op_walk_open(&walk, &run->message->write);
-    walk.fragment = table->fragment;
     const struct op_ahead *next;
     for (*at_out = 0; (next = op_walk_next(&walk)) != NULL; (*at_out)++) {
         enum status status = write_op(run, table, next);

@@ -111,6 +111,20 @@ enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock);
 enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
                                  const struct txn_lock *lock);
 
+/* participant_key.c */
+
+/* Weakens the lock of a read or a change, perhaps to LOCK_NONE, if its key is vacant. */
+void txn_choose_search_lock(struct run *run, const struct table *table,
+                            const struct fragment_key *key, uint8_t read_flags,
+                            struct txn_lock *lock_io);
+/* Returns false if an insert needs the exclusive lock on its key. Otherwise it has asked for the
+ * shared one, and the insert is a duplicate if *outcome_out is GRANTED. */
+bool txn_lock_duplicate(struct run *run, const struct table *table, const struct fragment_key *key,
+                        const struct txn_lock *exclusive, enum lock_outcome *outcome_out);
+/* Undoes up to `budget` writes of this request and of later ones. Returns true if none is left. */
+MUST_USE bool txn_undo_writes(struct shard *shard, struct transaction *txn, uint32_t request_number,
+                              uint32_t budget);
+
 /* participant_range.c (X12) */
 
 /* A row that is written: whether its new entries may come where they belong. QUEUED: the

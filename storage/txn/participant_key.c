@@ -1,0 +1,75 @@
+/* participant_key.c: the locks on keys that have no row, and on keys that an insert finds taken.
+ *
+ * A lock is named by a key, so a key without a row can be locked like a row. InnoDB has no record
+ * to lock there, and an exclusive lock would make statements wait, and deadlock, where InnoDB lets
+ * them run. So the mode follows what the key holds:
+ *
+ *   (PARTICIPANT-KEY-1) A search locks a vacant key in shared mode, like a gap lock: it keeps out
+ *       inserts and no other search. READ COMMITTED does not lock the key at all.
+ *   (PARTICIPANT-KEY-2) An insert locks a key in shared mode unless the key is vacant, because a
+ *       duplicate only reads the row. The insert stops there, and locks no later key.
+ *   (PARTICIPANT-KEY-3) An insert that is undone gives its key back, unless another request of the
+ *       transaction has asked for that lock too.
+ *
+ * A key may change while a request waits for it. The request then gives back the lock that it was
+ * granted and asks for the right one. Two inserts that wait for a rollback therefore do not
+ * deadlock over their shared locks, as they do on InnoDB.
+ */
+#include "storage/txn/run.h"
+
+/* Releases the lock if this request has waited for it in another mode. An upgraded lock stays, and
+ * so does one that an earlier op of the request has asked for again. */
+static void give_back_awaited(struct run *run, const struct txn_lock *lock) {
+    struct awaited_lock *awaited = &run->txn->awaited;
+    bool is_awaited = run->request != NULL && awaited->request_number == run->txn->request_count &&
+                      awaited->name.table_id == lock->name.table_id &&
+                      awaited->name.key_hash == lock->name.key_hash;
+    if (!is_awaited || awaited->mode == lock->mode) return;
+    lock_release_unneeded(run->shard->locks, lock->name, run->txn->slot);
+    awaited->request_number = 0;
+}
+
+void txn_choose_search_lock(struct run *run, const struct table *table,
+                            const struct fragment_key *key, uint8_t read_flags,
+                            struct txn_lock *lock_io) {
+    /* Other reads look a key up in order to insert it, and must queue. */
+    bool is_search = (read_flags & (READ_LOCK_RANGES | READ_RELEASE_FILTERED)) != 0 ||
+                     lock_io->wait_policy == WAIT_SKIP_LOCKED;
+    if (!is_search || !fragment_key_is_vacant(table->fragment, key)) return;
+    lock_io->mode = (read_flags & READ_LOCK_RANGES) != 0 ? LOCK_SHARED : LOCK_NONE;
+    if (run->txn != NULL) give_back_awaited(run, lock_io);
+}
+
+bool txn_lock_duplicate(struct run *run, const struct table *table, const struct fragment_key *key,
+                        const struct txn_lock *exclusive, enum lock_outcome *outcome_out) {
+    if (fragment_key_is_vacant(table->fragment, key)) {
+        give_back_awaited(run, exclusive);
+        return false;
+    }
+    struct txn_lock shared = *exclusive;
+    shared.mode = LOCK_SHARED;
+    give_back_awaited(run, &shared);
+    /* The transaction may have deleted the row, even in an earlier op of this request. */
+    if (lock_held(run->shard->locks, shared.name, run->txn->slot) == LOCK_EXCLUSIVE) return false;
+    /* A tentative round takes locks of one mode. The SQL daemon takes the round back, writes the
+     * earlier rows, and then sends this one alone. */
+    bool is_tentative = run->message->write.lock_round != 0;
+    *outcome_out = is_tentative ? LOCK_REFUSED : txn_lock(run, &shared);
+    if (*outcome_out != LOCK_GRANTED) return true;
+    const struct version_view newest = version_view_newest();
+    struct version_read read;
+    return fragment_read(table->fragment, key, &newest, &read) == VERSION_VISIBLE;
+}
+
+bool txn_undo_writes(struct shard *shard, struct transaction *txn, uint32_t request_number,
+                     uint32_t budget) {
+    bool is_done = false;
+    for (; budget > 0 && !is_done; budget--) {
+        struct lock_name name;
+        bool vacates = fragment_undo_vacates(shard->fragments, txn->slot, request_number,
+                                             &name.table_id, &name.key_hash);
+        is_done = fragment_undo(shard->fragments, txn->slot, request_number, 1);
+        if (vacates) lock_release_unneeded(shard->locks, name, txn->slot);
+    }
+    return is_done;
+}
