@@ -5,7 +5,7 @@
  * with its last request.
  *
  * Several shards that work at once take their locks in no order, so none of them waits for a lock
- * (X14). If one meets a lock, the whole change is undone and its locks are taken back. The caller
+ * (X15). If one meets a lock, the whole change is undone and its locks are taken back. The caller
  * then reads the rows in index order (lock_scan.c). It does so from the start if there is a row
  * limit, because only that order tells which rows are the first.
  */

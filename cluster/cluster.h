@@ -428,7 +428,7 @@ struct scan_batch {
 struct scan;
 /* Sends the first requests at once, so that several scans opened in a row run in parallel. Slices
  * of the spec are borrowed until scan_close. A program with groups or an order gives partial
- * results per shard: merge them. A locking scan takes its locks in the order of the index (X14). */
+ * results per shard: merge them. A locking scan takes its locks in the order of the index (X15). */
 MUST_USE enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct arena *arena,
                                struct scan **scan_out);
 /* OK with at least one row, END, or an error. Rows are valid until the next call on this scan.

@@ -1,4 +1,4 @@
-/* lock_scan.c: a locking scan that takes its locks in index order across shards (X14).
+/* lock_scan.c: a locking scan that takes its locks in index order across shards (X15).
  *
  * InnoDB locks the rows of a scan one after the other, so transactions that lock in key order never
  * deadlock, and a LIMIT locks nothing after its last row. Rows are spread over the shards by hash,

@@ -27,7 +27,7 @@ struct txn_shard {
     uint32_t term;
     uint32_t request_count;
     uint32_t write_statement; /* internal number of its last write */
-    uint32_t lock_round;      /* of its last tentative request (X14) */
+    uint32_t lock_round;      /* of its last tentative request (X15) */
     bool has_written;
     bool is_answered; /* one of its requests was accepted here */
     bool is_waiting;  /* one was left unanswered by a killed statement: the next undo ends it */
@@ -51,7 +51,7 @@ struct txn {
     uint32_t attempt_round;              /* of the lock attempt under way; 0: there is none */
     uint32_t attempt_savepoint;          /* undoing it returns here */
     bool reads_lock;                     /* txn_set_reads */
-    uint32_t lock_round_last;            /* X14 */
+    uint32_t lock_round_last;            /* X15 */
     struct txn_shard *shards;            /* TXN-1 */
     uint32_t shard_count, shard_capacity;
     struct txn_shard shards_inline[4];
@@ -122,7 +122,7 @@ static inline uint32_t txn_coming_batch(const struct txn *txn) {
 }
 /* Undoes the batch that has this statement number, without waiting. */
 void txn_undo_from(struct txn *txn, uint32_t statement);
-/* The number of a new round of tentative lock requests (X14). */
+/* The number of a new round of tentative lock requests (X15). */
 static inline uint32_t txn_next_lock_round(struct txn *txn) {
     if (++txn->lock_round_last == 0) txn->lock_round_last = 1;
     return txn->lock_round_last;

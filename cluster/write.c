@@ -20,7 +20,7 @@
  *   (WRITE-6) A row that is too long for a record goes as a stub. When all groups are accepted, its
  *       parts follow under the batch's number, one under way at a time (NOTES: Long values).
  *   (WRITE-7) Locks are taken in the order of the writes, a row before its unique entries, as in
- *       InnoDB (X14). Several groups are therefore sent with tentative locks and do not wait. If
+ *       InnoDB (X15). Several groups are therefore sent with tentative locks and do not wait. If
  *       one meets a lock, all are undone and the batch is written in pieces: the writes before the
  *       locked one, that write with one waiting group at a time, and then the rest. In a lock
  *       attempt the batch fails instead, and the caller chooses the order.

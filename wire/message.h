@@ -117,8 +117,8 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
     F(u32, map_version)                                                                            \
     F(u32, schema_version)                                                                         \
     F(u64, request_id)                                                                             \
-    F(u64, shown) F(u64, fence) F(u8, is_witnessed) F(u8, busy_percent) F(u16, spare)              \
-        F(u32, reserved)
+    F(u64, shown)                                                                                  \
+    F(u64, fence) F(u8, is_witnessed) F(u8, busy_percent) F(u16, spare) F(u32, reserved)
 MESSAGE_STRUCT(message_header, HEADER_FIELDS)
 
 #define MESSAGE_HEADER_BYTES 64

@@ -22,7 +22,7 @@
  *
  * A READ, WRITE or CHANGE whose lock_round is not 0 takes tentative locks, and does not wait for a
  * transaction that is still running. UNLOCK can take back all locks of the transaction's latest
- * round. A request of another round, or of none, makes those locks final (X14).
+ * round. A request of another round, or of none, makes those locks final (X15).
  *
  * Packed lists inside `bytes` fields are read and written by wire/pack.h:
  *   points   per key:   varint size, key bytes (row/key.h: memcmp form of all key parts)

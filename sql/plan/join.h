@@ -145,5 +145,8 @@ struct bound_table *join_unit_table(const struct join_unit *unit);
 struct access_path *join_path(struct planner *planner, const struct conditions *conditions,
                               struct bound_table *table, const uint64_t *known,
                               struct scan_want *want_out);
+/* Whether the join locks rows and has a LIMIT above it (FIRST-ROWS-5). */
+bool plan_locks_first_rows(const struct planner *planner, const struct conditions *where,
+                           const struct join_units *units);
 
 #endif

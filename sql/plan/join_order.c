@@ -83,7 +83,8 @@ struct search {
     uint32_t edge_count;
     struct reference references[REFERENCES_MAX];
     uint32_t reference_count;
-    uint64_t leader; /* (JOIN-ORDER-6) the unit that must come first; or 0 */
+    uint64_t leader;   /* (JOIN-ORDER-6) the unit that must come first; or 0 */
+    bool needs_leader; /* FIRST-ROWS-5 */
 };
 
 /* The cheapest way found to some set of units. */
@@ -594,7 +595,8 @@ static bool search_led(struct search *search, uint64_t leaders, const struct way
     facts->cost *= share;
     search->leader = BIT(leader);
     struct join_step led[JOIN_UNITS_MAX];
-    if (search_best(search, led).cost * LEADER_GAIN_MIN > whole->cost) return false;
+    bool is_dearer = search_best(search, led).cost * LEADER_GAIN_MIN > whole->cost;
+    if (is_dearer && !search->needs_leader) return false;
     memcpy(steps, led, search->units->count * sizeof *steps);
     return true;
 }
@@ -606,7 +608,8 @@ void join_order_find(struct planner *planner, const struct join_units *units,
     struct plan_mark mark = plan_mark(planner);
     struct search search = search_open(planner, units, where, known);
     const struct way whole = search_best(&search, steps_out);
-    bool is_much = whole.cost > LEADER_COST_MIN &&
+    search.needs_leader = plan_locks_first_rows(planner, where, units);
+    bool is_much = (whole.cost > LEADER_COST_MIN || search.needs_leader) &&
                    (BIT(units->count) - 1 - units->late) != BIT(steps_out[0].unit);
     uint64_t leaders = is_much ? plan_first_rows_leaders(planner, where, known, units) : 0;
     where->has_leader = leaders != 0 && search_led(&search, leaders, &whole, steps_out);

@@ -320,9 +320,11 @@ static enum status query_inside(struct session *session, const struct query *que
     if (status == STATUS_OK)
         status = transaction_enter_statement(session, use_of(query, entry->bound), &outer);
     if (status == STATUS_OK) {
-        /* As in InnoDB, the outermost statement decides for all but a plain SELECT. */
-        if (reads_of(session, query, entry->bound) != READS_SNAPSHOT)
-            txn_set_reads(session->transaction->txn, session->transaction->outermost_reads);
+        /* As in InnoDB, it locks only if the outermost statement does so, too. */
+        enum statement_reads reads = reads_of(session, query, entry->bound);
+        enum statement_reads outermost = session->transaction->outermost_reads;
+        bool is_weaker = outermost == READS_SNAPSHOT || reads == READS_LOCKED;
+        txn_set_reads(session->transaction->txn, is_weaker ? outermost : reads);
         status =
             transaction_leave_statement(session, &outer, cause_of(session, attempt_exec(&attempt)));
     }

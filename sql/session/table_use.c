@@ -39,15 +39,21 @@ bool table_use_exists(const struct sql_server *server, const struct table_use_qu
     return false;
 }
 
+static void append_u32(struct buffer *out, uint32_t value) {
+    uint8_t bytes[sizeof value];
+    store_le32(bytes, value);
+    buffer_append(out, slice_of(bytes, sizeof bytes));
+}
+
 /* | u32 before_version |, then for each lock | u8 mode | database | table |. */
 void table_use_encode(const struct table_use_question *question, struct buffer *out) {
-    pack_u32(out, question->before_version);
+    append_u32(out, question->before_version);
     for (uint32_t i = 0; i < question->lock_count; i++) {
         const struct table_access *lock = &question->locks[i];
         buffer_append_byte(out, (uint8_t)lock->mode);
-        pack_u32(out, (uint32_t)lock->database.size);
+        append_u32(out, (uint32_t)lock->database.size);
         buffer_append(out, lock->database);
-        pack_u32(out, (uint32_t)lock->table.size);
+        append_u32(out, (uint32_t)lock->table.size);
         buffer_append(out, lock->table);
     }
 }

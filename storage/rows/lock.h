@@ -17,7 +17,7 @@
  *     lock_grant_next and resumes the requests. Nothing depends on addresses.
  *   - Locks stay when a statement is undone, as in InnoDB, except those of its inserts.
  *   - The locks and ranges of an owner's latest round are tentative: lock_retract takes them back
- *     (X14). They are the newest in the owner's lists, so making them final costs nothing.
+ *     (X15). They are the newest in the owner's lists, so making them final costs nothing.
  *   - Table 0 is none: locks of that number are the gates of range_lock.h.
  */
 #ifndef STORAGE_ROWS_LOCK_H

@@ -51,7 +51,7 @@ struct run_end participant_on_abort(struct run *run);
 struct txn_request {
     struct writer_id id;
     uint32_t request_number, statement_number;
-    uint32_t lock_round; /* 0: its locks are final at once (X14) */
+    uint32_t lock_round; /* 0: its locks are final at once (X15) */
 };
 /* Finds or begins the transaction of a counted request and counts it (PARTICIPANT-1); when it runs
  * again: its transaction as it was. OK; ABORTED, WRONG_ORDER, BUSY: refuse. END: an earlier request

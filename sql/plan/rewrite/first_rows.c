@@ -20,6 +20,8 @@
  *       (plan/range.c).
  *   (FIRST-ROWS-4) A trial leaves nothing behind: it locks no row, calls no program and draws no
  *       number. Only where the whole join would cost much.
+ *   (FIRST-ROWS-5) A join that locks rows begins with the ordered table whatever it costs, because
+ *       it must lock nothing after its last row. It runs no trial: look-ups keep the order.
  */
 #include <math.h>
 
@@ -188,10 +190,21 @@ double join_rows_wanted(struct planner *planner, const struct join_units *units,
                                                                   : planner->first_groups->query);
 }
 
+bool plan_locks_first_rows(const struct planner *planner, const struct conditions *where,
+                           const struct join_units *units) {
+    for (uint32_t i = 0; i < units->count && is_of_limited(planner, where); i++) {
+        const struct bound_table *table = join_unit_table(&units->items[i]);
+        if (table != NULL && table->lock_mode != LOCK_NONE) return true;
+    }
+    return false;
+}
+
 uint64_t plan_first_rows_leaders(struct planner *planner, const struct conditions *where,
                                  const uint64_t *known, const struct join_units *units) {
     bool is_limited = is_of_limited(planner, where) || plan_wants_first_groups(planner, where);
-    if (!is_limited || !plan_may_try(planner, where, units)) return 0;
+    if (!is_limited) return 0;
+    if (!plan_may_try(planner, where, units) && !plan_locks_first_rows(planner, where, units))
+        return 0;
     return units_in_order(planner, where, known, units);
 }
 
@@ -246,6 +259,19 @@ static struct plan_node *sort_make(struct planner *planner, struct plan_node *no
     return sort;
 }
 
+/* FIRST-ROWS-5. Returns false if the joins cannot give their rows in the query's order. */
+static bool joins_keep_order(struct planner *planner, struct plan_node *node,
+                             const struct bound_query *query) {
+    struct plan_node *first = node;
+    while (first->kind == PLAN_FILTER || first->kind == PLAN_LOOKUP) first = first->input;
+    if (first->kind != PLAN_SCAN || first->scan->is_gathered) return false;
+    bool is_ordered = plan_scan_in_order(planner, first->scan, query, query->arms[0].select);
+    if (!is_ordered || first->scan->order != SCAN_INDEX_ORDER) return false;
+    for (; node != first; node = node->input)
+        if (node->kind == PLAN_LOOKUP) node->join->keeps_order = 1;
+    return true;
+}
+
 struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *node,
                                   const struct conditions *where) {
     if (!is_of_limited(planner, where)) return node;
@@ -260,9 +286,11 @@ struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *nod
     bool is_ordered = query->order_count == 0 ||
                       (node->kind == PLAN_SCAN &&
                        plan_scan_in_order(planner, node->scan, query, query->arms[0].select));
+    if (!is_ordered && planner->locks_rows) is_ordered = joins_keep_order(planner, node, query);
     struct plan_node *first =
         is_ordered ? limit_make(planner, node, query) : sort_make(planner, node, query);
-    if (!is_ordered && where->has_leader) first->sort.trial = plan_trial_scan(planner, node, query);
+    if (!is_ordered && where->has_leader && !planner->locks_rows)
+        first->sort.trial = plan_trial_scan(planner, node, query);
     first->rows = MIN(first->rows, plan_limit_rows(planner, query));
     return first;
 }

@@ -1,0 +1,176 @@
+#!/usr/bin/python3
+"""lock_order.py: on eight shards, locks are taken and rows are returned in the order of the index (X15).
+
+Four clients run patterns that never deadlock on InnoDB, so any error fails the test. The other cases check which rows a
+statement has locked, with NOWAIT from a second SQL daemon. With MYSQL_PORT they run against that server instead."""
+import contextlib
+import os
+import random
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+import pymysql
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
+from live import Cases, Cluster, expect  # noqa: E402
+
+CLIENTS, TRIES = 4, 400
+ER_LOCK_WAIT_TIMEOUT, ER_LOCK_NOWAIT = 1205, 3572
+
+
+@contextlib.contextmanager
+def client(port):
+    """Yields a function that runs a statement and returns its first column, or its count of changed rows."""
+    with pymysql.connect(host="127.0.0.1", port=port, user="root", autocommit=True, read_timeout=120) as connection:
+        cursor = connection.cursor()
+
+        def run(sql):
+            cursor.execute(sql)
+            return [row[0] for row in cursor.fetchall()] if cursor.description else cursor.rowcount
+
+        if not run("SHOW DATABASES LIKE 'lock_order'"):
+            run("CREATE DATABASE lock_order")
+        run("USE lock_order")
+        yield run
+
+
+def fill(run, table, count):
+    run(f"DROP TABLE IF EXISTS {table}")
+    run(f"CREATE TABLE {table} (id INT PRIMARY KEY, state INT, v INT, KEY (state, id))")
+    for first in range(1, count + 1, 5000):
+        run(f"INSERT INTO {table} VALUES " + ",".join(f"({i},0,{i})" for i in range(first, min(first + 5000, count + 1))))
+
+
+def error_of(run, sql):
+    try:
+        run(sql)
+    except pymysql.MySQLError as error:
+        return error.args[0]
+    return None
+
+
+def locked_among(run, ids):
+    return [i for i in ids if error_of(run, f"SELECT id FROM t WHERE id = {i} FOR UPDATE NOWAIT") == ER_LOCK_NOWAIT]
+
+
+# ---- patterns of four clients; each returns the number of rows that it has deleted ----
+
+def queue(run, _, options=""):
+    jobs = run(f"SELECT id FROM t WHERE state = 0 ORDER BY id LIMIT 1 FOR UPDATE {options}")
+    return run(f"DELETE FROM t WHERE id = {jobs[0]}")
+
+
+def queue_that_skips(run, chance):
+    return queue(run, chance, "SKIP LOCKED")
+
+
+def purge(run, _):
+    return run("DELETE FROM t WHERE v > 0 ORDER BY id LIMIT 2")
+
+
+def sorted_batch(run, chance):
+    ids = sorted(chance.sample(range(1, 25), 5))
+    listed = ",".join(map(str, ids))
+    for sql in chance.choice([[f"SELECT id FROM t WHERE id IN ({listed}) ORDER BY id FOR UPDATE"],
+                              [f"UPDATE t SET v = v + 1 WHERE id IN ({listed})"],
+                              [f"UPDATE t SET v = v + 1 WHERE id BETWEEN {ids[0]} AND {ids[2]}"],
+                              [f"UPDATE t SET v = v + 1 WHERE id = {i}" for i in ids]]):
+        run(sql)
+    return 0
+
+
+def never_deadlocks(ports, pattern, deleted_each):
+    def work(number):
+        chance, deleted = random.Random(number), 0
+        with client(ports[number % len(ports)]) as run:
+            for _ in range(TRIES):
+                run("BEGIN")
+                deleted += pattern(run, chance)
+                run("COMMIT")
+        return deleted
+
+    expected = CLIENTS * TRIES * deleted_each
+    with client(ports[0]) as run, ThreadPoolExecutor(CLIENTS) as pool:
+        fill(run, "t", expected + 100)
+        deleted = sum(pool.map(work, range(CLIENTS)))
+        expect(deleted == expected, f"{deleted} rows were deleted, not {expected}")
+        expect(run("SELECT COUNT(*) FROM t") == [100], "a row was deleted twice")
+
+
+# ---- which rows are locked ----
+
+def locks_exactly(ports, level, sql, expected):
+    with client(ports[0]) as a, client(ports[-1]) as b:
+        fill(a, "t", 40)
+        fill(a, "other", 40)
+        a(f"SET TRANSACTION ISOLATION LEVEL {level}")
+        a("BEGIN")
+        a(sql)
+        a("SELECT COUNT(*) FROM t")  # follows the release of the rejected rows to every shard
+        locked = locked_among(b, range(1, 41))
+        a("ROLLBACK")
+        expect(locked == expected, f"locked {locked}")
+
+
+def waiter_holds_only_earlier_rows(ports):
+    with client(ports[0]) as a, client(ports[-1]) as b:
+        fill(a, "t", 40)
+        a("BEGIN")
+        a("SELECT id FROM t WHERE id = 5 FOR UPDATE")
+        b("SET innodb_lock_wait_timeout = 1")
+        b("BEGIN")
+        expect(error_of(b, "UPDATE t SET v = 0") == ER_LOCK_WAIT_TIMEOUT, "the UPDATE did not wait")
+        locked = locked_among(a, range(1, 41))
+        expect(locked == [1, 2, 3, 4], f"locked {locked}")
+        a("INSERT INTO t VALUES (41,0,0)")
+
+
+def large_copy_locks_its_source(ports):
+    """The source is large enough for its ranges to stand for the row locks."""
+    with client(ports[0]) as a, client(ports[-1]) as b:
+        fill(a, "t", 40000)
+        fill(a, "other", 0)
+        a("BEGIN")
+        a("INSERT INTO other SELECT * FROM t WHERE id <= 39000")
+        locked = locked_among(b, [1, 20000, 38998, 38999, 39000, 39500])
+        expect(locked == [1, 20000, 38998, 38999, 39000], f"locked {locked}")
+        expect(b("SELECT v FROM t WHERE id = 38999 FOR SHARE NOWAIT") == [38999], "a reader was kept out")
+        a("COMMIT")
+        expect(b("SELECT id FROM other") == list(range(1, 39001)), "a scan is not in key order")
+        joined = b("SELECT t.id FROM t STRAIGHT_JOIN other o ON o.id = 39001 - t.v WHERE t.id BETWEEN 1 AND 3000")
+        expect(joined == list(range(1, 3001)), "a join is not in the order of its first table")
+
+
+REPEATABLE, COMMITTED = "REPEATABLE READ", "READ COMMITTED"
+LOCKED_ROWS = [
+    (REPEATABLE, "SELECT id FROM t ORDER BY id LIMIT 3 FOR UPDATE", [1, 2, 3]),
+    (REPEATABLE, "SELECT id FROM t ORDER BY id DESC LIMIT 2 FOR UPDATE SKIP LOCKED", [39, 40]),
+    (REPEATABLE, "SELECT id FROM t WHERE HEX(v) = '4' ORDER BY id LIMIT 1 FOR UPDATE", [1, 2, 3, 4]),
+    (REPEATABLE, "SELECT t.id FROM t STRAIGHT_JOIN other o ON o.id = t.v WHERE o.v > 1 ORDER BY t.id LIMIT 2 "
+                 "FOR UPDATE OF t SKIP LOCKED", [1, 2, 3]),
+    (REPEATABLE, "DELETE FROM t LIMIT 2", [1, 2]),
+    (REPEATABLE, "UPDATE other SET v = (SELECT v FROM t WHERE id = 7) WHERE id = 1", [7]),
+    (COMMITTED, "UPDATE other SET v = (SELECT v FROM t WHERE id = 7) WHERE id = 1", []),
+    (COMMITTED, "DELETE FROM other WHERE id = 1 AND v = (SELECT v FROM t WHERE id = 7)", [7]),
+    (COMMITTED, "UPDATE t SET v = 0 WHERE HEX(v) = '9'", [9]),
+]
+
+
+def main():
+    cases = Cases()
+    with contextlib.ExitStack() as stack:
+        if "MYSQL_PORT" in os.environ:
+            ports = [int(os.environ["MYSQL_PORT"])]
+        else:
+            ports = stack.enter_context(Cluster("--storage", "4", "--shards", "4", "--sql", "2")).sql_ports()
+        for pattern, deleted_each in (queue, 1), (queue_that_skips, 1), (purge, 2), (sorted_batch, 0):
+            cases.run(f"no deadlock: {pattern.__name__}", never_deadlocks, ports, pattern, deleted_each)
+        for level, sql, expected in LOCKED_ROWS:
+            cases.run(f"{level}: {sql}", locks_exactly, ports, level, sql, expected)
+        cases.run("a waiter holds only the rows before the locked one", waiter_holds_only_earlier_rows, ports)
+        cases.run("a large copy locks its source and keeps its order", large_copy_locks_its_source, ports)
+    cases.end()
+
+
+if __name__ == "__main__":
+    main()
