@@ -2,9 +2,9 @@
  *
  * All shards were asked, and none has a row with the key. Whoever brings one writes its entry into
  * the index's hidden table as well, in the one shard where that belongs. So the entry's lock, of a
- * row that is not there, keeps him away. The lock is shared, like InnoDB's gap lock, so searches for
- * the same key do not wait for each other. If the entry is there by now, a row has come since the shards were asked:
- * they are asked again, and with the lock held the second answer stands.
+ * row that is not there, keeps him away. The lock is shared, like InnoDB's gap lock, so searches
+ * for the same key do not wait for each other. If the entry is there by now, a row has come since
+ * the shards were asked: they are asked again, and with the lock held the second answer stands.
  */
 #ifndef CLUSTER_ABSENT_H
 #define CLUSTER_ABSENT_H

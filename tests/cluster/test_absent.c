@@ -110,9 +110,9 @@ Test(absent, of_two_who_find_no_row_one_inserts_it) { cr_assert_gt(meet(create_p
 
 Test(absent, so_it_is_when_they_look_for_one_at_most) { cr_assert_gt(meet(create_plain, 1), 0); }
 
-/* Who looked first inserts, and never meets a duplicate; the other waits and finds the row. */
+/* Neither meets a duplicate. As with InnoDB's gap locks, two that both found no row deadlock. */
 Test(absent, a_key_of_a_unique_index_is_locked_without_a_row) {
-    cr_assert_eq(meet(create_unique, 0), 0);
+    cr_assert_gt(meet(create_unique, 0), 0);
 }
 
 static void insert_job(struct realm_fiber *fiber) {

@@ -36,7 +36,7 @@ Test(keyword, there_are_as_many_reserved_words_as_in_8_4) {
         open += keywords[i].class == KEYWORD_OPEN;
     }
     cr_expect_eq(reserved, 264);
-    cr_expect_eq(reserved + open, 731);
+    cr_expect_eq(reserved + open, 731 + 1); /* AUTO_ID_CACHE is TiDB's */
 }
 
 static void expect_name(const char *format, const char *word, enum status expected) {
