@@ -134,8 +134,34 @@ static void prefer_ordered_path(struct planner *planner, struct plan_scan *scan,
         rule_fired(planner, RULE_ORDERING_INDEX);
 }
 
+/* A sort would lock all rows of the scan instead of the first. So a locking scan under a LIMIT
+ * takes a range in the right order, provided that it decides all that the chosen path decides. */
+static void prefer_ordered_locking_path(struct planner *planner, struct plan_scan *scan,
+                                        const struct bound_query *query,
+                                        const struct bound_select *select) {
+    const struct access_path *chosen = scan->path;
+    bool goes_back = false;
+    if (query->limit == NULL || scan->bound->lock_mode == LOCK_NONE || scan->want == NULL) return;
+    if (chosen->kind == ACCESS_POINT || chosen->match != NULL || scan->sieve_count > 0) return;
+    if (scan->limit != NULL || !rule_is_on(planner, RULE_ORDERING_INDEX)) return;
+    if (plan_path_gives_order(planner, scan, query, select, &goes_back)) return;
+    const struct access_input input = plan_access_input(planner, scan->want);
+    struct access_path *best = NULL;
+    for (uint32_t i = 0; i < input.base->definition->index_count; i++) {
+        if (!access_allows_index(&input, i)) continue;
+        const struct plan_scan other = {.bound = scan->bound, .path = access_of_index(&input, i)};
+        bool is_usable = other.path->kind == ACCESS_RANGE &&
+                         (other.path->covered & chosen->covered) == chosen->covered &&
+                         plan_path_gives_order(planner, &other, query, select, &goes_back);
+        if (is_usable && (best == NULL || other.path->rows < best->rows)) best = other.path;
+    }
+    if (best != NULL && plan_scan_change(planner, scan, best))
+        rule_fired(planner, RULE_ORDERING_INDEX);
+}
+
 bool plan_scan_in_order(struct planner *planner, struct plan_scan *scan,
                         const struct bound_query *query, const struct bound_select *select) {
+    prefer_ordered_locking_path(planner, scan, query, select);
     prefer_ordered_index(planner, scan, query, select);
     prefer_ordered_path(planner, scan, query, select);
     bool is_one_row = scan->path->kind == ACCESS_POINT && scan->path->rows <= 1 &&

@@ -7,7 +7,7 @@
  * matching rows are spread evenly over it. They may all be at its far end, so the estimated gain
  * must be large.
  *
- * A locking read keeps its path, because the path decides which rows and ranges it locks.
+ * A locking read takes no longer path, because it would lock more (prefer_ordered_locking_path).
  */
 #include <math.h>
 

@@ -148,6 +148,7 @@ LOCKED_ROWS = [
     (REPEATABLE, "SELECT id FROM t WHERE HEX(v) = '4' ORDER BY id LIMIT 1 FOR UPDATE", [1, 2, 3, 4]),
     (REPEATABLE, "SELECT t.id FROM t STRAIGHT_JOIN other o ON o.id = t.v WHERE o.v > 1 ORDER BY t.id LIMIT 2 "
                  "FOR UPDATE OF t SKIP LOCKED", [1, 2, 3]),
+    (REPEATABLE, "SELECT v FROM t WHERE state = 0 ORDER BY state, id DESC LIMIT 1 FOR UPDATE SKIP LOCKED", [40]),
     (REPEATABLE, "DELETE FROM t LIMIT 2", [1, 2]),
     (REPEATABLE, "UPDATE other SET v = (SELECT v FROM t WHERE id = 7) WHERE id = 1", [7]),
     (COMMITTED, "UPDATE other SET v = (SELECT v FROM t WHERE id = 7) WHERE id = 1", []),
