@@ -35,8 +35,10 @@ void txn_choose_search_lock(struct run *run, const struct table *table,
     /* Other reads look a key up in order to insert it, and must queue. */
     bool is_search = (read_flags & (READ_LOCK_RANGES | READ_RELEASE_FILTERED)) != 0 ||
                      lock_io->wait_policy == WAIT_SKIP_LOCKED;
-    if (!is_search || !fragment_key_is_vacant(table->fragment, key)) return;
-    lock_io->mode = (read_flags & READ_LOCK_RANGES) != 0 ? LOCK_SHARED : LOCK_NONE;
+    if (!is_search) return;
+    if (fragment_key_is_vacant(table->fragment, key))
+        lock_io->mode = (read_flags & READ_LOCK_RANGES) != 0 ? LOCK_SHARED : LOCK_NONE;
+    /* Two searches that waited for a vacant key would otherwise both upgrade, and deadlock. */
     if (run->txn != NULL) give_back_awaited(run, lock_io);
 }
 
