@@ -329,7 +329,7 @@ static enum status split_number(const struct value *value, int64_t *whole_out, i
 /* Of the values in a document, only strings and dates convert to a date. */
 static bool is_json_date(const struct value *value) {
     enum json_kind kind = json_root_kind(value_slice(value));
-    return json_kind_is_quoted(kind) && kind != JSON_TIME && kind != JSON_OPAQUE;
+    return json_kind_is_quoted((uint8_t)kind) && kind != JSON_TIME && kind != JSON_OPAQUE;
 }
 
 static bool is_json_time(const struct value *value) {

@@ -254,7 +254,8 @@ def named_locks(c):
 
 
 def daemon_killed(c, has_meta):
-    """kill -9 of a SQL daemon: its transactions' locks and its named locks go within a second, metad or not."""
+    """kill -9 of a SQL daemon: its transactions' locks go within a second, metad or not. Its named locks wait for
+    metad, because a closed connection does not prove that their holders have stopped (X14)."""
     ports = c.sql_ports()
     fresh(c)
     survivor = Client(ports[0])
@@ -277,10 +278,11 @@ def daemon_killed(c, has_meta):
         took = time.monotonic() - start
         expect(took < GONE_SECONDS + 0.5, f"the row came free after {took:.2f} s")
         expect_free_within(c, list(range(8)) + [12], GONE_SECONDS)
-        expect(waiter.await_result(GONE_SECONDS) == ((1,),), "the named lock is still held")
-        waiter.run("SELECT RELEASE_ALL_LOCKS()")
         if not has_meta:
+            expect(survivor.run("SELECT IS_FREE_LOCK('of the dying')") == ((0,),), "the named lock went without metad")
             c.tool("start", "meta1")
+        expect(waiter.await_result(GONE_SECONDS if has_meta else 15) == ((1,),), "the named lock is still held")
+        waiter.run("SELECT RELEASE_ALL_LOCKS()")
         c.tool("start", "sql2")
     expect(survivor.run("SELECT SUM(value), MAX(value) FROM t") == ((2, 2),), "something of the dead is left")
 
