@@ -21,7 +21,7 @@
 
 enum xa_role { XA_MANAGER, XA_APPLICATION, XA_READER, XA_WATCHER, XA_ROLE_COUNT };
 
-/* What clients have sent and been told about one branch. Ticks order these events; 0 is "never". */
+/* The clients' requests and answers for one branch. Ticks order these events; 0 is "never". */
 struct xa_branch {
     uint64_t prepared_tick; /* XA PREPARE returned OK */
     uint64_t ended_tick;    /* an answer showed that the branch is no longer prepared */

@@ -22,7 +22,7 @@ struct conflict {
     bool is_written;
 };
 
-/* What the statement does with a conflict. That decides which keys and rows are locked. */
+/* The statement's action on a conflict. It decides which keys and rows are locked. */
 enum conflict_use {
     CONFLICTS_SKIPPED,  /* INSERT IGNORE: a shared lock on the first key that is taken */
     CONFLICTS_UPDATED,  /* ON DUPLICATE KEY UPDATE: the first conflicting row */

@@ -90,7 +90,7 @@ static void own_list(struct session *session, struct wanted_locks *list) {
     }
 }
 
-/* What the session has locked gets these names next (TABLE-LOCK-1). */
+/* The session's locked tables get these names next (TABLE-LOCK-1). */
 static enum status own_widen(struct session *session, const struct ast_names *names) {
     struct wanted_locks list = {0};
     if (!session->table_locks->has_locks) return STATUS_OK;

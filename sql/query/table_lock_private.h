@@ -27,7 +27,7 @@ struct table_lock_owner {
     uint64_t session_id;
 };
 
-/* What a session asks for. */
+/* A session's request for table locks. */
 struct table_lock_request {
     const struct table_access *tables;
     uint32_t table_count;

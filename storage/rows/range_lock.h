@@ -51,7 +51,7 @@ bool range_covers_rows_in(const struct lock_table *table, struct range_place pla
 struct range_entry {
     struct range_place place;
     struct slice key;
-    uint32_t owner;   /* who brings it */
+    uint32_t owner;   /* the transaction that writes or locks the row */
     bool is_existing; /* the row is there already, so only a range that covers rows is in the way */
 };
 bool range_is_barred(const struct lock_table *table, const struct range_entry *entry,

@@ -29,7 +29,7 @@ struct named_request {
     enum answer_proof proof;
 };
 
-/* What the primary knows about one incarnation of a SQL daemon. */
+/* The primary's record of one incarnation of a SQL daemon. */
 struct named_daemon {
     struct list_link link;
     uint32_t incarnation;

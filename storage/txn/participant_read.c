@@ -333,7 +333,7 @@ static bool read_only_counts(const struct position_scan *scan) {
            (scan->flags & READ_ONE_OF_EACH) == 0 && program_only_counts(scan->program);
 }
 
-/* What only a locking read has, once its index and its program are known. */
+/* Sets the options of a locking read, once its index and its program are known. */
 static enum status read_open_locking(struct position_scan *scan, struct read_answer *answer) {
     const struct read *read = &scan->run->message->read;
     bool is_probe = (read->lock_flags & READ_PROBE) != 0;
