@@ -1,4 +1,5 @@
-/* lock.c: who holds which row, who waits for it, and who is next.
+/* lock.c: the row lock table of one shard: a hash table of locks, and their holders. The queues of
+ * waiting requests are in lock_queue.c.
  *
  *   bucket -> lock -> lock                 lock -> granted: claim - claim   (all S, or one X)
  *                                               -> waiting: claim - claim   (FIFO)
@@ -12,10 +13,6 @@
  * Most locks never have a second claim, so the first one is in the lock's own cell: it costs a
  * bucket's line and that cell. When somebody else comes, the cell becomes the claim, which its
  * owner's list names, and the lock gets a new one (lock_open).
- *
- * An upgrade waits with a claim of its own beside the granted S one; when it is granted, that
- * one becomes X. Upgrades stand before all others that wait, in the order of their coming. Of two
- * upgrades of one lock the second is a deadlock by definition, and is found as one.
  *
  * The buckets double when there are more locks than buckets: each acquire then moves two buckets of
  * the old array, so no acquire pays for all. Without memory for that, chains grow.
@@ -37,21 +34,6 @@ enum {
 static_assert(BUCKETS_MAX * sizeof(uint32_t) <= MEMORY_CELL_BYTES_MAX, "the array is one cell");
 
 /* ---- buckets ---- */
-
-static uint32_t *bucket_in(const struct lock_buckets *buckets, struct lock_name name) {
-    CHECK(buckets->count > 0);
-    uint32_t number = (uint32_t)(name.key_hash >> 32) + name.table_id * 0x9e3779b9u;
-    return &buckets->array[number & (buckets->count - 1)];
-}
-
-static uint32_t *bucket_of(const struct lock_table *table, struct lock_name name) {
-    CHECK(table->moved_count <= table->old.count);
-    if (table->old.count > 0) {
-        uint32_t *bucket = bucket_in(&table->old, name);
-        if (bucket - table->old.array >= table->moved_count) return bucket; /* LOCK-6 */
-    }
-    return bucket_in(&table->buckets, name);
-}
 
 static struct lock_name lock_name_of(const struct lock *lock) {
     return (struct lock_name){lock->table_id, lock->key_hash};
@@ -135,17 +117,6 @@ void lock_table_close(struct lock_table *table) {
 }
 
 /* ---- locks and claims as cells ---- */
-
-static uint32_t lock_find(const struct lock_table *table, struct lock_name name) {
-    uint32_t at = *bucket_of(table, name);
-    while (at != MEMORY_NONE) {
-        const struct lock *lock = lock_at(table, at);
-        if (lock->key_hash == name.key_hash && lock->table_id == name.table_id) return at;
-        CHECK(lock->next != at);
-        at = lock->next;
-    }
-    return MEMORY_NONE;
-}
 
 void lock_fetch(const struct lock_table *table, struct lock_name name) {
     __builtin_prefetch(bucket_of(table, name), 1);
@@ -259,7 +230,7 @@ static enum status claim_make(struct lock_table *table, uint32_t lock,
     return STATUS_OK;
 }
 
-static void granted_insert(struct lock_table *table, uint32_t claim) {
+void lock_add_holder(struct lock_table *table, uint32_t claim) {
     struct lock_claim *granted = claim_at(table, claim);
     struct lock *lock = lock_at(table, granted->lock);
     CHECK(lock->granted_count == 0 || granted->holding.mode == LOCK_SHARED); /* LOCK-1 */
@@ -285,64 +256,6 @@ static void granted_remove(struct lock_table *table, uint32_t claim) {
     memory_give(table->memory, claim, sizeof(struct lock_claim));
 }
 
-/* Returns the cell with the owner's holding of the lock, or MEMORY_NONE. The cell is in the lock's
- * list and in the owner's. Walking both at once costs only the shorter one, which matters for a row
- * that thousands share. */
-static uint32_t granted_find(const struct lock_table *table, uint32_t lock, uint32_t owner) {
-    const struct lock *here = lock_at(table, lock);
-    if (here->holding.is_lone) return here->holding.owner == owner ? lock : MEMORY_NONE;
-    uint32_t at = here->granted_first, own = owner_at(table, owner)->first;
-    while (at != MEMORY_NONE && own != MEMORY_NONE) {
-        if (claim_at(table, at)->holding.owner == owner) return at;
-        if (!holding_at(table, own)->is_lone && claim_at(table, own)->lock == lock) return own;
-        at = claim_at(table, at)->next;
-        own = holding_at(table, own)->next;
-    }
-    return MEMORY_NONE;
-}
-
-/* ---- the queue of a lock ---- */
-
-/* Upgrades go behind earlier upgrades, others to the end (LOCK-2). */
-static void waiting_insert(struct lock_table *table, uint32_t claim) {
-    struct lock_claim *waiting = claim_at(table, claim);
-    struct lock *lock = lock_at(table, waiting->lock);
-    uint32_t before = lock->waiting_last;
-    if (waiting->upgrades != MEMORY_NONE) {
-        uint32_t at = lock->waiting_first;
-        before = MEMORY_NONE;
-        while (at != MEMORY_NONE && claim_at(table, at)->upgrades != MEMORY_NONE) {
-            before = at;
-            at = claim_at(table, at)->next;
-        }
-    }
-    waiting->previous = before;
-    waiting->next = before == MEMORY_NONE ? lock->waiting_first : claim_at(table, before)->next;
-    if (before == MEMORY_NONE)
-        lock->waiting_first = claim;
-    else
-        claim_at(table, before)->next = claim;
-    if (waiting->next == MEMORY_NONE)
-        lock->waiting_last = claim;
-    else
-        claim_at(table, waiting->next)->previous = claim;
-    CHECK(lock->waiting_first != MEMORY_NONE && lock->waiting_last != MEMORY_NONE);
-}
-
-static void waiting_remove(struct lock_table *table, uint32_t claim) {
-    const struct lock_claim *waiting = claim_at(table, claim);
-    struct lock *lock = lock_at(table, waiting->lock);
-    CHECK(lock->waiting_first != MEMORY_NONE);
-    if (waiting->next != MEMORY_NONE)
-        claim_at(table, waiting->next)->previous = waiting->previous;
-    else
-        lock->waiting_last = waiting->previous;
-    if (waiting->previous != MEMORY_NONE)
-        claim_at(table, waiting->previous)->next = waiting->next;
-    else
-        lock->waiting_first = waiting->next;
-}
-
 /* Whether the granted ones leave room for the request, whatever waits. */
 static bool granted_admit(const struct lock_table *table, const struct lock_claim *claim) {
     const struct lock *lock = lock_at(table, claim->lock);
@@ -353,83 +266,12 @@ static bool granted_admit(const struct lock_table *table, const struct lock_clai
     return claim->holding.mode == LOCK_SHARED && holder->holding.mode == LOCK_SHARED;
 }
 
-/* ---- waits that begin and end ---- */
-
-static void wait_begin(struct lock_table *table, uint32_t claim,
-                       const struct lock_request *wanted) {
-    struct lock_owner *owner = owner_at(table, wanted->owner);
-    CHECK(owner->waiting == MEMORY_NONE && !owner->has_grant); /* LOCK-3 */
-    waiting_insert(table, claim);
-    owner->waiting = claim;
-    owner->wait_id = ++table->wait_id_last;
-    owner->since_us = wanted->now_us;
-    owner->cookie = wanted->cookie;
-    owner->weight = wanted->weight;
-    table->waiting_count++;
-    deadline_arm(&table->deadlines, &owner->deadline, wanted->deadline_us);
-}
-
-/* The claim leaves the queue; it stays a cell. */
-static void wait_end(struct lock_table *table, uint32_t claim) {
-    struct lock_owner *owner = owner_at(table, claim_at(table, claim)->holding.owner);
-    CHECK(owner->waiting == claim);
-    CHECK(table->waiting_count > 0);
-    waiting_remove(table, claim);
-    deadline_disarm(&table->deadlines, &owner->deadline);
-    owner->waiting = MEMORY_NONE;
-    table->waiting_count--;
-}
-
-static void grants_push(struct lock_table *table, uint32_t number) {
-    struct lock_owner *owner = owner_at(table, number);
-    CHECK(!owner->has_grant);
-    owner->has_grant = true;
-    owner->grant_next = OWNER_NONE;
-    owner->grant_previous = table->grant_last;
-    if (table->grant_last != OWNER_NONE)
-        owner_at(table, table->grant_last)->grant_next = number;
-    else
-        table->grant_first = number;
-    table->grant_last = number;
-}
-
-static void grants_remove(struct lock_table *table, uint32_t number) {
-    struct lock_owner *owner = owner_at(table, number);
-    CHECK(owner->has_grant);
-    if (owner->grant_next != OWNER_NONE)
-        owner_at(table, owner->grant_next)->grant_previous = owner->grant_previous;
-    else
-        table->grant_last = owner->grant_previous;
-    if (owner->grant_previous != OWNER_NONE)
-        owner_at(table, owner->grant_previous)->grant_next = owner->grant_next;
-    else
-        table->grant_first = owner->grant_next;
-    owner->has_grant = false;
-}
-
-/* The waiting claim becomes a granted one, or makes the one that it upgrades X. */
-static void wait_grant(struct lock_table *table, uint32_t claim) {
-    const struct lock_claim *waiting = claim_at(table, claim);
-    uint32_t owner = waiting->holding.owner;
-    wait_end(table, claim);
-    if (waiting->upgrades != MEMORY_NONE) {
-        struct lock_holding *granted = holding_at(table, waiting->upgrades);
-        CHECK(granted->owner == owner && granted->mode == LOCK_SHARED);
-        granted->mode = LOCK_EXCLUSIVE;
-        memory_give(table->memory, claim, sizeof(struct lock_claim));
-    } else {
-        granted_insert(table, claim);
-    }
-    grants_push(table, owner);
-}
-
-/* Somebody left: those who are next and fit go in (LOCK-5); an empty lock goes. */
-static void lock_advance(struct lock_table *table, uint32_t lock) {
+void lock_advance(struct lock_table *table, uint32_t lock) {
     struct lock *here = lock_at(table, lock);
     CHECK(here->granted_count == 0 || here->granted_first != MEMORY_NONE);
     while (here->waiting_first != MEMORY_NONE) {
         if (!granted_admit(table, claim_at(table, here->waiting_first))) return;
-        wait_grant(table, here->waiting_first);
+        lock_queue_grant(table, here->waiting_first);
     }
     if (here->granted_count == 0) lock_forget(table, lock);
 }
@@ -444,7 +286,7 @@ static enum lock_outcome acquire_wait(struct lock_table *table, uint32_t lock, u
     CHECK(wanted->deadline_us >= wanted->now_us);
     if (claim_make(table, lock, wanted, &claim) != STATUS_OK) return LOCK_FULL;
     claim_at(table, claim)->upgrades = upgrades;
-    wait_begin(table, claim, wanted);
+    lock_queue_wait(table, claim, wanted);
     return LOCK_QUEUED;
 }
 
@@ -498,7 +340,7 @@ enum lock_outcome lock_acquire(struct lock_table *table, const struct lock_reque
     if (!is_next || !granted_admit(table, &probe))
         return acquire_wait(table, lock, MEMORY_NONE, wanted);
     if (claim_make(table, lock, wanted, &claim) != STATUS_OK) return LOCK_FULL;
-    granted_insert(table, claim);
+    lock_add_holder(table, claim);
     return LOCK_GRANTED;
 }
 
@@ -549,39 +391,6 @@ bool lock_held_next(const struct lock_table *table, uint32_t owner, uint32_t *cu
                                    .mode = (enum lock_mode)holding->mode,
                                    .is_written = holding->is_written};
     return true;
-}
-
-static uint32_t blockers_add(const struct lock_table *table, uint32_t first, uint32_t owner,
-                             uint32_t *owners, uint32_t count) {
-    for (uint32_t at = first; at != MEMORY_NONE && count <= LOCK_BLOCKERS_MAX;
-         at = claim_at(table, at)->next) {
-        uint32_t other = claim_at(table, at)->holding.owner;
-        if (other == owner) continue;
-        if (count < LOCK_BLOCKERS_MAX) owners[count] = other;
-        count++;
-    }
-    return count;
-}
-
-uint32_t lock_blockers(const struct lock_table *table, struct lock_name name, uint32_t owner,
-                       uint32_t *owners_out) {
-    uint32_t handle = lock_find(table, name);
-    if (handle == MEMORY_NONE) return 0;
-    const struct lock *lock = lock_at(table, handle);
-    if (lock->holding.is_lone) {
-        owners_out[0] = lock->holding.owner;
-        return lock->holding.owner != owner;
-    }
-    uint32_t count = blockers_add(table, lock->granted_first, owner, owners_out, 0);
-    return blockers_add(table, lock->waiting_first, owner, owners_out, count);
-}
-
-uint32_t lock_awaited_holders(const struct lock_table *table, uint32_t waiter,
-                              uint32_t *owners_out) {
-    uint32_t claim = owner_at(table, waiter)->waiting;
-    if (claim == MEMORY_NONE) return 0;
-    const struct lock *lock = lock_at(table, claim_at(table, claim)->lock);
-    return blockers_add(table, lock->granted_first, waiter, owners_out, 0);
 }
 
 /* ---- release ---- */
@@ -667,7 +476,7 @@ static uint32_t release_fetch(const struct lock_table *table, uint32_t held) {
 bool lock_release_all(struct lock_table *table, uint32_t number, uint32_t budget) {
     struct lock_owner *owner = owner_at(table, number);
     CHECK(budget > 0);
-    lock_cancel(table, number);
+    if (owner->waiting != MEMORY_NONE || owner->has_grant) lock_cancel(table, number);
     if (owner->range_count > 0 && !range_release(table, number, &budget)) return false;
     uint32_t ahead = owner->first; /* further back in the list than what is released, so it stays */
     for (uint32_t i = 0; i < RELEASES_AHEAD; i++) ahead = release_fetch(table, ahead);
@@ -680,58 +489,7 @@ bool lock_release_all(struct lock_table *table, uint32_t number, uint32_t budget
     return owner->first == MEMORY_NONE;
 }
 
-bool lock_cancel(struct lock_table *table, uint32_t number) {
-    struct lock_owner *owner = owner_at(table, number);
-    uint32_t claim = owner->waiting;
-    if (owner->has_grant) grants_remove(table, number); /* whom it was for is not there any more */
-    if (claim == MEMORY_NONE) return false;
-    uint32_t lock = claim_at(table, claim)->lock;
-    CHECK(claim_at(table, claim)->holding.owner == number);
-    wait_end(table, claim);
-    memory_give(table->memory, claim, sizeof(struct lock_claim));
-    lock_advance(table, lock);
-    return true;
-}
-
-/* ---- what the shard asks for ---- */
-
-static struct lock_ended lock_ended_of(const struct lock_table *table, uint32_t number) {
-    const struct lock_owner *owner = owner_at(table, number);
-    CHECK(owner->wait_id > 0);
-    return (struct lock_ended){number, owner->cookie, owner->wait_id};
-}
-
-bool lock_grant_next(struct lock_table *table, struct lock_ended *grant_out) {
-    uint32_t number = table->grant_first;
-    if (number == OWNER_NONE) return false;
-    grants_remove(table, number);
-    CHECK(owner_at(table, number)->waiting == MEMORY_NONE);
-    *grant_out = lock_ended_of(table, number);
-    return true;
-}
-
-uint64_t lock_deadline_next(const struct lock_table *table) {
-    CHECK(table->deadlines.count == table->waiting_count);
-    return deadline_earliest_us(&table->deadlines);
-}
-
-bool lock_expire_next(struct lock_table *table, uint64_t now_us, struct lock_ended *expired_out) {
-    struct deadline *deadline = deadline_pop(&table->deadlines, now_us);
-    if (deadline == NULL) return false;
-    const struct lock_owner *owner = CONTAINER_OF(deadline, struct lock_owner, deadline);
-    uint32_t number = claim_at(table, owner->waiting)->holding.owner;
-    CHECK(owner_at(table, number) == owner);
-    *expired_out = lock_ended_of(table, number);
-    bool was_waiting = lock_cancel(table, number);
-    CHECK(was_waiting);
-    return true;
-}
-
-bool lock_waits_for(const struct lock_table *table, uint32_t waiter, uint32_t holder) {
-    uint32_t waiting = owner_at(table, waiter)->waiting;
-    if (waiting == MEMORY_NONE || waiter == holder) return false;
-    return granted_find(table, claim_at(table, waiting)->lock, holder) != MEMORY_NONE;
-}
+/* ---- counts ---- */
 
 uint64_t lock_count_of(const struct lock_table *table, uint32_t number) {
     const struct lock_owner *owner = owner_at(table, number);
@@ -740,5 +498,3 @@ uint64_t lock_count_of(const struct lock_table *table, uint32_t number) {
 }
 
 uint64_t lock_count(const struct lock_table *table) { return table->lock_count; }
-
-uint32_t lock_wait_count(const struct lock_table *table) { return table->waiting_count; }

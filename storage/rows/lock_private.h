@@ -1,4 +1,5 @@
-/* storage/rows/lock_private.h: what lock.c, range_lock.c and wait_graph.c share.
+/* storage/rows/lock_private.h: the structures of the lock table, which lock.c, lock_queue.c,
+ * range_lock.c and wait_graph.c share.
  */
 #ifndef STORAGE_ROWS_LOCK_PRIVATE_H
 #define STORAGE_ROWS_LOCK_PRIVATE_H
@@ -119,6 +120,66 @@ static inline struct lock_owner *owner_at(const struct lock_table *table, uint32
     CHECK(owner < table->owner_count);
     return &table->owners[owner];
 }
+
+static inline uint32_t *bucket_in(const struct lock_buckets *buckets, struct lock_name name) {
+    CHECK(buckets->count > 0);
+    uint32_t number = (uint32_t)(name.key_hash >> 32) + name.table_id * 0x9e3779b9u;
+    return &buckets->array[number & (buckets->count - 1)];
+}
+
+static inline uint32_t *bucket_of(const struct lock_table *table, struct lock_name name) {
+    CHECK(table->moved_count <= table->old.count);
+    if (table->old.count > 0) {
+        uint32_t *bucket = bucket_in(&table->old, name);
+        if (bucket - table->old.array >= table->moved_count) return bucket; /* LOCK-6 */
+    }
+    return bucket_in(&table->buckets, name);
+}
+
+/* Returns the lock of that name, or MEMORY_NONE. */
+static inline uint32_t lock_find(const struct lock_table *table, struct lock_name name) {
+    uint32_t at = *bucket_of(table, name);
+    while (at != MEMORY_NONE) {
+        const struct lock *lock = lock_at(table, at);
+        if (lock->key_hash == name.key_hash && lock->table_id == name.table_id) return at;
+        CHECK(lock->next != at);
+        at = lock->next;
+    }
+    return MEMORY_NONE;
+}
+
+/* Returns the cell with the owner's holding of the lock, or MEMORY_NONE. The cell is in the lock's
+ * list and in the owner's. Walking both at once costs only the shorter one, which matters for a row
+ * that thousands share. */
+static inline uint32_t granted_find(const struct lock_table *table, uint32_t lock, uint32_t owner) {
+    const struct lock *here = lock_at(table, lock);
+    if (here->holding.is_lone) return here->holding.owner == owner ? lock : MEMORY_NONE;
+    uint32_t at = here->granted_first, own = owner_at(table, owner)->first;
+    while (at != MEMORY_NONE && own != MEMORY_NONE) {
+        if (claim_at(table, at)->holding.owner == owner) return at;
+        if (!holding_at(table, own)->is_lone && claim_at(table, own)->lock == lock) return own;
+        at = claim_at(table, at)->next;
+        own = holding_at(table, own)->next;
+    }
+    return MEMORY_NONE;
+}
+
+/* ---- lock.c ---- */
+
+/* Adds the claim to the holders of its lock and to the holdings of its owner. */
+void lock_add_holder(struct lock_table *table, uint32_t claim);
+/* Called after a claim has left the lock. Grants the first waiting claims as far as they are
+ * compatible with the holders (LOCK-5), and frees the lock if it has no claim left. */
+void lock_advance(struct lock_table *table, uint32_t lock);
+
+/* ---- lock_queue.c ---- */
+
+/* Puts the claim into the queue of its lock and arms the request's deadline. */
+void lock_queue_wait(struct lock_table *table, uint32_t claim, const struct lock_request *wanted);
+/* Makes the waiting claim a granted one. An upgrade makes its owner's S claim X instead. */
+void lock_queue_grant(struct lock_table *table, uint32_t claim);
+
+/* ---- range_lock.c ---- */
 
 /* Releases up to *budget of the owner's ranges, and takes them off it; true when none is left. */
 bool range_release(struct lock_table *table, uint32_t owner, uint32_t *budget);

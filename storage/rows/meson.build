@@ -10,6 +10,7 @@ sources = files(
     'fragment_scan.c',
     'hash_index.c',
     'lock.c',
+    'lock_queue.c',
     'memory.c',
     'ordered_index.c',
     'ordered_node.c',

@@ -1,4 +1,4 @@
-/* test_lock.c: the tests of storage/rows/lock.c and wait_graph.c. */
+/* test_lock.c: the tests of storage/rows/lock.c, lock_queue.c and wait_graph.c. */
 #include <criterion/criterion.h>
 
 #include "storage/rows/lock.h"

@@ -1,0 +1,211 @@
+/* lock_queue.c: the wait queues of row locks, with their grants, time-outs and cancellations.
+ *
+ * Each lock has a FIFO queue of waiting claims (LOCK-2). lock.c decides when a request has to wait
+ * and when the first one can be granted. A granted owner joins the table's list of grants, from
+ * which the shard resumes the suspended requests.
+ *
+ * An upgrade waits with a claim of its own beside the granted S claim, which becomes X when the
+ * upgrade is granted. Upgrades stand before all other waiting claims, in the order of their
+ * arrival. A second upgrade of the same lock is always a deadlock, and wait_graph.c finds it.
+ */
+#include "storage/rows/lock_private.h"
+
+/* ---- the queue of a lock ---- */
+
+/* Upgrades go behind earlier upgrades, others to the end (LOCK-2). */
+static void waiting_insert(struct lock_table *table, uint32_t claim) {
+    struct lock_claim *waiting = claim_at(table, claim);
+    struct lock *lock = lock_at(table, waiting->lock);
+    uint32_t before = lock->waiting_last;
+    if (waiting->upgrades != MEMORY_NONE) {
+        uint32_t at = lock->waiting_first;
+        before = MEMORY_NONE;
+        while (at != MEMORY_NONE && claim_at(table, at)->upgrades != MEMORY_NONE) {
+            before = at;
+            at = claim_at(table, at)->next;
+        }
+    }
+    waiting->previous = before;
+    waiting->next = before == MEMORY_NONE ? lock->waiting_first : claim_at(table, before)->next;
+    if (before == MEMORY_NONE)
+        lock->waiting_first = claim;
+    else
+        claim_at(table, before)->next = claim;
+    if (waiting->next == MEMORY_NONE)
+        lock->waiting_last = claim;
+    else
+        claim_at(table, waiting->next)->previous = claim;
+    CHECK(lock->waiting_first != MEMORY_NONE && lock->waiting_last != MEMORY_NONE);
+}
+
+static void waiting_remove(struct lock_table *table, uint32_t claim) {
+    const struct lock_claim *waiting = claim_at(table, claim);
+    struct lock *lock = lock_at(table, waiting->lock);
+    CHECK(lock->waiting_first != MEMORY_NONE);
+    if (waiting->next != MEMORY_NONE)
+        claim_at(table, waiting->next)->previous = waiting->previous;
+    else
+        lock->waiting_last = waiting->previous;
+    if (waiting->previous != MEMORY_NONE)
+        claim_at(table, waiting->previous)->next = waiting->next;
+    else
+        lock->waiting_first = waiting->next;
+}
+
+/* ---- waits that begin and end ---- */
+
+void lock_queue_wait(struct lock_table *table, uint32_t claim, const struct lock_request *wanted) {
+    struct lock_owner *owner = owner_at(table, wanted->owner);
+    CHECK(owner->waiting == MEMORY_NONE && !owner->has_grant); /* LOCK-3 */
+    waiting_insert(table, claim);
+    owner->waiting = claim;
+    owner->wait_id = ++table->wait_id_last;
+    owner->since_us = wanted->now_us;
+    owner->cookie = wanted->cookie;
+    owner->weight = wanted->weight;
+    table->waiting_count++;
+    deadline_arm(&table->deadlines, &owner->deadline, wanted->deadline_us);
+}
+
+/* The claim leaves the queue; it stays a cell. */
+static void wait_end(struct lock_table *table, uint32_t claim) {
+    struct lock_owner *owner = owner_at(table, claim_at(table, claim)->holding.owner);
+    CHECK(owner->waiting == claim);
+    CHECK(table->waiting_count > 0);
+    waiting_remove(table, claim);
+    deadline_disarm(&table->deadlines, &owner->deadline);
+    owner->waiting = MEMORY_NONE;
+    table->waiting_count--;
+}
+
+static void grants_push(struct lock_table *table, uint32_t number) {
+    struct lock_owner *owner = owner_at(table, number);
+    CHECK(!owner->has_grant);
+    owner->has_grant = true;
+    owner->grant_next = OWNER_NONE;
+    owner->grant_previous = table->grant_last;
+    if (table->grant_last != OWNER_NONE)
+        owner_at(table, table->grant_last)->grant_next = number;
+    else
+        table->grant_first = number;
+    table->grant_last = number;
+}
+
+static void grants_remove(struct lock_table *table, uint32_t number) {
+    struct lock_owner *owner = owner_at(table, number);
+    CHECK(owner->has_grant);
+    if (owner->grant_next != OWNER_NONE)
+        owner_at(table, owner->grant_next)->grant_previous = owner->grant_previous;
+    else
+        table->grant_last = owner->grant_previous;
+    if (owner->grant_previous != OWNER_NONE)
+        owner_at(table, owner->grant_previous)->grant_next = owner->grant_next;
+    else
+        table->grant_first = owner->grant_next;
+    owner->has_grant = false;
+}
+
+void lock_queue_grant(struct lock_table *table, uint32_t claim) {
+    const struct lock_claim *waiting = claim_at(table, claim);
+    uint32_t owner = waiting->holding.owner;
+    wait_end(table, claim);
+    if (waiting->upgrades != MEMORY_NONE) {
+        struct lock_holding *granted = holding_at(table, waiting->upgrades);
+        CHECK(granted->owner == owner && granted->mode == LOCK_SHARED);
+        granted->mode = LOCK_EXCLUSIVE;
+        memory_give(table->memory, claim, sizeof(struct lock_claim));
+    } else {
+        lock_add_holder(table, claim);
+    }
+    grants_push(table, owner);
+}
+
+bool lock_cancel(struct lock_table *table, uint32_t number) {
+    struct lock_owner *owner = owner_at(table, number);
+    uint32_t claim = owner->waiting;
+    if (owner->has_grant) grants_remove(table, number); /* whom it was for is not there any more */
+    if (claim == MEMORY_NONE) return false;
+    uint32_t lock = claim_at(table, claim)->lock;
+    CHECK(claim_at(table, claim)->holding.owner == number);
+    wait_end(table, claim);
+    memory_give(table->memory, claim, sizeof(struct lock_claim));
+    lock_advance(table, lock);
+    return true;
+}
+
+/* ---- what the shard asks for ---- */
+
+static struct lock_ended lock_ended_of(const struct lock_table *table, uint32_t number) {
+    const struct lock_owner *owner = owner_at(table, number);
+    CHECK(owner->wait_id > 0);
+    return (struct lock_ended){number, owner->cookie, owner->wait_id};
+}
+
+bool lock_grant_next(struct lock_table *table, struct lock_ended *grant_out) {
+    uint32_t number = table->grant_first;
+    if (number == OWNER_NONE) return false;
+    grants_remove(table, number);
+    CHECK(owner_at(table, number)->waiting == MEMORY_NONE);
+    *grant_out = lock_ended_of(table, number);
+    return true;
+}
+
+uint64_t lock_deadline_next(const struct lock_table *table) {
+    CHECK(table->deadlines.count == table->waiting_count);
+    return deadline_earliest_us(&table->deadlines);
+}
+
+bool lock_expire_next(struct lock_table *table, uint64_t now_us, struct lock_ended *expired_out) {
+    struct deadline *deadline = deadline_pop(&table->deadlines, now_us);
+    if (deadline == NULL) return false;
+    const struct lock_owner *owner = CONTAINER_OF(deadline, struct lock_owner, deadline);
+    uint32_t number = claim_at(table, owner->waiting)->holding.owner;
+    CHECK(owner_at(table, number) == owner);
+    *expired_out = lock_ended_of(table, number);
+    bool was_waiting = lock_cancel(table, number);
+    CHECK(was_waiting);
+    return true;
+}
+
+uint32_t lock_wait_count(const struct lock_table *table) { return table->waiting_count; }
+
+/* ---- the owners that a request waits for ---- */
+
+static uint32_t blockers_add(const struct lock_table *table, uint32_t first, uint32_t owner,
+                             uint32_t *owners, uint32_t count) {
+    for (uint32_t at = first; at != MEMORY_NONE && count <= LOCK_BLOCKERS_MAX;
+         at = claim_at(table, at)->next) {
+        uint32_t other = claim_at(table, at)->holding.owner;
+        if (other == owner) continue;
+        if (count < LOCK_BLOCKERS_MAX) owners[count] = other;
+        count++;
+    }
+    return count;
+}
+
+uint32_t lock_blockers(const struct lock_table *table, struct lock_name name, uint32_t owner,
+                       uint32_t *owners_out) {
+    uint32_t handle = lock_find(table, name);
+    if (handle == MEMORY_NONE) return 0;
+    const struct lock *lock = lock_at(table, handle);
+    if (lock->holding.is_lone) {
+        owners_out[0] = lock->holding.owner;
+        return lock->holding.owner != owner;
+    }
+    uint32_t count = blockers_add(table, lock->granted_first, owner, owners_out, 0);
+    return blockers_add(table, lock->waiting_first, owner, owners_out, count);
+}
+
+uint32_t lock_awaited_holders(const struct lock_table *table, uint32_t waiter,
+                              uint32_t *owners_out) {
+    uint32_t claim = owner_at(table, waiter)->waiting;
+    if (claim == MEMORY_NONE) return 0;
+    const struct lock *lock = lock_at(table, claim_at(table, claim)->lock);
+    return blockers_add(table, lock->granted_first, waiter, owners_out, 0);
+}
+
+bool lock_waits_for(const struct lock_table *table, uint32_t waiter, uint32_t holder) {
+    uint32_t waiting = owner_at(table, waiter)->waiting;
+    if (waiting == MEMORY_NONE || waiter == holder) return false;
+    return granted_find(table, claim_at(table, waiting)->lock, holder) != MEMORY_NONE;
+}
