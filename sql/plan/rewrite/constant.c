@@ -9,7 +9,7 @@
  *       value: whole numbers of one signedness, dates. 'a' = 'A', and 1.0 = 1.00.
  *   (CONSTANT-2) Columns that are compared with each other stay: rewrite/equal.c adds what follows,
  *       and the join order wants to know what connects two tables. So do ORs, which are keys as
- *       they are (access.c).
+ *       they are (access_interval.c).
  *   (CONSTANT-3) Computed here is only what no setting of the session changes: not 1 / 3.
  */
 #include "sql/expr/node.h"
