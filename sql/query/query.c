@@ -345,8 +345,9 @@ static enum status query_attempts(struct session *session, const struct query *q
                        ? tell_change(session, &repetition)
                        : status;
         transaction_repeat(session);
-        if (wait_before_repeat(session) != STATUS_OK) return STATUS_CANCELLED;
         diagnostics_clear(session->frame->diagnostics);
+        if (wait_before_repeat(session) != STATUS_OK)
+            return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
         session_renew_schema(session);
     }
 }

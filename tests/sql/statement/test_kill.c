@@ -99,6 +99,20 @@ Test(kill, of_what_takes_locks_by_name) {
     expect_no_lock_left("FLUSH TABLES WITH READ LOCK", "UNLOCK TABLES");
 }
 
+/* The trigger meets a table lock, so the statement is undone and repeated until its time is up. */
+Test(kill, between_two_attempts_does_not_report_the_error_of_the_first) {
+    expect(VICTIM, "CREATE TRIGGER g AFTER INSERT ON t FOR EACH ROW DELETE FROM u", "ok 0");
+    expect(VICTIM, "SET lock_wait_timeout = 2", "ok 0"); /* an attempt waits for 1 s */
+    expect(OTHER, "LOCK TABLES u WRITE", "ok 0");
+    for (uint32_t wait_count = 1; wait_count <= WAITS_MAX; wait_count++) {
+        sql_pool_cancel_at(session_world_pool(world), wait_count);
+        const char *answer = session_world_ask(world, VICTIM, "INSERT INTO t VALUES (5, 5, '')");
+        if (strcmp(answer, "error 1205") == 0) return;
+        cr_assert_str_eq(answer, "error 1317", "%s at wait %u", answer, wait_count);
+    }
+    cr_assert_fail("it waits more than %u times", WAITS_MAX);
+}
+
 Test(kill, of_changes_of_tables) {
     expect_no_lock_left("ALTER TABLE t ADD COLUMN z INT FIRST", "ALTER TABLE t DROP COLUMN z");
     expect_no_lock_left("CREATE INDEX k ON t (b)", "DROP INDEX k ON t");
