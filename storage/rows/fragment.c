@@ -463,7 +463,8 @@ enum status fragment_write(struct fragment *fragment, const struct fragment_writ
 
 /* ---- apply ---- */
 
-/* The newest committed version, and the pending one right above it. */
+/* The newest committed version, and the pending one right above it. The pending ones lose their
+ * marks, because the version that comes below them may carry their keys (FRAGMENT-INDEX-3). */
 static uint32_t row_committed(const struct fragment *fragment, uint32_t row, uint32_t *above_out) {
     const struct memory *memory = fragment_memory(fragment);
     uint32_t at = row_at(memory, row)->newest;
@@ -471,6 +472,7 @@ static uint32_t row_committed(const struct fragment *fragment, uint32_t row, uin
     CHECK(row != MEMORY_NONE);
     while (at != MEMORY_NONE && version_is_pending(version_at(memory, at))) {
         *above_out = at;
+        version_set_added(version_at(memory, at), 0);
         at = version_older(version_at(memory, at));
     }
     return at;

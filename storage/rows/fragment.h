@@ -177,6 +177,9 @@ bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
                            struct fragment_written_cursor *cursor,
                            struct fragment_written *written_out);
 
+/* A counter of the work, in rows, that was spent searching version chains for index keys. It counts
+ * against the budgets of fragment_commit and fragment_undo, beside the writes. */
+uint64_t fragments_search_work(const struct fragments *fragments);
 /* Stamps versions of a COMMITTED writer, up to `budget` writes a call; true: all done, the slot may
  * be closed. Readers see the commit at once, done or not (VERSION-4). */
 MUST_USE bool fragment_commit(struct fragments *fragments, uint32_t writer, uint32_t budget);
@@ -259,6 +262,7 @@ struct fragment_batch {
     struct arena *arena; /* for resume and entry */
     uint32_t row_count;  /* out */
     uint32_t examined;   /* out: entries looked at */
+    uint32_t chain_work; /* out: passing invisible versions, in rows; examine_max bounds it too */
     size_t bytes;        /* out: of keys and rows */
     struct slice resume; /* out: entry key of the last entry passed or returned */
     uint32_t writer;     /* out: MUST_WAIT for it, then go on from resume */

@@ -7,8 +7,9 @@
  *   row 5:    pending 3 -> pending 1 -> committed
  *
  *   (FRAGMENT-COMMIT-1) The entry whose statement is that of the newest version is the row's last
- *       one. Commit passes over the others; at the last one it drops the lower pending versions and
- *       stamps the newest. So no entry that is still to come names a row that commit has removed.
+ *       one. For each of the others, commit drops one pending version below the newest; at the last
+ *       one it stamps the newest. So no entry that is still to come names a row that commit has
+ *       removed, and a row with many versions is spread over many steps.
  *   (FRAGMENT-COMMIT-2) Undo goes from the newest entry back; the version to drop is always the
  *       newest of its row.
  *   - Both work in pieces. Readers judge by the writer's state, so they cannot tell how far it is.
@@ -76,16 +77,17 @@ bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
 
 /* ---- commit ---- */
 
-/* Drops the pending versions below the newest. */
+uint64_t fragments_search_work(const struct fragments *fragments) {
+    return fragments->compared_count / KEYS_PER_WORK_ROW;
+}
+
+/* Drops the pending version right below the newest. */
 static void commit_drop_lower(struct fragment *fragment, uint32_t row) {
     const struct memory *memory = fragment_memory(fragment);
     uint32_t newest = row_at(memory, row)->newest;
-    CHECK(version_is_pending(version_at(memory, newest)));
-    for (;;) {
-        uint32_t older = version_older(version_at(memory, newest));
-        if (older == MEMORY_NONE || !version_is_pending(version_at(memory, older))) return;
-        version_drop(fragment, row, newest, older);
-    }
+    uint32_t older = version_older(version_at(memory, newest));
+    CHECK(version_is_pending(version_at(memory, older)));
+    version_drop(fragment, row, newest, older);
 }
 
 /* The row was not there before, and is not there now. */
@@ -103,9 +105,9 @@ static void commit_entry(struct fragments *fragments, uint32_t writer,
     struct fragment *fragment = entry_fragment(fragments, entry);
     if (version_statement(newest) != entry->statement) { /* FRAGMENT-COMMIT-1 */
         if (entry->garbage != MEMORY_NONE) garbage_give(fragments, entry->garbage);
+        commit_drop_lower(fragment, entry->row);
         return;
     }
-    commit_drop_lower(fragment, entry->row);
     uint32_t older = version_older(newest);
     if (older == MEMORY_NONE && version_is_deletion(newest)) {
         commit_remove_row(fragment, entry->row, entry->garbage);
@@ -128,7 +130,8 @@ bool fragment_commit(struct fragments *fragments, uint32_t writer, uint32_t budg
     CHECK(writer_at(&fragments->writers, writer)->state == WRITER_COMMITTED);
     CHECK(budget > 0);
     struct writer_entry entry;
-    for (; budget > 0; budget--) {
+    const uint64_t work_end = fragments_search_work(fragments) + budget;
+    for (uint32_t count = 0; count + fragments_search_work(fragments) < work_end; count++) {
         if (writer_take_oldest(&fragments->writers, writer, &entry) != STATUS_OK) return true;
         commit_entry(fragments, writer, &entry);
     }
@@ -177,7 +180,8 @@ bool fragment_undo(struct fragments *fragments, uint32_t writer, uint32_t statem
     const struct writer_slot *slot = writer_at(&fragments->writers, writer);
     CHECK(slot->state == WRITER_ACTIVE || slot->state == WRITER_ABORTED);
     CHECK(slot->state == WRITER_ACTIVE || statement == 0);
-    for (; budget > 0; budget--) {
+    const uint64_t work_end = fragments_search_work(fragments) + budget;
+    for (uint32_t count = 0; count + fragments_search_work(fragments) < work_end; count++) {
         const struct writer_entry *newest = writer_newest(&fragments->writers, writer);
         if (newest == NULL || newest->statement < statement) return true;
         struct writer_entry entry;

@@ -14,11 +14,18 @@
  *       that were backfilled since: backfill clears it where it is not true of the new index.
  *   (FRAGMENT-INDEX-2) An index in state DELETE_ONLY gets no new entries; entries that are not
  *       there are removed in vain.
+ *   (FRAGMENT-INDEX-3) A pending version is marked for each index to which it has added a new
+ *       entry, because then no older version carries that key. Without the mark, dropping the
+ *       version would search the whole chain, and a transaction that has changed one row n times
+ *       would take n^2 comparisons to end. A mark may be missing, but is never wrong. Indexes
+ *       whose ids share a mark must all have got an entry.
  *   - The primary key never changes, so indexes[0] follows the row, not its versions
  *     (fragment_row.c).
  */
 #include "base/hash.h"
 #include "storage/rows/fragment_private.h"
+
+#define SAME_VERSIONS_MAX 16 /* beyond this, comparing the key is cheaper than reading the flags */
 
 struct fragment_schema *fragment_schema_make(const struct table_definition *definition,
                                              struct arena *arena) {
@@ -73,12 +80,18 @@ bool row_keys_are_same(const struct fragment *fragment, uint32_t row) {
     const struct memory *memory = fragment_memory(fragment);
     uint32_t at = row_at(memory, row)->newest;
     CHECK(at != MEMORY_NONE);
-    for (;;) {
+    for (uint32_t count = 0; count < SAME_VERSIONS_MAX; count++) {
         const struct version *version = version_at(memory, at);
         at = version_older(version);
         if (at == MEMORY_NONE) return true;
         if ((version_flags_of(version) & VERSION_SAME_KEYS) == 0) return false;
     }
+    return false;
+}
+
+/* FRAGMENT-INDEX-3. It depends on the id, because ordinals change when an index is dropped. */
+static uint32_t index_mark(const struct fragment *fragment, uint32_t index) {
+    return 1u << fragment->indexes[index].id % VERSION_ADDED_BITS;
 }
 
 /* ---- link ---- */
@@ -167,6 +180,19 @@ static void indexes_take_back(struct fragment *fragment, uint32_t count,
     }
 }
 
+/* FRAGMENT-INDEX-3. `added` has a bit for each ordinal. */
+static void version_mark_added(const struct fragment *fragment, struct version *version,
+                               const uint64_t *added) {
+    uint32_t with_entry = 0, without_entry = 0;
+    for (uint32_t i = 1; i < fragment->index_count; i++) {
+        if ((added[i / 64] >> i % 64 & 1) != 0)
+            with_entry |= index_mark(fragment, i);
+        else
+            without_entry |= index_mark(fragment, i);
+    }
+    version_set_added(version, with_entry & ~without_entry);
+}
+
 enum status fragment_index_link(struct fragment *fragment, uint32_t row, uint32_t version_handle,
                                 uint32_t older, enum memory_need need) {
     struct memory *memory = fragment_memory(fragment);
@@ -187,7 +213,10 @@ enum status fragment_index_link(struct fragment *fragment, uint32_t row, uint32_
         if (status == STATUS_DUPLICATE) status = STATUS_OK;
     }
     if (status == STATUS_OK) {
-        if (all_same) version_set_flag(version, VERSION_SAME_KEYS);
+        if (all_same)
+            version_set_flag(version, VERSION_SAME_KEYS);
+        else if (below != NULL && version_is_pending(below) && version_is_pending(version))
+            version_mark_added(fragment, version, added); /* only long chains need the marks */
         return STATUS_OK;
     }
     indexes_take_back(fragment, at, &own, added);
@@ -203,9 +232,13 @@ static bool row_carries_key(const struct fragment *fragment, uint32_t index, uin
     struct slice key = buffer_slice(&fragment->owner->key);
     struct buffer *other_key = &fragment->owner->other_key;
     CHECK(key.size > 0);
+    bool is_first_with_key =
+        version_is_pending(version) && (version_added(version) & index_mark(fragment, index)) != 0;
     for (uint32_t at = row_at(memory, row)->newest; at != MEMORY_NONE;) {
         const struct version *other = version_at(memory, at);
         at = version_older(other);
+        if (other == version && is_first_with_key) return false; /* FRAGMENT-INDEX-3 */
+        fragment->owner->compared_count++;
         if (other == version || !version_key(fragment, index, other, other_key)) continue;
         if (slice_equal(buffer_slice(other_key), key)) return true;
     }
@@ -259,7 +292,8 @@ void fragment_index_forget(struct fragment *fragment, uint32_t row, uint32_t ver
 
 /* ---- indexes that come and go ---- */
 
-/* Adds the entries of all versions of the row, and makes (FRAGMENT-INDEX-1) true of this index. */
+/* Adds the entries of all versions of the row, and makes FRAGMENT-INDEX-1 and FRAGMENT-INDEX-3 true
+ * of this index. */
 static enum status backfill_row(struct fragment *fragment, uint32_t index, uint32_t row,
                                 enum memory_need need) {
     const struct memory *memory = fragment_memory(fragment);
@@ -269,6 +303,8 @@ static enum status backfill_row(struct fragment *fragment, uint32_t index, uint3
     while (at != MEMORY_NONE) {
         struct version *version = version_at(memory, at);
         const struct inverted_row own = {row, version, NULL};
+        if (version_is_pending(version))
+            version_set_added(version, version_added(version) & ~index_mark(fragment, index));
         enum status status = index_is_inverted(fragment, index)
                                  ? inverted_add(fragment, index, &own, need)
                                  : index_add(fragment, index, row, version, need);

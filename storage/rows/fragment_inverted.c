@@ -94,20 +94,24 @@ enum status inverted_add(struct fragment *fragment, uint32_t index, const struct
 
 /* Bits, one a key: some other version of the row in the chain has it. */
 static void mark_needed(const struct fragment *fragment, uint32_t index,
-                        const struct inverted_row *row, struct buffer *needed) {
+                        const struct inverted_row *row, size_t key_count, struct buffer *needed) {
     const struct memory *memory = fragment_memory(fragment);
     uint32_t at = row_at(memory, row->row)->newest;
-    while (at != MEMORY_NONE) {
+    size_t unmarked_count = key_count;
+    while (at != MEMORY_NONE && unmarked_count > 0) {
         const struct version *other = version_at(memory, at);
         at = version_older(other);
         if (other == row->version) continue;
+        fragment->owner->compared_count += key_count;
         struct inverted_keys keys = inverted_keys_of(fragment, index, row->version);
         struct inverted_keys others = inverted_keys_of(fragment, index, other);
         struct slice key, known;
         bool has_known = inverted_keys_next(&others, &known);
-        for (size_t place = 0; has_known && inverted_keys_next(&keys, &key); place++)
-            if (keys_reach(&others, key, &known, &has_known))
-                needed->data[place / 8] |= (uint8_t)(1 << place % 8);
+        for (size_t place = 0; has_known && inverted_keys_next(&keys, &key); place++) {
+            if (!keys_reach(&others, key, &known, &has_known)) continue;
+            unmarked_count -= (needed->data[place / 8] >> place % 8 & 1) == 0;
+            needed->data[place / 8] |= (uint8_t)(1 << place % 8);
+        }
     }
 }
 
@@ -123,11 +127,11 @@ void inverted_remove(struct fragment *fragment, uint32_t index, const struct inv
     struct buffer *entry = &fragment->owner->key, *needed = &fragment->owner->other_key;
     struct inverted_keys keys = inverted_keys_of(fragment, index, row->version);
     struct slice key, primary = row_key(row_at(fragment_memory(fragment), row->row));
-    size_t bytes = keys_count(keys) / 8 + 1;
+    size_t key_count = keys_count(keys), bytes = key_count / 8 + 1;
     needed->size = 0;
     buffer_reserve(needed, bytes);
     memset(needed->data, 0, bytes);
-    mark_needed(fragment, index, row, needed);
+    mark_needed(fragment, index, row, key_count, needed);
     for (size_t place = 0; inverted_keys_next(&keys, &key); place++) {
         if ((needed->data[place / 8] >> place % 8 & 1) != 0) continue;
         inverted_entry(key, primary, entry);

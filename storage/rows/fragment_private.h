@@ -11,6 +11,8 @@
 #include "storage/rows/version_private.h"
 
 enum { GARBAGE_PARKED_MAX = 64 };
+/* Comparing this many keys, or passing this many versions, costs about as much as a row of work. */
+enum { KEYS_PER_WORK_ROW = 16, VERSIONS_PER_WORK_ROW = 64 };
 
 /* ---- the place of a version inside its row's cell ---- */
 
@@ -143,6 +145,7 @@ struct fragments {
     struct garbage garbage;
     uint32_t retired_first;       /* cells to give back at the end of the step */
     uint32_t trees_first;         /* cell of struct fragment_trees: to be emptied */
+    uint64_t compared_count;      /* keys of other versions that were compared to remove entries */
     struct buffer key, other_key; /* scratch of fragment_index.c; keep their capacity */
 };
 
@@ -206,7 +209,8 @@ void fragment_index_unlink(struct fragment *fragment, uint32_t row, uint32_t new
 /* The version has left the chain, perhaps with others of the same keys: removes its entries that no
  * version in the chain needs. */
 void fragment_index_forget(struct fragment *fragment, uint32_t row, uint32_t version);
-/* Whether all versions of the row carry the same secondary keys, as far as flags tell. */
+/* Whether all versions of the row carry the same secondary keys, as far as the flags of a few
+ * versions tell. */
 bool row_keys_are_same(const struct fragment *fragment, uint32_t row);
 
 /* fragment_inverted.c: indexes that have an entry for each key in a list */

@@ -14,6 +14,8 @@
  *       has.
  *   - A call looks at examine_max entries at most, passes none unseen, and `resume` names the last
  *     one done with. The entry of a row to wait for is not done with.
+ *   - A row that an open transaction has changed n times has n versions and up to n entries. So a
+ *     call remembers what it saw of the last such row, and counts the versions that it passes.
  */
 #include "storage/rows/fragment_private.h"
 
@@ -141,9 +143,16 @@ static bool version_is_settled(const struct version *version, const struct versi
            version_older(version) == MEMORY_NONE && version_timestamp(version) <= view->snapshot;
 }
 
+/* The last result of version_find within one call. */
+struct last_read {
+    uint32_t row;
+    enum version_found found;
+    struct version_read read;
+};
+
 /* One entry; false: its row is to be waited for. */
 static bool scan_visit(const struct fragment_scan *scan, struct fragment_batch *batch,
-                       const struct ordered_cursor *cursor, uint32_t row) {
+                       const struct ordered_cursor *cursor, uint32_t row, struct last_read *last) {
     const struct fragment *fragment = scan->fragment;
     CHECK(row != MEMORY_NONE);
     const struct row_anchor *anchor = row_at(fragment_memory(fragment), row);
@@ -156,17 +165,23 @@ static bool scan_visit(const struct fragment_scan *scan, struct fragment_batch *
         batch_add(scan, batch, cursor, anchor, &seen);
         return true;
     }
-    struct version_read read = {0};
     if (scan->want == SCAN_CANDIDATES && row_is_open(scan, row)) {
-        if (open_row_may_have(scan, cursor, row)) batch_add(scan, batch, cursor, anchor, &read);
+        const struct version_read none = {0};
+        if (open_row_may_have(scan, cursor, row)) batch_add(scan, batch, cursor, anchor, &none);
         return true;
     }
-    switch (version_find(&fragment->owner->writers, anchor->newest, &scan->view, &read)) {
+    if (last->row != row) {
+        last->row = row;
+        last->found =
+            version_find(&fragment->owner->writers, anchor->newest, &scan->view, &last->read);
+        batch->chain_work += last->read.passed_count / VERSIONS_PER_WORK_ROW;
+    }
+    switch (last->found) {
     case VERSION_ABSENT: return true;
-    case VERSION_MUST_WAIT: batch->writer = read.writer; return false;
+    case VERSION_MUST_WAIT: batch->writer = last->read.writer; return false;
     case VERSION_VISIBLE:
-        if (scan_entry_is_of(scan, cursor, row, read.version))
-            batch_add(scan, batch, cursor, anchor, &read);
+        if (scan_entry_is_of(scan, cursor, row, last->read.version))
+            batch_add(scan, batch, cursor, anchor, &last->read);
         return true;
     }
     UNREACHABLE();
@@ -200,6 +215,8 @@ static enum scan_result scan_walk(const struct fragment_scan *scan, struct fragm
     struct ordered_run run;
     run.step = is_forward ? 1 : -1;
     run.end = (flags & (is_forward ? RANGE_UPPER_NONE : RANGE_LOWER_NONE)) != 0 ? NULL : &end;
+    struct last_read last_read;
+    last_read.row = MEMORY_NONE;
     last_out->index = cursor.index;
     do {
         /* One more than there is room for tells MORE from END. */
@@ -207,7 +224,9 @@ static enum scan_result scan_walk(const struct fragment_scan *scan, struct fragm
         for (uint32_t i = 0; i < run.count; i++) {
             if (i > 0) cursor.at += (uint32_t)run.step;
             if (batch_is_full(batch)) return SCAN_MORE;
-            if (!scan_visit(scan, batch, &cursor, run.rows[i])) return SCAN_MUST_WAIT;
+            if (batch->chain_work >= batch->examine_max && run.rows[i] != last_read.row)
+                return SCAN_MORE;
+            if (!scan_visit(scan, batch, &cursor, run.rows[i], &last_read)) return SCAN_MUST_WAIT;
             batch->examined++;
             last_out->leaf = cursor.leaf;
             last_out->at = cursor.at;
@@ -220,7 +239,7 @@ enum scan_result fragment_scan_next(const struct fragment_scan *scan,
                                     struct fragment_batch *batch) {
     CHECK(scan->fragment->state == FRAGMENT_OPEN);
     CHECK(batch->row_capacity > 0 && batch->examine_max > 0);
-    batch->row_count = batch->examined = 0;
+    batch->row_count = batch->examined = batch->chain_work = 0;
     batch->bytes = 0;
     batch->writer = WRITER_NONE;
     struct ordered_cursor cursor, last = {0};

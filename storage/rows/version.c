@@ -15,7 +15,7 @@
  * Header bits:  committed  low = timestamp 56 | position's low 8
  *                          high = flags 4 | older 32 | position's next 28
  *               pending    low = writer 32 | statement 32
- *                          high = flags 4 | older 32 | 0
+ *                          high = flags 4 | older 32 | added entries 28
  *
  *   - The entries of a writer are in the order of its writes; each names a row that has a pending
  *     version of that statement. There is one entry for each pending version.
@@ -32,6 +32,7 @@ enum {
     POSITION_HIGH_BITS = POSITION_BITS - POSITION_LOW_BITS,
 };
 static_assert(POSITION_HIGH_BITS == VERSION_OLDER_SHIFT, "128 bits: 56 + 36 + 32 + 4");
+static_assert(VERSION_ADDED_BITS == POSITION_HIGH_BITS, "the marks take the place of these bits");
 static_assert(WRITER_CHUNK_BYTES <= 1024, "a chunk is a cell of that class");
 
 static const uint64_t position_high_mask = ((uint64_t)1 << POSITION_HIGH_BITS) - 1;
@@ -59,6 +60,16 @@ uint32_t version_writer(const struct version *version) {
 uint32_t version_statement(const struct version *version) {
     CHECK(version_is_pending(version));
     return (uint32_t)version->low;
+}
+
+uint32_t version_added(const struct version *version) {
+    CHECK(version_is_pending(version));
+    return (uint32_t)(version->high & position_high_mask);
+}
+
+void version_set_added(struct version *version, uint32_t marks) {
+    CHECK(version_is_pending(version) && marks <= position_high_mask);
+    version->high = (version->high & ~position_high_mask) | marks;
 }
 
 void version_set_committed(struct version *version, uint64_t timestamp, uint64_t position) {
@@ -143,7 +154,7 @@ enum version_found version_find(const struct writers *writers, uint32_t newest,
     CHECK(view->snapshot <= TIMESTAMP_MAX || view->snapshot >= SNAPSHOT_DECIDED);
     const struct version *dirty = view->is_dirty ? version_find_dirty(writers, newest, view) : NULL;
     if (dirty != NULL) return version_found_of(dirty, read_out);
-    for (uint32_t at = newest; at != MEMORY_NONE;) {
+    for (uint32_t at = newest; at != MEMORY_NONE; read_out->passed_count++) {
         const struct version *version = version_at(writers->memory, at);
         at = version_older(version);
         if (!version_is_pending(version)) {

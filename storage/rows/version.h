@@ -126,7 +126,7 @@ enum version_flags {
 
 /* 128 bits of header; bits by flags:
  *   committed: timestamp 56 | position 36 | older 32 | flags 4
- *   pending:   writer 32, statement 32    | older 32 | flags 4 */
+ *   pending:   writer 32, statement 32    | added entries 28 | older 32 | flags 4 */
 struct version {
     uint64_t low, high;
     uint32_t size; /* of the bytes behind */
@@ -168,6 +168,10 @@ bool version_precedes(const struct version *version, uint64_t timestamp, uint64_
 /* Of a pending version. */
 uint32_t version_writer(const struct version *version);
 uint32_t version_statement(const struct version *version);
+/* Marks for the indexes to which the version has added an entry (FRAGMENT-INDEX-3). */
+#define VERSION_ADDED_BITS 28
+uint32_t version_added(const struct version *version);
+void version_set_added(struct version *version, uint32_t marks);
 static inline struct slice version_row(const struct version *v) {
     return version_is_deletion(v) ? SLICE_EMPTY : (struct slice){v->bytes, v->size};
 }
@@ -232,6 +236,7 @@ struct version_read {
         *version; /* VISIBLE; also the deletion of ABSENT, NULL when there is none */
     uint64_t timestamp, position; /* of it (VERSION-5); 0 when it is the reader's own pending one */
     uint32_t writer;              /* MUST_WAIT: the slot to wait for */
+    uint32_t passed_count;        /* newer versions that the reader may not see */
 };
 
 /* What `view` sees of the chain that begins at `newest`. */

@@ -309,9 +309,10 @@ static bool roll_back_some(struct shard *shard, struct transaction *txn) {
     if (txn->undo_from == 0) return true;
     uint32_t *left = &shard->participants->work_left;
     const struct writer_slot *writer = writer_at(shard->writers, txn->slot);
-    uint64_t before = writer->write_count;
+    uint64_t before = writer->write_count, searched = fragments_search_work(shard->fragments);
     bool is_done = txn_undo_writes(shard, txn, txn->undo_from, MAX(*left, 1u));
-    *left -= (uint32_t)MIN(*left, before - writer->write_count);
+    searched = fragments_search_work(shard->fragments) - searched;
+    *left -= (uint32_t)MIN(*left, before - writer->write_count + searched);
     if (is_done) txn->undo_from = 0;
     return is_done;
 }

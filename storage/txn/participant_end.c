@@ -55,11 +55,13 @@ static void txn_wake_waiters(struct shard *shard, struct transaction *txn) {
 static bool txn_stamp_rows(struct shard *shard, uint32_t slot, uint32_t budget) {
     const struct writer_slot *writer = writer_at(shard->writers, slot);
     uint64_t writes = writer->write_count, locks = lock_count_of(shard->locks, slot);
+    uint64_t searched = fragments_search_work(shard->fragments);
     bool is_done = writer->state == WRITER_COMMITTED
                        ? fragment_commit(shard->fragments, slot, budget)
                        : fragment_undo(shard->fragments, slot, 0, budget);
     is_done = is_done && lock_release_all(shard->locks, slot, budget);
     uint64_t work = MAX(writes - writer->write_count, locks - lock_count_of(shard->locks, slot));
+    work += fragments_search_work(shard->fragments) - searched;
     uint32_t *left = &shard->participants->work_left;
     *left -= (uint32_t)MIN(*left, work);
     return is_done;

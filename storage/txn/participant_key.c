@@ -66,7 +66,9 @@ bool txn_lock_duplicate(struct run *run, const struct table *table, const struct
 bool txn_undo_writes(struct shard *shard, struct transaction *txn, uint32_t request_number,
                      uint32_t budget) {
     bool is_done = false;
-    for (; budget > 0 && !is_done; budget--) {
+    const uint64_t work_end = fragments_search_work(shard->fragments) + budget;
+    for (uint32_t count = 0; !is_done && count + fragments_search_work(shard->fragments) < work_end;
+         count++) {
         struct lock_name name;
         bool vacates = fragment_undo_vacates(shard->fragments, txn->slot, request_number,
                                              &name.table_id, &name.key_hash);

@@ -414,7 +414,7 @@ static enum scan_stop scan_range_some(struct position_scan *scan, const struct p
                                    .arena = scan->run->out->arena};
     enum scan_result result = fragment_scan_next(&fragment_scan, &batch);
     CHECK(batch.row_count <= batch.row_capacity);
-    *left -= MIN(*left, batch.examined);
+    *left -= MIN(*left, batch.examined + batch.chain_work);
     scan->examined += batch.examined;
     enum scan_stop stop =
         scan->only_counts ? scan_count_rows(scan, &batch) : scan_batch_rows(scan, &batch);

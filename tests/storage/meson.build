@@ -3,6 +3,7 @@
 foreach name : [
     'fragment',
     'fragment_collect',
+    'fragment_commit',
     'fragment_inverted',
     'fragment_scan',
     'hash_index',
