@@ -20,18 +20,18 @@
 #include "storage/txn/wait_list.h"
 #include "storage/txn/wait_report.h"
 
-static uint32_t shard_transaction_count(const struct shard *shard) {
+static uint32_t shard_transaction_count_max(const struct shard *shard) {
     uint32_t count = shard->store->options.transaction_count;
     return count == 0 ? TXN_COUNT_MAX : count;
 }
 
-static void shard_open_rows(struct shard *shard) {
+static void shard_open_rows(struct shard *shard, uint32_t slot_count) {
     struct store_common *store = shard->store;
     arena_open(&shard->rows_arena, store->options.source, 0);
     uint32_t table_count = store->options.table_count;
     struct fragments_options options = {.memory = &store->memory,
                                         .arena = &shard->rows_arena,
-                                        .writer_count = shard_transaction_count(shard),
+                                        .writer_count = slot_count,
                                         .fragment_count_max =
                                             table_count == 0 ? FRAGMENTS_MAX : table_count};
     shard->fragments = fragments_open(&options);
@@ -57,9 +57,9 @@ struct shard *shard_open(struct store_common *store, uint16_t id) {
     shard->id = id;
     shard_log_open(shard);
     shard_role_open(shard);
-    shard_open_rows(shard);
+    shard_open_rows(shard, MAX(shard_transaction_count_max(shard) >> TXN_SLOT_DOUBLINGS, 1u));
     shard->chains = chains_open(shard);
-    shard->participants = participants_open(shard, shard_transaction_count(shard));
+    shard->participants = participants_open(shard, shard_transaction_count_max(shard));
     shard->replication = replication_open(shard);
     shard->following = backup_open(shard);
     shard->backup_reads = backup_reads_open(shard);
@@ -89,8 +89,9 @@ void shard_forget(struct shard *shard) {
     CHECK(list_is_empty(&shard->log.waiters));
     participant_forget(shard);
     chains_forget(shard->chains);
+    uint32_t slot_count = shard->writers->slot_count; /* the wait report may still name them all */
     shard_close_rows(shard);
-    shard_open_rows(shard);
+    shard_open_rows(shard, slot_count);
     system_forget(shard);
     shard_log_forget(shard);
     times_forget_history(&shard->times);

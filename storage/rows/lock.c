@@ -90,19 +90,30 @@ static void buckets_grow(struct lock_table *table) {
 
 struct lock_table *lock_table_open(struct arena *arena, struct memory *memory,
                                    uint32_t owner_count) {
-    CHECK(owner_count > 0 && owner_count < LOCK_OWNERS_MAX);
     struct lock_table *table = arena_new(arena, struct lock_table);
-    *table = (struct lock_table){.memory = memory,
-                                 .owner_count = owner_count,
-                                 .grant_first = OWNER_NONE,
-                                 .grant_last = OWNER_NONE};
-    table->owners = arena_array(arena, struct lock_owner, owner_count);
-    table->reached = arena_array(arena, uint32_t, owner_count);
+    *table =
+        (struct lock_table){.memory = memory, .grant_first = OWNER_NONE, .grant_last = OWNER_NONE};
     deadline_open(&table->deadlines, arena->source);
+    lock_table_grow(table, arena, owner_count);
     table->buckets.count = BUCKETS_FIRST; /* in the arena: a shard opens when memory is full, too */
     table->buckets.array = arena_array(arena, uint32_t, BUCKETS_FIRST);
     memset(table->buckets.array, 0, BUCKETS_FIRST * sizeof(uint32_t));
     return table;
+}
+
+void lock_table_grow(struct lock_table *table, struct arena *arena, uint32_t owner_count) {
+    CHECK(owner_count > table->owner_count && owner_count < LOCK_OWNERS_MAX);
+    struct lock_owner *owners = arena_array(arena, struct lock_owner, owner_count);
+    for (uint32_t i = 0; i < table->owner_count; i++) {
+        owners[i] = table->owners[i];
+        if (!deadline_is_armed(&owners[i].deadline)) continue;
+        deadline_disarm(&table->deadlines, &table->owners[i].deadline); /* it must not move */
+        owners[i].deadline = (struct deadline){0};
+        deadline_arm(&table->deadlines, &owners[i].deadline, table->owners[i].deadline.at_us);
+    }
+    table->owners = owners;
+    table->owner_count = owner_count;
+    table->reached = arena_array(arena, uint32_t, owner_count);
 }
 
 void lock_table_close(struct lock_table *table) {

@@ -62,6 +62,8 @@ struct lock_ended {
 /* Tables live in `arena`; locks in `memory`. `owner_count` is the number of writer slots. */
 struct lock_table *lock_table_open(struct arena *arena, struct memory *memory,
                                    uint32_t owner_count);
+/* Adds owners up to `owner_count`. Locks and waits stay as they are. */
+void lock_table_grow(struct lock_table *table, struct arena *arena, uint32_t owner_count);
 /* Gives the locks' memory back. */
 void lock_table_close(struct lock_table *table);
 

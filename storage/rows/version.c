@@ -186,12 +186,21 @@ enum version_found version_find(const struct writers *writers, uint32_t newest,
 
 void writers_open(struct writers *writers, struct memory *memory, struct arena *arena,
                   uint32_t slot_count) {
-    CHECK(slot_count > 0 && slot_count < WRITER_NONE);
-    *writers = (struct writers){.memory = memory, .slot_count = slot_count};
-    writers->slots = arena_array(arena, struct writer_slot, slot_count);
-    for (uint32_t slot = 0; slot < slot_count; slot++)
-        writers->slots[slot].next_free = slot + 1 < slot_count ? slot + 1 : WRITER_NONE;
-    CHECK(writers->slots[0].state == WRITER_FREE);
+    *writers = (struct writers){.memory = memory, .free_first = WRITER_NONE};
+    writers_grow(writers, arena, slot_count);
+}
+
+void writers_grow(struct writers *writers, struct arena *arena, uint32_t slot_count) {
+    uint32_t old_count = writers->slot_count;
+    CHECK(slot_count > old_count && slot_count < WRITER_NONE);
+    struct writer_slot *slots = arena_array(arena, struct writer_slot, slot_count);
+    if (old_count > 0) memcpy(slots, writers->slots, old_count * sizeof *slots);
+    for (uint32_t slot = old_count; slot < slot_count; slot++)
+        slots[slot].next_free = slot + 1 < slot_count ? slot + 1 : writers->free_first;
+    CHECK(slots[old_count].state == WRITER_FREE);
+    writers->slots = slots;
+    writers->slot_count = slot_count;
+    writers->free_first = old_count;
 }
 
 enum status writer_open(struct writers *writers, struct writer_id id, uint32_t *slot_out) {

@@ -86,6 +86,8 @@ struct writers {
 /* Slots live in `arena`. */
 void writers_open(struct writers *writers, struct memory *memory, struct arena *arena,
                   uint32_t slot_count);
+/* Adds free slots up to `slot_count`. Slots keep their numbers, but move in memory. */
+void writers_grow(struct writers *writers, struct arena *arena, uint32_t slot_count);
 /* An ACTIVE slot; BUSY when all are taken. The lowest free numbers are not preferred, but the order
  * is that of the calls. */
 MUST_USE enum status writer_open(struct writers *writers, struct writer_id id, uint32_t *slot_out);

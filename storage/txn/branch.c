@@ -13,7 +13,7 @@
 
 #define BRANCH_TABLE UINT32_MAX /* of the locks on names */
 
-#define TABLE_LIST_BYTES_MAX (MESSAGE_BYTES_MAX / 2)
+#define LIST_BYTES_MAX (MESSAGE_BYTES_MAX / 2)
 
 /* ---- names ---- */
 
@@ -76,6 +76,7 @@ void branch_on_list(struct shard *shard, const struct message *message, struct e
             txn->machine.state == TXN_PREPARED || txn->machine.state == TXN_COMPLETING;
         bool is_here = is_prepared && branch_is_decided_here(shard, txn);
         if (!is_here || (name.size > 0 && !slice_equal(name, txn->branch))) continue;
+        if (list.size >= LIST_BYTES_MAX) break; /* the others show once these are decided */
         pack_u32(&list, txn->id.incarnation);
         pack_u64(&list, txn->id.txn_number);
         buffer_append_byte(&list, (uint8_t)txn->branch.size);
@@ -104,7 +105,7 @@ void branch_on_tables(struct shard *shard, const struct message *message, struct
         const struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
         bool is_undecided = transaction_is_branch(txn) && txn->machine.state != TXN_STAMPING;
         for (uint32_t i = 0; is_undecided && i < txn->table_count; i++) {
-            if (list.size >= TABLE_LIST_BYTES_MAX) {
+            if (list.size >= LIST_BYTES_MAX) {
                 shard_refuse(shard, message, STATUS_BUSY, out);
                 return;
             }

@@ -16,7 +16,7 @@
 #include "storage/txn/branch.h"
 #include "storage/txn/run.h"
 
-#define ORPHAN_COUNT_MAX 8192
+#define ORPHAN_COUNT_MAX TXN_COUNT_MAX /* any transaction may be a prepared XA branch */
 #define ASKER_COUNT_MAX  65536
 
 struct orphan_shard {

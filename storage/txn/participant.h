@@ -127,6 +127,7 @@ struct participants {
     struct pool pool;
     struct map by_hash; /* hash of id -> chain */
     struct transaction **by_slot;
+    uint32_t slot_count_max; /* the writer slots grow up to this */
     struct list transactions;
     struct list floor_asked, floor_next; /* wait for a fresh C: asked for, to be asked for */
     struct list log_room;                /* have their floor, redo is full */

@@ -8,7 +8,12 @@
 #include "storage/state/message.h"
 #include "storage/txn/participant.h"
 
-#define TXN_COUNT_MAX    8192  /* of a shard, at a time */
+/* Transactions of a shard at a time. Those that wait for a lock count too, so there must be room
+ * for a queue of all connections. The slots start few and double as they are needed. */
+#define TXN_COUNT_MAX      131072
+#define TXN_SLOT_DOUBLINGS 7
+static_assert(TXN_COUNT_MAX > CONNECTIONS_MAX, "a queue on one row leaves slots for other rows");
+
 #define TXN_LOCK_WAIT_MS 50000 /* of a request that names none: MySQL's default */
 
 /* One request, run for the first time (request NULL) or again. */

@@ -33,7 +33,8 @@ struct participants *participants_open(struct shard *shard, uint32_t transaction
     struct store_common *store = shard->store;
     struct chunk_source *source = store->options.source;
     struct participants *participants = arena_new(&store->store_arena, struct participants);
-    CHECK(transaction_count_max == shard->writers->slot_count);
+    CHECK(transaction_count_max >= shard->writers->slot_count);
+    participants->slot_count_max = transaction_count_max;
     pool_open(&participants->pool, source, sizeof(struct transaction), 2 * transaction_count_max);
     map_open(&participants->by_hash, source);
     participants->by_slot =
@@ -114,8 +115,19 @@ static void txn_unhash(struct participants *participants, struct transaction *tx
     }
 }
 
+/* Returns false if the shard has as many slots as it may have. */
+static bool slots_grow(struct shard *shard) {
+    uint32_t count = MIN(2 * shard->writers->slot_count, shard->participants->slot_count_max);
+    if (count == shard->writers->slot_count) return false;
+    writers_grow(shard->writers, &shard->rows_arena, count);
+    lock_table_grow(shard->locks, &shard->rows_arena, count);
+    return true;
+}
+
 enum status txn_give_slot(struct shard *shard, struct transaction *txn) {
     enum status status = writer_open(shard->writers, txn->id, &txn->slot);
+    if (status != STATUS_OK && slots_grow(shard))
+        status = writer_open(shard->writers, txn->id, &txn->slot);
     if (status != STATUS_OK) {
         txn->slot = WRITER_NONE;
         return status;

@@ -436,3 +436,21 @@ Test(lock, an_owner_is_asked_what_it_holds_while_others_come) {
     }
     locks_close(&locks);
 }
+
+Test(lock, waits_still_end_after_the_table_has_grown) {
+    struct locks locks;
+    struct lock_ended ended;
+    locks_open(&locks);
+    cr_assert_eq(acquire(&locks, 0, 1, LOCK_EXCLUSIVE), LOCK_GRANTED);
+    cr_assert_eq(acquire_at(&locks, 1, 1, LOCK_EXCLUSIVE, 10), LOCK_QUEUED);
+    cr_assert_eq(acquire_at(&locks, 2, 1, LOCK_EXCLUSIVE, 20), LOCK_QUEUED);
+    lock_table_grow(locks.table, &locks.arena, 4 * CROWD);
+    cr_assert_eq(acquire_at(&locks, 4 * CROWD - 1, 1, LOCK_EXCLUSIVE, 30), LOCK_QUEUED);
+    cr_assert(lock_expire_next(locks.table, 110, &ended));
+    cr_assert_eq(ended.owner, 1);
+    cr_assert(lock_release_all(locks.table, 0, 10));
+    cr_assert(lock_grant_next(locks.table, &ended));
+    cr_assert_eq(ended.owner, 2);
+    cr_assert_eq(lock_deadline_next(locks.table), 130);
+    locks_close(&locks);
+}

@@ -98,7 +98,7 @@ Test(deadlock, a_lost_list_is_sent_again) {
 
 static struct world *world_with_many_slots(void) {
     struct world *world = world_of_two(1);
-    world->transaction_count = 8192;
+    world->transaction_count = 0; /* the default */
     world_kill(world, 0);
     world_start(world, 0);
     world_run_for(world, 200000);
@@ -129,6 +129,20 @@ Test(deadlock, a_long_queue_costs_linear_work_and_hides_no_cycle) {
     cr_assert(is_victim(world, last));
     cr_assert_null(world_answer(world, holder));
     cr_assert_eq(lock_wait_count(shard->locks), WAITERS - 1);
+    world_close(world);
+}
+
+Test(deadlock, a_queue_of_all_connections_leaves_room_for_other_rows) {
+    enum { CONNECTIONS = 10000 }; /* the default of max_connections */
+    struct world *world = world_with_many_slots();
+    struct shard *shard = world_shard(world, 0, 2);
+    cr_assert_eq(world_put(world, 2, 5, 1, 10), STATUS_OK);
+    for (uint32_t i = 0; i < CONNECTIONS; i++)
+        send_put(world,
+                 (struct world_write){.shard = 2, .txn = WAITER_FIRST + i, .request = 1, .id = 1});
+    world_run_for(world, 100000);
+    cr_assert_eq(lock_wait_count(shard->locks), CONNECTIONS);
+    cr_assert_eq(world_put(world, 2, 6, 2, 20), STATUS_OK);
     world_close(world);
 }
 
