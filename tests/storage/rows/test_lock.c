@@ -454,3 +454,127 @@ Test(lock, waits_still_end_after_the_table_has_grown) {
     cr_assert_eq(lock_deadline_next(locks.table), 130);
     locks_close(&locks);
 }
+
+/* ---- locks that are released before the end ---- */
+
+static enum lock_mode held(const struct locks *locks, uint32_t owner, uint64_t key) {
+    return lock_held(locks->table, (struct lock_name){7, key << 32}, owner);
+}
+
+static void take(struct locks *locks, uint32_t owner, uint64_t key, enum lock_mode mode) {
+    cr_assert_eq(acquire(locks, owner, key, mode), LOCK_GRANTED);
+}
+
+static void retract(struct locks *locks, uint32_t owner, uint32_t lock_round) {
+    uint32_t budget = UINT32_MAX;
+    cr_assert(lock_retract(locks->table, owner, lock_round, &budget));
+}
+
+static void release_unneeded(struct locks *locks, uint32_t owner, uint64_t key) {
+    lock_release_unneeded(locks->table, (struct lock_name){7, key << 32}, owner);
+}
+
+Test(lock, a_retraction_releases_only_the_new_locks_of_the_latest_round) {
+    struct locks locks;
+    locks_open(&locks);
+    take(&locks, 0, 1, LOCK_EXCLUSIVE);
+    lock_enter_round(locks.table, 0, 1);
+    take(&locks, 0, 2, LOCK_EXCLUSIVE);
+    lock_enter_round(locks.table, 0, 2);
+    take(&locks, 0, 3, LOCK_EXCLUSIVE);
+    lock_enter_round(locks.table, 0, 2); /* a second request of the same round */
+    for (uint64_t key = 1; key <= 4; key++) take(&locks, 0, key, LOCK_EXCLUSIVE);
+    cr_assert_eq(acquire(&locks, 1, 3, LOCK_SHARED), LOCK_QUEUED);
+    retract(&locks, 0, 1);
+    cr_assert_eq(lock_count_of(locks.table, 0), 4, "round 1 is final");
+    retract(&locks, 0, 2);
+    for (uint64_t key = 1; key <= 4; key++)
+        cr_assert_eq(held(&locks, 0, key), key <= 2 ? LOCK_EXCLUSIVE : LOCK_NONE);
+    cr_assert_eq(granted(&locks), 1);
+    take(&locks, 0, 5, LOCK_EXCLUSIVE);
+    retract(&locks, 0, 2);
+    cr_assert_eq(held(&locks, 0, 5), LOCK_EXCLUSIVE, "the round ends with its retraction");
+    locks_close(&locks);
+}
+
+Test(lock, a_retracted_upgrade_is_shared_again) {
+    struct locks locks;
+    locks_open(&locks);
+    for (uint64_t key = 1; key <= 3; key++) take(&locks, 0, key, LOCK_SHARED);
+    lock_enter_round(locks.table, 0, 1);
+    take(&locks, 0, 4, LOCK_SHARED);
+    for (uint64_t key = 2; key <= 4; key++) take(&locks, 0, key, LOCK_EXCLUSIVE);
+    cr_assert_eq(acquire(&locks, 1, 2, LOCK_SHARED), LOCK_QUEUED);
+    cr_assert_eq(acquire(&locks, 2, 2, LOCK_EXCLUSIVE), LOCK_QUEUED);
+    retract(&locks, 0, 1);
+    for (uint64_t key = 1; key <= 3; key++) cr_assert_eq(held(&locks, 0, key), LOCK_SHARED);
+    cr_assert_eq(held(&locks, 0, 4), LOCK_NONE, "it was tentative before its upgrade");
+    cr_assert_eq(granted(&locks), 1);
+    cr_assert_eq(granted(&locks), -1);
+    release_unneeded(&locks, 0, 3);
+    cr_assert_eq(held(&locks, 0, 3), LOCK_SHARED, "an earlier request relies on it");
+    locks_close(&locks);
+}
+
+Test(lock, a_retraction_keeps_to_its_budget_while_others_ask_for_its_locks) {
+    enum { KEYS = 100, BUDGET = 7 };
+    struct locks locks;
+    locks_open(&locks);
+    for (uint64_t key = 0; key < KEYS; key += 2) take(&locks, 0, key, LOCK_SHARED);
+    lock_enter_round(locks.table, 0, 1);
+    for (uint64_t key = 0; key < KEYS; key++) take(&locks, 0, key, LOCK_EXCLUSIVE);
+    uint32_t calls = 1, budget = BUDGET;
+    for (; !lock_retract(locks.table, 0, 1, &budget); calls++, budget = BUDGET) {
+        cr_assert_eq(budget, 0);
+        uint64_t next_key = KEYS - 1 - calls * BUDGET; /* LOCK-7 */
+        cr_assert_eq(acquire(&locks, calls, next_key, LOCK_SHARED), LOCK_QUEUED);
+    }
+    cr_assert_eq(calls * BUDGET - budget, KEYS);
+    cr_assert_eq(lock_wait_count(locks.table), 0);
+    for (uint64_t key = 0; key < KEYS; key++)
+        cr_assert_eq(held(&locks, 0, key), key % 2 == 0 ? LOCK_SHARED : LOCK_NONE);
+    locks_close(&locks);
+}
+
+Test(lock, the_next_transaction_of_an_owner_begins_outside_any_round) {
+    struct locks locks;
+    locks_open(&locks);
+    take(&locks, 0, 1, LOCK_EXCLUSIVE);
+    lock_enter_round(locks.table, 0, 1);
+    release(&locks, 0);
+    lock_enter_round(locks.table, 0, 1);
+    take(&locks, 0, 2, LOCK_EXCLUSIVE);
+    retract(&locks, 0, 1);
+    cr_assert_eq(lock_count(locks.table), 0);
+    locks_close(&locks);
+}
+
+Test(lock, an_unneeded_lock_is_released_only_if_it_was_asked_for_once) {
+    struct locks locks;
+    locks_open(&locks);
+    for (uint64_t key = 1; key <= 3; key++) take(&locks, 0, key, LOCK_SHARED);
+    take(&locks, 0, 2, LOCK_SHARED);
+    take(&locks, 0, 3, LOCK_EXCLUSIVE);
+    take(&locks, 1, 4, LOCK_EXCLUSIVE);
+    cr_assert_eq(acquire(&locks, 2, 1, LOCK_EXCLUSIVE), LOCK_QUEUED);
+    for (uint64_t key = 1; key <= 5; key++) release_unneeded(&locks, 0, key);
+    cr_assert_eq(held(&locks, 0, 1), LOCK_NONE);
+    cr_assert_eq(held(&locks, 0, 2), LOCK_SHARED);
+    cr_assert_eq(held(&locks, 0, 3), LOCK_EXCLUSIVE);
+    cr_assert_eq(held(&locks, 1, 4), LOCK_EXCLUSIVE, "the lock of another owner");
+    cr_assert_eq(granted(&locks), 2);
+    locks_close(&locks);
+}
+
+Test(lock, a_release_within_a_round_does_not_change_what_is_tentative) {
+    struct locks locks;
+    locks_open(&locks);
+    for (uint64_t key = 1; key <= 2; key++) take(&locks, 0, key, LOCK_EXCLUSIVE);
+    lock_enter_round(locks.table, 0, 1);
+    for (uint64_t key = 3; key <= 5; key++) take(&locks, 0, key, LOCK_EXCLUSIVE);
+    release_unneeded(&locks, 0, 4);
+    retract(&locks, 0, 1);
+    for (uint64_t key = 1; key <= 5; key++)
+        cr_assert_eq(held(&locks, 0, key), key <= 2 ? LOCK_EXCLUSIVE : LOCK_NONE);
+    locks_close(&locks);
+}

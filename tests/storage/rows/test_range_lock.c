@@ -248,3 +248,118 @@ Test(range_lock, agrees_with_a_model_that_looks_at_all) {
     cr_assert(barred_count > 10000 && barred_count < 50000, "%u", barred_count);
     ranges_close(&ranges);
 }
+
+/* ---- ranges that cover their rows (RANGE-LOCK-6) ---- */
+
+static const struct range_place primary = {TABLE, 0};
+
+static void cover(struct ranges *ranges, uint32_t owner, struct slice lower, struct slice upper) {
+    const struct range_request request = {.place = primary,
+                                          .lower = {lower, ORDERED_BEFORE},
+                                          .upper = {upper, ORDERED_AFTER},
+                                          .owner = owner,
+                                          .covers_rows = true};
+    cr_assert_eq(range_lock(ranges->table, &request), STATUS_OK);
+}
+
+/* Whether `owner` has to wait before it locks the existing row exclusively. */
+static bool covered(const struct ranges *ranges, uint32_t owner, struct slice key) {
+    const struct range_entry entry = {primary, key, owner, .is_existing = true};
+    struct lock_name gate;
+    return range_covers_rows_in(ranges->table, primary) &&
+           range_is_barred(ranges->table, &entry, &gate);
+}
+
+Test(range_lock, only_a_covering_range_bars_existing_rows) {
+    struct ranges ranges;
+    ranges_open(&ranges, 8 << 20);
+    lock_text(&ranges, 0, "a", "z");
+    cr_assert_not(range_covers_rows_in(ranges.table, primary));
+    cover(&ranges, 1, text("f"), text("k"));
+    cr_assert(covered(&ranges, 2, text("f")) && covered(&ranges, 2, text("k")));
+    cr_assert_not(covered(&ranges, 2, text("e")) || covered(&ranges, 2, text("l")));
+    cr_assert_not(covered(&ranges, 1, text("h")), "the owner's own range");
+    cr_assert(barred(&ranges, 0, "h"), "it keeps new rows out too");
+    cr_assert_not(range_covers_rows_in(ranges.table, (struct range_place){TABLE, 2}));
+    uint32_t cursor = 0;
+    struct range_held held;
+    cr_assert(range_held_next(ranges.table, 1, &cursor, &held) && held.covers_rows);
+    release(&ranges, 1);
+    cr_assert_not(range_covers_rows_in(ranges.table, primary));
+    ranges_close(&ranges);
+}
+
+Test(range_lock, a_plain_range_neither_contains_nor_replaces_a_covering_one) {
+    struct ranges ranges;
+    ranges_open(&ranges, 8 << 20);
+    lock_text(&ranges, 0, "a", "f");
+    cover(&ranges, 0, text("a"), text("c"));
+    cr_assert(covered(&ranges, 2, text("b")) && barred(&ranges, 2, "e"));
+    cr_assert_not(covered(&ranges, 2, text("e")));
+    cover(&ranges, 1, text("m"), text("p"));
+    lock_text(&ranges, 1, "m", "z");
+    cr_assert(covered(&ranges, 2, text("n")) && barred(&ranges, 2, "x"));
+    cr_assert_not(covered(&ranges, 2, text("x")));
+    ranges_close(&ranges);
+}
+
+/* RANGE-LOCK-3. The joined range is a new one, or an old one that contains all the others. */
+Test(range_lock, joined_ranges_still_cover_their_rows) {
+    for (uint32_t first_end = 1; first_end <= 100000; first_end *= 100000) {
+        struct ranges ranges;
+        ranges_open(&ranges, 8 << 20);
+        const struct slice row = number_key(&ranges, 5);
+        for (uint32_t i = 0; i < RANGES_OF_OWNER_MAX; i++) {
+            const struct slice last = number_key(&ranges, i == 0 ? first_end : 10 * i + 1);
+            const struct range_end lower = {number_key(&ranges, 10 * i), ORDERED_BEFORE};
+            cr_assert_eq(lock_in(&ranges, 0, 0, lower, (struct range_end){last, ORDERED_AFTER}),
+                         STATUS_OK);
+            if (i == 0) cover(&ranges, 0, row, row);
+        }
+        cr_assert_eq(lock_count_of(ranges.table, 0), 2, "one range and the gate");
+        cr_assert(covered(&ranges, 1, row));
+        lock_text(&ranges, 1, "a", "b"); /* keeps the index's set */
+        release(&ranges, 0);
+        cr_assert_not(range_covers_rows_in(ranges.table, primary));
+        ranges_close(&ranges);
+    }
+}
+
+/* ---- tentative ranges (X15) ---- */
+
+Test(range_lock, a_retraction_keeps_final_ranges_and_lets_writers_look_again) {
+    struct ranges ranges;
+    ranges_open(&ranges, 8 << 20);
+    lock_text(&ranges, 0, "a", "f");
+    lock_enter_round(ranges.table, 0, 1);
+    cover(&ranges, 0, text("a"), text("k")); /* would replace the first one outside a round */
+    lock_text(&ranges, 0, "p", "t");
+    const struct range_entry entry = {primary, text("h"), 1, false};
+    struct lock_request wait = {.owner = 1, .mode = LOCK_SHARED, .deadline_us = 100};
+    cr_assert(range_is_barred(ranges.table, &entry, &wait.name));
+    cr_assert_eq(lock_acquire(ranges.table, &wait), LOCK_QUEUED);
+    uint32_t budget = 1;
+    cr_assert_not(lock_retract(ranges.table, 0, 1, &budget));
+    budget = 1;
+    cr_assert(lock_retract(ranges.table, 0, 1, &budget));
+    struct lock_ended grant;
+    cr_assert(lock_grant_next(ranges.table, &grant) && grant.owner == 1);
+    cr_assert(barred(&ranges, 2, "c"));
+    cr_assert_not(barred(&ranges, 2, "h") || barred(&ranges, 2, "q"));
+    cr_assert_not(range_covers_rows_in(ranges.table, primary));
+    ranges_close(&ranges);
+}
+
+Test(range_lock, the_gate_goes_with_the_last_retracted_range) {
+    struct ranges ranges;
+    ranges_open(&ranges, 8 << 20);
+    lock_enter_round(ranges.table, 0, 1);
+    lock_text(&ranges, 0, "a", "f");
+    uint32_t budget = UINT32_MAX;
+    cr_assert(lock_retract(ranges.table, 0, 1, &budget));
+    cr_assert_eq(lock_count_of(ranges.table, 0), 0);
+    cr_assert_not(range_is_any(ranges.table, TABLE));
+    lock_text(&ranges, 0, "a", "c");
+    cr_assert(barred(&ranges, 1, "b"));
+    ranges_close(&ranges);
+}
