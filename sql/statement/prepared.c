@@ -12,7 +12,6 @@
  *       read, closed or executed anew. It may be longer than a statement's other memory: drivers
  *       read large tables so.
  */
-#include "base/slice_map.h"
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
 #include "sql/parse/ast_make.h"
@@ -31,12 +30,6 @@ struct prepared_statement {
     struct recorder cursor;
     uint64_t cursor_at;
     uint8_t has_cursor, is_executing, is_doomed;
-};
-
-struct prepared_list {
-    struct map by_id;
-    struct slice_map by_name; /* lower case */
-    uint32_t id_last;
 };
 
 /* ---- memory ---- */

@@ -2,6 +2,7 @@
 #ifndef SQL_STATEMENT_STATEMENT_H
 #define SQL_STATEMENT_STATEMENT_H
 
+#include "base/slice_map.h"
 #include "sql/query/query.h"
 #include "sql/routine/routine.h"
 
@@ -45,6 +46,13 @@ struct event_scheduler *event_scheduler_open(struct sql_server *server);
 void event_scheduler_close(struct event_scheduler *scheduler);
 
 /* ---- prepared.c ---- */
+
+/* The prepared statements of a session. */
+struct prepared_list {
+    struct map by_id;
+    struct slice_map by_name; /* lower case */
+    uint32_t id_last;
+};
 
 /* The client's text, or what it is in utf8mb4. */
 struct slice statement_in_utf8(struct session *session, struct slice text);

@@ -1,6 +1,7 @@
 /* Facts of registration and of who is called dead. */
 #include <criterion/criterion.h>
 
+#include "meta/controller_private.h"
 #include "tests/meta/meta_world.h"
 
 enum { A = NODE_STORAGE_FIRST, B = NODE_STORAGE_FIRST + 1, S = NODE_SQL_FIRST };
@@ -30,6 +31,19 @@ Test(membership, a_second_controller_goes_on_with_the_same_incarnations) {
     meta_world_restart(&world);
     cr_assert_eq(meta_world_register(&world, A, 101, 0), a);
     cr_assert_gt(meta_world_register(&world, B, 202, 0), a + 1);
+    meta_world_close(&world);
+}
+
+Test(membership, after_the_last_incarnation_only_known_nonces_register) {
+    open_pair();
+    uint32_t a = meta_world_incarnation(&world, A);
+    world.controller->state.placement.incarnation_last = UINT32_MAX - 1;
+    cr_assert_eq(meta_world_register(&world, S, 103, 0), UINT32_MAX);
+    meta_world_restart(&world);
+    cr_assert_eq(meta_world_register(&world, S, 104, 0), 0);
+    cr_assert_eq(world.last[MESSAGE_REGISTERED].registered.status, STATUS_FULL);
+    cr_assert_eq(meta_world_register(&world, S, 103, 0), UINT32_MAX);
+    cr_assert_eq(meta_world_register(&world, A, 101, 0), a);
     meta_world_close(&world);
 }
 

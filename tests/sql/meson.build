@@ -41,7 +41,7 @@ sql_pool_lib = static_library('sql_pool', 'sql_pool.c', 'exec_world.c', 'session
 sql_pool_tests = {
     'plan': ['access', 'plan', 'push', 'rules'],
     'exec': ['exec', 'spill'],
-    'statement': ['kill', 'table_lock'],
+    'statement': ['kill', 'prepared', 'table_lock'],
 }
 foreach room, names : sql_pool_tests
     foreach name : names

@@ -20,6 +20,7 @@ struct session_world {
     uint64_t connection_count;
     struct sql_account account;
     struct slice text;
+    struct prepared_describe described;
     struct arena arena; /* of the answer */
     struct buffer answer;
 };
@@ -82,15 +83,35 @@ static void run_question(void *argument) {
     session_query(world->asked, world->text, &world->sink);
 }
 
-const char *session_world_ask(struct session_world *world, uint32_t session, const char *text) {
+static void run_prepare(void *argument) {
+    struct session_world *world = argument;
+    if (session_prepare(world->asked, world->text, &world->sink, &world->described) != STATUS_OK)
+        world->described.statement_id = 0;
+}
+
+static void run_command(struct session_world *world, uint32_t session, const char *text,
+                        void (*run)(void *argument)) {
     arena_reset(&world->arena);
     world->answer = buffer_of(&world->arena);
     world->asked = world->sessions[session];
     world->text = slice_of_text(text);
     sql_server_set_clock(world->server, WALL_US + sql_pool_now_us(world->pool));
-    sql_pool_run(world->pool, run_question, world);
+    sql_pool_run(world->pool, run, world);
+}
+
+const char *session_world_ask(struct session_world *world, uint32_t session, const char *text) {
+    run_command(world, session, text, run_question);
     buffer_append_byte(&world->answer, '\0');
     return (const char *)world->answer.data;
+}
+
+uint32_t session_world_prepare(struct session_world *world, uint32_t session, const char *text) {
+    run_command(world, session, text, run_prepare);
+    return world->described.statement_id;
+}
+
+struct session *session_world_session(struct session_world *world, uint32_t session) {
+    return world->sessions[session];
 }
 
 struct sql_pool *session_world_pool(struct session_world *world) {

@@ -21,5 +21,8 @@ struct sql_pool *session_world_pool(struct session_world *world);
 void session_world_reconnect(struct session_world *world, uint32_t session);
 /* Valid until the next question. */
 const char *session_world_ask(struct session_world *world, uint32_t session, const char *text);
+/* Sends COM_STMT_PREPARE. Returns the statement's id, or 0 after an error. */
+uint32_t session_world_prepare(struct session_world *world, uint32_t session, const char *text);
+struct session *session_world_session(struct session_world *world, uint32_t session);
 
 #endif
