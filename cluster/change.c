@@ -67,7 +67,10 @@ static enum status part_send(struct table_change *change, struct change_part *pa
     const struct change_spec *spec = change->spec;
     struct txn *txn = change->txn;
     struct txn_shard *entry;
-    enum status status = txn_shard_write(txn, part->shard, change->statement, &entry);
+    enum status status = STATUS_OK;
+    if (txn->has_unlocked && change->lock_round == 0)
+        status = txn_confirm_unlocks(txn, part->shard);
+    if (status == STATUS_OK) status = txn_shard_write(txn, part->shard, change->statement, &entry);
     if (status != STATUS_OK) return status;
     entry->lock_round = change->lock_round;
     struct arena *out = txn->cluster->out->arena;

@@ -127,6 +127,11 @@ static bool scan_is_counted(const struct scan *scan) {
     return scan_is_locking(scan) && scan->locking.round != ROUND_PROBE;
 }
 
+/* Whether the scan's next counted request may wait for a lock. */
+static bool scan_may_wait(const struct scan *scan) {
+    return scan->spec.wait_policy == WAIT_TIMEOUT && scan->locking.round != ROUND_TENTATIVE;
+}
+
 static enum status scan_fail(struct scan *scan, enum status status) {
     CHECK(status != STATUS_OK);
     scan->failed = status;
@@ -215,7 +220,10 @@ static enum status part_ask(struct scan_part *part) {
     struct txn *txn = scan->txn;
     struct txn_shard *entry;
     if (scan_is_counted(scan)) {
-        enum status status = txn_shard_touch(txn, part->shard, &entry);
+        enum status status = STATUS_OK;
+        if (txn->has_unlocked && scan_may_wait(scan))
+            status = txn_confirm_unlocks(txn, part->shard);
+        if (status == STATUS_OK) status = txn_shard_touch(txn, part->shard, &entry);
         if (status != STATUS_OK) return scan_fail(scan, status);
         entry->lock_round = scan->locking.lock_round;
     } else {

@@ -22,6 +22,7 @@
 #define REPEAT_US        20000
 #define DOUBT_TIMEOUT_US 10000000 /* then the connection is closed (X7) */
 #define TXN_NAME_US      1000000  /* a new incarnation is there after some milliseconds */
+#define CONFIRMS_AT_ONCE 16
 
 /* Statements and requests have 32-bit numbers. A transaction that gets this far, for instance in a
  * stored procedure's endless loop, is rolled back. The numbers above it have special meanings. */
@@ -130,6 +131,7 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
     if (entry == NULL) entry = txn_shard_add(txn, shard, route->term);
     if (txn->mark.number == 0) mark_begin(cluster, &txn->mark);
     entry->request_count++;
+    entry->has_unconfirmed_unlock = false; /* the shard runs this request after it */
     *out = entry;
     return STATUS_OK;
 }
@@ -230,10 +232,15 @@ uint32_t txn_next_batch(struct txn *txn) {
 }
 
 /* Counts a request whose answer is not waited for, and returns its message; NULL if the shard's
- * primary is gone. The next request to the shard comes after it, and a lost one shows in the count
- * that COMMIT and PREPARE carry (X2). */
+ * primary is gone, or if the transaction has run out of numbers and is rolled back. The next
+ * request to the shard comes after it, and a lost one shows in the count that COMMIT and PREPARE
+ * carry (X2). */
 static struct message *txn_tell_shard(struct txn *txn, struct txn_shard *entry,
                                       enum message_kind kind) {
+    if (entry->request_count >= TXN_NUMBER_END) {
+        txn_abandon(txn);
+        return NULL;
+    }
     entry->request_count++;
     const struct route_shard *route = route_shard_find(&txn->cluster->route, entry->shard);
     if (route == NULL || !route->is_reachable || route->term != entry->term) return NULL;
@@ -241,6 +248,8 @@ static struct message *txn_tell_shard(struct txn *txn, struct txn_shard *entry,
 }
 
 static void txn_send_unlock(struct txn *txn, struct txn_shard *entry, struct unlock unlock) {
+    /* Also if the UNLOCK cannot be sent, because the locks may still be there. */
+    entry->has_unconfirmed_unlock = txn->has_unlocked = true;
     struct message *message = txn_tell_shard(txn, entry, MESSAGE_UNLOCK);
     if (message == NULL) return;
     unlock.incarnation = txn->incarnation;
@@ -263,6 +272,38 @@ void txn_unlock_rows(struct txn *txn, uint16_t shard, uint32_t table_id, struct 
     txn_send_unlock(txn, entry, (struct unlock){.table_id = table_id, .key_hashes = key_hashes});
 }
 
+/* Asks up to CONFIRMS_AT_ONCE shards other than `shard`, and returns how many it has asked. */
+static uint32_t txn_ask_confirms(struct txn *txn, uint16_t shard, struct ask *asks) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < txn->shard_count && count < CONFIRMS_AT_ONCE; i++) {
+        struct txn_shard *entry = &txn->shards[i];
+        if (!entry->has_unconfirmed_unlock || entry->shard == shard) continue;
+        entry->has_unconfirmed_unlock = false;
+        asks[count] = (struct ask){.waiter = txn->waiter};
+        ask_shard(txn->cluster, &asks[count++], MESSAGE_UNLOCK, entry->shard)->unlock =
+            (struct unlock){.incarnation = txn->incarnation,
+                            .txn_number = txn->mark.number,
+                            .request_number = entry->request_count};
+    }
+    return count;
+}
+
+enum status txn_confirm_unlocks(struct txn *txn, uint16_t shard) {
+    struct ask asks[CONFIRMS_AT_ONCE];
+    enum status status = STATUS_OK;
+    for (uint32_t count; status == STATUS_OK && (count = txn_ask_confirms(txn, shard, asks)) > 0;) {
+        for (uint32_t i = 0; i < count; i++) {
+            if (status == STATUS_OK) status = ask_wait(txn->cluster, &asks[i]);
+            if (status == STATUS_OK) status = ask_status(&asks[i]);
+            ask_forget(txn->cluster, &asks[i]);
+        }
+    }
+    txn->has_unlocked = false;
+    if (status == STATUS_OK || status == STATUS_CANCELLED) return status;
+    txn_abandon(txn); /* a shard has lost the transaction (X1) or one of its requests (X2) */
+    return STATUS_ABORTED;
+}
+
 void txn_undo_from(struct txn *txn, uint32_t statement) {
     if (txn->locals != NULL) local_undo_from(txn->locals, statement, txn->waiter);
     if (txn->life != TXN_LIFE_OPEN) return;
@@ -270,10 +311,6 @@ void txn_undo_from(struct txn *txn, uint32_t statement) {
         struct txn_shard *entry = &txn->shards[i];
         bool has_to = entry->has_written && entry->write_statement >= statement;
         if (!has_to && !entry->is_waiting) continue;
-        if (entry->request_count >= TXN_NUMBER_END) {
-            txn_abandon(txn);
-            return;
-        }
         entry->is_waiting = false;
         struct message *message = txn_tell_shard(txn, entry, MESSAGE_ROLL_BACK);
         if (message == NULL) continue;

@@ -26,8 +26,9 @@ struct txn_shard {
     uint16_t shard;
     uint32_t term;
     uint32_t request_count;
-    uint32_t write_statement; /* internal number of its last write */
-    uint32_t lock_round;      /* of its last tentative request (X15) */
+    uint32_t write_statement;    /* internal number of its last write */
+    uint32_t lock_round;         /* of its last tentative request (X15) */
+    bool has_unconfirmed_unlock; /* no request with an answer has followed its last UNLOCK */
     bool has_written;
     bool is_answered; /* one of its requests was accepted here */
     bool is_waiting;  /* one was left unanswered by a killed statement: the next undo ends it */
@@ -52,6 +53,7 @@ struct txn {
     uint32_t attempt_savepoint;          /* undoing it returns here */
     bool reads_lock;                     /* txn_set_reads */
     uint32_t lock_round_last;            /* X15 */
+    bool has_unlocked;                   /* some shard may have an unconfirmed UNLOCK */
     struct txn_shard *shards;            /* TXN-1 */
     uint32_t shard_count, shard_capacity;
     struct txn_shard shards_inline[4];
@@ -132,6 +134,10 @@ static inline uint32_t txn_next_lock_round(struct txn *txn) {
 void txn_retract_locks(struct txn *txn, uint32_t lock_round);
 /* Releases the locks of rows that were read and rejected (packed u64 hashes), without waiting. */
 void txn_unlock_rows(struct txn *txn, uint16_t shard, uint32_t table_id, struct slice key_hashes);
+/* (fiber) Called, if has_unlocked is set, before a request to `shard` that may wait for a lock.
+ * Waits until the other shards have carried out the transaction's UNLOCKs. A late one would leave
+ * locks that are out of order, and the wait could close a cycle with them (X15). */
+MUST_USE enum status txn_confirm_unlocks(struct txn *txn, uint16_t shard);
 void txn_set_error(struct txn *txn, const struct txn_error *error);
 /* Only a primary has uncommitted rows, so such a transaction never reads at a backup. */
 static inline bool txn_reads_dirty(const struct txn *txn) {

@@ -365,7 +365,10 @@ static enum status batch_build(struct write_batch *batch) {
 static enum status group_send(struct write_batch *batch, struct write_group *group) {
     struct txn *txn = batch->txn;
     struct txn_shard *entry;
-    enum status status = txn_shard_write(txn, group->shard, batch->statement, &entry);
+    enum status status = STATUS_OK;
+    if (txn->has_unlocked && batch->lock_round == 0)
+        status = txn_confirm_unlocks(txn, group->shard);
+    if (status == STATUS_OK) status = txn_shard_write(txn, group->shard, batch->statement, &entry);
     if (status != STATUS_OK) return status;
     entry->lock_round = batch->lock_round;
     struct message *message = ask_shard(txn->cluster, &group->ask, MESSAGE_WRITE, group->shard);

@@ -195,7 +195,9 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
 /* UNLOCK: a counted request that releases locks before the transaction ends. With a lock_round it
  * takes back the tentative locks of that round, whose writes are undone already. Otherwise it
  * releases the rows that key_hashes (packed u64) names, unless the transaction has asked for them
- * more than once. It has no answer: a lost one shows in the request count (X2). */
+ * more than once. It has no answer: a lost one shows in the request count (X2).
+ * An UNLOCK with a request id is not counted and releases nothing. Its answer, DONE, confirms that
+ * the transaction's first request_number requests have run (X15). */
 #define UNLOCK_FIELDS(F)                                                                           \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \

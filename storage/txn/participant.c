@@ -206,7 +206,21 @@ enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
     return txn_lock_ending_us(shard, &request) != 0 ? LOCK_QUEUED : LOCK_REFUSED;
 }
 
+/* Answers when the transaction's first request_number requests have run. */
+static struct run_end unlock_confirm(struct run *run) {
+    const struct unlock *unlock = &run->message->unlock;
+    const struct writer_id id = {unlock->incarnation, unlock->txn_number};
+    const struct transaction *txn = participant_find(run->shard, id);
+    bool is_active = txn != NULL && txn->machine.state == TXN_ACTIVE;
+    if (is_active && txn->suspended != NULL)
+        return (struct run_end){RUN_WAIT_TRANSACTION, txn->slot};
+    bool has_gap = is_active && txn->request_count < unlock->request_number;
+    participant_answer_done(run, id, has_gap ? STATUS_WRONG_ORDER : STATUS_OK, 0);
+    return run_done();
+}
+
 struct run_end participant_on_unlock(struct run *run) {
+    if (run->message->header.request_id != 0) return unlock_confirm(run);
     const struct unlock *unlock = &run->message->unlock;
     const struct txn_request request = {.id = {unlock->incarnation, unlock->txn_number},
                                         .request_number = unlock->request_number,
@@ -217,7 +231,9 @@ struct run_end participant_on_unlock(struct run *run) {
     if (status != STATUS_OK) return run_done(); /* the transaction's next request is refused, too */
     struct lock_table *locks = run->shard->locks;
     uint32_t *left = &run->shard->participants->work_left;
-    if (unlock->lock_round != 0 && !lock_retract(locks, run->txn->slot, unlock->lock_round, left))
+    bool retracts =
+        unlock->lock_round != 0 && !store_has_fault(run->shard->store, FAULT_KEEP_TENTATIVE);
+    if (retracts && !lock_retract(locks, run->txn->slot, unlock->lock_round, left))
         return (struct run_end){RUN_AGAIN, WRITER_NONE};
     struct reader hashes = reader_of(unlock->key_hashes);
     while (unlock->table_id != 0 && reader_left(&hashes) >= sizeof(uint64_t)) {
@@ -242,7 +258,7 @@ void participant_answer_done(struct run *run, struct writer_id id, enum status s
 
 /* ---- rolling back a statement ---- */
 
-/* Returns the number of a locking or writing request, and 0 for any other message. */
+/* Returns the number of a request that locks, unlocks or writes, and 0 for any other message. */
 static uint32_t message_request_number(const struct message *message) {
     switch (message->header.kind) {
     case MESSAGE_READ:
@@ -250,6 +266,8 @@ static uint32_t message_request_number(const struct message *message) {
     case MESSAGE_WRITE: return message->write.request_number;
     case MESSAGE_CHANGE: return message->change.request_number;
     case MESSAGE_BRANCH: return message->branch.request_number;
+    case MESSAGE_UNLOCK:
+        return message->header.request_id == 0 ? message->unlock.request_number : 0;
     default: return 0;
     }
 }

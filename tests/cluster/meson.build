@@ -10,6 +10,7 @@ cluster_tests = [
     'fellow',
     'local',
     'named_lock',
+    'number_limits',
     'overflow',
     'refusal',
     'restart',

@@ -257,3 +257,47 @@ Test(change, a_commit_whose_answer_is_lost_is_told_with_its_count) {
     lose_answer(LOSS_OF_CONNECTION);
     lose_answer(LOSS_OF_NODE);
 }
+
+/* ---- lost unlocks (X15) ---- */
+
+#define HOLD_US 2000000
+
+/* Loses the UNLOCKs of all shards but the one that has met a lock. */
+static bool lose_other_unlocks(struct realm *realm, const struct message *message) {
+    uint16_t *locked_shard = realm->drops_argument;
+    const struct message_header *header = &message->header;
+    if (header->kind == MESSAGE_WRITTEN && message->written.status == STATUS_LOCK_NOWAIT)
+        *locked_shard = header->shard;
+    return header->kind == MESSAGE_UNLOCK && header->request_id == 0 &&
+           header->shard != *locked_shard;
+}
+
+static void update_from_row_5(struct realm_fiber *fiber) {
+    const struct table *table = realm_table(fiber->cluster, "t");
+    struct row_write writes[ROW_COUNT - 5];
+    for (uint32_t i = 0; i < ARRAY_COUNT(writes); i++)
+        writes[i] = (struct row_write){.kind = ROW_UPDATE,
+                                       .row = realm_row(fiber, table, 5 + i, 7),
+                                       .old_row = realm_row(fiber, table, 5 + i, 100)};
+    const struct write_spec spec = {.table = table, .writes = writes, .count = ARRAY_COUNT(writes)};
+    struct txn *txn = realm_begin(fiber, TXN_EXPLICIT);
+    uint64_t since_us = fiber->waiter.now_us, floor;
+    txn_begin_statement(txn);
+    CHECK(txn_write(txn, &spec, &fiber->arena) == STATUS_ABORTED);
+    CHECK(fiber->waiter.now_us - since_us < HOLD_US / 2);
+    txn_rollback(txn, &floor);
+    expect_rows(fiber, ROW_COUNT, 100, ROW_COUNT);
+}
+
+Test(change, a_batch_does_not_wait_for_a_row_while_later_rows_may_be_locked) {
+    struct realm *realm = realm_with_rows();
+    uint64_t hold_us = HOLD_US;
+    uint16_t locked_shard = 0;
+    realm_spawn(realm, NODE_SQL_FIRST + 1, hold_row_5, &hold_us);
+    realm_run_for(realm, 50000);
+    realm->drops_argument = &locked_shard;
+    realm->drops = lose_other_unlocks;
+    realm_spawn(realm, NODE_SQL_FIRST, update_from_row_5, NULL);
+    realm_run_fibers(realm, 10000000);
+    realm_close(realm);
+}

@@ -1,5 +1,5 @@
 /* test_participant.c: transactions of one shard on one node, by events. */
-#include "tests/storage/shard_world.h"
+#include "tests/storage/txn/two_shards.h"
 
 #include <criterion/criterion.h>
 
@@ -478,7 +478,7 @@ Test(participant, a_long_undo_is_done_in_pieces) {
 
 /* Transaction 5 sets 5,000 rows to 1 in statements 1 to 100, and to 2 in statements 101 to 200. */
 static struct world *world_with_large_transaction(void) {
-    struct world *world = world_with_table(1, 1);
+    struct world *world = world_with_table(1, 2);
     for (uint32_t i = 0; i < 200; i++)
         put_fifty(world, 5, i + 1, 1 + i % 100 * 50, (int32_t)(1 + i / 100));
     return world;
@@ -517,6 +517,50 @@ Test(participant, a_plain_read_waits_for_an_undo_and_for_what_is_queued_after_it
     world_close(world);
 }
 
+/* The read waits first for the undo, and then for the outcome of transaction 6. */
+Test(participant, a_plain_read_that_waits_neither_delays_nor_sees_later_writes) {
+    struct world *world = world_with_large_transaction();
+    for (uint16_t shard = 1; shard <= 2; shard++)
+        cr_assert_eq(world_put(world, shard, 6, 9000, 6), STATUS_OK);
+    cr_assert_eq(world_ask(world, world_prepare_message(world, 1, 6))->prepared.status, STATUS_OK);
+    struct message *read = world_read_message(world, 1, 9000, 0);
+    struct buffer points = buffer_of(&world->arena);
+    buffer_append(&points, read->read.positions);
+    pack_point(&points, world_key(world, 1));
+    read->read.positions = buffer_slice(&points);
+    read->read.txn_number = 5;
+    read->read.request_number = 201;
+    world_send(world, roll_back(world, 201, 101));
+    world_send(world, read);
+    struct message *put = send_own_put(world, 1, 202);
+    while (world_answer(world, put) == NULL && world_answer(world, read) == NULL)
+        world_run_messages(world, 1);
+    cr_assert_null(world_answer(world, read));
+    cr_assert_eq(world_answer(world, put)->written.status, STATUS_OK);
+    world_run_for(world, 1000000); /* shard 2 has not prepared, so 6 is aborted */
+    cr_assert_eq(world_read_result(world, read), 1);
+    world_close(world);
+}
+
+/* To its client the transaction has ended, so NOWAIT must not fail because of its locks. */
+Test(participant, nowait_waits_for_the_undo_of_an_aborted_transaction_however_long_it_takes) {
+    struct world *world = world_with_large_transaction();
+    struct message *abort = world_request(world, MESSAGE_ABORT, 1);
+    abort->abort = (struct abort){WORLD_INCARNATION, 5};
+    const struct world_write write = {
+        .shard = 1, .txn = 6, .request = 1, .statement = 1, .kind = WRITE_INSERT, .id = 1};
+    struct message *nowait = world_write_message(world, &write);
+    nowait->write.wait_policy = WAIT_NOWAIT;
+    world_send(world, abort);
+    world_send(world, nowait);
+    world_run_messages(world, 2);
+    cr_assert_eq(lock_wait_count(world_shard(world, 0, 1)->locks), 1);
+    world->now_us += 900000; /* longer than NOWAIT waits for a commit */
+    world_run(world);
+    cr_assert_eq(world_answer(world, nowait)->written.status, STATUS_OK);
+    world_close(world);
+}
+
 Test(participant, further_undos_extend_a_running_one_and_end_a_killed_statement) {
     struct world *world = world_with_large_transaction();
     cr_assert_eq(insert(world, 6, 1, 9000, 1), STATUS_OK);
@@ -529,6 +573,56 @@ Test(participant, further_undos_extend_a_running_one_and_end_a_killed_statement)
     cr_assert_eq(world_answer(world, killed)->written.status, STATUS_CANCELLED);
     cr_assert_eq(world_read_result(world, read), 1);
     cr_assert_eq(world_read(world, 1, 1, 0), 1);
+    world_close(world);
+}
+
+static void send_unlock(struct world *world, uint32_t request, uint32_t lock_round) {
+    struct message *unlock = world_request(world, MESSAGE_UNLOCK, 1);
+    unlock->header.request_id = 0;
+    unlock->unlock = (struct unlock){WORLD_INCARNATION, 5, request, .lock_round = lock_round};
+    world_send(world, unlock);
+}
+
+static struct message *send_confirm(struct world *world, uint32_t request_count) {
+    struct message *confirm = world_request(world, MESSAGE_UNLOCK, 1);
+    confirm->unlock = (struct unlock){WORLD_INCARNATION, 5, .request_number = request_count};
+    world_send(world, confirm);
+    return confirm;
+}
+
+Test(participant, an_unlock_that_waits_for_an_undo_is_counted_by_the_next_undo) {
+    struct world *world = world_with_large_transaction();
+    world_send(world, roll_back(world, 201, 120));
+    send_unlock(world, 202, 1);
+    cr_assert_eq(world_ask(world, roll_back(world, 203, 101))->done.status, STATUS_OK);
+    cr_assert_eq(world_commit(world, 1, 5, 203), STATUS_OK);
+    cr_assert_eq(world_read(world, 1, 1, 0), 1);
+    world_close(world);
+}
+
+Test(participant, a_retraction_is_confirmed_only_after_its_last_step) {
+    struct world *world = world_with_table(1, 1);
+    const struct lock_table *locks = world_shard(world, 0, 1)->locks;
+    for (uint32_t i = 0; i < 5; i++) {
+        cr_assert_eq(world_ask(world, put_many(world, 1000 * i, 1000))->written.status, STATUS_OK);
+        struct message *put = put_many(world, 1000 * i, 1000);
+        put->write.commit_mode = COMMIT_NO;
+        put->write.txn_number = 5;
+        put->write.request_number = i + 1;
+        put->write.statement_number = put->write.lock_round = 1;
+        cr_assert_eq(world_ask(world, put)->written.status, STATUS_OK);
+    }
+    cr_assert_eq(world_ask(world, roll_back(world, 6, 1))->done.status, STATUS_OK);
+    struct message *early = send_confirm(world, 7);
+    world_run(world);
+    cr_assert_eq(world_answer(world, early)->done.status, STATUS_WRONG_ORDER);
+    cr_assert_eq(lock_count(locks), 5000);
+    send_unlock(world, 7, 1);
+    struct message *confirm = send_confirm(world, 7);
+    while (world_answer(world, confirm) == NULL) world_run_messages(world, 1);
+    cr_assert_eq(world_answer(world, confirm)->done.status, STATUS_OK);
+    cr_assert_eq(lock_count(locks), 0);
+    cr_assert_eq(world_commit(world, 1, 5, 7), STATUS_OK);
     world_close(world);
 }
 
