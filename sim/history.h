@@ -37,28 +37,30 @@ enum fate {
 
 /* Which checker has found something, and what it says first. */
 #define FOUND_LIST(F)                                                                              \
-    F(LOST, "lost")             /* what was acknowledged is not there, or not as it was */         \
-    F(GHOST, "ghost")           /* what is absent for sure is there */                             \
-    F(STALE, "stale")           /* a read is behind what was acknowledged before it */             \
-    F(SNAPSHOT, "snapshot")     /* one is not whole, or not the same twice */                      \
-    F(FUTURE, "future")         /* a snapshot shows a commit that was asked for after it */        \
-    F(TWICE, "twice")           /* what may be there once is there twice */                        \
-    F(COUNT, "count")           /* somebody was told a number that is not true */                  \
-    F(INDEX, "index")           /* an index and its table differ */                                \
-    F(CONSTRAINT, "constraint") /* a row breaks a constraint or trigger that is in force */        \
-    F(TABLE_LOCK, "table lock") /* DDL or LOCK TABLES has overtaken a transaction */               \
-    F(REFUSAL, "refusal")       /* an error that can never be right */                             \
-    F(TERM, "term")             /* CHECKER-1 */                                                    \
-    F(LEADER, "leader")         /* CHECKER-2 */                                                    \
-    F(ENDED, "ended")           /* CHECKER-3 */                                                    \
-    F(STEP, "long step")        /* CHECKER-4 */                                                    \
-    F(SIZE, "size")             /* CHECKER-5 */                                                    \
-    F(MEMORY, "memory")         /* CHECKER-6, or old versions at rest */                           \
-    F(REPLICAS, "replicas")     /* two that have applied the same differ */                        \
-    F(REST, "rest")             /* locks, transactions or schema work are left over */             \
-    F(HOST, "host")             /* its loss cost rows, or was several events */                    \
-    F(PROGRESS, "progress")     /* nothing goes on though no fault is left */                      \
-    F(CHECK, "broken CHECK")    /* of a machine */
+    F(LOST, "lost")               /* what was acknowledged is not there, or not as it was */       \
+    F(GHOST, "ghost")             /* what is absent for sure is there */                           \
+    F(STALE, "stale")             /* a read is behind what was acknowledged before it */           \
+    F(SNAPSHOT, "snapshot")       /* one is not whole, or not the same twice */                    \
+    F(FUTURE, "future")           /* a snapshot shows a commit that was asked for after it */      \
+    F(TWICE, "twice")             /* what may be there once is there twice */                      \
+    F(COUNT, "count")             /* somebody was told a number that is not true */                \
+    F(INDEX, "index")             /* an index and its table differ */                              \
+    F(CONSTRAINT, "constraint")   /* a row breaks a constraint or trigger that is in force */      \
+    F(TABLE_LOCK, "table lock")   /* DDL or LOCK TABLES has overtaken a transaction */             \
+    F(DEADLOCK, "deadlock")       /* among transactions that lock in key order */                  \
+    F(SHARED_LOCK, "shared lock") /* a row has changed under one */                                \
+    F(REFUSAL, "refusal")         /* an error that can never be right */                           \
+    F(TERM, "term")               /* CHECKER-1 */                                                  \
+    F(LEADER, "leader")           /* CHECKER-2 */                                                  \
+    F(ENDED, "ended")             /* CHECKER-3 */                                                  \
+    F(STEP, "long step")          /* CHECKER-4 */                                                  \
+    F(SIZE, "size")               /* CHECKER-5 */                                                  \
+    F(MEMORY, "memory")           /* CHECKER-6, or old versions at rest */                         \
+    F(REPLICAS, "replicas")       /* two that have applied the same differ */                      \
+    F(REST, "rest")               /* locks, transactions or schema work are left over */           \
+    F(HOST, "host")               /* its loss cost rows, or was several events */                  \
+    F(PROGRESS, "progress")       /* nothing goes on though no fault is left */                    \
+    F(CHECK, "broken CHECK")      /* of a machine */
 
 #define FOUND_ENUM(name, words) FOUND_##name,
 enum found { FOUND_NOTHING, FOUND_LIST(FOUND_ENUM) FOUND_KINDS };

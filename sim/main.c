@@ -5,7 +5,7 @@
  *   tessera-sim --seed SEED [--trace]                    one seed, twice: the same trace hash, or
  *                                                        it says so
  *               --world wide                             sizes up to the limits (sim/shape.h)
- *               --world xa, --world named-locks          those clients in every seed
+ *               --world xa|named-locks|lock-order        those clients in every seed
  *               --only CHECKER                           what others find does not count
  *
  * Seeds run in a child process: a broken CHECK of a machine ends it, counts as a violation, and
@@ -47,6 +47,8 @@ static const struct {
     [FAULT_UNPROVEN_PROMISE] = {"unproven-promise", FOUND_SNAPSHOT, WORLD_XA},
     [FAULT_FORGET_NAMED_LOCKS] = {"forget-named-locks", FOUND_TWICE, WORLD_NAMED_LOCKS},
     [FAULT_UNFENCED_HOLDER] = {"unfenced-holder", FOUND_TWICE, WORLD_NAMED_LOCKS},
+    [FAULT_KEEP_TENTATIVE] = {"keep-tentative", FOUND_DEADLOCK, WORLD_LOCK_ORDER},
+    [FAULT_FORGET_ESCALATION] = {"forget-escalation", FOUND_SHARED_LOCK, WORLD_LOCK_ORDER},
 };
 
 struct totals {
@@ -78,6 +80,9 @@ struct totals {
     T(stays, "nights booked")                                                                      \
     T(branches, "XA branches decided")                                                             \
     T(named_locks, "named locks granted")                                                          \
+    T(ordered_commits, "commits in key order")                                                     \
+    T(retractions, "lock rounds taken back")                                                       \
+    T(prepared_scans, "prepared shared scans watched")                                             \
     T(link_cuts, "lasting link cuts")                                                              \
     T(prizes, "compared and set")                                                                  \
     T(waves, "large commits")                                                                      \
@@ -223,6 +228,7 @@ static enum world world_of(const char *name) {
     if (strcmp(name, "wide") == 0) return WORLD_WIDE;
     if (strcmp(name, "xa") == 0) return WORLD_XA;
     if (strcmp(name, "named-locks") == 0) return WORLD_NAMED_LOCKS;
+    if (strcmp(name, "lock-order") == 0) return WORLD_LOCK_ORDER;
     if (strcmp(name, "narrow") == 0) return WORLD_NARROW;
     return (enum world)no_such("world", name);
 }
@@ -258,7 +264,7 @@ int main(int argc, char **argv) {
         case 't': options.prints_events = true; break;
         default:
             printf("usage: tessera-sim [--seeds N] [--from SEED] [--fault NAME] | --seed SEED "
-                   "[--trace]\n       [--world wide|xa|named-locks] [--only CHECKER]\n");
+                   "[--trace]\n       [--world wide|xa|named-locks|lock-order] [--only CHECKER]\n");
             return name == 'h' ? 0 : 2;
         }
     }

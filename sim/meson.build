@@ -9,6 +9,7 @@ sim_sources = files(
     'link_cut.c',
     'lock_client.c',
     'node_memory.c',
+    'order_client.c',
     'run.c',
     'shape.c',
     'shop.c',

@@ -207,6 +207,20 @@ static void front_down_in_commit(struct run *run) {
         process_down(run, town_process_of_front(run->town, front));
 }
 
+/* A storage node ends while a shared scan is prepared, and the writers get time to meet its
+ * successor (ORDER-CLIENT-2). */
+static void store_down_under_scan(struct run *run) {
+    const struct order_history *order = town_order_history(run->town);
+    uint64_t end_us = sim_now(run->sim) + SILENCE_US;
+    while (order->prepared_count == 0)
+        if (!sim_step(run->sim, end_us)) return;
+    uint32_t store = (uint32_t)random_below(&run->random, town_options(run->town)->store_count);
+    process_down(run, town_process_of_store(run->town, store));
+    run_until(run, sim_now(run->sim) + random_below(&run->random, MOMENT_US));
+    all_up(run);
+    run_until(run, sim_now(run->sim) + AWAY_US_MAX);
+}
+
 static void one_fault(struct run *run) {
     uint32_t process = some_process(run);
     uint64_t us = random_range(&run->random, 1000, 400000);
@@ -250,6 +264,7 @@ static void some_up(struct run *run) {
 static void busy(struct run *run) {
     link_cuts_open(&run->link_cuts, run->town);
     link_cuts_begin(&run->link_cuts);
+    if (town_options(run->town)->has_order_clients) store_down_under_scan(run);
     uint64_t end_us = sim_now(run->sim) + BUSY_US;
     while (sim_now(run->sim) < end_us) {
         run_until(run, sim_now(run->sim) + random_range(&run->random, 5000, 150000));
@@ -341,6 +356,10 @@ static void run_tell(const struct run *run, const struct trial_counts *trials,
                             .reads = history->reads,
                             .snapshots = history->snapshots,
                             .events = counts->events};
+    const struct order_history *order = town_order_history(run->town);
+    result_out->ordered_commits = order->commit_count;
+    result_out->retractions = order->retract_count;
+    result_out->prepared_scans = order->prepared_count;
     memcpy(result_out->copy_crashes, run->copy_crashes, sizeof run->copy_crashes);
     snprintf(result_out->violation, sizeof result_out->violation, "%s", history->violation);
 }

@@ -29,8 +29,9 @@ struct run_result {
     uint64_t fulls, prizes, waves, undone, emptied;    /* of the depot (sim/depot.h) */
     uint64_t proofs, rots, wipes, full_disks, orphan_changes, events;
     uint64_t branches, named_locks, link_cuts;
-    uint64_t alone, alone_undecided, empty; /* of last trials: sim/trial.c */
-    uint64_t hosts, hosts_lost;             /* ended all at once; with their disks */
+    uint64_t ordered_commits, retractions, prepared_scans; /* sim/order_client.h */
+    uint64_t alone, alone_undecided, empty;                /* of last trials: sim/trial.c */
+    uint64_t hosts, hosts_lost;                            /* ended all at once; with their disks */
 };
 
 void run_seed(const struct run_options *options, struct run_result *result_out);

@@ -76,6 +76,23 @@ static void add_xa_and_locks(struct random *random, enum world world, struct tow
     town->shards_per_group = MAX(town->shards_per_group, 2);
 }
 
+/* The order of locks matters only with several shards. Some UNLOCKs are so late that the
+ * deadlock detector would see the locks that they take back. */
+static void add_order_clients(struct random *random, enum world world, struct town_options *town) {
+    bool has_others = town->shop_client_count > 0 || town->has_ddl_clients ||
+                      town->has_xa_clients || town->has_lock_clients;
+    if (world == WORLD_NARROW ? has_others || !random_chance(random, 0.1)
+                              : world != WORLD_LOCK_ORDER)
+        return;
+    town->has_order_clients = true;
+    town->front_count = ORDER_FRONTS_MAX;
+    town->client_count = 1;
+    town->shop_client_count = 0;
+    town->shards_per_group = MAX(town->shards_per_group, 3);
+    town->step_rows = doubled(random, 4, 3);
+    town->faults.slow_unlock_chance = 50 * (uint32_t)random_below(random, 4);
+}
+
 struct town_options shape_of(struct random *random, enum world world) {
     struct town_options town = {.memory_bytes = (size_t)8 << 20, .log_segment_bytes = 256 << 10};
     uint32_t kind = (uint32_t)random_below(random, 10);
@@ -113,7 +130,8 @@ struct town_options shape_of(struct random *random, enum world world) {
     if (world == WORLD_NARROW) add_ddl_clients(*random, &town);
     if (world == WORLD_WIDE)
         widen(random, &town);
-    else
+    else if (world != WORLD_LOCK_ORDER)
         add_xa_and_locks(&aside, world, &town);
+    add_order_clients(&aside, world, &town);
     return town;
 }

@@ -13,6 +13,7 @@ enum world {
     /* Narrow, but every seed has the clients that only some seeds of the narrow world have. */
     WORLD_XA,
     WORLD_NAMED_LOCKS,
+    WORLD_LOCK_ORDER,
 };
 
 /* All but the seed and the planted fault. */

@@ -245,6 +245,8 @@ static void send_between(struct sim *sim, const struct message *message, uint32_
     }
     struct sim_event event = frame_event(sim, message, from);
     event.at_us += message_delay_us(sim);
+    if (message->header.kind == MESSAGE_UNLOCK && sim_chance(sim, sim->faults.slow_unlock_chance))
+        event.at_us += random_below(&sim->random, 150000);
     if (sim_chance(sim, sim->faults.reorder_chance)) {
         sim->counts.reorders++;
     } else {

@@ -45,6 +45,7 @@ struct sim_machine {
 struct sim_faults {
     uint32_t delay_us_min, delay_us_max; /* of a message between processes */
     uint32_t slow_message_chance;        /* it takes up to 50 ms */
+    uint32_t slow_unlock_chance;         /* the same for an UNLOCK, which takes up to 150 ms */
     uint32_t break_chance;               /* the connection breaks at this message */
     uint32_t proof_chance;  /* of a process that ends: its death is seen, not only its silence */
     uint32_t pledge_chance; /* of a VOUCH: its sender can see the backup's pledge */

@@ -32,6 +32,7 @@ struct town {
     struct depot_history depot_history;
     struct xa_history xa_history;
     struct lock_history lock_history;
+    struct order_history order_history;
     struct checker checker;
     struct town_node meta, stores[TOWN_STORES_MAX], fronts[TOWN_FRONTS_MAX];
     enum workload_phase phases[TOWN_FRONTS_MAX];
@@ -116,6 +117,7 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
                                     .log_gap_bytes = town->log_gap_bytes,
                                     .pace_look_us = town->pace_look_us,
                                     .step_effort = town->step_effort,
+                                    .step_rows = town->step_rows,
                                     .seed = town->seed + node->node,
                                     .fault = town->fault};
     return store_open(&options, now_us, out);
@@ -148,6 +150,7 @@ struct front {
     struct depot_client depot_clients[TOWN_CLIENTS_MAX];
     struct xa_client xa_clients[XA_ROLE_COUNT];
     struct lock_client lock_clients[LOCK_CLIENT_COUNT];
+    struct order_client order_clients[ORDER_CLIENT_COUNT];
     struct talker *talkers[3 * TOWN_CLIENTS_MAX]; /* of all clients that speak SQL */
     uint32_t talker_count;
     bool is_open; /* for sessions */
@@ -169,8 +172,8 @@ static struct talker_options talker_options(struct front *front,
 static void front_open_sql(struct front *front, const struct workload_options *common) {
     struct town *town = front->node->town;
     const struct town_options *options = &town->options;
-    bool has_others =
-        options->has_ddl_clients || options->has_xa_clients || options->has_lock_clients;
+    bool has_others = options->has_ddl_clients || options->has_xa_clients ||
+                      options->has_lock_clients || options->has_order_clients;
     if (options->shop_client_count + options->depot_client_count == 0 && !has_others) return;
     struct sql_server_options server = {.cluster = front->cluster,
                                         .source = common->source,
@@ -210,6 +213,13 @@ static void front_open_sql(struct front *front, const struct workload_options *c
         lock_client_open(&front->lock_clients[i], &talker, &town->lock_history);
         front->talkers[front->talker_count++] = &front->lock_clients[i].talker;
     }
+    for (uint32_t i = 0; options->has_order_clients && i < ORDER_CLIENT_COUNT; i++) {
+        struct talker_options talker = talker_options(front, common, i);
+        front->order_clients[i] = (struct order_client){
+            .history = &town->order_history, .front = front->node->index, .is_scanner = i == 0};
+        order_client_open(&front->order_clients[i], &talker);
+        front->talkers[front->talker_count++] = &front->order_clients[i].talker;
+    }
 }
 
 static void *front_open(void *context, struct chunk_source *source, uint64_t now_us,
@@ -227,6 +237,7 @@ static void *front_open(void *context, struct chunk_source *source, uint64_t now
                                       .source = source,
                                       .seed = seed,
                                       .row_bytes_max = node->town->options.row_bytes_max,
+                                      .batch_rows = node->town->options.step_rows,
                                       .part_bytes = node->town->options.value_part_bytes};
     options.keeps_old_plans = node->town->options.fault == FAULT_KEEP_PLAN;
     front->cluster = cluster_open(&options, now_us, out);
@@ -347,6 +358,9 @@ static void town_observe(void *context, uint16_t node, const struct message *mes
     struct town *town = context;
     checker_observe(&town->checker, node, message, effects);
     if (node == NODE_META_FIRST) count_deaths(town, effects);
+    if (node >= NODE_SQL_FIRST && town->options.has_order_clients)
+        order_history_on_step(&town->order_history, &town->history, node - NODE_SQL_FIRST, message,
+                              effects);
     if (node < NODE_STORAGE_FIRST || node >= NODE_SQL_FIRST) return;
     struct inspect_store store;
     bool serves = inspect_store(sim_machine_of(town->sim, node), &store);
@@ -414,6 +428,9 @@ const struct xa_history *town_xa_history(const struct town *town) { return &town
 const struct lock_history *town_lock_history(const struct town *town) {
     return &town->lock_history;
 }
+const struct order_history *town_order_history(const struct town *town) {
+    return &town->order_history;
+}
 struct history *town_history(struct town *town) {
     return &town->history;
 }
@@ -469,6 +486,7 @@ void town_audit(struct town *town) { town_set_phase(town, WORKLOAD_AUDIT); }
 bool town_is_audited(const struct town *town) {
     if (town->options.has_xa_clients && !town->xa_history.is_audited) return false;
     if (town->options.has_lock_clients && !town->lock_history.is_audited) return false;
+    if (town->options.has_order_clients && !town->order_history.is_audited) return false;
     bool is_shop_audited = town->options.shop_client_count == 0 || town->shop_history.is_audited;
     bool is_depot_audited = town->options.depot_client_count == 0 || town->depot_history.is_audited;
     return town->is_audited && is_shop_audited && is_depot_audited;

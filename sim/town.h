@@ -15,6 +15,7 @@
 #include "sim/depot.h"
 #include "sim/history.h"
 #include "sim/lock_client.h"
+#include "sim/order_client.h"
 #include "sim/shop.h"
 #include "sim/sim.h"
 #include "sim/xa_client.h"
@@ -31,7 +32,7 @@ struct town_options {
     uint16_t host_count;  /* 1: nobody says which; the first one has meta */
     bool has_host_blocks; /* neighbours are on one host, else they take turns */
     uint16_t client_count, shop_client_count, depot_client_count; /* of each SQL daemon */
-    bool has_xa_clients, has_lock_clients;
+    bool has_xa_clients, has_lock_clients, has_order_clients;
     bool has_link_cuts; /* sim/link_cut.h */
     enum durability durability;
     enum planted_fault fault;
@@ -42,6 +43,7 @@ struct town_options {
     uint32_t log_segment_bytes, table_count, tail_bytes, part_bytes;
     uint64_t checkpoint_log_bytes, log_held_bytes, log_gap_bytes;
     uint32_t pace_look_us, step_effort;
+    uint32_t step_rows;                       /* also the batch_rows of struct cluster_options */
     uint32_t first_rows;                      /* of struct workload_options */
     uint32_t row_bytes_max, value_part_bytes; /* of struct cluster_options */
     /* Of struct depot_options. */
@@ -58,6 +60,7 @@ struct history *town_history(struct town *town);
 const struct depot_history *town_depot_history(const struct town *town);
 const struct xa_history *town_xa_history(const struct town *town);
 const struct lock_history *town_lock_history(const struct town *town);
+const struct order_history *town_order_history(const struct town *town);
 /* What messages have shown so far. */
 const struct checker *town_checker(const struct town *town);
 /* How far the copies of a running storage node are; INSPECT_NONE when it is down. */

@@ -216,7 +216,8 @@ static enum status restore_range(struct shard *shard, const struct transaction *
         .upper = {op->row, (enum ordered_side)op->key.data[5]},
         .owner = txn->slot,
         .need = MEMORY_APPLY,
-        .covers_rows = op->kind == RECORD_OP_SHARED_RANGE};
+        .covers_rows = op->kind == RECORD_OP_SHARED_RANGE &&
+                       !store_has_fault(shard->store, FAULT_FORGET_ESCALATION)};
     return range_lock(shard->locks, &range);
 }
 

@@ -1,0 +1,286 @@
+/* sim/order_client.c: the workload that locks in key order. The invariants are in order_client.h.
+ */
+#include "sim/order_client.h"
+
+#define PAUSE_US_MAX  8000
+#define HOLD_US_MAX   4000   /* between two statements of a transaction */
+#define WATCH_US_MAX  600000 /* that a branch stays prepared */
+#define WATCH_REST_US 30000
+#define KEY_END       160 /* this key has the last row */
+#define SPAN_KEYS_MAX 40  /* of one statement */
+#define LIST_STEP_MAX 8   /* between two keys of a list */
+
+/* The keys from `low` to `high`, both included. */
+struct span {
+    uint32_t low, high;
+};
+
+static struct order_client *order_client_of(struct talker *talker) {
+    return CONTAINER_OF(talker, struct order_client, talker);
+}
+
+/* ---- the check for deadlocks ---- */
+
+/* Returns 0 if the message is not a request for rows. */
+static uint32_t table_id_of(const struct message *message) {
+    switch (message->header.kind) {
+    case MESSAGE_READ: return message->read.table_id;
+    case MESSAGE_WRITE: return message->write.table_id;
+    case MESSAGE_CHANGE: return message->change.table_id;
+    default: return 0;
+    }
+}
+
+static bool reports_deadlock(const struct message *message) {
+    switch (message->header.kind) {
+    case MESSAGE_ROWS: return message->rows.status == STATUS_DEADLOCK;
+    case MESSAGE_WRITTEN: return message->written.status == STATUS_DEADLOCK;
+    default: return false;
+    }
+}
+
+/* ORDER-CLIENT-1 */
+void order_history_on_step(struct order_history *history, struct history *verdict, uint32_t front,
+                           const struct message *message, const struct effects *effects) {
+    CHECK(front < ORDER_FRONTS_MAX);
+    uint64_t *ids = history->request_ids[front];
+    if (message != NULL && reports_deadlock(message) &&
+        ids[message->header.request_id % ORDER_REQUESTS_MAX] == message->header.request_id)
+        history_violation(verdict, FOUND_DEADLOCK,
+                          "shard %u has found one among transactions that lock in key order",
+                          message->header.shard);
+    for (uint32_t i = 0; i < effects->count; i++) {
+        if (effects->list[i].kind != EFFECT_SEND) continue;
+        const struct message *sent = effects->list[i].message;
+        history->retract_count += sent->header.kind == MESSAGE_UNLOCK && sent->unlock.lock_round;
+        uint64_t id = sent->header.request_id;
+        if (table_id_of(sent) == 0) continue;
+        ids[id % ORDER_REQUESTS_MAX] = table_id_of(sent) == history->table_id ? id : 0;
+    }
+}
+
+/* ---- statements that lock within a span ---- */
+
+/* Appends an index hint and a condition that the index serves: a range or a list of keys. Both
+ * indexes have the same order. Without the hint, so small a table could be scanned as a whole. */
+static void append_search(struct buffer *text, struct random *random, struct span span,
+                          const char *set_clause) {
+    bool is_primary = random_chance(random, 0.7);
+    buffer_printf(text, " FORCE INDEX (%s) %s WHERE %s", is_primary ? "PRIMARY" : "by_place",
+                  set_clause, is_primary ? "id" : "place");
+    if (random_chance(random, 0.5)) {
+        buffer_printf(text, " BETWEEN %u AND %u", span.low, span.high);
+        return;
+    }
+    for (uint32_t key = span.low; key <= span.high;) {
+        buffer_printf(text, "%s%u", key == span.low ? " IN (" : ", ", key);
+        key += (uint32_t)random_range(random, 1, LIST_STEP_MAX);
+    }
+    buffer_printf(text, ")");
+}
+
+/* Appends rows with ascending keys, `step` or a multiple of it apart. */
+static void append_rows(struct buffer *text, struct random *random, struct span span,
+                        uint32_t step) {
+    for (uint32_t key = span.low; key <= span.high;) {
+        buffer_printf(text, "%s(%u, %u, 0)", key == span.low ? " VALUES " : ", ", key, key);
+        key += step * (uint32_t)random_range(random, 1, LIST_STEP_MAX);
+    }
+}
+
+/* The forms reach each way to lock in several shards: a scan (cluster/lock_scan.c), a change in the
+ * shards (cluster/change.c), a batch of writes (cluster/write.c) and an upsert. */
+static bool lock_span(struct answer *answer, struct span span) {
+    struct random *random = &answer->talker->random;
+    struct buffer text = buffer_of(&answer->talker->arena);
+    uint64_t form = random_below(random, 10);
+    if (form < 3) {
+        buffer_printf(&text, "SELECT id FROM ladder");
+        append_search(&text, random, span, "");
+        if (form == 0) buffer_printf(&text, " LIMIT %u", (uint32_t)random_range(random, 1, 5));
+        buffer_printf(&text, random_chance(random, 0.7) ? " FOR UPDATE" : " FOR SHARE");
+    } else if (form < 6) {
+        buffer_printf(&text, "UPDATE ladder");
+        append_search(&text, random, span, "SET value = value + 1");
+    } else if (form == 6) {
+        buffer_printf(&text, "DELETE ladder FROM ladder");
+        append_search(&text, random, span, "");
+        buffer_printf(&text, " AND id %% 2 = 1");
+    } else if (form == 7) {
+        buffer_printf(&text, "INSERT INTO ladder");
+        append_rows(&text, random, span, 1);
+        buffer_printf(&text, " ON DUPLICATE KEY UPDATE value = value + 1");
+    } else {
+        buffer_printf(&text, "INSERT %s INTO ladder", form == 8 ? "IGNORE" : "");
+        append_rows(&text, random, (struct span){span.low | 1, span.high}, 2);
+    }
+    return say_text(answer, buffer_slice(&text));
+}
+
+/* ---- transactions ---- */
+
+static void climb(struct order_client *client) {
+    struct talker *talker = &client->talker;
+    struct random *random = &talker->random;
+    struct answer answer = answer_to(talker);
+    if (random_chance(random, 0.2))
+        (void)say(&answer, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED");
+    bool is_whole = say(&answer, "BEGIN");
+    uint32_t low = (uint32_t)random_below(random, KEY_END);
+    for (uint64_t left = random_range(random, 1, 4); is_whole && left > 0 && low < KEY_END;
+         left--) {
+        uint32_t high = low + (uint32_t)random_range(random, 1, SPAN_KEYS_MAX >> (left % 2 * 3));
+        is_whole = lock_span(&answer, (struct span){low, MIN(high, KEY_END)}) ||
+                   answer.error == ER_DUP_ENTRY;
+        low = high + 1 + (uint32_t)random_below(random, 4);
+        talker_rest(talker, random_below(random, HOLD_US_MAX));
+    }
+    if (!is_whole || random_chance(random, 0.2)) {
+        give_up(&answer);
+        return;
+    }
+    client->history->commit_count += say(&answer, "COMMIT");
+    note(talker, fate_of(&answer));
+}
+
+/* A summary of the rows in a span. Values only rise, so no two updates cancel each other. */
+struct span_sums {
+    int64_t count, keys, values;
+};
+
+struct shared_scan {
+    struct span span;
+    bool is_by_primary_key;
+    struct span_sums sums; /* as the scan has read them */
+};
+
+static bool sum_span(struct answer *answer, const struct shared_scan *scan, const char *lock,
+                     struct span_sums *sums_out) {
+    if (!say(answer,
+             "SELECT COUNT(*), CAST(SUM(id) AS SIGNED), CAST(SUM(value) AS SIGNED) FROM ladder "
+             "FORCE INDEX %s BETWEEN %u AND %u %s",
+             scan->is_by_primary_key ? "(PRIMARY) WHERE id" : "(by_place) WHERE place",
+             scan->span.low, scan->span.high, lock))
+        return false;
+    *sums_out = (struct span_sums){answer->numbers[0], answer->numbers[1], answer->numbers[2]};
+    return true;
+}
+
+/* ORDER-CLIENT-2. Returns false if the rows could not be read. */
+static bool check_unchanged(struct answer *answer, const struct shared_scan *scan,
+                            const char *lock) {
+    struct span_sums now;
+    if (!sum_span(answer, scan, lock, &now)) return false;
+    if (memcmp(&now, &scan->sums, sizeof now) != 0)
+        history_violation(answer->talker->options.common.history, FOUND_SHARED_LOCK,
+                          "keys %u to %u had %ld rows with a sum of %ld, and have %ld with %ld",
+                          scan->span.low, scan->span.high, (long)scan->sums.count,
+                          (long)scan->sums.values, (long)now.count, (long)now.values);
+    return true;
+}
+
+/* The session is detached from its prepared branch, so its plain reads see every later commit. */
+static void watch_prepared(struct order_client *client, const struct shared_scan *scan) {
+    struct talker *talker = &client->talker;
+    struct answer answer = answer_to(talker);
+    uint64_t until_us = talker->waiter.now_us + random_below(&talker->random, WATCH_US_MAX);
+    client->history->prepared_count++;
+    while (talker->waiter.now_us < until_us && !session_must_close(talker->session)) {
+        talker_rest(talker, WATCH_REST_US);
+        (void)check_unchanged(&answer, scan, "");
+    }
+}
+
+/* The branch writes a row above the scan, because only a writing transaction logs its locks. */
+static void scan_in_branch(struct order_client *client) {
+    struct talker *talker = &client->talker;
+    struct random *random = &talker->random;
+    struct answer answer = answer_to(talker);
+    uint32_t low = (uint32_t)random_below(random, KEY_END / 2);
+    struct shared_scan scan = {.span = {low, low + (uint32_t)random_below(random, KEY_END / 2)},
+                               .is_by_primary_key = random_chance(random, 0.6)};
+    uint32_t branch = ++client->history->branch_count;
+    if (!say(&answer, "XA START '%u', '', %u", branch, branch)) return;
+    client->history->watched_branches[client->front] = branch;
+    bool is_whole = sum_span(&answer, &scan, "FOR SHARE", &scan.sums);
+    talker_rest(talker, random_below(random, 4 * HOLD_US_MAX));
+    is_whole = is_whole && check_unchanged(&answer, &scan, "FOR SHARE") &&
+               say(&answer, "UPDATE ladder SET value = value + 1 WHERE id = %u",
+                   (scan.span.high + 2) & ~1u);
+    is_whole = say(&answer, "XA END '%u', '', %u", branch, branch) && is_whole;
+    is_whole = is_whole && say(&answer, "XA PREPARE '%u', '', %u", branch, branch);
+    if (is_whole && random_chance(random, 0.2)) watch_prepared(client, &scan);
+    (void)say(&answer, "XA %s '%u', '', %u", is_whole ? "COMMIT" : "ROLLBACK", branch, branch);
+    client->history->watched_branches[client->front] = 0;
+}
+
+static void note_listed(struct talker *talker, const int64_t *numbers) {
+    struct order_client *client = order_client_of(talker);
+    for (uint32_t front = 0; front < ORDER_FRONTS_MAX; front++)
+        if (client->history->watched_branches[front] == numbers[0]) return;
+    client->abandoned_branch = (uint32_t)numbers[0];
+}
+
+/* Rolls back one branch that a crash or an error has left prepared. Returns true if none is left.
+ */
+static bool roll_back_abandoned(struct order_client *client) {
+    struct answer answer = answer_to(&client->talker);
+    answer.visit = note_listed;
+    client->abandoned_branch = 0;
+    if (!say(&answer, "XA RECOVER")) return false;
+    uint32_t branch = client->abandoned_branch;
+    if (branch != 0) (void)say(&answer, "XA ROLLBACK '%u', '', %u", branch, branch);
+    return branch == 0;
+}
+
+/* ---- the client ---- */
+
+static void note_table_id(struct order_client *client) {
+    struct cluster *cluster = client->talker.options.common.cluster;
+    struct schema *schema = schema_hold(cluster);
+    const struct table *table =
+        schema_table(schema, SLICE_LITERAL("ordered"), SLICE_LITERAL("ladder"));
+    if (table != NULL) client->history->table_id = (uint32_t)table->definition->id;
+    schema_release(cluster, schema);
+}
+
+static void make_tables(struct order_client *client) {
+    struct answer answer = answer_to(&client->talker);
+    struct buffer insert = buffer_of(&client->talker.arena);
+    buffer_printf(&insert, "INSERT INTO ladder VALUES (0, 0, 0)");
+    for (uint32_t key = 2; key <= KEY_END; key += 2)
+        buffer_printf(&insert, ", (%u, %u, 0)", key, key);
+    bool is_made = say(&answer, "CREATE DATABASE IF NOT EXISTS ordered") &&
+                   say(&answer, "USE ordered") &&
+                   say(&answer, "CREATE TABLE IF NOT EXISTS ladder (id INT PRIMARY KEY, "
+                                "place INT NOT NULL, value INT NOT NULL, KEY by_place (place))") &&
+                   say(&answer, "SET innodb_lock_wait_timeout = 1") &&
+                   say(&answer, "SELECT id FROM ladder LIMIT 1");
+    if (!is_made) return;
+    note_table_id(client);
+    client->talker.is_at_home = answer.row_count > 0 || say_text(&answer, buffer_slice(&insert));
+}
+
+static void order_turn(struct talker *talker) {
+    struct order_client *client = order_client_of(talker);
+    const struct workload_options *options = &talker->options.common;
+    if (*options->phase == WORKLOAD_AUDIT) {
+        if (options->audits && !client->history->is_audited)
+            client->history->is_audited = roll_back_abandoned(client);
+    } else if (!talker->is_at_home) {
+        make_tables(client);
+    } else if (!client->is_scanner) {
+        climb(client);
+    } else if (roll_back_abandoned(client)) {
+        scan_in_branch(client);
+    }
+}
+
+void order_client_open(struct order_client *client, const struct talker_options *options) {
+    CHECK(client->front < ORDER_FRONTS_MAX);
+    client->history->watched_branches[client->front] = 0; /* of the daemon's previous run */
+    struct talker_options own = *options;
+    own.pause_us_max = PAUSE_US_MAX;
+    own.turn = order_turn;
+    talker_open(&client->talker, &own);
+}
