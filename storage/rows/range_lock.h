@@ -17,7 +17,8 @@
  *   (RANGE-LOCK-4) Nobody pays for a table without ranges but with one test (range_is_any).
  *   (RANGE-LOCK-6) Lock escalation: a range may also stand for shared locks on all rows in it. A
  *       transaction that wants such a row exclusively waits for the gate first. So a large shared
- *       scan needs no memory for each row.
+ *       scan needs no memory for each row. Very many shared look-ups of primary keys are replaced
+ *       in the same way, by one range over the whole table.
  */
 #ifndef STORAGE_ROWS_RANGE_LOCK_H
 #define STORAGE_ROWS_RANGE_LOCK_H

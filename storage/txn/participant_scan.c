@@ -23,6 +23,9 @@
 #define SCAN_BATCH_ROWS  64
 #define POINTS_AHEAD     16
 #define ESCALATION_STEPS 4 /* a transaction's row locks, in steps, before RANGE-LOCK-6 applies */
+/* The shared look-ups of a transaction may take one lock in a shard for so many bytes of the
+ * store's memory, which makes about 1% of it. */
+#define MEMORY_BYTES_PER_LOOKUP_LOCK 4096
 
 enum status position_scan_program(struct position_scan *scan, struct slice program_bytes,
                                   struct slice parameters) {
@@ -541,11 +544,38 @@ static bool scan_escalates(const struct position_scan *scan) {
                ESCALATION_STEPS * (uint64_t)scan->run->shard->store->step_rows;
 }
 
+/* Looks primary keys up with shared locks. A join can look up many more keys than there are rows,
+ * so past a limit the transaction locks the whole table instead (RANGE-LOCK-6). That keeps all
+ * writers out, which is why the limit is far above the one for ranges. */
+static enum scan_stop scan_shared_points(struct position_scan *scan) {
+    const struct shard *shard = scan->run->shard;
+    struct transaction *txn = scan->run->txn;
+    uint64_t count_max = MAX(shard->store->options.memory_bytes / MEMORY_BYTES_PER_LOOKUP_LOCK,
+                             ESCALATION_STEPS * (uint64_t)shard->store->step_rows);
+    uint64_t count_before = lock_count_of(shard->locks, txn->slot);
+    /* The transaction's count is only an upper bound, because locks are also given back. */
+    scan->covers_rows = MIN(txn->lookup_lock_count, count_before) >= count_max;
+    if (scan->covers_rows) {
+        const struct pack_range all = {.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE};
+        enum status status = position_scan_close_range(scan, &all, SCAN_STOP_NONE);
+        if (status != STATUS_OK) return scan_fail(scan, status);
+    }
+    enum scan_stop stop = scan_points(scan);
+    uint64_t count_after = lock_count_of(shard->locks, txn->slot);
+    if (count_after > count_before) txn->lookup_lock_count += count_after - count_before;
+    return stop;
+}
+
+static enum scan_stop scan_positions(struct position_scan *scan) {
+    if (scan->position_kind != POSITION_POINTS || scan->ordinal != 0) return scan_ranges(scan);
+    bool may_escalate = scan->lock_mode == LOCK_SHARED && scan_closes_range(scan);
+    return may_escalate ? scan_shared_points(scan) : scan_points(scan);
+}
+
 enum scan_stop position_scan_run(struct position_scan *scan) {
     CHECK(scan->lock_mode == LOCK_NONE || scan_is_probe(scan) || scan->run->txn != NULL);
     scan->covers_rows = scan_escalates(scan);
-    bool is_hashed = scan->position_kind == POSITION_POINTS && scan->ordinal == 0;
-    enum scan_stop stop = is_hashed ? scan_points(scan) : scan_ranges(scan);
+    enum scan_stop stop = scan_positions(scan);
     uint32_t *left = &scan->run->shard->participants->work_left;
     if (scan->effort != NULL) /* as rows, for the other requests of this turn */
         *left -=

@@ -198,3 +198,69 @@ Test(participant_range, of_each_position_one_row_comes_when_that_is_enough) {
     cr_expect_eq(world_ask(world, read)->rows.row_count, 3);
     world_close(world);
 }
+
+/* ---- escalation (RANGE-LOCK-6) ---- */
+
+enum { LOOKUPS_A_REQUEST = 200 };
+
+/* Looks up ids from `first` on with shared locks, as the join of a statement that writes does. */
+static struct message *look_up(struct world *world, uint64_t txn, uint32_t request,
+                               uint32_t first) {
+    struct message *read = world_read_message(world, 1, 0, 0);
+    struct buffer points = buffer_of(&world->arena);
+    for (uint32_t i = 0; i < LOOKUPS_A_REQUEST; i++)
+        pack_point(&points, world_key(world, first + i));
+    read->read.txn_number = txn;
+    read->read.request_number = read->read.statement_number = request;
+    read->read.lock_mode = LOCK_SHARED;
+    read->read.positions = buffer_slice(&points);
+    read->read.flags = READ_LOCK_RANGES;
+    return read;
+}
+
+/* Sends the requests with these numbers. Request n looks up the ids from 200 * n on. */
+static void look_up_all(struct world *world, uint64_t txn, uint32_t first, uint32_t last) {
+    for (uint32_t request = first; request <= last; request++) {
+        const struct message *rows =
+            world_ask(world, look_up(world, txn, request, request * LOOKUPS_A_REQUEST));
+        cr_assert_not_null(rows);
+        cr_assert_eq(rows->rows.status, STATUS_OK);
+        cr_assert_eq(rows->rows.more, ROWS_MORE_NONE);
+    }
+}
+
+Test(participant_range, very_many_shared_look_ups_lock_the_table_instead_of_each_key) {
+    struct world *world = world_with_table();
+    const struct lock_table *locks = world_shard(world, 0, 1)->locks;
+    cr_assert_eq(put(world, WRITE_INSERT, 15000, 1), STATUS_OK);
+    cr_assert_eq(put(world, WRITE_INSERT, 15001, 1), STATUS_OK);
+    look_up_all(world, 5, 1, 10);
+    cr_assert_eq(put(world, WRITE_UPDATE, 15000, 2), STATUS_OK, "it escalated too early");
+    look_up_all(world, 5, 11, 100);
+    cr_assert_leq(lock_count(locks), 5000);
+    struct message *late[] = {write_of(world, 0, WRITE_UPDATE, 15000, 3),
+                              write_of(world, 0, WRITE_DELETE, 15001, 0),
+                              write_of(world, 0, WRITE_INSERT, 15002, 3)};
+    for (size_t i = 0; i < ARRAY_COUNT(late); i++)
+        cr_assert_eq(status_of(world_ask(world, late[i])), STATUS_TIMEOUT, "write %zu", i);
+    cr_assert_eq(world_commit(world, 1, 5, 100), STATUS_OK);
+    world_run(world);
+    for (size_t i = 0; i < ARRAY_COUNT(late); i++)
+        cr_assert_eq(status_of(world_answer(world, late[i])), STATUS_OK, "write %zu", i);
+    cr_assert_eq(lock_count(locks), 0);
+    world_close(world);
+}
+
+Test(participant_range, an_escalated_look_up_waits_for_a_row_that_is_being_written) {
+    struct world *world = world_with_table();
+    look_at(world, 6, 1, 50);
+    cr_assert_eq(status_of(world_ask(world, write_of(world, 6, WRITE_INSERT, 15000, 1))),
+                 STATUS_OK);
+    look_up_all(world, 5, 1, 30);
+    struct message *read = look_up(world, 5, 31, 15000);
+    cr_assert_null(world_ask(world, read));
+    cr_assert_eq(world_commit(world, 1, 6, 2), STATUS_OK);
+    world_run(world);
+    cr_assert_eq(world_read_result(world, read), 1);
+    world_close(world);
+}
