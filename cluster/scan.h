@@ -38,6 +38,7 @@ struct scan_part {
     bool has_head;
     struct scan_row head;   /* ordered scans: the next row */
     struct slice row_key;   /* of the row that was read last, with has_keys */
+    uint64_t row_key_head;  /* its first bytes as a number, which decides most comparisons */
     uint64_t since_us;      /* of repetitions; 0: none */
     struct buffer rejected; /* packed hashes of the locks that scan_reject has given up */
 };

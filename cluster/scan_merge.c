@@ -59,7 +59,10 @@ static void scan_make_room(struct scan *scan, uint32_t count) {
 /* Takes the prefixes off a row: its index key, and the hash that names its lock. */
 static void part_take_prefixes(struct scan_part *part, struct scan_row *row) {
     struct reader reader = reader_of(row->bytes);
-    if (part->has_keys) part->row_key = reader_take(&reader, reader_u16(&reader));
+    if (part->has_keys) {
+        part->row_key = reader_take(&reader, reader_u16(&reader));
+        part->row_key_head = slice_head(part->row_key);
+    }
     if ((part->scan->lock_flags & READ_WITH_LOCK_HASH) != 0)
         row->lock_hash = part->head.lock_hash = reader_u64(&reader);
     row->bytes = reader_take(&reader, reader_left(&reader));
@@ -106,18 +109,21 @@ static bool part_load_head(const struct scan *scan, uint32_t place) {
 }
 
 /* Compares the next rows of two parts. */
-static int part_order(const struct scan *scan, const struct scan_part *a,
-                      const struct scan_part *b) {
+static inline int part_order(const struct scan *scan, const struct scan_part *a,
+                             const struct scan_part *b) {
     if (a->partition != b->partition && scan_goes_by_partition(scan))
         return a->partition < b->partition ? -1 : 1;
     if (a->head.ordinal != b->head.ordinal) return a->head.ordinal < b->head.ordinal ? -1 : 1;
     if (scan->merge != MERGE_BY_KEY) return 0;
-    return scan->spec.flags & READ_DESCENDING ? slice_compare(b->row_key, a->row_key)
-                                              : slice_compare(a->row_key, b->row_key);
+    const bool is_descending = (scan->spec.flags & READ_DESCENDING) != 0;
+    if (a->row_key_head != b->row_key_head)
+        return (a->row_key_head < b->row_key_head) != is_descending ? -1 : 1;
+    return is_descending ? slice_compare(b->row_key, a->row_key)
+                         : slice_compare(a->row_key, b->row_key);
 }
 
 /* Equal rows come in the order of the parts. */
-static bool heap_is_before(const struct scan *scan, uint32_t a, uint32_t b) {
+static inline bool heap_is_before(const struct scan *scan, uint32_t a, uint32_t b) {
     int order = part_order(scan, scan->parts[a], scan->parts[b]);
     return order != 0 ? order < 0 : a < b;
 }
