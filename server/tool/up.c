@@ -406,7 +406,7 @@ static void up_print(const struct up *up) {
     }
     if (!plan->is_embedded)
         printf(
-            "note: one meta daemon; while it is down nothing is reconfigured, all else goes on\n");
+            "note: one meta daemon; while it is down there is no fail-over, DDL or LOCK TABLES\n");
     fflush(stdout);
 }
 
