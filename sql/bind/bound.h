@@ -101,7 +101,7 @@ struct bound_table {
     const struct table *base;                  /* BASE */
     const struct virtual_table *virtual_table; /* VIRTUAL */
     struct bound_query *query;                 /* DERIVED */
-    struct merged_view *view;                  /* VIEW */
+    struct merged_view *view;                  /* VIEW, and DERIVED if is_see_through */
     struct bound_cte *cte;                     /* CTE */
     const struct json_table *json_table;       /* JSON: sql/expr/json/table.h */
     struct expr *document;                     /* JSON; may read tables before it in FROM */
@@ -467,9 +467,13 @@ struct bound_statement {
     uint32_t temporary_count;
     /* no user variables assigned, no RAND ...: the plan may be cached in any case */
     uint8_t is_deterministic;
-    uint8_t has_routine;   /* calls stored functions, or has triggers: statements run inside it */
-    uint8_t has_triggers;  /* of the tables that it changes */
-    uint8_t is_for_values; /* of the parameters, as they are now: not to be kept */
+    uint8_t has_routine;  /* calls stored functions, or has triggers: statements run inside it */
+    uint8_t has_triggers; /* of the tables that it changes */
+    uint8_t has_table_routine;     /* calls a stored function that may use tables */
+    uint8_t assigns_variables;     /* has @x := .. */
+    uint8_t has_ungrouped_columns; /* it reads some, and ONLY_FULL_GROUP_BY is off */
+    uint8_t locks_for_update;      /* FOR UPDATE locks a table that other sessions see */
+    uint8_t is_for_values;         /* of the parameters, as they are now: not to be kept */
     uint32_t rand_state_count;
     uint32_t in_set_count; /* long lists of IN (sql/expr/in_set.h) */
     struct bound_match *matches;

@@ -55,7 +55,8 @@ struct arms {
     const struct query_context *context;
     struct bound_query *query;
     const struct ast_orders
-        *order; /* that belongs to the arm: it is the only one; NULL otherwise */
+        *order;                    /* that belongs to the arm: it is the only one; NULL otherwise */
+    const struct ast_locks *locks; /* the locking clauses, for the last arm; NULL for the others */
 };
 
 static uint32_t arm_columns(const struct bound_arm *arm, uint32_t row_width) {
@@ -104,11 +105,25 @@ static enum status bind_arm_select(struct binder *binder, const struct arms *arm
                                    const struct ast_select *ast, struct bound_arm *arm) {
     struct select_context context = {.ast = ast,
                                      .order = arms->order,
-                                     .locks = &arms->ast->locks,
+                                     .locks = arms->locks,
                                      .query = arms->query,
                                      .at = arms->context};
     if (ast->into != NULL) arms->query->into = ast->into;
     return bind_select(binder, &context, &arm->select);
+}
+
+/* A locking clause after parentheses belongs to the query inside them. */
+static const struct ast_query *with_locks(struct binder *binder, const struct ast_query *query,
+                                          const struct ast_locks *locks) {
+    if (locks == NULL || locks->count == 0) return query;
+    struct ast_query *copy = arena_new(binder->arena, struct ast_query);
+    const struct ast_locks *own = &query->locks;
+    *copy = *query;
+    copy->locks.count = copy->locks.capacity = own->count + locks->count;
+    copy->locks.items = arena_array(binder->arena, struct ast_lock, copy->locks.count);
+    for (uint32_t i = 0; i < copy->locks.count; i++)
+        copy->locks.items[i] = i < own->count ? own->items[i] : locks->items[i - own->count];
+    return copy;
 }
 
 static enum status bind_arm(struct binder *binder, const struct arms *arms,
@@ -122,11 +137,14 @@ static enum status bind_arm(struct binder *binder, const struct arms *arms,
         status = bind_arm_select(binder, arms, select_of_table(binder, body->table), arm);
         break;
     case AST_BODY_VALUES: status = bind_rows(binder, body->rows, arms, arm, &width); break;
-    case AST_BODY_QUERY: status = bind_query(binder, body->query, &inner, &arm->query); break;
+    case AST_BODY_QUERY:
+        status =
+            bind_query(binder, with_locks(binder, body->query, arms->locks), &inner, &arm->query);
+        break;
     case AST_BODY_SET: {
         struct ast_query *query = arena_new(binder->arena, struct ast_query);
         query->body = (struct ast_body *)body;
-        status = bind_query(binder, query, &inner, &arm->query);
+        status = bind_query(binder, with_locks(binder, query, arms->locks), &inner, &arm->query);
         break;
     }
     }
@@ -338,7 +356,9 @@ static enum status bind_set(struct binder *binder, const struct arms *arms) {
         query->arms[i].op = ops[arm->op];
         query->arms[i].is_all = arm->is_all;
         uint32_t count_before = cte != NULL ? cte->reference_count : 0;
-        status = bind_arm(binder, arms, arm->body, &query->arms[i]);
+        struct arms own = *arms;
+        if (i + 1 == query->arm_count) own.locks = &arms->ast->locks;
+        status = bind_arm(binder, &own, arm->body, &query->arms[i]);
         if (status == STATUS_OK && cte != NULL && cte->is_recursive)
             status = check_recursive_arm(binder, cte, &query->arms[i],
                                          cte->reference_count - count_before);
@@ -355,6 +375,7 @@ static enum status bind_body(struct binder *binder, const struct arms *arms) {
     if (arms->ast->body->kind == AST_BODY_SET) return bind_set(binder, arms);
     struct arms only = *arms;
     only.order = &arms->ast->order;
+    only.locks = &arms->ast->locks;
     query->arm_count = 1;
     query->arms = arena_new(binder->arena, struct bound_arm);
     enum status status = bind_arm(binder, &only, arms->ast->body, &query->arms[0]);

@@ -518,21 +518,33 @@ enum status bind_order(struct binder *binder, const struct ast_orders *ast,
 
 /* ---- locks ---- */
 
-static void lock_table(struct bound_table *table, const struct ast_lock *lock) {
+/* As in MySQL, the clause reaches the tables of a view that can be merged, but not those of other
+ * views, of derived tables, or of subqueries. */
+static void lock_table(struct binder *binder, struct bound_table *table,
+                       const struct ast_lock *lock) {
+    const uint32_t privileges =
+        lock->strength == AST_LOCK_UPDATE ? NEED_SELECT | NEED_UPDATE : NEED_SELECT;
     table->lock_mode = lock->strength == AST_LOCK_UPDATE ? LOCK_EXCLUSIVE : LOCK_SHARED;
     table->wait_policy = lock->wait == AST_LOCK_NOWAIT        ? WAIT_NOWAIT
                          : lock->wait == AST_LOCK_SKIP_LOCKED ? WAIT_SKIP_LOCKED
                                                               : WAIT_TIMEOUT;
+    bind_need(binder, table, privileges);
+    if (table->lock_mode == LOCK_EXCLUSIVE && table->kind == BOUND_BASE &&
+        !bound_is_temporary(table))
+        binder->statement->locks_for_update = 1;
+    if (table->kind != BOUND_DERIVED || !table->is_see_through) return;
+    bind_need_whole(binder, table, privileges);
+    const struct bound_security *outer = binder->security;
+    const struct bound_select *select = table->view->select;
+    binder->security = table->view->security;
+    for (uint32_t i = 0; i < select->table_count; i++) lock_table(binder, select->tables[i], lock);
+    binder->security = outer;
 }
 
 static enum status bind_lock(struct binder *binder, const struct ast_lock *lock) {
     struct scope *scope = binder->scope;
-    uint32_t privileges =
-        lock->strength == AST_LOCK_UPDATE ? NEED_SELECT | NEED_UPDATE : NEED_SELECT;
-    for (uint32_t i = 0; i < scope->table_count && lock->tables.count == 0; i++) {
-        lock_table(scope->tables[i], lock);
-        bind_need(binder, scope->tables[i], privileges);
-    }
+    for (uint32_t i = 0; i < scope->table_count && lock->tables.count == 0; i++)
+        lock_table(binder, scope->tables[i], lock);
     for (uint32_t i = 0; i < lock->tables.count; i++) {
         const struct ast_name *name = &lock->tables.items[i];
         struct bound_table *table = scope_find_table(scope, name->schema, name->object);
@@ -540,8 +552,7 @@ static enum status bind_lock(struct binder *binder, const struct ast_lock *lock)
             return diagnostics_error(binder->diagnostics, ER_UNRESOLVED_TABLE_LOCK,
                                      bind_text(binder, name->object));
         }
-        lock_table(table, lock);
-        bind_need(binder, table, privileges);
+        lock_table(binder, table, lock);
     }
     return STATUS_OK;
 }

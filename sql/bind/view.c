@@ -166,13 +166,13 @@ static enum status bind_view_query(struct binder *binder, const struct ast_query
     view_leave(binder, &outside);
     if (status != STATUS_OK || !is_plain) return status;
     view->select = table->query->arms[0].select;
+    table->view = view;
     table->is_see_through = !view->select->is_grouped && view->select->window_call_count == 0;
     if (!may_merge) return STATUS_OK;
     view->where = ast->body->kind == AST_BODY_SELECT ? ast->body->select->where : NULL;
     bool is_fit = views != VIEWS_ARE_INSIDE_OUTER_JOIN || has_columns_only(view->select);
     if (table->is_see_through && is_fit && is_updatable(view)) {
         table->kind = BOUND_VIEW;
-        table->view = view;
     } else {
         need_all(binder, view);
     }

@@ -162,10 +162,11 @@ static enum status cause_of(const struct session *session, enum status status) {
     return status == STATUS_INVALID && cause != STATUS_OK ? cause : status;
 }
 
-/* A READ ONLY transaction may change the session's own tables. */
+/* A READ ONLY transaction may change the session's own tables. FOR UPDATE counts as a write. */
 static bool writes_for_others(const struct bound_statement *bound) {
+    if (bound->kind == BOUND_QUERY) return bound->locks_for_update;
     if (bound->kind == BOUND_INSERT) return !bound_is_temporary(bound->insert->table);
-    for (uint32_t i = 0; bound->kind == BOUND_MODIFY && i < bound->modify->target_count; i++)
+    for (uint32_t i = 0; i < bound->modify->target_count; i++)
         if (!bound_is_temporary(bound->modify->targets[i].table)) return true;
     return false;
 }
