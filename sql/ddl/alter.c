@@ -19,6 +19,7 @@
  *       daemons hold values of it. So the rows are copied into a table with a new counter.
  */
 #include "sql/catalog/privilege.h"
+#include "sql/common/primary_key.h"
 #include "sql/ddl/ddl.h"
 
 static enum status unsupported(struct ddl_alter *alter, const char *what) {
@@ -113,13 +114,29 @@ static enum status drop_constraint(struct ddl_alter *alter, struct slice name) {
 
 /* ---- actions ---- */
 
-/* Rows have the order of the primary key, and none without one. */
-static enum status ignore_order(struct ddl_alter *alter) {
+/* The columns are those that the table had before the statement, as in MySQL. */
+static enum status note_order(struct ddl_alter *alter, const struct ast_orders *order) {
+    for (uint32_t i = 0; i < order->count; i++)
+        if (order->items[i].expr->kind != AST_EXPR_COLUMN)
+            return diagnostics_error_text(
+                alter->table.diagnostics, ER_PARSE_ERROR,
+                "You have an error in your SQL syntax; ORDER BY takes only columns here");
+    alter->order = order;
+    return STATUS_OK;
+}
+
+/* Only a table that is kept in the order of its row ids can be given another order. */
+static void decide_order(struct ddl_alter *alter, const struct table_definition *definition) {
+    if (alter->order == NULL) return;
+    if (primary_key_presented(definition) == NULL) {
+        alter->needs_copy = true;
+        return;
+    }
+    alter->order = NULL;
     diagnostics_warn_text(alter->table.diagnostics, ER_UNKNOWN_ERROR,
                           "ORDER BY ignored as there is a user-defined clustered index in the "
                           "table '%s'",
                           ddl_text(&alter->table, alter->table.definition.name));
-    return STATUS_OK;
 }
 
 static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *action) {
@@ -150,7 +167,7 @@ static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *
     case AST_ALTER_ADD_CHECK: return ddl_check_add(&alter->table, action->check, SLICE_EMPTY);
     case AST_ALTER_CHECK_ENFORCED: return ddl_check_enforce(alter, action);
     case AST_ALTER_DROP_FOREIGN: return ddl_reference_drop(&alter->table, action->name);
-    case AST_ALTER_ORDER_BY: return ignore_order(alter);
+    case AST_ALTER_ORDER_BY: return note_order(alter, &action->order);
     case AST_ALTER_DISCARD_TABLESPACE:
     case AST_ALTER_IMPORT_TABLESPACE: return unsupported(alter, "tablespaces");
     case AST_ALTER_PARTITION_BY:
@@ -407,7 +424,9 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_wish *
     if (status == STATUS_OK) status = ddl_table_finish(&alter->table, &definition);
     if (status == STATUS_OK) status = note_lowered_counter(alter);
     if (status != STATUS_OK) return status;
-    if (is_same(alter, definition) && !alter->lowers_counter) return STATUS_OK;
+    decide_order(alter, definition);
+    if (is_same(alter, definition) && !alter->lowers_counter && alter->order == NULL)
+        return STATUS_OK;
     if (ddl_is_temporary(alter->old)) return alter_temporary(alter, definition);
     const struct table_definition coming = ddl_proof_wanted(alter, definition);
     bool needs_proof = table_has_constraint(&coming, CONSTRAINT_UNPROVEN);

@@ -9,6 +9,7 @@
  * goes on where the old one is. EXCHANGE PARTITION copies in the same way, all columns.
  */
 #include "sql/dml/copy.h"
+#include "sql/common/primary_key.h"
 #include "sql/ddl/ddl.h"
 #include "sql/parse/ast_make.h"
 #include "sql/query/transaction.h"
@@ -34,14 +35,17 @@ static struct ast_exprs columns_of(const struct ddl_alter *alter, enum copy_side
 /* Rows come in the order in which they are numbered, if they are. */
 static struct ast_orders order_of(const struct ddl_alter *alter) {
     const struct table_definition *old = alter->old;
-    const struct index_definition *primary = table_primary(old);
+    const struct index_definition *primary = primary_key_presented(old);
     struct arena *arena = alter->table.arena;
+    if (alter->order != NULL) return *alter->order;
+    if (primary == NULL) return (struct ast_orders){0};
     struct ast_orders orders = {.capacity = primary->part_count};
-    if (table_row_id_column(old) >= 0) return orders;
     orders.items = arena_array(arena, struct ast_order, primary->part_count);
     for (uint32_t i = 0; i < primary->part_count; i++) {
         struct slice name = old->columns[primary->parts[i].column].name;
-        orders.items[orders.count++] = (struct ast_order){.expr = ast_make_column(arena, name)};
+        orders.items[orders.count++] = (struct ast_order){
+            .expr = ast_make_column(arena, name),
+            .descending = (primary->parts[i].flags & INDEX_PART_DESCENDING) != 0};
     }
     return orders;
 }

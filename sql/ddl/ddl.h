@@ -79,6 +79,7 @@ struct ddl_alter {
     struct ddl_table table;
     const struct table_definition *old; /* a copy: dictionary versions come and go meanwhile */
     const struct ast_name *rename_to;   /* NULL: it keeps its name */
+    const struct ast_orders *order;     /* of the rows that are copied; NULL: as they are */
     int32_t *sources;                   /* by column: its place in `old`; -1: a new one */
     bool needs_copy;                    /* rows have to be written anew; see NOTES: ALTER by copy */
     bool changes_words;                 /* a FULLTEXT key comes or goes, which is a copy, too */
