@@ -58,13 +58,30 @@ static struct slice without_mark(struct slice key) {
     return key.size == 0 ? key : slice_part(key, 1, key.size - 1);
 }
 
+/* Returns the share of the sampled rows that such an index leaves out for a NULL in its first part.
+ */
+static double null_share(const struct access_path *path, const struct table_statistics *statistics,
+                         struct arena *arena) {
+    const uint32_t column = path->table->definition->indexes[path->index].parts[0].column;
+    struct slice *rows = arena_array(arena, struct slice, SAMPLE_ROWS_ALL);
+    uint32_t count = statistics_rows(statistics, path->table, rows), null_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct value value = row_value(path->table->layout, rows[i], column, arena);
+        null_count += value_is_null(&value);
+    }
+    return null_count / (count + 0.5); /* below 1, because the sample may miss rare values */
+}
+
 static bool share_of_positions(const struct access_path *path,
                                const struct table_statistics *statistics, struct eval_context *eval,
                                struct arena *arena, double *share_out) {
     struct access_list list;
+    const double nulls = lacks_null_mark(path) ? null_share(path, statistics, arena) : 0;
     *share_out = 0;
-    if (lacks_null_mark(path) && path->part_count > 0 && access_part_has_null(&path->parts[0]))
-        return false;
+    if (lacks_null_mark(path) && path->part_count > 0 && access_part_has_null(&path->parts[0])) {
+        *share_out = nulls; /* Each other point has at most one row. */
+        return path->part_count == 1 && path->parts[0].is_points;
+    }
     if (access_find(path, eval, arena, &list) != STATUS_OK) return false;
     for (uint32_t i = 0; i < list.count; i++) {
         const struct access_position *position = &list.items[i];
@@ -74,7 +91,7 @@ static bool share_of_positions(const struct access_path *path,
         if (lacks_null_mark(path))
             range = (struct key_range){without_mark(range.lower), without_mark(range.upper)};
         if (!statistics_share(statistics, path->index, &range, &share)) return false;
-        *share_out = MIN(1.0, *share_out + share);
+        *share_out = MIN(1.0, *share_out + share * (1 - nulls));
     }
     return true;
 }
