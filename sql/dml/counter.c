@@ -145,21 +145,23 @@ static enum status fit_generated(struct insertion *insertion, uint64_t generated
                              (long)insertion->row_at + 1);
 }
 
-static enum status fill_generated(struct insertion *insertion) {
-    uint64_t generated;
-    enum status status = counter_next(insertion, &generated);
-    if (status == STATUS_OK) status = fit_generated(insertion, generated);
-    if (status != STATUS_OK) return status;
-    if (insertion->counter.first_generated == 0) insertion->counter.first_generated = generated;
-    insertion->counter.generated = generated;
-    return STATUS_OK;
-}
-
 /* Returns 0 for a value that does not raise the counter. */
 static uint64_t positive_number(const struct value *value) {
     uint64_t number;
     if (value->kind == VALUE_INT && value->i <= 0) return 0;
     return value_to_uint(value, &number) == STATUS_OK ? number : 0;
+}
+
+static enum status fill_generated(struct insertion *insertion) {
+    uint64_t generated;
+    enum status status = counter_next(insertion, &generated);
+    if (status == STATUS_OK) status = fit_generated(insertion, generated);
+    if (status != STATUS_OK) return status;
+    if (insertion->counter.first_generated == 0) /* The column may have cut the value. */
+        insertion->counter.first_generated =
+            positive_number(&insertion->values[insertion->counter_column]);
+    insertion->counter.generated = generated;
+    return STATUS_OK;
 }
 
 bool insertion_needs_counter(const struct insertion *insertion, const struct value *given) {
