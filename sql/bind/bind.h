@@ -23,7 +23,7 @@ struct bind_routine {
     struct slice name; /* that it is called by: struct routine_call */
     struct column_type returns;
     uint32_t parameter_count;
-    uint8_t is_deterministic;
+    uint8_t is_deterministic, may_use_tables;
 };
 
 /* Where names are looked up; sql/session implements it over the dictionary, tests over a list. */

@@ -268,6 +268,7 @@ static enum status call_routine(struct binder *binder, const struct ast_expr *as
     expr_inherit(expr);
     expr->flags |= EXPR_NULLABLE;
     binder->statement->has_routine = 1;
+    binder->statement->has_table_routine |= routine->may_use_tables;
     *out = expr;
     return STATUS_OK;
 }

@@ -150,6 +150,7 @@ static enum status bind_assign(struct binder *binder, const struct ast_expr *ast
     struct expr *expr = expr_new(binder->arena, EXPR_VARIABLE, 1);
     enum status status = bind_exprs(binder, &ast->args[1], 1, expr->args);
     if (status != STATUS_OK) return status;
+    binder->statement->assigns_variables = 1;
     expr->name = bind_copy(binder, ast->args[0]->variable.name);
     if (expr->args[0]->type.member_count > 0)
         expr->args[0] = coerce_text(binder->arena, expr->args[0], expr->args[0]->collation);

@@ -10,6 +10,7 @@
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/routine.h"
+#include "sql/parse/body_scan.h"
 #include "sql/session/user_variable.h"
 
 bool catalog_is_virtual(struct slice database) {
@@ -105,6 +106,19 @@ static enum status user_variable(const struct bind_catalog *base, struct slice n
     return user_variable_type(catalog->session, name, type_out);
 }
 
+/* A function that calls another stored function counts as using tables. */
+static bool may_use_tables(struct session *session, struct slice database,
+                           const struct stored_routine *stored) {
+    const struct body_scan scan =
+        body_scan_of(stored->body, settings_parse_mode_of(stored->sql_mode), session->frame->arena);
+    for (uint32_t i = 0; i < scan.call_count && !scan.may_use_tables; i++) {
+        const struct ast_name name = {.schema = database, .object = scan.calls[i]};
+        struct stored_routine called;
+        if (routine_find(session, AST_FUNCTION, &name, &called, NULL)) return true;
+    }
+    return scan.may_use_tables;
+}
+
 static enum status find_function(const struct bind_catalog *base, const struct ast_name *name,
                                  struct arena *arena, struct bind_routine *out) {
     struct session *session = catalog_of(base)->session;
@@ -115,7 +129,8 @@ static enum status find_function(const struct bind_catalog *base, const struct a
     *out =
         (struct bind_routine){.name = routine_full_key(arena, database, AST_FUNCTION, stored.name),
                               .parameter_count = stored.parameter_count,
-                              .is_deterministic = stored.is_deterministic};
+                              .is_deterministic = stored.is_deterministic,
+                              .may_use_tables = may_use_tables(session, database, &stored)};
     column_type_encode(&stored.returns, &type); /* its members are to live in the arena */
     struct reader reader = reader_of(buffer_slice(&type));
     column_type_decode(&reader, arena, &out->returns);

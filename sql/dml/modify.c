@@ -346,7 +346,7 @@ static enum status after_target(struct modification *modification, uint32_t targ
     struct dml_batch *batch = &modification->batches[home];
     switch (modification->keeping) {
     case KEEP_BATCH:
-        if (!dml_batch_is_full(batch) && !dml_has_triggers(batch->execution)) return STATUS_OK;
+        if (!dml_batch_is_full(batch) && !dml_is_watched(batch->execution)) return STATUS_OK;
         return flush_target(modification, home);
     case KEEP_ALL: return dml_batch_put_off(batch);
     case KEEP_IN_MEMORY: return STATUS_OK;

@@ -106,6 +106,11 @@ struct value dml_array_shown(struct execution *execution, const struct txn_error
 static inline bool dml_has_triggers(const struct execution *execution) {
     return execution->context->fire != NULL;
 }
+/* Returns whether a trigger or a stored function may read the target. It must find the statement's
+ * earlier rows there, so each row is written before the next one is computed. */
+static inline bool dml_is_watched(const struct execution *execution) {
+    return dml_has_triggers(execution) || execution->context->plan->bound->has_table_routine;
+}
 MUST_USE enum status dml_fire(struct execution *execution, const struct trigger_row *row);
 /* The same about rows as bytes. */
 MUST_USE enum status dml_fire_write(struct execution *execution, const struct table *table,

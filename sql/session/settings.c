@@ -82,10 +82,7 @@ static int32_t word_of(const struct session *session, enum variable variable) {
     return variable_word_find(variable_info(variable)->words, value_slice(&value));
 }
 
-static void load_modes(struct session *session) {
-    struct settings *settings = &store_of(session)->settings;
-    struct value text = setting(session, VARIABLE_sql_mode);
-    uint64_t mode = variable_set_bits(variable_info(VARIABLE_sql_mode)->words, value_slice(&text));
+static uint32_t parse_mode_of(uint64_t sql_mode) {
     static const struct {
         uint64_t mode;
         uint32_t parse;
@@ -94,10 +91,22 @@ static void load_modes(struct session *session) {
                        {SQL_MODE_NO_BACKSLASH_ESCAPES, PARSE_NO_BACKSLASH_ESCAPES},
                        {SQL_MODE_IGNORE_SPACE, PARSE_IGNORE_SPACE},
                        {SQL_MODE_HIGH_NOT_PRECEDENCE, PARSE_HIGH_NOT_PRECEDENCE}};
-    settings->sql_mode = mode;
-    settings->parse_mode = 0;
+    uint32_t parse_mode = 0;
     for (size_t i = 0; i < ARRAY_COUNT(parse_modes); i++)
-        if (mode & parse_modes[i].mode) settings->parse_mode |= parse_modes[i].parse;
+        if (sql_mode & parse_modes[i].mode) parse_mode |= parse_modes[i].parse;
+    return parse_mode;
+}
+
+uint32_t settings_parse_mode_of(struct slice sql_mode) {
+    return parse_mode_of(variable_set_bits(variable_info(VARIABLE_sql_mode)->words, sql_mode));
+}
+
+static void load_modes(struct session *session) {
+    struct settings *settings = &store_of(session)->settings;
+    struct value text = setting(session, VARIABLE_sql_mode);
+    uint64_t mode = variable_set_bits(variable_info(VARIABLE_sql_mode)->words, value_slice(&text));
+    settings->sql_mode = mode;
+    settings->parse_mode = parse_mode_of(mode);
     bool is_strict = (mode & (SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES)) != 0;
     settings->eval_mode =
         (is_strict ? EVAL_STRICT : 0u) |

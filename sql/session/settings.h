@@ -49,6 +49,8 @@ void settings_close(struct session *session);
 struct value settings_global(const struct sql_server *server, enum variable variable);
 /* As SELECT @@x reads it; those that are computed too. */
 struct value settings_read(struct session *session, enum ast_scope scope, enum variable variable);
+/* Returns the bits of enum parse_mode for a value of sql_mode. */
+uint32_t settings_parse_mode_of(struct slice sql_mode);
 /* Checks what the list cannot (names of time zones, collations), keeps it and its effects. */
 MUST_USE enum status settings_put(struct session *session, enum variable variable,
                                   const struct value *value);
