@@ -291,9 +291,9 @@ static enum status lift_column(const struct lift_context *context, const struct 
     if (place_of(select, column->table) < 0 || is_slot_grouped(select, column->slot)) {
         return STATUS_OK;
     }
-    bool is_checked =
-        (binder->input->sql_mode & SQL_MODE_ONLY_FULL_GROUP_BY) != 0 && !context->is_any;
-    if (is_checked && !is_dependent(binder, select, column)) {
+    bool is_checked = (binder->input->sql_mode & SQL_MODE_ONLY_FULL_GROUP_BY) != 0;
+    if (!is_checked) binder->statement->has_ungrouped_columns = 1;
+    if (is_checked && !context->is_any && !is_dependent(binder, select, column)) {
         return tell_not_grouped(context, column);
     }
     struct bound_aggregate *any =

@@ -2,7 +2,8 @@
  *
  * In a table without a PRIMARY KEY, InnoDB clusters the rows by the first unique key whose parts
  * are whole, stored and NOT NULL columns. Editors and ORMs look for that key under the name PRI.
- * Tessera stores such a table under a hidden row id, so the choice only affects metadata.
+ * Tessera stores such a table under a hidden row id, so the choice only affects metadata and the
+ * order in which a query reads the table.
  */
 #ifndef SQL_COMMON_PRIMARY_KEY_H
 #define SQL_COMMON_PRIMARY_KEY_H

@@ -20,7 +20,6 @@
 #define BATCH_BYTES_MAX       ((size_t)1 << 20)
 #define BATCH_LISTS_BYTES_MAX ((size_t)1 << 17) /* with a full-text or multi-valued index */
 #define PIECE_FIRST           8                 /* rows that are tried behind a duplicate */
-#define TAG_NEEDS_COUNTER     4u                /* beside the kind of a write that is put off */
 
 void dml_batch_open(struct dml_batch *batch, struct execution *execution,
                     const struct table *table) {
@@ -75,9 +74,8 @@ enum status dml_batch_put_off(struct dml_batch *batch) {
         const struct value rows[] = {value_of_string(write->row, COLLATION_BINARY),
                                      value_of_string(write->old_row, COLLATION_BINARY)};
         const struct arena_mark mark = arena_mark(batch->arena);
-        uint32_t tag = write->kind | (write->needs_counter ? TAG_NEEDS_COUNTER : 0);
         status = spill_add(execution, batch->later,
-                           row_pack(execution, batch->arena, rows, ARRAY_COUNT(rows), tag));
+                           row_pack(execution, batch->arena, rows, ARRAY_COUNT(rows), write->kind));
         arena_release(batch->arena, &mark);
         if (status == STATUS_OK) status = exec_pause(execution);
     }
@@ -93,8 +91,7 @@ static enum status resume_one(struct dml_batch *batch) {
     if (status != STATUS_OK) return status;
     struct waiter *waiter = batch->execution->context->waiter;
     const struct row_write write = {
-        .kind = (enum row_write_kind)(row->tag & ~TAG_NEEDS_COUNTER),
-        .needs_counter = (row->tag & TAG_NEEDS_COUNTER) != 0,
+        .kind = (enum row_write_kind)row->tag,
         .row = lengthy_keep(waiter, batch->arena, value_slice(&row->values[0])),
         .old_row = lengthy_keep(waiter, batch->arena, value_slice(&row->values[1]))};
     dml_batch_add(batch, &write);

@@ -7,6 +7,7 @@
  *       packet has that value, or else the argument of LAST_INSERT_ID(expr), or else the last row's
  *       own value if any row was inserted or changed.
  *   (DML-INSERT-2) INSERT .. SELECT from its own target reads everything before it writes anything.
+ *       The plan sees to that (plan/source_buffer.c).
  *   (DML-INSERT-3) Affected rows: each row inserted or replaced counts 1, each row deleted by
  *       REPLACE or changed by ON DUPLICATE KEY UPDATE 1 more; a row found and left as it is counts
  *       only with CLIENT_FOUND_ROWS.
@@ -15,6 +16,9 @@
  *       involved, each row is written before the next one is read instead.
  *   (DML-INSERT-6) Rows are made one after the other, and nothing of them stays behind the flush of
  *       their batch; results of subqueries, which lie beside them, do.
+ *   (DML-INSERT-7) A batch computes all its rows before it writes the first. That must not show, so
+ *       rows go one by one if a stored function may read the target, or if ON DUPLICATE KEY UPDATE
+ *       shares user variables with the rows.
  */
 #include "sql/dml/insert.h"
 #include "row/text/collation.h"
@@ -265,46 +269,14 @@ static enum status send_row(struct insertion *insertion) {
     return status == STATUS_OK && is_there ? fire(insertion, AST_AFTER) : status;
 }
 
-/* Rows of a table with triggers that had to wait until all were read. */
-static enum status flush_each(struct insertion *insertion) {
-    struct dml_batch *batch = &insertion->batch;
-    uint32_t count = batch->count;
-    struct row_write *writes = batch->writes;
-    enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
-        batch->writes = &writes[i];
-        batch->count = 1;
-        exec_forget(insertion->execution);
-        row_values(insertion->table->layout, writes[i].row, insertion->execution->eval->arena,
-                   insertion->values);
-        status = send_row(insertion);
-    }
-    batch->writes = writes;
-    if (status == STATUS_OK) dml_batch_forget(batch);
-    return status;
-}
-
-/* DML-INSERT-2 */
-static enum status flush_kept(struct insertion *insertion) {
-    enum status status;
-    do {
-        status = dml_has_triggers(insertion->execution) ? flush_each(insertion)
-                                                        : flush(insertion, WRITE_PART);
-        exec_forget(insertion->execution);
-    } while (status == STATUS_OK && (status = dml_batch_resume(&insertion->batch)) == STATUS_OK);
-    return status == STATUS_END ? STATUS_OK : status;
-}
-
 static enum status after_row(struct insertion *insertion) {
     insertion->row_at++;
     enum status status = exec_pause(insertion->execution);
     if (status != STATUS_OK) return status;
-    if (insertion->reads_target) return dml_batch_put_off(&insertion->batch);
     if (dml_has_triggers(insertion->execution))
         status = send_row(insertion);
-    else if ((insertion->plan->names_source && insertion->source == NULL) ||
-             dml_batch_is_full(&insertion->batch))
-        status = flush(insertion, WRITE_PART); /* DML-INSERT-5 */
+    else if (insertion->is_row_by_row || dml_batch_is_full(&insertion->batch))
+        status = flush(insertion, WRITE_PART);
     else
         return STATUS_OK;
     if (status != STATUS_OK) return status;
@@ -432,33 +404,14 @@ static enum status insert_selected(struct insertion *insertion) {
 
 /* ---- the statement ---- */
 
-static bool from_reads(const struct bound_select *select, const struct table *table);
-
-static bool query_reads(const struct bound_query *query, const struct table *table) {
-    for (uint32_t i = 0; i < query->arm_count; i++) {
-        const struct bound_arm *arm = &query->arms[i];
-        if (arm->select != NULL && from_reads(arm->select, table)) return true;
-        if (arm->query != NULL && query_reads(arm->query, table)) return true;
-    }
-    for (uint32_t i = 0; i < query->cte_count; i++)
-        if (query_reads(query->ctes[i]->query, table)) return true;
-    return false;
-}
-
-/* (DML-INSERT-2) Subqueries and derived tables are kept before their rows are used, so the tables
- * of FROM decide, those of derived tables and CTEs among them. A CTE counts where it is defined. */
-static bool from_reads(const struct bound_select *select, const struct table *table) {
-    for (uint32_t i = 0; i < select->table_count; i++) {
-        const struct bound_table *from = select->tables[i];
-        bool is_stream = from->kind == BOUND_VIRTUAL && from->virtual_table->next != NULL;
-        if (is_stream || from->kind == BOUND_CTE) continue; /* of a file */
-        if (from->kind == BOUND_DERIVED && !query_reads(from->query, table)) continue;
-        if (from->kind != BOUND_BASE) return true;
-        if (from->base->definition->id == table->definition->id) return true;
-    }
-    return select->row_subquery_count + select->group_subquery_count +
-               select->window_subquery_count >
-           0;
+/* DML-INSERT-5, DML-INSERT-7 */
+static bool is_row_by_row(const struct insertion *insertion) {
+    const struct bound_insert *plan = insertion->plan;
+    const bool assigns = insertion->execution->context->plan->bound->assigns_variables;
+    if (dml_is_watched(insertion->execution)) return true;
+    for (uint32_t i = 0; assigns && i < plan->on_duplicate_count; i++)
+        if (expr_has_variable(plan->on_duplicate[i].value)) return true;
+    return plan->names_source && insertion->source == NULL;
 }
 
 static void insertion_open(struct insertion *insertion, struct execution *execution) {
@@ -477,7 +430,6 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
         .on_null = dml_null_of(execution, plan->query != NULL ? 2 : plan->row_count),
         .counter.draw_size = 1,
         .settles = plan->is_replace || plan->is_ignore || plan->on_duplicate_count > 0,
-        .reads_target = plan->query != NULL && query_reads(plan->query, table),
         .view = {.check = &plan->view_check,
                  .applies = execution->context->plan->view_applies,
                  .table = plan->table}};
@@ -492,7 +444,10 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
     insertion->batch.context = insertion;
     if (insertion->counter_column >= 0) insertion->batch.redraw = insertion_redraw;
     bool has_batches = plan->query != NULL || plan->row_count > 1;
-    if (has_batches) insertion->batch.arena = exec_arena_open(execution); /* DML-INSERT-6 */
+    if (has_batches) {
+        insertion->batch.arena = exec_arena_open(execution); /* DML-INSERT-6 */
+        insertion->is_row_by_row = is_row_by_row(insertion);
+    }
     if (execution->context->copy == NULL) return;
     execution->eval->arena = exec_arena_open(execution); /* exec_forget empties it */
 }
@@ -539,17 +494,10 @@ static enum status insertion_subqueries(struct insertion *insertion) {
 enum status dml_insert(struct execution *execution, struct exec_result *result) {
     struct insertion insertion;
     insertion_open(&insertion, execution);
-    if (insertion.plan->names_source && insertion.reads_target) {
-        /* (DML-INSERT-2) against (DML-INSERT-5) */
-        return diagnostics_unsupported(
-            execution->eval->diagnostics,
-            "ON DUPLICATE KEY UPDATE with columns of a SELECT that reads the target");
-    }
     enum status status = insertion_subqueries(&insertion);
     if (status != STATUS_OK) return status;
     status =
         insertion.plan->query != NULL ? insert_selected(&insertion) : insert_listed(&insertion);
-    if (status == STATUS_OK && insertion.reads_target) status = flush_kept(&insertion);
     if (status != STATUS_OK) return status;
     bool is_whole = execution->context->is_autocommit && insertion.plan->query == NULL &&
                     insertion.plan->subquery_count == 0 &&

@@ -33,7 +33,7 @@ struct insertion {
     enum dml_null on_null;
     uint64_t row_at;
     struct dml_batch batch;
-    bool reads_target;
+    bool is_row_by_row;   /* each row is written before the next one is computed */
     struct dml_view view; /* that the rows are written through */
     /* AUTO_INCREMENT and hidden row ids */
     struct value counter_given;

@@ -221,7 +221,12 @@ static void print_line(struct tree *tree, const struct plan_node *node) {
         return;
     case PLAN_PROJECT: buffer_printf(&tree->out, "Select list"); return;
     case PLAN_DISTINCT: buffer_printf(&tree->out, "Remove duplicates"); return;
-    case PLAN_SORT: print_order(tree, node); return;
+    case PLAN_SORT:
+        if (node->sort.order_count == 0)
+            buffer_printf(&tree->out, "Buffer all rows");
+        else
+            print_order(tree, node);
+        return;
     case PLAN_LIMIT: buffer_printf(&tree->out, "Limit"); return;
     case PLAN_SET:
         buffer_printf(&tree->out,

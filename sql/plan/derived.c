@@ -149,12 +149,15 @@ static enum status plan_kept_rows(struct planner *planner, struct conditions *co
     plan_inside_take(planner, table, conditions, &inside);
     const struct bound_query *query = cte != NULL ? cte->query : table->query;
     bool is_own = cte == NULL || cte->reference_count == 1;
-    if (is_own && conditions->block != NULL && !plan_minds_order(planner, conditions->block) &&
-        !plan_assigns_variables(query))
+    const bool minds_order =
+        conditions->block == NULL || plan_minds_order(planner, conditions->block);
+    if (is_own && !minds_order && !plan_assigns_variables(query))
         query = plan_without_order(planner, query);
     query = plan_inside_below(planner, query, &inside);
     if (is_own && inside.count == 0 && is_limited_around(planner, conditions, query))
         return plan_first_kept_rows(planner, query, known, node);
+    if (minds_order && conditions->block != NULL && conditions->block->table_count == 1)
+        query = plan_with_implicit_order(planner, query);
     enum status status = plan_query_make(planner, query, known, &node->query);
     if (status == STATUS_OK) plan_inside_filter(planner, &inside, node->query);
     return status;

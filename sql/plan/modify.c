@@ -14,13 +14,6 @@
 
 /* ---- the pushed change ---- */
 
-static bool index_has_column(const struct index_definition *index, uint32_t column) {
-    for (uint32_t i = 0; i < index->part_count; i++) {
-        if (index->parts[i].column == column) return true;
-    }
-    return false;
-}
-
 /* MODIFY-1 */
 static bool column_is_plain(const struct table_definition *table, uint32_t column) {
     const struct column_definition *definition = &table->columns[column];
@@ -244,6 +237,7 @@ enum status plan_modify(struct planner *planner, const struct bound_modify *boun
     if (status != STATUS_OK) return status;
     plan->source = source_order(planner, bound, plan->source);
     plan->moves_rows = source_moves_rows(bound, plan->source);
+    plan_buffer_update(planner, plan);
     plan->takes_keys = modify_takes_keys(bound);
     plan->change = plan_change_make(planner, bound);
     status = plan_set_values(planner, bound, plan);

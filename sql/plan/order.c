@@ -7,6 +7,7 @@
  *
  * Without ORDER BY rows come in the order of the index that is read.
  */
+#include "sql/common/primary_key.h"
 #include "sql/expr/aggregate.h"
 #include "sql/expr/node.h"
 #include "sql/plan/private.h"
@@ -198,7 +199,8 @@ static void push_limit(struct plan_node *root, const struct bound_query *query,
 static void sort_keep_items(struct planner *planner, struct plan_node *sort,
                             const struct bound_query *query) {
     const struct bound_statement *bound = planner->input->bound;
-    if (bound->kind == BOUND_INSERT && bound->insert->query == query && bound->insert->names_source)
+    if (bound->kind == BOUND_INSERT && bound->insert->names_source &&
+        bound->insert->query->arms == query->arms)
         return;
     uint64_t *slots = slots_new(planner);
     for (uint32_t i = 0; i < query->column_count; i++) slots_set(slots, query->items[i].slot);
@@ -269,21 +271,41 @@ static bool group_shows_order(const struct plan_group *group) {
     return false;
 }
 
+/* InnoDB stores a table without a primary key in the order of a unique key, so a query reads that
+ * index here. Statements that lock keep to the row ids, because all must lock in the same order. */
+static void prefer_clustered_index(struct planner *planner, struct plan_scan *scan) {
+    const struct table_definition *definition = scan->bound->base->definition;
+    if (scan->path->kind != ACCESS_FULL || scan->path->index != 0) return;
+    if (planner->input->bound->kind != BOUND_QUERY || scan->bound->lock_mode != LOCK_NONE) return;
+    const struct index_definition *clustered = primary_key_presented(definition);
+    if (clustered == NULL || clustered == table_primary(definition)) return;
+    struct access_path *path = arena_new(planner->arena, struct access_path);
+    *path = *scan->path;
+    path->index = (uint32_t)(clustered - definition->indexes);
+    scan->path = path;
+}
+
 /* Makes rows come in the order of the index that is read, as on InnoDB. Below an aggregate and on
  * the build side of a hash join that order is kept only while it costs little. */
-static void keep_usual_order(struct plan_node *root, enum scan_order order) {
+static void keep_usual_order(struct planner *planner, struct plan_node *root,
+                             enum scan_order order) {
     struct plan_node *node = root;
     for (; node->input != NULL; node = node->input) {
         if (node->kind == PLAN_GROUP && !group_shows_order(node->group))
             order = SCAN_USUAL_ORDER_IF_SMALL;
         if (node->kind == PLAN_LOOKUP) node->join->keeps_order |= order == SCAN_USUAL_ORDER;
-        if (node->kind == PLAN_LOOP) keep_usual_order(node->inner, order);
-        if (node->kind == PLAN_HASH) keep_usual_order(node->inner, SCAN_USUAL_ORDER_IF_SMALL);
+        if (node->kind == PLAN_LOOP) keep_usual_order(planner, node->inner, order);
+        if (node->kind == PLAN_HASH)
+            keep_usual_order(planner, node->inner, SCAN_USUAL_ORDER_IF_SMALL);
     }
-    bool is_plain = node->kind == PLAN_SCAN && node->scan->order == SCAN_ANY_ORDER;
-    if (is_plain && !node->scan->is_grouped && !node->scan->is_top &&
-        !access_is_inverted(node->scan->path))
-        node->scan->order = order;
+    for (uint32_t i = 0; node->kind == PLAN_SET && i < node->set.arm_count; i++)
+        keep_usual_order(planner, node->set.arms[i].plan->root, order);
+    if (node->kind != PLAN_SCAN) return;
+    struct plan_scan *scan = node->scan;
+    if (scan->order != SCAN_ANY_ORDER || scan->is_grouped || scan->is_top) return;
+    if (access_is_inverted(scan->path)) return;
+    scan->order = order;
+    if (order == SCAN_USUAL_ORDER) prefer_clustered_index(planner, scan);
 }
 
 /* ---- all together ---- */
@@ -299,7 +321,7 @@ struct plan_node *plan_sort_and_limit(struct planner *planner, struct plan_node 
     if (sorts) root = sort_make(planner, root, query, select);
     if (sorts && planner->modify == NULL && late == NULL) sort_keep_items(planner, root, query);
     if (root->kind == PLAN_DISTINCT && query->order_count > 0) root->project.keeps_order = 1;
-    keep_usual_order(root, SCAN_USUAL_ORDER);
+    keep_usual_order(planner, root, SCAN_USUAL_ORDER);
     if (query->limit == NULL && query->offset == NULL && !counts_all) return root;
     struct plan_node *limit = node_new(planner, PLAN_LIMIT, root);
     limit->limit.limit = query->limit;

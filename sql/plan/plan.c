@@ -500,10 +500,13 @@ enum status plan_query_make(struct planner *planner, const struct bound_query *q
     if (++planner->depth > PLAN_DEPTH_MAX) {
         return diagnostics_unsupported(planner->input->diagnostics, "queries nested this deep");
     }
+    if (query->limit != NULL) query = plan_with_implicit_order(planner, query);
     const uint64_t *known = outer_slots != NULL ? outer_slots : slots_new(planner);
     bool outer_wants_first_rows = planner->wants_first_rows, outer_has_order = planner->has_order;
     planner->wants_first_rows = query->limit != NULL && query->order_count > 0;
     planner->has_order = query->order_count > 0;
+    const bool outer_has_limit = planner->has_limit;
+    planner->has_limit |= query->limit != NULL;
     const struct bound_query *outer_limited = planner->limited;
     struct first_groups *outer_groups = planner->first_groups;
     planner->first_groups = plan_first_groups_begin(planner, query);
@@ -513,6 +516,7 @@ enum status plan_query_make(struct planner *planner, const struct bound_query *q
     planner->depth--;
     planner->wants_first_rows = outer_wants_first_rows;
     planner->has_order = outer_has_order;
+    planner->has_limit = outer_has_limit;
     planner->limited = outer_limited;
     planner->first_groups = outer_groups;
     if (status != STATUS_OK) return status;
@@ -533,8 +537,10 @@ static void mark_whole_statement(const struct planner *planner, struct plan_node
 static enum status plan_insert(struct planner *planner, const struct bound_insert *insert,
                                struct plan *plan) {
     if (insert->query != NULL) {
-        enum status status = plan_query_make(planner, insert->query, NULL, &plan->query);
+        const struct bound_query *query = plan_with_implicit_order(planner, insert->query);
+        enum status status = plan_query_make(planner, query, NULL, &plan->query);
         if (status != STATUS_OK) return status;
+        plan_buffer_insert(planner, insert, plan->query);
     }
     struct subqueries_pending pending;
     subqueries_open(&pending, insert->subqueries, insert->subquery_count, planner->arena);
@@ -574,13 +580,15 @@ enum status plan_statement(const struct plan_input *input, struct plan **plan_ou
     enum status status = STATUS_INVALID;
     switch (bound->kind) {
     case BOUND_QUERY:
-        status = plan_query_make(&planner, bound->query, NULL, &plan->query);
+        status = plan_query_make(&planner, plan_with_implicit_order(&planner, bound->query), NULL,
+                                 &plan->query);
         if (status == STATUS_OK) plan_prune(&planner, plan->query);
         if (status == STATUS_OK) mark_whole_statement(&planner, plan->query->root);
         break;
     case BOUND_INSERT: status = plan_insert(&planner, bound->insert, plan); break;
     case BOUND_MODIFY:
         planner.modify = bound->modify;
+        planner.has_limit = bound->modify->limit != NULL;
         status = plan_modify(&planner, bound->modify, &plan->modify);
         break;
     }

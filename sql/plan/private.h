@@ -35,9 +35,10 @@ struct planner {
     const struct merged_table *merged; /* rewrite/merge.c */
     struct plan_size *sizes;           /* tables whose statistics were asked for; room for all */
     uint32_t size_count;
-    bool wants_first_rows;                 /* the block has ORDER BY .. LIMIT */
-    bool locks_rows;                       /* a scan has a lock mode */
-    bool has_order;                        /* its rows are sorted in the end */
+    bool wants_first_rows; /* the block has ORDER BY .. LIMIT */
+    bool locks_rows;       /* a scan has a lock mode */
+    bool has_order;        /* its rows are sorted in the end */
+    bool has_limit;        /* the query at hand, or a query or statement around it, has a LIMIT */
     const struct bound_query *limited;     /* the block's, when its LIMIT may be early */
     struct first_groups *first_groups;     /* of a block that groups under a LIMIT; or NULL */
     uint32_t alternative_count;            /* subqueries and joins that were planned to compare */
@@ -281,13 +282,28 @@ struct plan_node *plan_leading_scan(struct plan_node *node);
 const struct bound_column *plan_trial_scan(struct planner *planner, struct plan_node *node,
                                            const struct bound_query *query);
 
+static inline bool index_has_column(const struct index_definition *index, uint32_t column) {
+    for (uint32_t i = 0; i < index->part_count; i++)
+        if (index->parts[i].column == column) return true;
+    return false;
+}
+
+/* These make a statement read its whole source first, if it must (plan/source_buffer.c). */
+void plan_buffer_insert(struct planner *planner, const struct bound_insert *insert,
+                        struct plan_query *query);
+void plan_buffer_update(struct planner *planner, struct plan_modify *plan);
+
+/* Returns the query with the ORDER BY that grouping by an index implies in MySQL, or the query
+ * itself (rewrite/implicit_order.c). */
+const struct bound_query *plan_with_implicit_order(struct planner *planner,
+                                                   const struct bound_query *query);
+
 /* GROUP BY and DISTINCT under a LIMIT (rewrite/first_groups.c). */
 struct first_groups {
     const struct bound_query *query;
     const struct bound_select *select;
     const struct bound_column *trial; /* NULL: no scan is on trial */
     uint32_t key_count;               /* the sort keys whose order that scan has */
-    uint32_t group_key;               /* FIRST-GROUPS-2 */
 };
 /* Returns NULL if the query is not of that kind. */
 struct first_groups *plan_first_groups_begin(struct planner *planner,

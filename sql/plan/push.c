@@ -58,7 +58,10 @@ static bool aggregate_may_push(struct planner *planner, const struct bound_aggre
     if (!is_column_of(arg, scan) && !is_number_of(planner, arg, scan)) return false;
     switch (kind) {
     case AGGREGATE_KIND_COUNT: return true;
-    case AGGREGATE_KIND_ANY_VALUE: return arg->type.kind != COLUMN_TIMESTAMP;
+    case AGGREGATE_KIND_ANY_VALUE:
+        /* Applications that turn ONLY_FULL_GROUP_BY off expect the group's first row, as MySQL
+         * gives it, and no shard knows whether it has that row. */
+        return arg->type.kind != COLUMN_TIMESTAMP && !planner->input->bound->has_ungrouped_columns;
     case AGGREGATE_KIND_SUM:
     case AGGREGATE_KIND_AVG: return is_summed_exactly(&arg->type);
     case AGGREGATE_KIND_MIN:

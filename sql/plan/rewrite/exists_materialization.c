@@ -196,14 +196,24 @@ static bool has_equality(const struct conditions *on) {
     return false;
 }
 
+/* A statement that locks the outer rows lets the subquery lead, because it then locks only the rows
+ * that match, as MySQL's semi-join does. Under a LIMIT the outer table must lead (FIRST-ROWS-5). */
+static bool may_lead_locks(const struct planner *planner, const struct bound_select *select) {
+    if (planner->has_limit || !has_base_tables(select)) return false;
+    for (uint32_t i = 0; i < select->table_count; i++)
+        if (select->tables[i]->lock_mode != LOCK_NONE) return false;
+    return true;
+}
+
 enum status join_materialized(struct planner *planner, const struct join_outer_side *side,
                               const struct bound_subquery *subquery, enum plan_join_kind kind,
                               bool *is_joined_out) {
     const struct bound_select *select = subquery->query->arms[0].select;
+    const bool locks = plan_locks_rows(planner, select->from) ||
+                       plan_locks_rows(planner, side->where->block->from);
     bool is_allowed = rule_is_on(planner, RULE_MATERIALIZATION) && !side->units->is_straight &&
                       (select->semijoins_off & SEMIJOIN_MATERIALIZATION) == 0 &&
-                      !plan_locks_rows(planner, select->from) &&
-                      !plan_locks_rows(planner, side->where->block->from);
+                      (!locks || may_lead_locks(planner, select));
     if (!is_allowed) return STATUS_OK;
     /* A semi-join asks one table for many rows with a request. Anything else takes one for each. */
     const bool is_batched = select->from->kind == FROM_TABLE && select->row_subquery_count == 0;
@@ -211,7 +221,7 @@ enum status join_materialized(struct planner *planner, const struct join_outer_s
         join_estimate(planner, side->units, side->where, side->known);
     const bool may_lead = kind == JOIN_SEMI && outer.cost > COST_REQUEST + ROWS_SUPPOSED;
     struct materialization own = {.subquery = subquery};
-    if (!may_lead && (is_batched || outer.rows <= OUTWEIGHS)) return STATUS_OK;
+    if (!may_lead && (locks || is_batched || outer.rows <= OUTWEIGHS)) return STATUS_OK;
     if (!conditions_divide(planner, side->known, &own) || !plan_may_try_alternative(planner))
         return STATUS_OK;
     const uint64_t rules_used = planner->rules_used;
@@ -224,7 +234,7 @@ enum status join_materialized(struct planner *planner, const struct join_outer_s
     const struct bound_item *keys = may_lead ? keys_of(planner, &own) : NULL;
     bool leads = keys != NULL &&
                  OUTWEIGHS * (making + own.rows->rows * COST_KEY) < share * outer.cost + asking;
-    *is_joined_out = leads || (!is_batched && making < asking && has_equality(own.on));
+    *is_joined_out = leads || (!locks && !is_batched && making < asking && has_equality(own.on));
     if (!*is_joined_out) {
         planner->rules_used = rules_used;
         return STATUS_OK;

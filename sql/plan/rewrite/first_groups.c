@@ -16,7 +16,8 @@
  *
  *   (FIRST-GROUPS-1) All rows of a group are equal in those sort keys. Then only the groups with
  *       the scan's last value can be incomplete, and the sort does not count them (SORT-2).
- *   (FIRST-GROUPS-2) Without ORDER BY any groups will do, so they are sorted by a group key.
+ *   (FIRST-GROUPS-2) The rule never chooses an order, because another page of the same query may
+ *       get another plan. A query without ORDER BY has got its order from implicit_order.c.
  */
 #include <math.h>
 
@@ -120,43 +121,20 @@ static uint32_t keys_in_index(struct planner *planner, const struct scan_want *w
     return 0;
 }
 
-/* Fills *query_out with the order in which the table is to be read. `key` is room for one key.
- * Returns false if there is none. */
-static bool scan_order_find(struct planner *planner, const struct scan_want *want,
-                            const struct access_path *best, struct bound_order *key,
-                            struct bound_query *query_out) {
-    struct first_groups *groups = planner->first_groups;
-    *query_out = *groups->query;
-    if (query_out->order_count > 0) {
-        query_out->order_count = keys_in_index(planner, want, best, *query_out);
-        return query_out->order_count > 0;
-    }
-    query_out->order = key;
-    query_out->order_count = 1;
-    for (uint32_t i = 0; i < groups->select->group_count; i++) { /* FIRST-GROUPS-2 */
-        *key = (struct bound_order){.expr = groups->select->group[i]};
-        groups->group_key = i;
-        if (keys_in_index(planner, want, best, *query_out) > 0) return true;
-    }
-    return false;
-}
-
 bool plan_leads_groups(struct planner *planner, const struct scan_want *want,
                        const struct access_path *best) {
     const struct first_groups *groups = planner->first_groups;
     if (!groups->select->is_grouped && groups->query->order_count == 0) return true; /* streams */
-    struct bound_order key;
-    struct bound_query query;
-    return scan_order_find(planner, want, best, &key, &query);
+    return keys_in_index(planner, want, best, *groups->query) > 0;
 }
 
 void plan_first_groups_scan(struct planner *planner, struct plan_node *from) {
     struct first_groups *groups = planner->first_groups;
     const struct plan_node *first = plan_leading_scan(from);
-    struct bound_order key;
-    struct bound_query query;
+    struct bound_query query = *groups->query;
     if (first == NULL || first->scan->want == NULL || first->scan->path->skips) return;
-    if (!scan_order_find(planner, first->scan->want, first->scan->path, &key, &query)) return;
+    query.order_count = keys_in_index(planner, first->scan->want, first->scan->path, query);
+    if (query.order_count == 0) return; /* FIRST-GROUPS-2 */
     groups->trial = plan_trial_scan(planner, from, &query);
     groups->key_count = query.order_count;
 }
@@ -166,11 +144,6 @@ struct plan_node *plan_first_groups_end(struct planner *planner, const struct fi
     if (groups->trial == NULL) return NULL;
     const struct bound_select *select = groups->select;
     struct bound_query sorted = *groups->query;
-    if (sorted.order_count == 0) { /* FIRST-GROUPS-2 */
-        sorted.order = arena_new(planner->arena, struct bound_order);
-        sorted.order[sorted.order_count++] = plan_group_order(
-            planner, select->group[groups->group_key], select->group_slots[groups->group_key]);
-    }
     struct plan_node *sort = node_new(planner, PLAN_SORT, root);
     sort->sort.order = sorted.order;
     sort->sort.order_count = sorted.order_count;
