@@ -149,6 +149,8 @@ static enum status bind_modify_rest(struct binder *binder, const struct modify_p
     if (status == STATUS_OK) {
         status = bind_order(binder, parts->order, &modify->order, &modify->order_count);
     }
+    if (!is_multi && parts->order->count == 0)
+        bind_view_order(binder, binder->scope->tables[0], modify);
     if (status == STATUS_OK) status = bind_limit(binder, parts->limit->count, &modify->limit);
     return status == STATUS_OK ? check_limit(binder, modify, parts->what) : status;
 }

@@ -433,6 +433,9 @@ struct bound_from *bind_view_from(struct binder *binder, const struct bound_tabl
 void bind_take_tables(struct binder *binder, struct bound_select *select);
 struct expr *bind_view_column(struct binder *binder, const struct bound_table *table,
                               uint32_t column);
+/* Gives an UPDATE or DELETE of one table the ORDER BY of the outermost view that has one. */
+void bind_view_order(struct binder *binder, const struct bound_table *table,
+                     struct bound_modify *modify);
 /* A column of the named table is read; `expr`: what it is. */
 void bind_need_read(struct binder *binder, const struct bound_table *named, uint32_t column,
                     const struct expr *expr);

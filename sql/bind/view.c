@@ -329,6 +329,22 @@ struct expr *bind_view_column(struct binder *binder, const struct bound_table *t
     return copy;
 }
 
+void bind_view_order(struct binder *binder, const struct bound_table *table,
+                     struct bound_modify *modify) {
+    while (table->kind == BOUND_VIEW && table->query->order_count == 0)
+        table = table->view->scope.tables[0];
+    if (table->kind != BOUND_VIEW) return;
+    const struct bound_query *query = table->query;
+    modify->order = arena_array(binder->arena, struct bound_order, query->order_count);
+    modify->order_count = query->order_count;
+    for (uint32_t i = 0; i < query->order_count; i++) {
+        const struct bound_item *item = table->view->select->items;
+        while (item->slot != query->order[i].expr->slot) item++; /* Each key is an item. */
+        modify->order[i] = query->order[i];
+        modify->order[i].expr = copy_of(binder, item->expr);
+    }
+}
+
 /* ---- privileges (BIND-VIEW-2) ---- */
 
 static bool is_part_of(const struct bound_table *part, const struct bound_table *whole) {
