@@ -73,7 +73,9 @@ static bool adds_group_order(struct planner *planner, struct bound_query *query)
     query->order_count = select->group_count;
     enum key_rank rank = order_by_group_keys(planner, select, query->order);
     if (query->limit != NULL) return rank != RANK_NOT_INDEXED; /* IMPLICIT-ORDER-1 */
-    return rank == RANK_LEADS_INDEX && query->order[0].expr->table == select->tables[0];
+    /* A later part of an index has an order only if WHERE fixes the parts before it. */
+    const enum key_rank needed = select->where_count > 0 ? RANK_IN_INDEX : RANK_LEADS_INDEX;
+    return rank >= needed && query->order[0].expr->table == select->tables[0];
 }
 
 /* With a WHERE or a join, MySQL may read another index, and DISTINCT keeps the order of that. */
