@@ -1,9 +1,9 @@
 """The comparison: decides whether Tessera's trace of a case is acceptable, given MySQL's."""
 import dataclasses
 
-from case import Case, Trace
+from case import DEADLOCK, Case, Trace
 from player import play
-from rules import Divergence, rule_for
+from rules import Divergence, has_dirty_source, rule_for
 from serial import serial_mismatch
 
 MYSQL_TRIES = 3
@@ -34,8 +34,11 @@ def judge(reference, case, mysql, tessera):
         return dataclasses.replace(verdict, fault="a statement never ends")
     at = next((i for i, (ours, theirs) in enumerate(zip(tessera.events, mysql.events)) if ours != theirs), None)
     if at is None:
-        return verdict if tessera.final_rows == mysql.final_rows else dataclasses.replace(verdict, fault="other final rows")
-    divergence = Divergence(case, mysql, tessera, at)
+        if tessera.final_rows == mysql.final_rows:
+            return verdict
+        is_excused = has_dirty_source(case, mysql)
+        return dataclasses.replace(verdict, rule="dirty-batches") if is_excused else dataclasses.replace(verdict, fault="other final rows")
+    divergence = Divergence(case, mysql, tessera, at, lambda other: DEADLOCK in play(reference, other).outcomes.values())
     rule = rule_for(divergence)
     if rule is None:
         step = case.steps[mysql.events[at].step]

@@ -5,8 +5,12 @@ It excuses only that event. The rest of the history must still pass the checks i
 """
 import dataclasses
 import re
+from typing import Callable
 
-from case import CONSTRAINT_ERRORS, DEADLOCK, Case, Trace
+from case import CONSTRAINT_ERRORS, DEADLOCK, Case, Trace, Wait
+
+
+NOWAIT = "error 3572"
 
 
 @dataclasses.dataclass
@@ -16,6 +20,7 @@ class Divergence:
     mysql: Trace
     tessera: Trace
     at: int
+    deadlocks_on_mysql: Callable  # plays another case there, and returns whether a transaction gets ER_LOCK_DEADLOCK
 
     def __post_init__(self):
         self.expected, self.actual = self.mysql.events[self.at].outcomes, self.tessera.events[self.at].outcomes
@@ -32,6 +37,27 @@ class Divergence:
         """MySQL's waits of the statements that were running during the event."""
         running = self.mysql.blocked_after(self.at) | {self.mysql.events[self.at].step}
         return [wait for event in self.mysql.events[:self.at + 1] for wait in event.waits if wait.step in running]
+
+    @property
+    def step(self):
+        return self.case.steps[self.mysql.events[self.at].step]
+
+    @property
+    def sent_by_others(self):
+        return [other for name in "ABCD" if name != self.step.connection for other in self.sent_by(name)]
+
+    @property
+    def skips_fewer_rows(self):
+        """Whether the only difference is that SKIP LOCKED or NOWAIT has met a lock on MySQL, and none here."""
+        number = self.mysql.events[self.at].step
+        return self.steps == self.wrong == {number} and self.actual[number] != NOWAIT and (
+            self.expected[number] == NOWAIT or "SKIP LOCKED" in self.step.sql and bool(self.further_ids))
+
+    @property
+    def further_ids(self):
+        """The ids of the rows that only Tessera has returned."""
+        ours, theirs = (set(re.findall(r"\((\d+),", "".join(outcomes.values()))) for outcomes in (self.actual, self.expected))
+        return ours - theirs
 
     def sent_by(self, connection):
         steps = (self.case.steps[event.step] for event in self.mysql.events[:self.at + 1])
@@ -94,24 +120,59 @@ def no_gap_locks(divergence):
     return any("INSERT_INTENTION" in wait.mode and (divergence.case.locks_ranges or wait.index == "u") for wait in divergence.waits)
 
 
+def checks_next_unique_key(step, wait):
+    """InnoDB's search for a duplicate in a unique index ends on the next larger entry, and locks it."""
+    inserted = re.findall(r"\((?:\d+|NULL), (\d+), \d+, \d+\)", step.statement) or re.findall(r"SET u = (\d+)", step.statement)
+    key = wait.record.split(", ")[0]
+    return wait.index == "u" and key.isdigit() and any(int(value) < int(key) for value in inserted)
+
+
 def no_next_key_locks(divergence):
     case = divergence.case
-    return any(reaches_past_range(case, step, wait) for wait in divergence.waits if wait.mode != "METADATA"
+    if not case.locks_ranges and "PARTITION" in case.schema[0] and divergence.wrong and divergence.steps <= divergence.mysql.blocked_after(divergence.at):
+        counts = [re.fullmatch(r"ok (\d+)", outcomes[step]) for step in divergence.wrong for outcomes in (divergence.expected, divergence.actual)]
+        if len(counts) == 2 and all(counts) and int(counts[0][1]) < int(counts[1][1]):
+            return True  # the scan had read ahead in the next partition before it waited, and misses a row that came meanwhile
+    if divergence.skips_fewer_rows:  # MySQL shows no wait, so any row that it has not returned may be the locked one
+        records = [Wait(0, "t", "PRIMARY", "", key, "", "") for key in divergence.further_ids]
+        return any(reaches_past_range(case, step, record) for record in records for step in divergence.sent_by_others)
+    return any(reaches_past_range(case, step, wait) or checks_next_unique_key(step, wait)
+               for wait in divergence.waits if wait.mode != "METADATA"
                for step in [case.steps[wait.step], *divergence.sent_by(wait.holder)])
 
 
 def no_index_locks(divergence):
     """InnoDB locks an entry of a secondary index before its row, and keeps that lock while it waits for the row or after it
-    has skipped the row. SKIP LOCKED and NOWAIT then fail on the entry, even for the row's owner."""
-    step = divergence.case.steps[divergence.mysql.events[divergence.at].step]
-    others = [other for name in "ABCD" if name != step.connection for other in divergence.sent_by(name)]
-    return divergence.steps == divergence.wrong == {divergence.mysql.events[divergence.at].step} and re.search(
-        r"INDEX \(k\).*(SKIP LOCKED|NOWAIT)", step.sql) and any(re.search(r"INDEX ?\((t `)?k", other.sql) for other in others) and (
-        rows_in(divergence.actual) > rows_in(divergence.expected) or "NOWAIT" in step.sql and "error 3572" not in divergence.actual.values())
+    has skipped the row. Other statements then meet the entry's lock, even those of the row's owner."""
+    if divergence.skips_fewer_rows:
+        return "INDEX (k)" in divergence.step.sql and any(re.search(r"INDEX ?\((t `)?k", other.sql) for other in divergence.sent_by_others)
+    waiting = {divergence.case.steps[number].connection for number in divergence.mysql.blocked_after(divergence.at)}
+    return any(wait.index not in ("PRIMARY", "") and wait.step in divergence.early and (
+        wait.holder in waiting or any("SKIP LOCKED" in step.sql or "NOWAIT" in step.sql for step in divergence.sent_by(wait.holder)))
+        for wait in divergence.waits)
 
 
-def rows_in(outcomes):
-    return sum(outcome.count("(") for outcome in outcomes.values())
+def unwritten_child(divergence):
+    """An insert that waits for its parent has put its row into InnoDB's primary index already."""
+    blocked = {divergence.case.steps[number].connection: divergence.case.steps[number] for number in divergence.mysql.blocked_after(divergence.at)}
+    for_parent = {divergence.case.steps[wait.step].connection for wait in divergence.waits if wait.table == "t" and wait.mode[0] == "S"}
+    return any(wait.table == "c" and wait.step in divergence.early and wait.holder in for_parent and "INTO c " in blocked[wait.holder].sql
+               for wait in divergence.waits if wait.holder in blocked)
+
+
+def rejected_key_rows(divergence):
+    """Under READ COMMITTED, InnoDB keeps the lock of a rejected row if a SELECT or a join has found it by a whole unique key."""
+    def may_keep(step):
+        if " AND t.v " in step.statement and "JOIN t " in step.statement:
+            return True
+        is_by_key = re.search(r"WHERE (\w\.)?(id|u) (= \d+|IN \(\d+\)) AND (\w\.)?v ", step.statement)
+        return bool(is_by_key) and ("JOIN " in step.statement or " FOR " in step.statement or "(SELECT" in step.statement)
+
+    if divergence.case.locks_ranges:
+        return False
+    if divergence.skips_fewer_rows:
+        return any(map(may_keep, divergence.sent_by_others))
+    return any(may_keep(step) for wait in divergence.waits if wait.step in divergence.early for step in divergence.sent_by(wait.holder))
 
 
 def no_deleted_row_locks(divergence):
@@ -134,10 +195,10 @@ def is_gone(trace, wait):
 
 
 def dirty_batches(divergence):
-    """A blocked statement has not yet written the rows of its current batch, so a dirty read may miss those changes."""
-    step = divergence.mysql.events[divergence.at].step
-    return (divergence.case.level == "READ UNCOMMITTED" and divergence.steps == divergence.wrong == {step}
-            and "SELECT" in divergence.case.steps[step].statement and bool(divergence.mysql.blocked_after(divergence.at)))
+    """A blocked statement has read ahead, and has written more or fewer rows than on MySQL. Dirty reads show both."""
+    statements = [divergence.case.steps[step].statement for step in divergence.steps]
+    return (divergence.case.level == "READ UNCOMMITTED" and divergence.steps == divergence.wrong
+            and all("SELECT" in statement for statement in statements) and bool(divergence.mysql.blocked_after(divergence.at)))
 
 
 def first_error(divergence):
@@ -188,6 +249,8 @@ RULES = {
     "no-next-key-locks": no_next_key_locks,
     "no-index-locks": no_index_locks,
     "no-deleted-row-locks": no_deleted_row_locks,
+    "unwritten-child": unwritten_child,
+    "rejected-key-rows": rejected_key_rows,
     "ddl-queue": ddl_queue,
     "wake-order": wake_order,
     "first-error": first_error,
@@ -195,8 +258,34 @@ RULES = {
 }
 
 
+def is_deadlock_of_timing(divergence):
+    """Returns the rule by which only timing has spared MySQL this deadlock, or None. MySQL has to prove that. It must deadlock
+    when one of several woken statements arrives a moment later, or without the statement whose further lock held one back."""
+    case, at = divergence.case, divergence.at
+    holders = {wait.holder for wait in divergence.waits}
+    for name in "ddl-queue", "no-gap-locks", "no-next-key-locks":
+        for number, step in enumerate(case.steps) if RULES[name](divergence) else ():
+            is_cause = step.is_ddl if name == "ddl-queue" else step.connection in holders and not step.is_control
+            if is_cause and divergence.deadlocks_on_mysql(case.without_steps({number})):
+                return name
+    blocked = divergence.mysql.blocked_after(at)
+    sent = [event.step for event in divergence.mysql.events[:at + 1]]
+    for late in blocked if len(blocked) > 1 and divergence.steps <= blocked else ():
+        order = [*(number for number in sent if number != late), late, *(i for i in range(len(case.steps)) if i not in sent)]
+        if divergence.deadlocks_on_mysql(dataclasses.replace(case, steps=tuple(case.steps[number] for number in order))):
+            return "wake-order"
+    return None
+
+
+def has_dirty_source(case, mysql):
+    """Whether a statement has written what it read under READ UNCOMMITTED while another one was blocked (dirty-batches)."""
+    steps = (case.steps[event.step] for at, event in enumerate(mysql.events) if mysql.blocked_after(at))
+    return case.level == "READ UNCOMMITTED" and any("SELECT" in step.statement[1:] or step.statement.startswith(
+        ("INSERT INTO c", "REPLACE INTO c", "DELETE")) and "TRIGGER" in "".join(case.schema) for step in steps)
+
+
 def rule_for(divergence):
     """Returns the name of the rule that excuses the divergence, or None. No rule excuses a deadlock that MySQL lacks."""
     if divergence.kind == "deadlock only on Tessera":
-        return None
+        return is_deadlock_of_timing(divergence)
     return next((name for name, applies in RULES.items() if applies(divergence)), None)

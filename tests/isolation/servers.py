@@ -83,10 +83,11 @@ class Server:
 
 class MySQL(Server):
     name = "MySQL"
-    ROW_WAITS = """
-        SELECT w.requesting_thread_id, r.object_name, r.index_name, r.lock_mode, r.lock_data, b.lock_mode,
-               (SELECT MIN(thread_id) FROM performance_schema.data_locks
-                WHERE engine_transaction_id = w.blocking_engine_transaction_id AND lock_type = 'TABLE')
+    # A row lock names the thread that created or moved it, which may be another transaction's. A table lock names its own.
+    THREAD = "(SELECT MIN(thread_id) FROM performance_schema.data_locks WHERE engine_transaction_id = {} AND lock_type = 'TABLE')"
+    ROW_WAITS = f"""
+        SELECT {THREAD.format("w.requesting_engine_transaction_id")}, r.object_name, r.index_name, r.lock_mode, r.lock_data,
+               b.lock_mode, {THREAD.format("w.blocking_engine_transaction_id")}
         FROM performance_schema.data_lock_waits w
         JOIN performance_schema.data_locks r ON r.engine_lock_id = w.requesting_engine_lock_id AND r.engine = w.engine
         JOIN performance_schema.data_locks b ON b.engine_lock_id = w.blocking_engine_lock_id AND b.engine = w.engine"""
