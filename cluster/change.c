@@ -256,7 +256,7 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     const struct absent_key key = change_absent_key(spec);
     bool needs_order = change.part_count > 1 && !absent_is_one_key(&key);
     if (needs_order && spec->row_limit != 0) return STATUS_UNSUPPORTED;
-    if (needs_order) change.lock_round = txn_next_lock_round(txn);
+    change.lock_round = needs_order ? txn_next_lock_round(txn) : txn_lock_round(txn);
     change.parts = arena_array(arena, struct change_part, change.part_count);
     for (uint32_t i = 0; i < change.part_count; i++) {
         change.parts[i] = (struct change_part){.shard = splits[i].shard,

@@ -39,7 +39,8 @@ struct cluster_options {
     /* For tests: batches of writes, of look-ups and of answered rows hold about this many rows, so
      * that small tables take the code paths of large ones. 0 keeps the usual sizes. */
     uint32_t batch_rows;
-    uint8_t keeps_old_plans; /* a planted fault of the simulator, which breaks V5 */
+    uint8_t keeps_old_plans;  /* a planted fault of the simulator, which breaks V5 */
+    uint8_t waits_in_batches; /* another one, which breaks X16 */
 };
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,
                              struct effects *out);
@@ -285,6 +286,26 @@ void txn_undo_attempt(struct txn *txn);
 /* Undoes the attempt and begins another. */
 void txn_restart_attempt(struct txn *txn);
 
+/* A statement that locks rows in several steps, such as a join or a read that feeds writes, keeps
+ * InnoDB's lock order by a restart (X16). Its caller allows that after txn_begin_statement. The
+ * statement then becomes optimistic with its first batch: a request that would wait fails with
+ * LOCK_TIMEOUT instead, and txn_has_conflict becomes true. The caller takes the statement back, and
+ * runs it again after txn_lock_row_by_row. Inner statements share the state of the outermost one. */
+#define ROW_BY_ROW_STEPS_MAX 2000 /* rows and inner statements, after which batches return */
+void txn_allow_restart(struct txn *txn);
+/* Called before the statement does something that cannot be undone. It waits in place from now. */
+void txn_forbid_restart(struct txn *txn);
+/* Called before the statement locks out of InnoDB's order. Scans of several rows call it
+ * themselves. It does nothing unless a restart is allowed. */
+void txn_begin_optimism(struct txn *txn);
+bool txn_is_optimistic(const struct txn *txn);
+bool txn_has_conflict(const struct txn *txn);
+/* Undoes a statement that is optimistic or has a conflict, and releases its tentative locks. */
+void txn_take_back_statement(struct txn *txn);
+void txn_lock_row_by_row(struct txn *txn);
+/* While this is true, locking scans return one row at a time, and their callers must not batch. */
+bool txn_is_row_by_row(const struct txn *txn);
+
 /* Branches of distributed transactions, which others decide (X13). */
 /* (fiber) The transaction, which has done nothing yet, is the branch of this name. LOCK_NOWAIT:
  * another one is, open or prepared. */
@@ -353,6 +374,8 @@ enum statement_reads {
 void txn_set_reads(struct txn *txn, enum statement_reads reads);
 /* Whether plain reads take shared locks now: by that choice, or under SERIALIZABLE (SCAN-4). */
 bool txn_reads_lock(const struct txn *txn);
+/* Whether scan_reject releases locks, which it does up to READ COMMITTED. */
+bool txn_releases_rejected(const struct txn *txn);
 /* Requests that its scans have sent so far. */
 uint64_t txn_read_count(const struct txn *txn);
 /* Bytes of the rows that came. */
@@ -437,8 +460,8 @@ MUST_USE enum status scan_next(struct scan *scan, struct scan_batch *batch_out);
 /* With spec.locks_on_demand: the caller will take at least this many more rows, if there are so
  * many. The demand is 1 at first. */
 void scan_set_demand(struct scan *scan, uint32_t row_count);
-/* With spec.rejects_rows: the caller's filter has rejected this row of the current batch. READ
- * COMMITTED releases its lock. */
+/* With spec.rejects_rows: the caller's filter has rejected this row. READ COMMITTED releases its
+ * lock at the scan's next call. The row may be a copy of one from an earlier batch. */
 void scan_reject(struct scan *scan, const struct scan_row *row);
 void scan_close(struct scan *scan);
 

@@ -85,7 +85,6 @@ void lock_scan_fill_read(const struct scan_part *part, struct read *read) {
     read->resume = part_pack_cursor(part, locking->from);
     read->until = part_pack_cursor(part, locking->until);
     read->row_limit = locking->row_limit;
-    read->lock_round = locking->lock_round;
     if (locking->round == ROUND_PROBE) read->lock_flags |= READ_PROBE;
     if (locking->round == ROUND_WAIT) read->lock_flags |= READ_ONLY_LAST;
     if (locking->round != ROUND_TENTATIVE) return;
@@ -193,6 +192,7 @@ static uint32_t scan_rows_wanted(const struct scan *scan) {
     const struct lock_scan *locking = &scan->locking;
     if (scan->spec.is_collected) return 0;
     uint32_t left = scan->spec.row_limit == 0 ? 0 : scan->spec.row_limit - scan->rows_given;
+    if (txn_is_row_by_row(scan->txn)) return 1;
     if (!scan->spec.locks_on_demand) return left;
     uint32_t wanted = locking->demand;
     if (locking->batch_count >= EXACT_BATCHES)
@@ -204,11 +204,13 @@ static uint32_t scan_rows_wanted(const struct scan *scan) {
 static enum status scan_wait_for_row(struct scan *scan) {
     struct lock_scan *locking = &scan->locking;
     const struct scan_cursor after = locking->from;
+    enum status status = txn_admit_wait(scan->txn);
+    if (status != STATUS_OK) return status;
     locking->has_preview = false;
     locking->row_limit = 0;
     locking->until = after;
     locking->from = (struct scan_cursor){after.position - (after.entry.size == 0), SLICE_EMPTY};
-    enum status status = round_run(scan, ROUND_WAIT);
+    status = round_run(scan, ROUND_WAIT);
     locking->from = after;
     locking->blocked = NULL;
     return status;
@@ -241,7 +243,9 @@ enum status lock_scan_next(struct scan *scan) {
     locking->has_preview = false;
     locking->until = CURSOR_END;
     locking->row_limit = scan_rows_wanted(scan);
-    bool stops_early = locking->row_limit != 0 || locking->is_long;
+    /* A row that was locked twice would stay locked after its rejection (LOCK-ORDER-2). */
+    bool must_fit = (scan->lock_flags & READ_WITH_LOCK_HASH) != 0 && txn_is_optimistic(scan->txn);
+    bool stops_early = locking->row_limit != 0 || locking->is_long || must_fit;
     if (stops_early && round_count_parts(scan) > 1) { /* LOCK-SCAN-4 */
         enum status status = round_run(scan, ROUND_PROBE);
         if (status != STATUS_OK) return status;

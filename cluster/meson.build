@@ -15,6 +15,7 @@ cluster_sources = files(
     'local.c',
     'local_index.c',
     'local_scan.c',
+    'lock_order.c',
     'lock_scan.c',
     'lock_wait.c',
     'mark.c',

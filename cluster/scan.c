@@ -129,7 +129,8 @@ static bool scan_is_counted(const struct scan *scan) {
 
 /* Whether the scan's next counted request may wait for a lock. */
 static bool scan_may_wait(const struct scan *scan) {
-    return scan->spec.wait_policy == WAIT_TIMEOUT && scan->locking.round != ROUND_TENTATIVE;
+    return scan->spec.wait_policy == WAIT_TIMEOUT && scan->locking.round != ROUND_TENTATIVE &&
+           txn_lock_round(scan->txn) == 0;
 }
 
 static enum status scan_fail(struct scan *scan, enum status status) {
@@ -153,6 +154,19 @@ enum status scan_plan_status(const struct cluster *cluster, const struct table *
 }
 
 /* ---- asking ---- */
+
+/* LOCK-ORDER-1 */
+static uint32_t part_lock_round(const struct scan_part *part) {
+    const struct scan *scan = part->scan;
+    return scan->locking.lock_round != 0 ? scan->locking.lock_round : txn_lock_round(scan->txn);
+}
+
+static void part_fill_lock(const struct scan_part *part, struct read *read) {
+    read->lock_round = part_lock_round(part);
+    if (read->wait_policy == WAIT_TIMEOUT && txn_lock_round(part->scan->txn) != 0)
+        read->wait_policy = WAIT_NOWAIT;
+    if (part->scan->locking.round != ROUND_NONE) lock_scan_fill_read(part, read);
+}
 
 static void part_fill_read(const struct scan_part *part, const struct txn_shard *entry,
                            struct message *message) {
@@ -178,7 +192,6 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->flags =
         (uint8_t)(spec->flags | part->replica_flag | (part->asks_keys ? READ_WITH_KEYS : 0));
     read->lock_flags = scan->lock_flags;
-    read->lock_round = scan->locking.lock_round;
     read->position_kind = (uint8_t)spec->position_kind;
     read->byte_limit =
         SHORT_ROW_BYTES * cluster_batch_rows(txn->cluster, ANSWER_BYTES_MAX / SHORT_ROW_BYTES);
@@ -225,7 +238,7 @@ static enum status part_ask(struct scan_part *part) {
             status = txn_confirm_unlocks(txn, part->shard);
         if (status == STATUS_OK) status = txn_shard_touch(txn, part->shard, &entry);
         if (status != STATUS_OK) return scan_fail(scan, status);
-        entry->lock_round = scan->locking.lock_round;
+        entry->lock_round = part_lock_round(part);
     } else {
         entry = txn_shard_find(txn, part->shard);
     }
@@ -234,7 +247,7 @@ static enum status part_ask(struct scan_part *part) {
     bool is_ranged = scan->spec.position_kind == POSITION_RANGES;
     part->statement_below = is_ranged ? scan->statement : txn_coming_batch(txn);
     part_fill_read(part, entry, message);
-    if (scan->locking.round != ROUND_NONE) lock_scan_fill_read(part, &message->read);
+    if (scan_is_locking(scan)) part_fill_lock(part, &message->read);
     txn->read_count++;
     arena_reset(&part->part_arena);
     part->resume = arena_copy(&part->part_arena, message->read.resume); /* SCAN-3 */
@@ -304,9 +317,10 @@ static void scan_choose_release(struct scan *scan) {
 
 /* SCAN-6, SCAN-7 */
 static void scan_choose_locks(struct scan *scan) {
-    const struct txn *txn = scan->txn;
+    struct txn *txn = scan->txn;
     struct scan_spec *spec = &scan->spec;
     const struct absent_key key = scan_absent_key(spec);
+    if (spec->position_kind != POSITION_POINTS || spec->position_count > 1) txn_begin_optimism(txn);
     if (spec->locks_ranges && txn->options.isolation <= ISOLATION_READ_COMMITTED)
         scan_choose_release(scan);
     if (spec->locks_ranges && txn_locks_ranges(txn, spec->wait_policy)) {
@@ -316,8 +330,9 @@ static void scan_choose_locks(struct scan *scan) {
             scan->locks_absent_key = !txn_is_autocommit(txn) || spec->lock_mode == LOCK_SHARED;
     }
     const uint8_t previews = READ_SEMI_CONSISTENT | READ_WITH_LOCK_HASH;
-    bool has_rounds =
-        scan->part_count > 1 || spec->locks_on_demand || (scan->lock_flags & previews) == previews;
+    bool has_rounds = scan->part_count > 1 || spec->locks_on_demand ||
+                      (scan->lock_flags & previews) == previews ||
+                      txn->lock_order == LOCK_ORDER_ROW_BY_ROW;
     scan->locking.lock_round = txn->attempt_round;
     if (txn_is_in_attempt(txn)) return; /* The whole attempt is one round. */
     scan->locks_unique_key = spec->index != 0 && absent_is_one_key(&key) && !spec->is_collected &&
@@ -372,7 +387,7 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
     scan->spec.lock_mode = scan_lock_mode(txn, spec);
     scan->arena = arena;
     scan->part_count = split_count;
-    scan->rows_given = 0;
+    scan->rows_given = scan->rows_in_use = 0;
     scan->statement = spec->sees_statement ? txn_next_batch(txn) : txn->statement_first;
     scan->keeps_program = spec->parameters.size > cluster->options.row_bytes_max;
     scan->failed = STATUS_OK;
@@ -402,7 +417,7 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
 /* Sends the locks that scan_reject has collected back to their shards. */
 static void scan_unlock_rejected(struct scan *scan) {
     if ((scan->lock_flags & READ_WITH_LOCK_HASH) == 0) return;
-    for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
+    for (uint32_t i = 0; i < scan->part_count; i++) {
         struct scan_part *part = scan->parts[i];
         if (part->rejected.size == 0) continue;
         txn_unlock_rows(scan->txn, part->shard, scan_table_id(scan->spec.table, part->partition),
@@ -480,6 +495,17 @@ static enum status part_ask_ahead(struct scan_part *part) {
     return status;
 }
 
+/* A request that was not to wait has met a lock. If only the statement's optimism kept it from
+ * waiting, and that has ended meanwhile, the request is sent again. */
+static enum status part_meet_lock(struct scan_part *part) {
+    struct scan *scan = part->scan;
+    enum status status =
+        scan->spec.wait_policy == WAIT_TIMEOUT ? txn_admit_wait(scan->txn) : STATUS_LOCK_NOWAIT;
+    if (status != STATUS_OK) return scan_fail(scan, status);
+    part->state = PART_IDLE;
+    return STATUS_OK;
+}
+
 /* The part's ask is not under way any more: its rows, or what is to be done instead. */
 static enum status part_absorb(struct scan_part *part) {
     struct scan *scan = part->scan;
@@ -497,7 +523,7 @@ static enum status part_absorb(struct scan_part *part) {
         if (entry != NULL) entry->is_answered = true;
     }
     bool is_blocked = rows->more == ROWS_MORE_LOCKED && scan->locking.round == ROUND_NONE;
-    if (is_blocked && !scan->locks_unique_key) return scan_fail(scan, STATUS_LOCK_NOWAIT);
+    if (is_blocked && !scan->locks_unique_key) return part_meet_lock(part);
     if (is_blocked) scan->locking.blocked = part; /* SCAN-12 */
     part->rows = reader_of(rows->rows);
     part->row_count = rows->row_count;
@@ -606,6 +632,7 @@ static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_o
     if (spec->row_limit != 0) count = MIN(count, spec->row_limit - scan->rows_given);
     if (count == 0) return STATUS_END;
     scan->rows_given += count;
+    scan->rows_in_use = count;
     *batch_out =
         (struct scan_batch){scan->rows, count, scan_row_is_preview(scan, &scan->rows[count - 1])};
     return STATUS_OK;
@@ -648,6 +675,8 @@ static enum status scan_lock_unique_key(struct scan *scan) {
     enum status status = unique_key_try(scan);
     const struct scan_part *waited = NULL;
     while (status == STATUS_NOT_FOUND && scan->locking.blocked != NULL) {
+        status = txn_admit_wait(txn);
+        if (status != STATUS_OK) break;
         bool is_same_part = waited == scan->locking.blocked;
         waited = scan->locking.blocked;
         txn_restart_attempt(txn);
@@ -686,6 +715,7 @@ static enum status scan_await_batch(struct scan *scan) {
 enum status scan_next(struct scan *scan, struct scan_batch *batch_out) {
     const struct scan_spec *spec = &scan->spec;
     if (scan->local != NULL) return local_scan_next(scan, batch_out);
+    if (scan_is_locking(scan)) txn_count_lock_steps(scan->txn, scan->rows_in_use);
     if (scan->locks_unique_key) {
         enum status status = scan_lock_unique_key(scan);
         if (status != STATUS_OK) return status;

@@ -104,6 +104,7 @@ struct scan {
     uint32_t part_first, part_end; /* the parts whose rows are being given (SCAN-8) */
     uint32_t turn;                 /* MERGE_NOT: the part whose answer is given next */
     uint32_t rows_given;
+    uint32_t rows_in_use;  /* of the last batch; the caller is done with them at its next call */
     uint32_t statement;    /* whose writes, and later ones, ranges leave out */
     enum status failed;    /* OK: not */
     struct scan_row *rows; /* of the batch */

@@ -117,6 +117,7 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
     const struct route_shard *route = route_shard_find(&cluster->route, shard);
     if (route == NULL) return STATUS_UNAVAILABLE;
     if (txn->life != TXN_LIFE_OPEN) return STATUS_ABORTED;
+    if (txn->lock_order == LOCK_ORDER_CONFLICTED) return STATUS_LOCK_TIMEOUT; /* LOCK-ORDER-3 */
     struct txn_shard *entry = txn_shard_find(txn, shard);
     /* (V5) Meta does not wait for a dead daemon before it changes a table, so the plans of a
      * transaction are valid only in the incarnation in which it began. */
@@ -192,11 +193,13 @@ void txn_begin_statement(struct txn *txn) {
 }
 
 void txn_end_statement(struct txn *txn) {
+    txn->lock_order = LOCK_ORDER_BATCHED;
     if (txn->options.isolation <= ISOLATION_READ_COMMITTED) snapshot_drop(txn->cluster, txn);
 }
 
 struct txn_outer txn_enter_statement(struct txn *txn) {
     const struct txn_outer outer = {txn->statement_first, txn->reads_lock};
+    txn_count_lock_steps(txn, 1);
     txn->statement_first = txn_next_number(txn);
     txn->has_batch = txn->reads_lock = false;
     txn->error = (struct txn_error){0};
@@ -219,6 +222,10 @@ void txn_set_reads(struct txn *txn, enum statement_reads reads) {
 bool txn_reads_lock(const struct txn *txn) {
     return txn->reads_lock ||
            (txn->options.isolation == ISOLATION_SERIALIZABLE && !txn_is_autocommit(txn));
+}
+
+bool txn_releases_rejected(const struct txn *txn) {
+    return txn->options.isolation <= ISOLATION_READ_COMMITTED;
 }
 
 void txn_set_lock_wait(struct txn *txn, uint32_t lock_wait_ms) {
@@ -261,6 +268,7 @@ static void txn_send_unlock(struct txn *txn, struct txn_shard *entry, struct unl
 
 void txn_retract_locks(struct txn *txn, uint32_t lock_round) {
     if (txn->life != TXN_LIFE_OPEN || lock_round == 0) return;
+    if (lock_round == txn->optimistic_round) return; /* LOCK-ORDER-2 */
     for (uint32_t i = 0; i < txn->shard_count; i++)
         if (txn->shards[i].lock_round == lock_round)
             txn_send_unlock(txn, &txn->shards[i], (struct unlock){.lock_round = lock_round});
@@ -269,7 +277,9 @@ void txn_retract_locks(struct txn *txn, uint32_t lock_round) {
 void txn_unlock_rows(struct txn *txn, uint16_t shard, uint32_t table_id, struct slice key_hashes) {
     struct txn_shard *entry = txn_shard_find(txn, shard);
     if (txn->life != TXN_LIFE_OPEN || entry == NULL) return;
-    txn_send_unlock(txn, entry, (struct unlock){.table_id = table_id, .key_hashes = key_hashes});
+    const struct unlock unlock = {
+        .lock_round = txn_lock_round(txn), .table_id = table_id, .key_hashes = key_hashes};
+    txn_send_unlock(txn, entry, unlock);
 }
 
 /* Asks up to CONFIRMS_AT_ONCE shards other than `shard`, and returns how many it has asked. */

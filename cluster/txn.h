@@ -22,6 +22,15 @@ enum txn_life {
     TXN_LIFE_UNKNOWN,   /* its only request may or may not have committed it */
 };
 
+/* How the current statement orders its locks. lock_order.c draws the states. */
+enum lock_order {
+    LOCK_ORDER_BATCHED,     /* It locks in batches, and waits where it meets a lock. */
+    LOCK_ORDER_RESTARTABLE, /* It has kept InnoDB's order so far, and may become optimistic. */
+    LOCK_ORDER_ROW_BY_ROW,  /* It has restarted. */
+    LOCK_ORDER_OPTIMISTIC,  /* It locks in batches, and does not wait. */
+    LOCK_ORDER_CONFLICTED,  /* It would have had to wait, and must restart. */
+};
+
 struct txn_shard {
     uint16_t shard;
     uint32_t term;
@@ -54,6 +63,9 @@ struct txn {
     bool reads_lock;                     /* txn_set_reads */
     uint32_t lock_round_last;            /* X15 */
     bool has_unlocked;                   /* some shard may have an unconfirmed UNLOCK */
+    enum lock_order lock_order;          /* X16 */
+    uint32_t optimistic_round;           /* LOCK-ORDER-1; 0: the statement has had none */
+    uint32_t lock_order_steps;           /* LOCK-ORDER-4 */
     struct txn_shard *shards;            /* TXN-1 */
     uint32_t shard_count, shard_capacity;
     struct txn_shard shards_inline[4];
@@ -124,14 +136,24 @@ static inline uint32_t txn_coming_batch(const struct txn *txn) {
 }
 /* Undoes the batch that has this statement number, without waiting. */
 void txn_undo_from(struct txn *txn, uint32_t statement);
+/* The round of a request that is not tentative by itself: 0, except under LOCK-ORDER-1. */
+static inline uint32_t txn_lock_round(const struct txn *txn) {
+    return txn->lock_order >= LOCK_ORDER_OPTIMISTIC ? txn->optimistic_round : 0;
+}
 /* The number of a new round of tentative lock requests (X15). */
 static inline uint32_t txn_next_lock_round(struct txn *txn) {
+    if (txn_lock_round(txn) != 0) return txn->optimistic_round;
     if (++txn->lock_round_last == 0) txn->lock_round_last = 1;
     return txn->lock_round_last;
 }
 /* Takes back the locks of that round in all shards, without waiting. The caller has undone the
  * round's writes. */
 void txn_retract_locks(struct txn *txn, uint32_t lock_round);
+/* Called before a request waits for a lock that a tentative one has met. Returns LOCK_TIMEOUT if
+ * the statement is optimistic, and must restart instead. */
+MUST_USE enum status txn_admit_wait(struct txn *txn);
+/* Counts rows that locking scans have handed on, and inner statements (LOCK-ORDER-4). */
+void txn_count_lock_steps(struct txn *txn, uint32_t count);
 /* Releases the locks of rows that were read and rejected (packed u64 hashes), without waiting. */
 void txn_unlock_rows(struct txn *txn, uint16_t shard, uint32_t table_id, struct slice key_hashes);
 /* (fiber) Called, if has_unlocked is set, before a request to `shard` that may wait for a lock.

@@ -480,6 +480,8 @@ static enum status batch_take_back(struct write_batch *batch) {
 
 /* WRITE-7: the next try ends before the locked write, or is that write alone. */
 static enum status batch_meet_lock(struct write_batch *batch, const struct write_group *group) {
+    enum status status = txn_admit_wait(batch->txn);
+    if (status != STATUS_OK) return batch_fail(batch, group, status);
     batch->locked_at = MAX(group_origin(group).write, batch->write_first);
     batch->write_end = MAX(batch->locked_at, batch->write_first + 1);
     return batch_take_back(batch);
@@ -511,7 +513,7 @@ static enum status part_send(struct write_batch *batch, const struct long_row *r
     batch->group_count = 0;
     batch->group_bytes = key.size + bytes.size + OP_HEAD_BYTES;
     group_put(group_add(batch, row->target, row->shard), &op, row->write);
-    batch->lock_round = 0;
+    batch->lock_round = txn_lock_round(batch->txn);
     return batch_send_at_once(batch);
 }
 
@@ -540,7 +542,7 @@ static bool is_only_shard(const struct txn *txn, uint16_t shard) {
 static uint32_t batch_lock_round(const struct write_batch *batch) {
     if (txn_is_in_attempt(batch->txn)) return batch->txn->attempt_round;
     bool is_tentative = batch->group_count > 1 && batch->write_first != batch->locked_at;
-    return is_tentative ? txn_next_lock_round(batch->txn) : 0;
+    return is_tentative ? txn_next_lock_round(batch->txn) : txn_lock_round(batch->txn);
 }
 
 /* One try. END: to be repeated. */

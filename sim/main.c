@@ -47,6 +47,7 @@ static const struct {
     [FAULT_UNPROVEN_PROMISE] = {"unproven-promise", FOUND_SNAPSHOT, WORLD_XA},
     [FAULT_FORGET_NAMED_LOCKS] = {"forget-named-locks", FOUND_TWICE, WORLD_NAMED_LOCKS},
     [FAULT_UNFENCED_HOLDER] = {"unfenced-holder", FOUND_TWICE, WORLD_NAMED_LOCKS},
+    [FAULT_WAIT_IN_BATCH] = {"wait-in-batch", FOUND_DEADLOCK, WORLD_LOCK_ORDER},
     [FAULT_KEEP_TENTATIVE] = {"keep-tentative", FOUND_DEADLOCK, WORLD_LOCK_ORDER},
     [FAULT_FORGET_ESCALATION] = {"forget-escalation", FOUND_SHARED_LOCK, WORLD_LOCK_ORDER},
 };

@@ -88,13 +88,30 @@ static void append_rows(struct buffer *text, struct random *random, struct span 
     }
 }
 
+/* Joins some rows with the rows just above them. That is key order only if the join takes one outer
+ * row at a time (X16). */
+static void append_join(struct buffer *text, struct random *random, struct span span) {
+    bool is_update = random_chance(random, 0.5);
+    buffer_printf(text,
+                  "%s ladder a FORCE INDEX (PRIMARY) STRAIGHT_JOIN ladder b ON b.id = a.id + 2 %s "
+                  "WHERE a.id IN (NULL",
+                  is_update ? "UPDATE" : "SELECT b.id FROM",
+                  is_update ? "SET a.value = a.value + 1, b.value = b.value + 1" : "");
+    for (uint32_t key = span.low; key + 2 <= span.high;
+         key += (uint32_t)random_range(random, 3, LIST_STEP_MAX))
+        buffer_printf(text, ", %u", key);
+    buffer_printf(text, ") %s", is_update ? "" : "FOR UPDATE");
+}
+
 /* The forms reach each way to lock in several shards: a scan (cluster/lock_scan.c), a change in the
- * shards (cluster/change.c), a batch of writes (cluster/write.c) and an upsert. */
+ * shards (cluster/change.c), a batch of writes (cluster/write.c), an upsert and a join. */
 static bool lock_span(struct answer *answer, struct span span) {
     struct random *random = &answer->talker->random;
     struct buffer text = buffer_of(&answer->talker->arena);
-    uint64_t form = random_below(random, 10);
-    if (form < 3) {
+    uint64_t form = random_below(random, 12);
+    if (form >= 10) {
+        append_join(&text, random, span);
+    } else if (form < 3) {
         buffer_printf(&text, "SELECT id FROM ladder");
         append_search(&text, random, span, "");
         if (form == 0) buffer_printf(&text, " LIMIT %u", (uint32_t)random_range(random, 1, 5));

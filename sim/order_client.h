@@ -1,5 +1,5 @@
-/* sim/order_client.h: simulated clients that lock rows in key order, and the checkers of rule X15
- * and of lock escalation (X12).
+/* sim/order_client.h: simulated clients that lock rows in key order, and the checkers of rules X15
+ * and X16 and of lock escalation (X12).
  *
  * All clients use one table, whose rows are spread over the shards. Rows with an even key always
  * exist, and rows with an odd key are inserted and deleted. Each statement of a transaction locks

@@ -240,6 +240,7 @@ static void *front_open(void *context, struct chunk_source *source, uint64_t now
                                       .batch_rows = node->town->options.step_rows,
                                       .part_bytes = node->town->options.value_part_bytes};
     options.keeps_old_plans = node->town->options.fault == FAULT_KEEP_PLAN;
+    options.waits_in_batches = node->town->options.fault == FAULT_WAIT_IN_BATCH;
     front->cluster = cluster_open(&options, now_us, out);
     wait_queue_open(&front->queue);
     front->client_count = node->town->options.client_count;

@@ -40,6 +40,7 @@ enum planted_fault {
     FAULT_UNPROVEN_PROMISE,   /* a deposed primary lets readers pass an XA branch (X13) */
     FAULT_FORGET_NAMED_LOCKS, /* a new system primary starts without named locks (X14) */
     FAULT_UNFENCED_HOLDER,    /* a dead daemon's named locks are freed while it can write (X14) */
+    FAULT_WAIT_IN_BATCH,      /* a join waits for a lock instead of restarting (X16) */
     FAULT_KEEP_TENTATIVE,     /* a shard keeps the locks of a round that is taken back (X15) */
     FAULT_FORGET_ESCALATION,  /* a prepared range stops covering its rows at a fail-over (X12) */
     FAULT_COUNT

@@ -192,10 +192,11 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
 #define ROLL_BACK_FIELDS(F)                                                                        \
     F(u32, incarnation) F(u64, txn_number) F(u32, request_number) F(u32, statement_number)
 
-/* UNLOCK: a counted request that releases locks before the transaction ends. With a lock_round it
- * takes back the tentative locks of that round, whose writes are undone already. Otherwise it
- * releases the rows that key_hashes (packed u64) names, unless the transaction has asked for them
- * more than once. It has no answer: a lost one shows in the request count (X2).
+/* UNLOCK: a counted request that releases locks before the transaction ends. Without a table_id it
+ * takes back the tentative locks of lock_round, whose writes are undone already. With one it
+ * belongs to that round, and releases the rows that key_hashes (packed u64) names, unless the
+ * transaction has asked for them more than once. It has no answer: a lost one shows in the request
+ * count (X2).
  * An UNLOCK with a request id is not counted and releases nothing. Its answer, DONE, confirms that
  * the transaction's first request_number requests have run (X15). */
 #define UNLOCK_FIELDS(F)                                                                           \

@@ -468,7 +468,8 @@ struct bound_statement {
     /* no user variables assigned, no RAND ...: the plan may be cached in any case */
     uint8_t is_deterministic;
     uint8_t has_routine;  /* calls stored functions, or has triggers: statements run inside it */
-    uint8_t has_triggers; /* of the tables that it changes */
+    uint8_t has_triggers; /* of the tables that it changes, for the kinds of change that it makes */
+    uint8_t has_delete_triggers;
     uint8_t has_table_routine;     /* calls a stored function that may use tables */
     uint8_t assigns_variables;     /* has @x := .. */
     uint8_t has_ungrouped_columns; /* it reads some, and ONLY_FULL_GROUP_BY is off */

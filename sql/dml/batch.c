@@ -54,7 +54,9 @@ static bool has_key_lists(const struct table *table) {
 }
 
 uint32_t dml_batch_rows_max(const struct dml_batch *batch) {
-    return cluster_batch_rows(batch->execution->context->cluster, BATCH_ROWS_MAX);
+    const struct exec_context *context = batch->execution->context;
+    return txn_is_row_by_row(context->txn) ? 1
+                                           : cluster_batch_rows(context->cluster, BATCH_ROWS_MAX);
 }
 
 bool dml_batch_is_full(const struct dml_batch *batch) {

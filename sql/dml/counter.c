@@ -8,6 +8,7 @@
  *       somebody who named it, through another daemon: the rows at hand get new ones (CORE X11).
  *   (DML-COUNTER-3) Rows that are taken back and settled again (DML-SETTLE-1) get the same values.
  *       The statement keeps its draws for that, and uses them again before it draws anew.
+ *   (DML-COUNTER-4) A statement that restarts takes the values of its first run from its id_memo.
  */
 #include "base/grow.h"
 #include "row/convert.h"
@@ -60,6 +61,50 @@ static void skip_drawn(struct drawn_range *drawn, uint64_t explicit) {
     if (drawn->end > 0 && explicit >= drawn->next) drawn->next = MIN(explicit, drawn->end - 1) + 1;
 }
 
+/* DML-COUNTER-4 */
+static bool memo_take(struct id_memo *memo, uint64_t table_id, uint64_t count,
+                      struct drawn_range *range_out) {
+    for (uint32_t i = 0; i < memo->count; i++) {
+        struct id_range *range = &memo->ranges[i];
+        if (range->table_id != table_id) continue;
+        if (range->end - range->next < count) {
+            range->next = range->end; /* Later values must not be lower than this draw's. */
+            continue;
+        }
+        *range_out = (struct drawn_range){range->next, range->next + count};
+        range->next += count;
+        return true;
+    }
+    return false;
+}
+
+static void memo_add(struct id_memo *memo, uint64_t table_id, const struct drawn_range *drawn) {
+    for (uint32_t i = 0; i < memo->count; i++) {
+        struct id_range *range = &memo->ranges[i];
+        if (range->table_id != table_id || range->end != drawn->next) continue;
+        range->end = drawn->end;
+        return;
+    }
+    if (memo->count < ARRAY_COUNT(memo->ranges))
+        memo->ranges[memo->count++] = (struct id_range){table_id, drawn->next, drawn->end};
+}
+
+static enum status counter_draw_new(struct insertion *insertion, uint64_t count) {
+    struct counter_state *counter = &insertion->counter;
+    struct id_memo *memo = insertion->execution->context->id_memo;
+    uint64_t table_id = insertion->table->definition->id;
+    enum status status = insertion_raise_counter(insertion); /* Draws lie above explicit values. */
+    if (status != STATUS_OK) return status;
+    if (memo != NULL && memo->is_replayed && memo_take(memo, table_id, count, &counter->drawn)) {
+        skip_drawn(&counter->drawn, counter->explicit_max);
+        return STATUS_OK;
+    }
+    status = range_draw(insertion, SEQUENCE_AUTO_INCREMENT, count, &counter->drawn);
+    if (status == STATUS_OK && memo != NULL && !memo->is_replayed)
+        memo_add(memo, table_id, &counter->drawn);
+    return status;
+}
+
 static enum status counter_draw(struct insertion *insertion) {
     struct counter_state *counter = &insertion->counter;
     uint64_t step = MAX(insertion->execution->context->auto_increment_increment, (uint64_t)1);
@@ -70,9 +115,7 @@ static enum status counter_draw(struct insertion *insertion) {
         skip_drawn(&counter->drawn, counter->explicit_max);
         return STATUS_OK;
     }
-    enum status status = insertion_raise_counter(insertion); /* Draws lie above explicit values. */
-    if (status == STATUS_OK)
-        status = range_draw(insertion, SEQUENCE_AUTO_INCREMENT, count, &counter->drawn);
+    enum status status = counter_draw_new(insertion, count);
     if (status != STATUS_OK || insertion->piece_rows <= 1) return status;
     insertion->draws =
         array_grow(insertion->execution->arena, insertion->draws, insertion->draw_count,

@@ -18,6 +18,9 @@
  *       list of positions goes along with each request that a scan needs.
  *   (DML-REFERENCE-6) A key that is not public may be taken back, so it changes no row: each action
  *       is RESTRICT. Who gives an unused one a value waits until it is public, or gone.
+ *   (DML-REFERENCE-7) A statement that goes row by row (X16) waits for a parent with the child's key
+ *       locked, but the child unwritten. InnoDB has not entered the child into the foreign key's
+ *       index at that point, so the parent's holder can search that index without a deadlock.
  */
 #include "sql/dml/reference.h"
 
@@ -677,16 +680,79 @@ static enum status parents_follow(struct dml_relations *relations,
     return status;
 }
 
+static enum status lock_key(const struct dml_sending *sending, const struct write_spec *spec) {
+    struct buffer key = buffer_of(sending->arena), positions = key;
+    key_of_row(spec->table->index_keys[0], spec->writes[0].row, &key);
+    scan_add_point(&positions, buffer_slice(&key));
+    const struct scan_spec wanted = {.table = spec->table,
+                                     .position_kind = POSITION_POINTS,
+                                     .positions = buffer_slice(&positions),
+                                     .position_count = 1,
+                                     .lock_mode = LOCK_EXCLUSIVE,
+                                     .flags = READ_KEYS_ONLY};
+    struct scan *scan;
+    struct scan_batch batch;
+    enum status status = scan_open(sending->txn, &wanted, sending->arena, &scan);
+    if (status != STATUS_OK) return status;
+    status = scan_next(scan, &batch);
+    scan_close(scan);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+/* Writes the row, and checks its parents without waiting. Returns LOCK_NOWAIT if one is locked; the
+ * write is undone then, but its key stays locked. */
+static enum status try_row(const struct dml_sending *sending, const struct write_spec *spec) {
+    struct txn *txn = sending->txn;
+    const struct txn_outer outer = txn_enter_statement(txn);
+    enum status status = txn_write(txn, spec, sending->arena);
+    if (status == STATUS_OK) {
+        txn_begin_attempt(txn);
+        status = parents_follow(sending->relations, sending, spec, NULL);
+        txn_end_attempt(txn);
+    }
+    if (status == STATUS_LOCK_NOWAIT) {
+        status = lock_key(sending, spec); /* An undo keeps a lock that was asked for twice. */
+        if (status == STATUS_OK) status = txn_fail_statement(txn);
+        if (status == STATUS_OK) status = lock_key(sending, spec); /* makes it exclusive again */
+        if (status == STATUS_OK) status = STATUS_LOCK_NOWAIT;
+    }
+    txn_leave_statement(txn, &outer);
+    return status;
+}
+
+/* DML-REFERENCE-7 */
+static enum status send_row_in_order(const struct dml_sending *sending,
+                                     const struct write_spec *spec) {
+    enum status status = try_row(sending, spec);
+    if (status == STATUS_LOCK_NOWAIT) {
+        status = parents_follow(sending->relations, sending, spec, NULL);
+        if (status == STATUS_OK) status = txn_write(sending->txn, spec, sending->arena);
+    }
+    arena_reset(sending->relations->arena);
+    return status;
+}
+
+static enum status send_children(const struct dml_sending *sending, const struct write_spec *spec) {
+    struct dml_relations *relations = sending->relations;
+    if (relations->parent_count > 0) txn_begin_optimism(sending->txn);
+    bool is_in_order = relations->parent_count > 0 && spec->count == 1 &&
+                       txn_is_row_by_row(sending->txn) && !txn_is_in_attempt(sending->txn) &&
+                       !dml_relations_are_own(relations);
+    if (is_in_order) return send_row_in_order(sending, spec);
+    enum status status = STATUS_OK;
+    for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
+        const struct write_spec piece = piece_at(spec, at);
+        status = parents_follow(relations, sending, &piece, at == 0 ? spec : NULL);
+        arena_reset(relations->arena);
+    }
+    return status;
+}
+
 static enum status send_related(const struct dml_sending *sending, const struct write_spec *spec) {
     struct dml_relations *relations = sending->relations;
     struct write_spec whole = *spec;
     whole.extent = WRITE_PART;
-    enum status status = STATUS_OK;
-    for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
-        const struct write_spec piece = piece_at(spec, at);
-        status = parents_follow(relations, sending, &piece, at == 0 ? &whole : NULL);
-        arena_reset(relations->arena);
-    }
+    enum status status = send_children(sending, &whole);
     if (status == STATUS_OK) txn_end_attempt(sending->txn); /* Referential actions may wait. */
     for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
         const struct write_spec piece = piece_at(spec, at);

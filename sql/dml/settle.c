@@ -155,7 +155,8 @@ static enum status row_replace(struct settling *row, const struct conflict *conf
         const struct txn_error error = duplicate_of(row, conflict);
         return dml_duplicate_error(execution, &error, SLICE_EMPTY);
     }
-    bool is_noticed = insertion->table->referrer_count > 0 || dml_has_triggers(execution);
+    bool is_noticed = insertion->table->referrer_count > 0 ||
+                      execution->context->plan->bound->has_delete_triggers;
     enum later_keys later_keys = is_noticed ? LATER_KEYS_OTHER : later_keys_of(row, conflict);
     if (later_keys != LATER_KEYS_OTHER) return replace_in_place(row, conflict->row, later_keys);
     const struct row_write gone = {.kind = ROW_DELETE, .old_row = conflict->row};

@@ -245,6 +245,12 @@ enum status exec_join_passes(struct execution *execution, const struct plan_node
                            passes_out);
 }
 
+void exec_apply_track_source(struct stage *stage) {
+    struct apply_stage *self = (struct apply_stage *)stage;
+    if (self->gatherer != NULL && stage->source != NULL)
+        stage->source = gatherer_track_source(self->gatherer);
+}
+
 static void apply_rewind(struct stage *stage, struct execution *execution) {
     struct apply_stage *self = (struct apply_stage *)stage;
     for (uint32_t i = 0; i < stage->node->apply.count; i++) {

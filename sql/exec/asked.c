@@ -32,7 +32,9 @@ void asking_open(struct asking *asking, struct execution *execution, const struc
 }
 
 /* Rows that are locked are not read ahead of the demand, unless many batches have not met it. */
-static uint32_t asking_size(struct asking *asking, const struct stage *input) {
+static uint32_t asking_size(struct asking *asking, const struct execution *execution,
+                            const struct stage *input) {
+    if (txn_is_row_by_row(execution->context->txn)) return 1;
     if (input->demand == 0) return asking->size;
     uint32_t growth =
         ++asking->demanded_count > EXACT_BATCHES ? asking->demanded_count - EXACT_BATCHES : 0;
@@ -43,7 +45,9 @@ enum status asking_read(struct asking *asking, struct execution *execution, stru
     arena_reset(asking->arena);
     row_store_open(&asking->rows, asking->arena, asking->left.slots, asking->left.slot_count);
     slot_image_restore(&asking->left, execution->slots);
-    const uint32_t size = asking_size(asking, input);
+    const uint32_t size = asking_size(asking, execution, input);
+    if (asking->keeps_sources)
+        asking->sources = arena_array(asking->arena, struct scan_source, size);
     while (asking->rows.count < size && !asking->is_input_done &&
            asking->arena->used_bytes < ASKING_BYTES_MAX) {
         if (input->demand != 0) exec_demand(input, size - asking->rows.count);
@@ -52,6 +56,8 @@ enum status asking_read(struct asking *asking, struct execution *execution, stru
             asking->is_input_done = true;
             break;
         }
+        if (status == STATUS_OK && asking->keeps_sources)
+            asking->sources[asking->rows.count] = *input->source;
         if (status == STATUS_OK)
             row_store_add(&asking->rows, execution->slots, execution->context->waiter);
         exec_forget(execution);

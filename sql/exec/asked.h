@@ -21,8 +21,10 @@ struct asking {
     struct slot_image left; /* ASKED-1 */
     uint32_t size;          /* of the next batch */
     uint32_t size_max;
-    uint32_t demanded_count; /* batches so far that a demand has limited (exec_demand) */
-    size_t found_bytes_max;  /* of the rows that answered_take copies for one */
+    uint32_t demanded_count;     /* batches so far that a demand has limited (exec_demand) */
+    size_t found_bytes_max;      /* of the rows that answered_take copies for one */
+    struct scan_source *sources; /* by row, if keeps_sources */
+    bool keeps_sources;
     bool is_input_done;
 };
 /* Of the node's input. */

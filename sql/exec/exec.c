@@ -12,7 +12,8 @@
 #include "sql/exec/measure.h"
 #include "sql/function/function.h"
 
-#define PAUSE_US 1000
+#define PAUSE_US       1000
+#define HELD_BYTES_MAX (1u << 20) /* of rows that wait until no restart can come */
 
 /* ---- operators ---- */
 
@@ -51,8 +52,22 @@ static enum status operator_open(struct execution *execution, const struct plan_
     if (status == STATUS_OK && opens_inner) {
         status = stage_open(execution, node->inner, &stage->inner);
     }
+    if (status == STATUS_OK && node->kind == PLAN_FILTER && exec_releases_rejected(execution))
+        exec_track_source(stage);
     *out = stage;
     return status;
+}
+
+void exec_track_source(struct stage *stage) {
+    const struct plan_node *node = stage->node;
+    bool is_gate = stage->input != NULL && stage->input->node == node;
+    if (node->kind == PLAN_SCAN && !is_gate && node->scan->loose == NULL)
+        exec_scan_track_source(stage);
+    if (stage->input == NULL || !(is_gate || node->kind == PLAN_FILTER || node->kind == PLAN_APPLY))
+        return;
+    exec_track_source(stage->input);
+    stage->source = stage->input->source;
+    if (node->kind == PLAN_APPLY && !is_gate) exec_apply_track_source(stage);
 }
 
 enum status stage_open(struct execution *execution, const struct plan_node *node,
@@ -284,6 +299,68 @@ static enum status send_rows(struct execution *execution, struct stage *root,
     return status == STATUS_END ? STATUS_OK : status;
 }
 
+static void send_columns(struct execution *execution, struct exec_result *result) {
+    const struct result_column *columns;
+    uint32_t count;
+    exec_describe(execution->context->plan, execution->arena, &columns, &count);
+    execution->context->sink->columns(execution->context->sink, columns, count);
+    result->has_rows = 1;
+}
+
+/* Collects rows, from the one in the slots on, for as long as the statement may still restart
+ * (X16). Returns END after the last row, and OK if more may follow. */
+static enum status hold_rows(struct execution *execution, struct stage *root,
+                             struct row_store *held) {
+    const struct exec_context *context = execution->context;
+    uint64_t most = row_limit(execution, context->plan->query);
+    for (;;) {
+        row_store_add(held, execution->slots, context->waiter);
+        if (!txn_is_optimistic(context->txn) || held->arena->used_bytes > HELD_BYTES_MAX)
+            return STATUS_OK;
+        if (held->count == most) return STATUS_END;
+        exec_forget(execution);
+        enum status status = exec_pause(execution);
+        if (status == STATUS_OK) status = stage_step(root, execution);
+        if (status != STATUS_OK) return status;
+    }
+}
+
+/* Sends the rows of an optimistic statement, whose first row is in the slots. */
+static enum status send_held(struct execution *execution, struct stage *root,
+                             struct exec_result *result) {
+    const struct plan_query *query = execution->context->plan->query;
+    uint32_t *slots = arena_array(execution->arena, uint32_t, query->item_count + 1);
+    struct value *values = arena_array(execution->arena, struct value, query->item_count + 1);
+    for (uint32_t i = 0; i < query->item_count; i++) slots[i] = query->items[i].slot;
+    struct row_store held;
+    row_store_open(&held, exec_arena_open(execution), slots, query->item_count);
+    enum status held_status = hold_rows(execution, root, &held);
+    if (held_status != STATUS_OK && held_status != STATUS_END) return held_status;
+    txn_forbid_restart(execution->context->txn);
+    send_columns(execution, result);
+    for (; result->rows_sent < held.count; result->rows_sent++) {
+        row_store_load(&held, result->rows_sent, execution->slots);
+        enum status status = send_row(execution, query, values);
+        if (status != STATUS_OK) return status;
+    }
+    return held_status == STATUS_OK ? send_rows(execution, root, query, result) : STATUS_OK;
+}
+
+/* Sends the columns, and the rows from the one in the slots on. */
+static enum status send_result(struct execution *execution, struct stage *root,
+                               struct exec_result *result) {
+    const struct plan_query *query = execution->context->plan->query;
+    if (execution->context->may_restart) {
+        if (txn_is_optimistic(execution->context->txn)) return send_held(execution, root, result);
+        txn_forbid_restart(execution->context->txn);
+    }
+    send_columns(execution, result);
+    struct value *values = arena_array(execution->arena, struct value, MAX(query->item_count, 1u));
+    enum status status = send_row(execution, query, values);
+    result->rows_sent = 1;
+    return status == STATUS_OK ? send_rows(execution, root, query, result) : status;
+}
+
 /* The first row is computed before the columns are sent, so that most errors come alone. */
 static enum status send_query(struct execution *execution, struct exec_result *result) {
     const struct plan_query *query = execution->context->plan->query;
@@ -293,18 +370,10 @@ static enum status send_query(struct execution *execution, struct exec_result *r
     bool is_empty = row_limit(execution, query) == 0;
     enum status first = is_empty ? STATUS_END : stage_step(root, execution);
     if (first != STATUS_OK && first != STATUS_END) return first;
-    const struct result_column *columns;
-    uint32_t count;
-    exec_describe(execution->context->plan, execution->arena, &columns, &count);
-    struct result_sink *sink = execution->context->sink;
-    sink->columns(sink, columns, count);
-    result->has_rows = 1;
-    if (first == STATUS_OK) {
-        struct value *values = arena_array(execution->arena, struct value, MAX(count, 1u));
-        status = send_row(execution, query, values);
-        result->rows_sent = 1;
-        if (status == STATUS_OK) status = send_rows(execution, root, query, result);
-    }
+    if (first == STATUS_OK)
+        status = send_result(execution, root, result);
+    else
+        send_columns(execution, result);
     bool is_counted = execution->found_rows != UINT64_MAX;
     result->found_rows = is_counted ? execution->found_rows : result->rows_sent;
     return status;

@@ -34,6 +34,16 @@ struct exec_counts {
     uint64_t rows_inserted, rows_updated, rows_deleted;
 };
 
+/* The AUTO_INCREMENT values that a statement has drawn while it could restart (X16). The restart
+ * uses them again, so that a lock wait leaves no gap in the ids. Further ranges are not kept. */
+struct id_memo {
+    struct id_range {
+        uint64_t table_id, next, end;
+    } ranges[8];
+    uint32_t count;
+    bool is_replayed; /* the statement has restarted */
+};
+
 struct exec_context {
     const struct plan *plan;
     struct txn *txn;
@@ -49,16 +59,18 @@ struct exec_context {
     uint32_t capabilities;     /* FOUND_ROWS */
     uint16_t result_status;    /* flags for the end of the result, from the session */
     uint8_t is_autocommit;     /* a single request may commit with itself */
-    uint8_t statement_extent;  /* the statement is all of its transaction */
-    uint64_t row_limit;        /* sql_select_limit */
-    uint64_t cte_rounds_max;   /* cte_max_recursion_depth */
-    uint64_t safe_updates;     /* sql_safe_updates */
+    uint8_t may_restart;      /* the sink must see no row while the statement is optimistic (X16) */
+    uint8_t statement_extent; /* the statement is all of its transaction */
+    uint64_t row_limit;       /* sql_select_limit */
+    uint64_t cte_rounds_max;  /* cte_max_recursion_depth */
+    uint64_t safe_updates;    /* sql_safe_updates */
     uint8_t checks_references; /* foreign_key_checks */
     /* Has the account some privilege on the table? What errors say of others depends on it. */
     bool (*may_see)(void *session, const struct table_definition *table);
     uint64_t auto_increment_increment, auto_increment_offset;
     uint8_t no_auto_value_on_zero;
     uint64_t insert_id;              /* SET insert_id: first value to use; 0: none */
+    struct id_memo *id_memo;         /* NULL: the statement will not restart, and has not */
     struct spill_files *spill_files; /* NULL: statements over their memory fail */
     uint64_t keep_bytes;             /* what one operator keeps in memory before it writes files */
     struct exec_arena *arenas;       /* the execution's own; see exec_abandon */

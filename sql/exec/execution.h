@@ -41,6 +41,14 @@ struct execution {
 /* OK: a row is in the slots; END; or an error. */
 typedef enum status stage_next(struct stage *stage, struct execution *execution);
 
+/* The locked row that a stage's current row was made of. A filter that rejects the row passes this
+ * to scan_reject, so that READ COMMITTED releases the lock. Only stages that turn each row of one
+ * scan into at most one row have a source, since the lock must stay if any such row is accepted. */
+struct scan_source {
+    struct scan *scan; /* NULL: the row was not locked for this stage alone */
+    struct scan_row row;
+};
+
 struct stage {
     const struct plan_node *node;
     stage_next *next;
@@ -48,6 +56,7 @@ struct stage {
     void (*rewind)(struct stage *stage, struct execution *execution);
     void (*close)(struct stage *stage, struct execution *execution); /* NULL: nothing to close */
     struct stage *input, *inner;
+    const struct scan_source *source; /* NULL: a rejection of its row releases no lock */
     uint32_t demand; /* exec_demand; 0: its consumer takes all rows, or no row is locked */
 };
 
@@ -68,6 +77,14 @@ void exec_demand(struct stage *stage, uint64_t row_count);
 static inline bool exec_locks_rows(const struct execution *execution) {
     return execution->context->plan->locks_rows || txn_reads_lock(execution->context->txn);
 }
+
+static inline bool exec_releases_rejected(const struct execution *execution) {
+    return exec_locks_rows(execution) && txn_releases_rejected(execution->context->txn);
+}
+/* Makes `stage` keep its `source` up to date, if it can have one. */
+void exec_track_source(struct stage *stage);
+void exec_scan_track_source(struct stage *stage);
+void exec_apply_track_source(struct stage *stage);
 
 /* One maker per kind; they fill next, rewind, close. */
 struct stage *exec_scan_open(struct execution *execution, const struct plan_node *node);
@@ -133,6 +150,7 @@ struct scan_run {
     struct arena *arena;  /* of what it needs until it is closed */
     bool reads_ahead;     /* see exec_may_read_ahead */
     bool locks_on_demand; /* see exec_demand */
+    bool rejects_rows;    /* a later condition may reject its rows, and calls scan_reject */
     bool takes_previews;  /* the caller knows scan_batch.ends_with_preview */
 };
 /* The partitions that a scan or change asks: those that the conditions leave (`plan`, or NULL) of

@@ -30,6 +30,7 @@ struct gatherer {
     uint32_t at; /* next row of the batch */
     uint32_t scan_count;
     struct gathered *scans;
+    struct scan_source source; /* of the row at hand */
     bool has_batch;
 };
 
@@ -135,7 +136,13 @@ enum status gatherer_next(struct gatherer *gatherer, struct execution *execution
         if (gathered->found.is_whole) gathered->rows = answered_rows(&gathered->found, outer);
     }
     row_store_load(&asking->rows, outer, execution->slots);
+    if (asking->keeps_sources) gatherer->source = asking->sources[outer];
     return STATUS_OK;
+}
+
+const struct scan_source *gatherer_track_source(struct gatherer *gatherer) {
+    gatherer->asking.keeps_sources = true;
+    return &gatherer->source;
 }
 
 void gatherer_rewind(struct gatherer *gatherer) {

@@ -12,6 +12,8 @@ struct gatherer *gatherer_open(struct execution *execution, const struct plan_no
  * execution->gathered. END. */
 MUST_USE enum status gatherer_next(struct gatherer *gatherer, struct execution *execution,
                                    struct stage *input);
+/* Returns a place in which gatherer_next leaves the source of its row. The input must have one. */
+const struct scan_source *gatherer_track_source(struct gatherer *gatherer);
 void gatherer_rewind(struct gatherer *gatherer);
 
 #endif

@@ -12,6 +12,7 @@
  *       later ones come as the inner rows do, which copies nothing.
  *   (LOOKUP-5) Where all rows will be read and none is locked or changed, the next batch is asked
  *       for before this one is joined: the shards work meanwhile.
+ *   (LOOKUP-6) READ COMMITTED releases an inner row that is joined with no outer row of the batch.
  */
 #include "row/text/collation.h"
 #include "sql/exec/asked.h"
@@ -26,6 +27,8 @@ struct ordered {
     uint32_t outer;          /* at hand */
     struct scan_batch inner; /* that it is joined with */
     uint32_t at;             /* the next of them */
+    struct scan *whole_scan; /* LOOKUP-6: has found all inner rows; or NULL */
+    bool *is_joined;         /* LOOKUP-6: by place in found.rows */
     bool is_one_by_one;      /* `inner` comes from a scan for that outer row alone */
 };
 
@@ -50,7 +53,9 @@ struct lookup_stage {
     uint64_t outer_count;    /* of all batches */
     struct ordered *ordered; /* LOOKUP-4; NULL: as inner rows come */
     bool has_batch, has_ahead;
-    struct holds *held; /* the inner row, while it has pairs left */
+    bool releases_rows;              /* LOOKUP-6 */
+    const struct scan_row *unjoined; /* the inner row at hand, until an outer row is joined */
+    struct holds *held;              /* the inner row, while it has pairs left */
 };
 
 /* ---- a batch of outer rows ---- */
@@ -73,6 +78,16 @@ static enum status ask_one(struct lookup_stage *self, struct execution *executio
     status = exec_scan_start(execution, plan, &run, &self->batch.scan);
     if (status != STATUS_OK) self->batch.scan = NULL;
     return status;
+}
+
+/* LOOKUP-6. After an error or a LIMIT, rows that no outer row has tried are released too. */
+static void release_unjoined(struct lookup_stage *self) {
+    struct ordered *ordered = self->ordered;
+    if (ordered == NULL || ordered->whole_scan == NULL) return;
+    for (uint32_t i = 0; i < ordered->found.taken.count; i++)
+        if (!ordered->is_joined[i]) scan_reject(ordered->whole_scan, &ordered->found.rows[i]);
+    scan_close(ordered->whole_scan);
+    ordered->whole_scan = NULL;
 }
 
 static enum status begin_outer(struct lookup_stage *self, struct execution *execution,
@@ -98,6 +113,11 @@ static enum status order_batch(struct lookup_stage *self, struct execution *exec
     if (status != STATUS_OK) return exec_refused(execution, status);
     ordered->is_one_by_one = !ordered->found.is_whole;
     if (ordered->is_one_by_one && !self->stage.node->join->keeps_order) return STATUS_OK;
+    if (self->releases_rows && !ordered->is_one_by_one) {
+        ordered->is_joined = arena_alloc_zeroed(asking->arena, ordered->found.taken.count + 1);
+        ordered->whole_scan = self->batch.scan;
+        self->batch.scan = NULL;
+    }
     self->ordered = ordered;
     return begin_outer(self, execution, 0);
 }
@@ -120,7 +140,8 @@ static enum status ask_batch(struct lookup_stage *self, struct execution *execut
     enum scan_order order = batch->is_ordered ? SCAN_USUAL_ORDER_IF_SMALL : SCAN_ANY_ORDER;
     const struct scan_run run = {.positions = &positions,
                                  .order = keeps_order ? SCAN_USUAL_ORDER : order,
-                                 .arena = asking->arena};
+                                 .arena = asking->arena,
+                                 .rejects_rows = self->releases_rows};
     status = exec_scan_start(execution, plan, &run, &batch->scan);
     if (status != STATUS_OK) batch->scan = NULL;
     return status;
@@ -154,7 +175,9 @@ static enum status next_batch(struct lookup_stage *self, struct execution *execu
 
 static enum status start_batch(struct lookup_stage *self, struct execution *execution) {
     const struct batch *batch = &self->batch;
+    release_unjoined(self);
     self->ordered = NULL;
+    self->unjoined = NULL;
     enum status status = next_batch(self, execution);
     if (status == STATUS_OK && may_ask_ahead(self, execution)) status = ask_ahead(self, execution);
     if (status != STATUS_OK) return status;
@@ -162,7 +185,9 @@ static enum status start_batch(struct lookup_stage *self, struct execution *exec
     self->has_batch = true;
     self->inner = (struct scan_batch){0};
     self->inner_at = self->pair_at = self->pair_end = self->unmatched_at = 0;
-    bool is_batched = access_is_batched(self->stage.node->inner->scan->path);
+    /* The matches of one outer row need no sorting, and must not be locked ahead (X16). */
+    bool is_batched = access_is_batched(self->stage.node->inner->scan->path) &&
+                      (batch->asking.rows.count > 1 || !txn_is_row_by_row(execution->context->txn));
     return batch->scan != NULL && batch->is_ordered && is_batched ? order_batch(self, execution)
                                                                   : STATUS_OK;
 }
@@ -192,6 +217,7 @@ static enum status next_inner(struct lookup_stage *self, struct execution *execu
             scan_reject(self->batch.scan, row);
             continue;
         }
+        self->unjoined = row;
         self->pair_at = self->batch.asked.firsts[row->ordinal];
         self->pair_end = self->batch.asked.firsts[row->ordinal + 1];
         return STATUS_OK;
@@ -211,11 +237,14 @@ static enum status next_pair(struct lookup_stage *self, struct execution *execut
             if (status != STATUS_OK) return status;
             if (!passes) continue;
             self->has_matched[outer] = true;
+            self->unjoined = NULL;
             if (join->kind == JOIN_ANTI) continue;
             if (self->pair_at < self->pair_end) exec_hold(execution, &self->held);
             return STATUS_OK;
         }
         exec_let_go(&self->held);
+        if (self->unjoined != NULL) scan_reject(self->batch.scan, self->unjoined); /* LOOKUP-6 */
+        self->unjoined = NULL;
         enum status status = next_inner(self, execution);
         if (status != STATUS_OK) return status;
     }
@@ -264,12 +293,13 @@ static enum status next_of_outer(struct lookup_stage *self, struct execution *ex
         if (status != STATUS_OK) return status;
         row_store_load(&self->batch.asking.rows, ordered->outer, execution->slots);
         bool passes;
-        struct slice inner = ordered->inner.rows[ordered->at++].bytes;
-        status = try_pair(self, execution, inner, &passes);
+        const struct scan_row *inner = &ordered->inner.rows[ordered->at++];
+        status = try_pair(self, execution, inner->bytes, &passes);
         if (status == STATUS_OK && !passes) status = exec_pause(execution);
         if (status != STATUS_OK) return status;
         if (!passes) continue;
         *has_matched = true;
+        if (ordered->whole_scan != NULL) ordered->is_joined[inner - ordered->found.rows] = true;
         if (join->kind != JOIN_ANTI) return STATUS_OK;
     }
     return STATUS_END;
@@ -313,6 +343,7 @@ static enum status lookup_next(struct stage *stage, struct execution *execution)
 static void lookup_close(struct stage *stage, struct execution *execution) {
     (void)execution;
     struct lookup_stage *self = (struct lookup_stage *)stage;
+    release_unjoined(self);
     close_scan(&self->batch);
     close_scan(&self->ahead);
 }
@@ -331,6 +362,9 @@ struct stage *exec_lookup_open(struct execution *execution, const struct plan_no
     self->stage.next = lookup_next;
     self->stage.rewind = lookup_rewind;
     self->stage.close = lookup_close;
+    bool may_reject = node->join->condition_count > node->join->decided_count ||
+                      node->inner->scan->filter_count > 0;
+    self->releases_rows = may_reject && exec_releases_rejected(execution);
     asking_open(&self->batch.asking, execution, node);
     self->batch.asking.found_bytes_max =
         node->join->keeps_order ? KEPT_ORDER_BYTES_MAX : ORDERED_BYTES_MAX;

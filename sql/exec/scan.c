@@ -18,6 +18,7 @@ struct scan_stage {
     struct arena *arena; /* of what one run needs; the execution's for the first one */
     uint32_t at;         /* next row of the batch */
     uint64_t given;      /* rows of a trial */
+    struct scan_source source;
     bool is_open, is_done;
 };
 
@@ -96,12 +97,16 @@ bool exec_may_read_ahead(const struct execution *execution, const struct plan_no
            !plan->bound->has_routine && !txn_reads_lock(execution->context->txn);
 }
 
-/* Whether the scan finds the rows of an UPDATE of one table that has no ORDER BY. */
+/* Whether InnoDB would read the scan's table semi-consistently: it is in the FROM of an UPDATE whose
+ * rows need no sorting. */
 static bool is_updated(const struct execution *execution, const struct plan_scan *scan) {
-    if (scan->row_slot == UINT32_MAX) return false;
-    const struct bound_modify *bound = execution->context->plan->modify->bound;
-    return !bound->is_delete && bound->source->table_count == 1 &&
-           (bound->order_count == 0 || scan->order == SCAN_INDEX_ORDER);
+    const struct plan_modify *modify = execution->context->plan->modify;
+    if (modify == NULL || modify->bound->is_delete) return false;
+    const struct bound_select *source = modify->bound->source;
+    for (uint32_t i = 0; i < source->table_count; i++)
+        if (source->tables[i] == scan->bound)
+            return modify->bound->order_count == 0 || scan->order == SCAN_INDEX_ORDER;
+    return false;
 }
 
 enum status exec_scan_start(struct execution *execution, const struct plan_scan *plan,
@@ -118,7 +123,7 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
                              .locks_ranges = 1,
                              .reads_ahead = run->reads_ahead,
                              .locks_on_demand = run->locks_on_demand,
-                             .rejects_rows = plan->filter_count > 0,
+                             .rejects_rows = plan->filter_count > 0 || run->rejects_rows,
                              .is_for_update_statement =
                                  run->takes_previews && is_updated(execution, plan),
                              .is_collected = plan->is_grouped || plan->is_top,
@@ -171,6 +176,7 @@ static enum status scan_start(struct scan_stage *self, struct execution *executi
                                  .reads_ahead =
                                      exec_may_read_ahead(execution, self->stage.node, plan->bound),
                                  .locks_on_demand = self->stage.demand != 0 && plan->limit == NULL,
+                                 .rejects_rows = self->stage.source != NULL,
                                  .takes_previews = true};
     status = exec_scan_start(execution, plan, &run, &self->scan);
     self->is_open = status == STATUS_OK;
@@ -211,6 +217,8 @@ static enum status scan_stage_next(struct stage *stage, struct execution *execut
         bool passes;
         status = exec_conditions(execution, plan->filter, plan->filter_count, &passes);
         bool is_preview = self->batch.ends_with_preview && self->at == self->batch.count;
+        if (stage->source != NULL)
+            self->source = (struct scan_source){self->is_open ? self->scan : NULL, *row};
         if (status != STATUS_OK || (passes && !is_preview)) return status;
         if (!passes && self->is_open) scan_reject(self->scan, row);
         exec_forget(execution);
@@ -246,6 +254,10 @@ static void scan_stage_rewind(struct stage *stage, struct execution *execution) 
     self->is_done = false;
     self->at = self->batch.count = 0;
     self->given = 0;
+}
+
+void exec_scan_track_source(struct stage *stage) {
+    stage->source = &((struct scan_stage *)stage)->source;
 }
 
 struct stage *exec_scan_open(struct execution *execution, const struct plan_node *node) {

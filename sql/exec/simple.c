@@ -116,6 +116,8 @@ static enum status filter_next(struct stage *stage, struct execution *execution)
         status = exec_conditions(execution, node->filter.conditions, node->filter.condition_count,
                                  &passes);
         if (status != STATUS_OK || passes) return status;
+        if (stage->source != NULL && stage->source->scan != NULL)
+            scan_reject(stage->source->scan, &stage->source->row);
         exec_forget(execution);
         status = exec_pause(execution);
         if (status != STATUS_OK) return status;

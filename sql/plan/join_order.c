@@ -11,7 +11,8 @@
  *       may come between: what decides about its rows is the same.
  *       So does a unit whose rows are made of others'.
  *   (JOIN-ORDER-3) A table whose rows are locked is looked up when it can be, and read as a whole
- *       late if at all: a scan would lock all of them.
+ *       late if at all: a scan would lock all of them. That includes the tables that a writing
+ *       statement reads. A hash join would also lock its inner side before the outer one.
  *   (JOIN-ORDER-4) Some units may be joined by themselves and then be the inner side of the others
  *       (a bushy tree): few rows of a dimension that its own neighbours have chosen, where all of
  *       them would have to be kept. Only inner joins that wait for nobody.
@@ -63,6 +64,7 @@ struct reference {
 struct found_lookup {
     uint64_t units; /* that the keys are made of */
     bool is_possible;
+    bool is_constant; /* an index serves, but its keys need no outer row */
     struct lookup_cost cost;
 };
 
@@ -291,7 +293,8 @@ static struct found_lookup lookup_try(struct search *search, uint32_t unit, uint
     const struct access_path *path =
         join_path(planner, conditions_of(search, unit), table, have, &want);
     found.is_possible = path->kind != ACCESS_FULL && slots_meet(planner, path->slots, outer);
-    if (found.is_possible) found.cost = cost_lookup(path);
+    found.is_constant = path->kind != ACCESS_FULL && !found.is_possible;
+    if (path->kind != ACCESS_FULL) found.cost = cost_lookup(path);
     const enum plan_join_kind kind = search->units->items[unit].kind;
     bool needs_one = (kind == JOIN_SEMI || kind == JOIN_ANTI) && table->lock_mode == LOCK_NONE &&
                      (uint32_t)__builtin_popcountll(path->covered) == want.conjunct_count;
@@ -373,9 +376,11 @@ static struct pairing pairing_of(const struct search *search, uint64_t outer, ui
     return pairing;
 }
 
-static bool is_locked(const struct join_unit *unit) {
-    const struct bound_table *table = join_unit_table(unit);
-    return table != NULL && table->lock_mode != LOCK_NONE;
+static bool is_locked(const struct search *search, uint32_t unit) {
+    const struct bound_table *table = join_unit_table(&search->units->items[unit]);
+    bool writes = search->planner->input->bound->kind != BOUND_QUERY;
+    return table != NULL &&
+           (table->lock_mode != LOCK_NONE || (writes && !bound_is_temporary(table)));
 }
 
 /* Rows that remain of the outer ones when they have so many pairs. */
@@ -402,9 +407,10 @@ static struct way way_on(struct search *search, uint64_t set, const struct way *
     double cost = pairing.has_key ? cost_hash(outer_rows, facts->rows, facts->cost)
                                   : cost_loop(outer_rows, facts->rows, facts->cost);
     const struct found_lookup *lookup = lookup_find(search, unit, set);
-    if (lookup->is_possible) {
+    bool follows_one_row = lookup->is_constant && way->rows <= 1 && is_locked(search, unit);
+    if (lookup->is_possible || follows_one_row) {
         double other = lookup->cost.once + outer_rows * lookup->cost.each;
-        next.last.is_lookup = other < cost || is_locked(&search->units->items[unit]);
+        next.last.is_lookup = other < cost || is_locked(search, unit);
         if (next.last.is_lookup) cost = other;
     }
     next.cost = way->cost + cost + next.rows;

@@ -194,6 +194,18 @@ static bool modify_takes_keys(const struct bound_modify *bound) {
     return false;
 }
 
+/* A new index entry may lie in another transaction's range. A unique key has a lock of its own, and
+ * foreign keys lock other tables. */
+static bool target_writes_may_wait(const struct bound_modify *bound,
+                                   const struct bound_target *target) {
+    const struct table_definition *table = target->table->base->definition;
+    if (bound->is_delete) return !table_is_plain(table, bound);
+    for (uint32_t i = 0; i < table->index_count; i++)
+        for (uint32_t k = 0; k < table->indexes[i].part_count; k++)
+            if (target_may_set(target, table->indexes[i].parts[k].column)) return true;
+    return false;
+}
+
 /* ORDER BY and LIMIT of UPDATE and DELETE are planned as a query's. */
 static struct plan_node *source_order(struct planner *planner, const struct bound_modify *bound,
                                       struct plan_node *node) {
@@ -239,6 +251,7 @@ enum status plan_modify(struct planner *planner, const struct bound_modify *boun
     plan->moves_rows = source_moves_rows(bound, plan->source);
     plan_buffer_update(planner, plan);
     plan->takes_keys = modify_takes_keys(bound);
+    plan->writes_may_wait = target_writes_may_wait(bound, &bound->targets[0]);
     plan->change = plan_change_make(planner, bound);
     status = plan_set_values(planner, bound, plan);
     *out = plan;

@@ -562,6 +562,14 @@ static enum status plan_insert(struct planner *planner, const struct bound_inser
     return status;
 }
 
+static bool has_lock_steps(const struct planner *planner, const struct plan *plan) {
+    if (planner->scan_count > 1 || plan->bound->has_routine) return true;
+    if (plan->kind == BOUND_MODIFY) return plan->modify->writes_may_wait;
+    if (plan->kind != BOUND_INSERT) return false;
+    return planner->scan_count > 0 ||
+           plan->bound->insert->table->base->definition->reference_count > 0;
+}
+
 enum status plan_statement(const struct plan_input *input, struct plan **plan_out) {
     const struct bound_statement *bound = input->bound;
     uint32_t slot_count = bound->slot_count + bound->table_count;
@@ -595,6 +603,7 @@ enum status plan_statement(const struct plan_input *input, struct plan **plan_ou
     plan->node_count = planner.node_count;
     plan->slot_count = planner.slot_count;
     plan->locks_rows = planner.locks_rows;
+    plan->has_lock_steps = status == STATUS_OK && has_lock_steps(&planner, plan);
     plan->rules_used = planner.rules_used;
     if (status == STATUS_OK) plan_keep_ranges(&planner, plan);
     if (status == STATUS_OK) plan->reads = plan_reads_of(plan);

@@ -286,6 +286,7 @@ struct plan_modify {
     /* a changed row could be met again by the source: all are read before any is written */
     uint8_t moves_rows;
     uint8_t takes_keys;         /* a value of a unique key may go, and children with it */
+    uint8_t writes_may_wait;    /* a write needs other locks than that of the row that was read */
     struct plan_change *change; /* the whole statement as one request to the fragments; or NULL */
 };
 
@@ -333,7 +334,10 @@ struct plan {
     struct plan_node **view_applies;    /* of INSERT's view_check */
     uint32_t node_count, slot_count; /* more than the bound statement's: see plan_scan.row_slot */
     uint8_t locks_rows;              /* a scan of it has a lock mode */
-    uint64_t rules_used;             /* bits of enum plan_rule */
+    /* After a row is read, a later step may lock another row: a join, a subquery, a stored program
+     * or a write. Batches then change the order of the locks (X16). */
+    uint8_t has_lock_steps;
+    uint64_t rules_used; /* bits of enum plan_rule */
     struct plan_reads reads;
     struct plan_size *sizes; /* none when there was nothing to choose: whole keys of one table */
     uint32_t size_count;

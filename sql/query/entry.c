@@ -212,12 +212,20 @@ static void planning_values(struct session *session, const struct query *query,
 }
 
 static void note_triggers(struct session *session, struct bound_statement *bound) {
-    const uint32_t changes = NEED_INSERT | NEED_UPDATE | NEED_DELETE;
+    static const uint32_t needs[] = {[AST_ON_INSERT] = NEED_INSERT,
+                                     [AST_ON_UPDATE] = NEED_UPDATE,
+                                     [AST_ON_DELETE] = NEED_DELETE};
     for (uint32_t i = 0; i < bound->access_count && bound->kind != BOUND_QUERY; i++) {
         const struct bound_access *access = &bound->accesses[i];
-        if ((access->privileges & changes) == 0) continue;
-        if (table_has_triggers(session, access->schema, access->table))
+        struct stored_triggers triggers;
+        if ((access->privileges & (NEED_INSERT | NEED_UPDATE | NEED_DELETE)) == 0) continue;
+        triggers_of(session, access->schema, access->table, session->frame->arena, &triggers);
+        for (uint32_t k = 0; k < triggers.count; k++) {
+            uint8_t event = triggers.items[k].event;
+            if ((access->privileges & needs[event]) == 0) continue;
             bound->has_triggers = bound->has_routine = 1;
+            bound->has_delete_triggers |= event == AST_ON_DELETE;
+        }
     }
 }
 

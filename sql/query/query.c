@@ -7,6 +7,9 @@
  *       be waiting, loses soon (1213).
  *   (SQL-QUERY-4) Only SELECT reads a snapshot. Other statements read the newest rows with shared
  *       locks, so that no stale value is written, with the exceptions that InnoDB makes.
+ *   (SQL-QUERY-5) A statement that has locked in batches restarts row by row if it meets a lock
+ *       (X16). So it does if it fails at a row and its transaction goes on, because InnoDB
+ *       keeps the locks up to the failing row and no later ones.
  */
 #include "sql/query/private.h"
 
@@ -31,6 +34,15 @@ struct attempt {
     const struct query *query;
     const struct plan_entry *entry;
     struct exec_result result;
+    bool may_restart; /* SQL-QUERY-5 */
+};
+
+struct repetition {
+    uint32_t attempts;
+    uint64_t since_us;
+    bool is_blocked;         /* a trigger or function has met a table lock */
+    bool is_restart;         /* the last attempt was taken back (SQL-QUERY-5) */
+    struct id_memo *id_memo; /* NULL until an attempt may restart */
 };
 
 static bool is_ignore(const struct bound_statement *bound) {
@@ -72,6 +84,8 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
         .capabilities = session->capabilities,
         .result_status = session_status_flags(session),
         .is_autocommit = session->transaction->is_single,
+        .may_restart = attempt->may_restart,
+        .id_memo = session->transaction->id_memo,
         .statement_extent = session->transaction->is_single,
         .row_limit = query->is_own ? UINT64_MAX : settings->select_limit,
         .cte_rounds_max = settings->cte_rounds_max,
@@ -198,21 +212,64 @@ static enum status count_query(struct session *session, const struct query *quer
     return is_update && session->run == NULL ? limit_count(session, LIMITED_UPDATES) : STATUS_OK;
 }
 
+/* Whether the statement consumes something that it cannot read again, such as a client's file. */
+static bool runs_once(const struct frame *frame) {
+    return frame->copy != NULL || (frame->table != NULL && frame->table->next != NULL);
+}
+
+static bool has_failed_at_row(const struct session *session) {
+    uint16_t error = session->frame->diagnostics->error.number;
+    return error == ER_DUP_ENTRY || error == ER_ROW_IS_REFERENCED_2 ||
+           error == ER_NO_REFERENCED_ROW_2 || error == ER_LOCK_NOWAIT;
+}
+
+/* SQL-QUERY-5 */
+static bool must_restart(const struct attempt *attempt, enum status status) {
+    const struct session *session = attempt->session;
+    const struct transaction *transaction = session->transaction;
+    if (txn_is_over(transaction->txn) || session->waiter->cancel != CANCEL_NOT) return false;
+    if (txn_has_conflict(transaction->txn)) return true;
+    return status != STATUS_OK && txn_is_optimistic(transaction->txn) &&
+           !transaction->is_autocommit && has_failed_at_row(session);
+}
+
+/* Runs a statement whose batches would change the order of its locks. */
+static enum status attempt_exec_ordered(struct attempt *attempt, struct repetition *repetition) {
+    struct session *session = attempt->session;
+    if (repetition->id_memo == NULL)
+        repetition->id_memo = arena_new(session->frame->arena, struct id_memo);
+    attempt->may_restart = !repetition->id_memo->is_replayed;
+    transaction_order_locks(session, repetition->id_memo);
+    enum status status = attempt_exec(attempt);
+    repetition->is_restart = must_restart(attempt, status);
+    if (!repetition->is_restart) return status;
+    txn_take_back_statement(session->transaction->txn);
+    repetition->id_memo->is_replayed = true;
+    return STATUS_LOCK_TIMEOUT;
+}
+
+static enum status attempt_exec_outermost(struct attempt *attempt, struct repetition *repetition) {
+    bool is_ordered = attempt->entry->plan->has_lock_steps && !attempt->query->is_explained &&
+                      !runs_once(attempt->session->frame);
+    return is_ordered ? attempt_exec_ordered(attempt, repetition) : attempt_exec(attempt);
+}
+
 static enum status query_attempt(struct session *session, const struct query *query,
-                                 uint32_t attempts) {
+                                 struct repetition *repetition) {
     struct attempt attempt = {.session = session, .query = query};
     struct plan_entry *entry;
     uint32_t use_count = session->table_uses.count;
     enum status status = entry_open(session, query, &entry);
     if (status != STATUS_OK) return status;
-    if (attempts == 1) status = count_query(session, query, entry);
+    if (repetition->attempts == 1) status = count_query(session, query, entry);
     attempt.entry = session->frame->entry = entry;
     const struct bound_statement *bound = entry->bound;
     if (status == STATUS_OK) status = transaction_begin_statement(session, use_of(query, bound));
     if (status == STATUS_OK) {
         transaction_set_reads(session, reads_of(session, query, bound));
         if (!query->is_explained) time_limit_begin(session, entry->ast);
-        status = time_limit_end(session, cause_of(session, attempt_exec(&attempt)));
+        status = attempt_exec_outermost(&attempt, repetition);
+        status = time_limit_end(session, cause_of(session, status));
         bool needs_no_transaction = bound->access_count + bound->temporary_count == 0 &&
                                     !session->transaction->is_explicit &&
                                     !session->transaction->is_autocommit;
@@ -245,18 +302,10 @@ static bool has_locks(const struct session *session) {
            transaction->statement_count > 1;
 }
 
-struct repetition {
-    uint32_t attempts;
-    uint64_t since_us;
-    bool is_blocked; /* a trigger or function has met a table lock */
-};
-
 static bool may_repeat(const struct session *session, enum status status,
                        const struct repetition *repetition) {
-    const struct frame *frame = session->frame;
-    bool is_stream = frame->table != NULL && frame->table->next != NULL;
-    bool is_once = frame->copy != NULL || is_stream;
-    if (is_once || session->must_close || !transaction_may_repeat(session, status))
+    if (runs_once(session->frame) || session->must_close ||
+        !transaction_may_repeat(session, status))
         return false; /* (SQL-QUERY-2) */
     if (status != STATUS_OLD_SCHEMA) return repetition->attempts < ATTEMPTS_MAX;
     uint64_t limit_us = (uint64_t)session->settings->lock_wait_ms * 1000;
@@ -338,8 +387,14 @@ static enum status query_attempts(struct session *session, const struct query *q
     if (session->transaction->is_running) return query_inside(session, query);
     struct repetition repetition = {.attempts = 1, .since_us = session->waiter->now_us};
     for (;; repetition.attempts++) {
-        enum status status = query_attempt(session, query, repetition.attempts);
+        enum status status = query_attempt(session, query, &repetition);
         if (status == STATUS_OK) return status;
+        if (repetition.is_restart && status == STATUS_LOCK_TIMEOUT) {
+            repetition.is_restart = false;
+            transaction_repeat(session);
+            diagnostics_clear(session->frame->diagnostics);
+            continue;
+        }
         repetition.is_blocked = table_lock_take_blocked(session);
         if (!may_repeat(session, status, &repetition))
             return status == STATUS_OLD_SCHEMA && !session->frame->answer->has_rows

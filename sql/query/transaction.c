@@ -19,6 +19,7 @@
  */
 #include "sql/query/transaction.h"
 
+#include "sql/exec/exec.h"
 #include "sql/query/query.h"
 #include "sql/query/table_lock.h"
 
@@ -111,6 +112,8 @@ static void transaction_forget(struct session *session) {
     transaction->is_read_only = 0;
     transaction->statement_count = 0;
     transaction->savepoints = NULL;
+    transaction->id_memo = NULL;
+    session->restartable_txn = NULL;
     transaction->next_isolation = AST_ISOLATION_UNSET;
     transaction->next_access = AST_ACCESS_UNSET;
     if (transaction->arena.used_bytes > 0) arena_reset(&transaction->arena);
@@ -191,6 +194,17 @@ void transaction_set_reads(struct session *session, enum statement_reads reads) 
     if (reads != READS_SNAPSHOT) txn_set_reads(transaction->txn, reads);
 }
 
+void transaction_order_locks(struct session *session, struct id_memo *memo) {
+    struct transaction *transaction = transaction_of(session);
+    transaction->id_memo = memo;
+    if (memo->is_replayed) {
+        txn_lock_row_by_row(transaction->txn);
+        return;
+    }
+    txn_allow_restart(transaction->txn);
+    session->restartable_txn = transaction->txn;
+}
+
 /* Taken while the transaction is there: whoever ends it forgets how many statements it
  * had (TRANSACTION-3). */
 static struct transaction_again again_of(const struct transaction *transaction) {
@@ -229,6 +243,8 @@ enum status transaction_end_statement(struct session *session, enum status statu
     struct transaction *transaction = transaction_of(session);
     CHECK(transaction->txn != NULL);
     transaction->is_running = 0;
+    transaction->id_memo = NULL;
+    session->restartable_txn = NULL;
     transaction->again = again_of(transaction);
     txn_end_statement(transaction->txn);
     if (status != STATUS_OK || !transaction->is_autocommit) table_lock_end_statement(session);

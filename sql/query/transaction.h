@@ -37,6 +37,7 @@ struct transaction {
     uint8_t has_read, has_written, has_sent_rows; /* for clients that track it (track.c) */
     uint32_t statement_count;
     enum statement_reads outermost_reads; /* of the statement that is under way */
+    struct id_memo *id_memo;              /* of that statement; NULL: it cannot restart */
     /* SET TRANSACTION without SESSION: of the next one only. */
     uint8_t next_isolation, next_access; /* enum ast_isolation, enum ast_access */
     struct transaction_again again;      /* of the last statement that ended */
@@ -58,6 +59,9 @@ enum transaction_use { /* bits */
 MUST_USE enum status transaction_begin_statement(struct session *session, enum transaction_use use);
 /* Chooses what the plain reads of that statement see. */
 void transaction_set_reads(struct session *session, enum statement_reads reads);
+/* Lets that statement restart after a lock conflict or, if the memo is replayed, makes it lock row
+ * by row (X16). The memo is borrowed until the statement ends. */
+void transaction_order_locks(struct session *session, struct id_memo *memo);
 /* Its end: commits what ends with it, undoes what failed; the status that the client is told. */
 MUST_USE enum status transaction_end_statement(struct session *session, enum status status);
 /* A statement inside of the one under way, of a stored function or a trigger. What it wrote is

@@ -94,8 +94,9 @@ void routine_end_handler(struct routine_run *run) {
 
 static bool is_for_handlers(const struct routine_run *run, enum status status) {
     const struct session *session = run->session;
-    bool is_outer_lost = run->is_inner && (status == STATUS_OLD_SCHEMA ||
-                                           status == STATUS_ABORTED || status == STATUS_DEADLOCK);
+    bool is_outer_lost =
+        run->is_inner && (status == STATUS_OLD_SCHEMA || status == STATUS_ABORTED ||
+                          status == STATUS_DEADLOCK || session_must_restart(session));
     bool is_over = session->must_close || session->waiter->cancel != CANCEL_NOT || is_outer_lost;
     bool is_sent = run->answer.has_rows != 0; /* the client has half of a result */
     return status != STATUS_CANCELLED && status != STATUS_UNKNOWN_OUTCOME && !is_over && !is_sent;

@@ -133,6 +133,7 @@ static enum status call_release_all(struct session *session, struct value *out) 
 enum status named_lock_call(void *context, const struct waiting_call *call, struct value *out) {
     struct session *session = context;
     struct slice function = slice_of_text(call->function->name), name;
+    session_note_side_effect(session);
     if (slice_equal(function, SLICE_LITERAL("SLEEP"))) return call_sleep(session, call, out);
     if (slice_equal(function, SLICE_LITERAL("RELEASE_ALL_LOCKS")))
         return call_release_all(session, out);

@@ -88,9 +88,10 @@ struct session {
     const struct diagnostics *previous;    /* statement/statement.c: what SHOW WARNINGS shows */
     const struct settings *settings;       /* settings.c */
     const struct transaction *transaction; /* query/transaction.c */
-    struct kept_value database;            /* session.c: selected by USE; empty: none */
-    struct kept_value roles; /* catalog/role.c: active ones, as CURRENT_ROLE() gives them */
-    struct holders holders;  /* catalog/role.c: of the identity, in the list of accounts_version */
+    struct txn *restartable_txn; /* query/transaction.c: its statement may restart; or NULL */
+    struct kept_value database;  /* session.c: selected by USE; empty: none */
+    struct kept_value roles;     /* catalog/role.c: active ones, as CURRENT_ROLE() gives them */
+    struct holders holders; /* catalog/role.c: of the identity, in the list of accounts_version */
     uint32_t accounts_version;
     struct account_use *use; /* catalog/limit.c: NULL: its account has no limits */
     uint8_t must_change_password;
@@ -125,6 +126,15 @@ static inline uint64_t session_id_asked_by_null(const struct session *session) {
  * so the connection is closed without an answer (X7). */
 static inline void session_doubt(struct session *session) {
     session->must_close = session->is_in_doubt = 1;
+}
+/* Called before an effect that no rollback undoes, such as setting a user variable. The running
+ * statement must not restart after it (X16). */
+static inline void session_note_side_effect(struct session *session) {
+    if (session->restartable_txn != NULL) txn_forbid_restart(session->restartable_txn);
+}
+/* Whether the running statement has met a lock and must restart. No handler may catch that. */
+static inline bool session_must_restart(const struct session *session) {
+    return session->restartable_txn != NULL && txn_has_conflict(session->restartable_txn);
 }
 /* Its counts become the server's, and begin at zero. */
 void session_hand_in_counts(struct session *session);

@@ -86,6 +86,7 @@ enum status user_variable_set(void *context, struct slice name, const struct val
     if (charset_length(CHARSET_UTF8MB4, name) > USER_VARIABLE_NAME_MAX)
         return diagnostics_error(session->frame->diagnostics, ER_ILLEGAL_USER_VAR,
                                  arena_text(session->frame->arena, name));
+    session_note_side_effect(session);
     struct value plain = plain_value(value, session->frame->arena);
     struct user_variable *variable = variable_of(session, name);
     if (!has_room(session, variable, &plain))

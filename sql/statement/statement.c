@@ -339,6 +339,7 @@ enum status statement_dispatch(struct session *session, const struct ast_stateme
     if (rule->flags & RULE_QUERY) return query_run_tree(session, statement);
     if (rule->run == NULL) /* (STATEMENT-1) */
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
+    if (statement->kind != AST_CALL && statement->kind != AST_DO) session_note_side_effect(session);
     enum status status = rule->run(session, statement);
     if (rule->flags & RULE_COMMITS) {
         table_lock_follow(session, statement);

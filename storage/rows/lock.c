@@ -436,6 +436,19 @@ void lock_release_unneeded(struct lock_table *table, struct lock_name name, uint
         release_held(table, held);
 }
 
+void lock_release_vacated(struct lock_table *table, struct lock_name name, uint32_t owner) {
+    uint32_t lock = lock_find(table, name), held = MEMORY_NONE;
+    if (lock != MEMORY_NONE) held = granted_find(table, lock, owner);
+    if (held == MEMORY_NONE) return;
+    struct lock_holding *holding = holding_at(table, held);
+    if (holding->origin == HOLDING_NEW) {
+        release_held(table, held);
+        return;
+    }
+    holding->mode = LOCK_SHARED;
+    if (!holding->is_lone) lock_advance(table, lock);
+}
+
 void lock_enter_round(struct lock_table *table, uint32_t number, uint32_t lock_round) {
     struct lock_owner *owner = owner_at(table, number);
     if (owner->lock_round == lock_round) return;

@@ -231,8 +231,8 @@ struct run_end participant_on_unlock(struct run *run) {
     if (status != STATUS_OK) return run_done(); /* the transaction's next request is refused, too */
     struct lock_table *locks = run->shard->locks;
     uint32_t *left = &run->shard->participants->work_left;
-    bool retracts =
-        unlock->lock_round != 0 && !store_has_fault(run->shard->store, FAULT_KEEP_TENTATIVE);
+    bool retracts = unlock->table_id == 0 && unlock->lock_round != 0 &&
+                    !store_has_fault(run->shard->store, FAULT_KEEP_TENTATIVE);
     if (retracts && !lock_retract(locks, run->txn->slot, unlock->lock_round, left))
         return (struct run_end){RUN_AGAIN, WRITER_NONE};
     struct reader hashes = reader_of(unlock->key_hashes);

@@ -8,8 +8,8 @@
  *       inserts and no other search. READ COMMITTED does not lock the key at all.
  *   (PARTICIPANT-KEY-2) An insert locks a key in shared mode unless the key is vacant, because a
  *       duplicate only reads the row. The insert stops there, and locks no later key.
- *   (PARTICIPANT-KEY-3) An insert that is undone gives its key back, unless another request of the
- *       transaction has asked for that lock too.
+ *   (PARTICIPANT-KEY-3) An insert that is undone gives its key back. If another request of the
+ *       transaction has asked for that lock too, it becomes shared, as after a search.
  *
  * A key may change while a request waits for it. The request then gives back the lock that it was
  * granted and asks for the right one. Two inserts that wait for a rollback therefore do not
@@ -42,6 +42,17 @@ void txn_choose_search_lock(struct run *run, const struct table *table,
     if (run->txn != NULL) give_back_awaited(run, lock_io);
 }
 
+/* Whether a key that the transaction has locked holds a row. The transaction may have deleted it.
+ * An earlier op of the same request may do so too, and is not applied yet. */
+static bool is_own_duplicate(const struct run *run, const struct table *table,
+                             const struct fragment_key *key) {
+    struct version_view view = version_view_newest();
+    struct version_read read;
+    view.writer = run->txn->slot;
+    return !run->has_deletion &&
+           fragment_read(table->fragment, key, &view, &read) == VERSION_VISIBLE;
+}
+
 bool txn_lock_duplicate(struct run *run, const struct table *table, const struct fragment_key *key,
                         const struct txn_lock *exclusive, enum lock_outcome *outcome_out) {
     if (fragment_key_is_vacant(table->fragment, key)) {
@@ -51,8 +62,10 @@ bool txn_lock_duplicate(struct run *run, const struct table *table, const struct
     struct txn_lock shared = *exclusive;
     shared.mode = LOCK_SHARED;
     give_back_awaited(run, &shared);
-    /* The transaction may have deleted the row, even in an earlier op of this request. */
-    if (lock_held(run->shard->locks, shared.name, run->txn->slot) == LOCK_EXCLUSIVE) return false;
+    if (lock_held(run->shard->locks, shared.name, run->txn->slot) == LOCK_EXCLUSIVE) {
+        *outcome_out = LOCK_GRANTED;
+        return is_own_duplicate(run, table, key);
+    }
     /* A tentative round takes locks of one mode. The SQL daemon takes the round back, writes the
      * earlier rows, and then sends this one alone. */
     bool is_tentative = run->message->write.lock_round != 0;
@@ -73,7 +86,7 @@ bool txn_undo_writes(struct shard *shard, struct transaction *txn, uint32_t requ
         bool vacates = fragment_undo_vacates(shard->fragments, txn->slot, request_number,
                                              &name.table_id, &name.key_hash);
         is_done = fragment_undo(shard->fragments, txn->slot, request_number, 1);
-        if (vacates) lock_release_unneeded(shard->locks, name, txn->slot);
+        if (vacates) lock_release_vacated(shard->locks, name, txn->slot);
     }
     return is_done;
 }

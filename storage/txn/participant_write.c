@@ -157,6 +157,7 @@ static enum lock_outcome op_lock(struct run *run, struct table *table, const str
     *is_duplicate_out =
         kind == WRITE_INSERT && txn_lock_duplicate(run, table, &next->key, &lock, &outcome);
     if (*is_duplicate_out) return outcome;
+    run->has_deletion |= kind == WRITE_DELETE;
     if (!range_is_any(run->shard->locks, write->table_id)) return txn_lock(run, &lock);
     if (kind == WRITE_DELETE) return txn_lock_row(run, table, &next->key, &lock);
     if (kind != WRITE_UPDATE) outcome = op_pass_ranges(run, table, next);

@@ -23,6 +23,7 @@ struct run {
     struct request *request;
     struct effects *out;
     struct transaction *txn; /* its own, once entered */
+    bool has_deletion;       /* a WRITE has locked the key of a deletion in this run */
 };
 
 /* What a handler says: done (answered, or its answer waits elsewhere), or what it waits for. */

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""lock_order.py: on eight shards, locks are taken and rows are returned in the order of the index (X15).
+"""lock_order.py: on eight shards, locks are taken and rows are returned in the order of the index (X15, X16).
 
 Four clients run patterns that never deadlock on InnoDB, so any error fails the test. The other cases check which rows a
 statement has locked, with NOWAIT from a second SQL daemon. With MYSQL_PORT they run against that server instead."""
@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pymysql
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import Cases, Cluster, expect  # noqa: E402
+from live import Cases, Cluster, expect, wait_until  # noqa: E402
 
 CLIENTS, TRIES = 4, 400
 ER_LOCK_WAIT_TIMEOUT, ER_LOCK_NOWAIT = 1205, 3572
@@ -125,6 +125,64 @@ def waiter_holds_only_earlier_rows(ports):
         a("INSERT INTO t VALUES (41,0,0)")
 
 
+def blocked_at_other(ports, sql, expected):
+    """The statement waits for row 3 of `other`, which belongs to row 3 of t."""
+    with client(ports[0]) as a, client(ports[-1]) as b, client(ports[0]) as probe, ThreadPoolExecutor(1) as pool:
+        fill(a, "t", 40)
+        fill(a, "other", 40)
+        a("BEGIN")
+        a("SELECT id FROM other WHERE id = 3 FOR UPDATE")
+        b("BEGIN")
+        waiter = pool.submit(b, sql)
+        await_waiter(probe)
+        locked = locked_among(a, range(1, 41))  # A holds these from now on, so B would deadlock if it had locked ahead.
+        a("COMMIT")
+        expect(locked == [1, 2, 3], f"locked {locked}")
+        expect(waiter.result() == expected, f"the statement returned {waiter.result()}")
+
+
+def await_waiter(run):
+    waits = "SELECT 1 FROM performance_schema.data_lock_waits" if "MYSQL_PORT" in os.environ else (
+        "SELECT 1 FROM information_schema.processlist WHERE state = 'Waiting for row lock'")
+    expect(wait_until(lambda: run(waits), 30), "no statement waits")
+
+
+def restart_does_not_show(ports):
+    """A restart neither burns ids, nor runs a handler, nor repeats an assignment."""
+    with client(ports[0]) as a, client(ports[-1]) as b, client(ports[0]) as probe, ThreadPoolExecutor(1) as pool:
+        fill(a, "t", 10)
+        fill(a, "other", 10)
+        a("CREATE TABLE copy (n INT PRIMARY KEY AUTO_INCREMENT, v INT)")
+        a("CREATE TRIGGER copied AFTER INSERT ON copy FOR EACH ROW BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION SET @failed = 1; "
+          "UPDATE other SET v = -v WHERE id = NEW.v; END")
+        for sql in "INSERT INTO copy (v) SELECT v FROM t", "UPDATE t STRAIGHT_JOIN other USING (id) SET t.v = 0 WHERE @n := @n + t.id":
+            b("SET @n = 0")
+            a("BEGIN")
+            a("SELECT id FROM other WHERE id = 7 FOR UPDATE")
+            waiter = pool.submit(b, sql)
+            await_waiter(probe)
+            a("COMMIT")
+            expect(waiter.result() == 10, f"{waiter.result()} rows were written")
+        expect(b("SELECT n FROM copy") == list(range(1, 11)), "the ids have a gap")
+        expect(b("SELECT SUM(v) FROM other") == [-55], "a trigger did not run exactly once")
+        expect(b("SELECT CONCAT_WS(' ', @n, @failed)") == ["55"], "a side effect of the first run has stayed")
+
+
+def waiting_child_is_unwritten(ports):
+    with client(ports[0]) as a, client(ports[-1]) as b, client(ports[0]) as probe, ThreadPoolExecutor(1) as pool:
+        a("CREATE TABLE parent (id INT PRIMARY KEY)")
+        a("CREATE TABLE child (id INT PRIMARY KEY, p INT, v INT, FOREIGN KEY (p) REFERENCES parent (id))")
+        a("INSERT INTO parent VALUES (1)")
+        a("BEGIN")
+        a("SELECT id FROM parent WHERE id = 1 FOR UPDATE")
+        waiter = pool.submit(b, "INSERT INTO child VALUES (5, 1, 0)")
+        await_waiter(probe)
+        expect(a("UPDATE child FORCE INDEX (p) SET v = 1 WHERE p = 1") == 0, "the child is there too early")
+        expect(error_of(probe, "SELECT v FROM child WHERE id = 5 FOR UPDATE NOWAIT") == ER_LOCK_NOWAIT, "the child's key is free")
+        a("COMMIT")
+        expect(waiter.result() == 1, "the child was not inserted")
+
+
 def large_copy_locks_its_source(ports):
     """The source is large enough for its ranges to stand for the row locks."""
     with client(ports[0]) as a, client(ports[-1]) as b:
@@ -154,6 +212,17 @@ LOCKED_ROWS = [
     (COMMITTED, "UPDATE other SET v = (SELECT v FROM t WHERE id = 7) WHERE id = 1", []),
     (COMMITTED, "DELETE FROM other WHERE id = 1 AND v = (SELECT v FROM t WHERE id = 7)", [7]),
     (COMMITTED, "UPDATE t SET v = 0 WHERE HEX(v) = '9'", [9]),
+    (COMMITTED, "DELETE FROM t WHERE (SELECT v + 1 FROM other o WHERE o.id = t.v) = 9", [8]),
+    (COMMITTED, "SELECT t.id FROM other o STRAIGHT_JOIN t ON t.state = o.state AND t.v = o.v + 1 WHERE o.id = 4 FOR UPDATE", [5]),
+    (REPEATABLE, "UPDATE other o STRAIGHT_JOIN t ON t.id = 1 + o.id % 2 SET o.v = t.v", [1, 2]),
+]
+JOINED = "t STRAIGHT_JOIN other o ON o.id = t.v"
+SEVERAL_STEPS = [
+    (f"SELECT t.id FROM {JOINED} FOR UPDATE", list(range(1, 41))),
+    (f"UPDATE {JOINED} SET t.v = o.v + 1", 40),
+    (f"DELETE o FROM {JOINED}", 40),
+    ("UPDATE t SET v = 1 + (SELECT v FROM other o WHERE o.id = t.id)", 40),
+    ("INSERT INTO other SELECT * FROM t ON DUPLICATE KEY UPDATE v = 0", 80),
 ]
 
 
@@ -169,6 +238,10 @@ def main():
         for level, sql, expected in LOCKED_ROWS:
             cases.run(f"{level}: {sql}", locks_exactly, ports, level, sql, expected)
         cases.run("a waiter holds only the rows before the locked one", waiter_holds_only_earlier_rows, ports)
+        for sql, expected in SEVERAL_STEPS:
+            cases.run(f"a waiter holds only earlier rows: {sql}", blocked_at_other, ports, sql, expected)
+        cases.run("a restart does not show", restart_does_not_show, ports)
+        cases.run("a child that waits for its parent is not written yet", waiting_child_is_unwritten, ports)
         cases.run("a large copy locks its source and keeps its order", large_copy_locks_its_source, ports)
     cases.end()
 
