@@ -290,7 +290,8 @@ void txn_restart_attempt(struct txn *txn);
  * InnoDB's lock order by a restart (X16). Its caller allows that after txn_begin_statement. The
  * statement then becomes optimistic with its first batch: a request that would wait fails with
  * LOCK_TIMEOUT instead, and txn_has_conflict becomes true. The caller takes the statement back, and
- * runs it again after txn_lock_row_by_row. Inner statements share the state of the outermost one. */
+ * runs it again after txn_lock_row_by_row. Inner statements share the state of the outermost
+ * one. */
 #define ROW_BY_ROW_STEPS_MAX 2000 /* rows and inner statements, after which batches return */
 void txn_allow_restart(struct txn *txn);
 /* Called before the statement does something that cannot be undone. It waits in place from now. */

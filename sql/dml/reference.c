@@ -18,9 +18,9 @@
  *       list of positions goes along with each request that a scan needs.
  *   (DML-REFERENCE-6) A key that is not public may be taken back, so it changes no row: each action
  *       is RESTRICT. Who gives an unused one a value waits until it is public, or gone.
- *   (DML-REFERENCE-7) A statement that goes row by row (X16) waits for a parent with the child's key
- *       locked, but the child unwritten. InnoDB has not entered the child into the foreign key's
- *       index at that point, so the parent's holder can search that index without a deadlock.
+ *   (DML-REFERENCE-7) A statement that goes row by row (X16) waits for a parent with the child's
+ *       key locked, but the child unwritten. InnoDB has not entered the child into the foreign
+ *       key's index at that point, so the parent's holder can search that index without a deadlock.
  */
 #include "sql/dml/reference.h"
 

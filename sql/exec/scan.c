@@ -97,8 +97,8 @@ bool exec_may_read_ahead(const struct execution *execution, const struct plan_no
            !plan->bound->has_routine && !txn_reads_lock(execution->context->txn);
 }
 
-/* Whether InnoDB would read the scan's table semi-consistently: it is in the FROM of an UPDATE whose
- * rows need no sorting. */
+/* Whether InnoDB would read the scan's table semi-consistently: it is in the FROM of an UPDATE
+ * whose rows need no sorting. */
 static bool is_updated(const struct execution *execution, const struct plan_scan *scan) {
     const struct plan_modify *modify = execution->context->plan->modify;
     if (modify == NULL || modify->bound->is_delete) return false;

@@ -115,7 +115,7 @@ struct access_input {
     struct eval_context *eval;                 /* has values for bounds; NULL: there are none yet */
     struct access_ranges *weighed;             /* gets those that access_best looks at; or NULL */
     uint8_t takes_invisible;                   /* indexes that are not there for others */
-    uint8_t has_fixed_zone;                    /* ACCESS-9 */
+    uint8_t has_fixed_zone;                    /* ACCESS-INTERVAL-5 */
 };
 
 /* Never fails: without usable conjuncts it is ACCESS_FULL. */

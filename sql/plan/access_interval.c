@@ -7,26 +7,27 @@
  *   c LIKE 'abc%'                    one range
  *   e MEMBER OF (c) and its kin      points, of the array part of a multi-valued index
  *   any of these OR any of these     the list of both, when all are about the same column
- *   ? IS NULL OR any of these        and one of all values, if the constant is true (ACCESS-7)
- *   c <> e, c NOT BETWEEN e AND f, c two ranges, of the values below and above (ACCESS-10)
- *   NOT (c > e)                      c <= e
- *   (c, d) IN ((e, f), ..)           points; those of two parts of one index go in pairs
+ *   ? IS NULL OR any of these        and one of all values, if the constant is true
+ *   (ACCESS-INTERVAL-3) c <> e, c NOT BETWEEN e AND f, c two ranges, of the values below and above
+ *   (ACCESS-INTERVAL-6) NOT (c > e)                      c <= e (c, d) IN ((e, f), ..)
+ *   points; those of two parts of one index go in pairs
  *
- *   (ACCESS-4) Only a bare column on one side counts: a cast column would not keep the index's
- *       order. Text must be compared in the column's own collation, a TIMESTAMP in UTC, as it is
- *       beside constants (expr/coerce.c).
- *   (ACCESS-5) Of several conjuncts about one part, points win over ranges; two half-open ranges
- *       are joined into one. What is not taken stays a filter.
- *   (ACCESS-7) A constant arm of an OR is how forms leave a search field out. It is taken for the
- *       first part only, no array (ACCESS-6), where nothing else is said, and of a table so large
- *       that a plan is weighed for its values (plan/range.c).
- *   (ACCESS-8) An ENUM is compared by its name and ordered by its number, so only equality counts:
- *       the point is the member that the text would be stored as. The filter stays.
- *   (ACCESS-9) A TIMESTAMP and another column are compared as local times. The other one gives a
- *       key only if the session's zone has a fixed offset, because otherwise a local time can stand
- *       for two moments. The filter stays.
- *   (ACCESS-10) A negation usually leaves most rows, so it is taken under the same restrictions as
- *       a constant arm (ACCESS-7), only with constants, and not by a locking read.
+ *   (ACCESS-INTERVAL-1) Only a bare column on one side counts: a cast column would not keep the
+ *       index's order. Text must be compared in the column's own collation, a TIMESTAMP in UTC, as
+ *       it is beside constants (expr/coerce.c).
+ *   (ACCESS-INTERVAL-2) Of several conjuncts about one part, points win over ranges; two half-open
+ *       ranges are joined into one. What is not taken stays a filter.
+ *   (ACCESS-INTERVAL-3) A constant arm of an OR is how forms leave a search field out. It is taken
+ *       for the first part only, no array (ACCESS-6), where nothing else is said, and of a table so
+ *       large that a plan is weighed for its values (plan/range.c).
+ *   (ACCESS-INTERVAL-4) An ENUM is compared by its name and ordered by its number, so only equality
+ *       counts: the point is the member that the text would be stored as. The filter stays.
+ *   (ACCESS-INTERVAL-5) A TIMESTAMP and another column are compared as local times. The other one
+ *       gives a key only if the session's zone has a fixed offset, because otherwise a local time
+ *       can stand for two moments. The filter stays.
+ *   (ACCESS-INTERVAL-6) A negation usually leaves most rows, so it is taken under the same
+ *       restrictions as a constant arm (ACCESS-INTERVAL-3), only with constants, and not by a
+ *       locking read.
  */
 #include "sql/plan/access_interval.h"
 
@@ -42,7 +43,7 @@ struct found {
     struct access_interval *intervals;
     uint32_t count;
     bool is_exact;    /* the intervals say all that the conjunct says */
-    bool is_optional; /* ACCESS-7 */
+    bool is_optional; /* ACCESS-INTERVAL-3 */
 };
 
 static bool is_column(const struct expr *expr, const struct access_input *input, uint32_t column) {
@@ -61,7 +62,7 @@ static bool is_known(const struct expr *expr, const struct access_input *input) 
     return true;
 }
 
-/* ACCESS-4 */
+/* ACCESS-INTERVAL-1 */
 static bool keeps_order(const struct expr *comparison, const struct expr *column) {
     if (column->type.kind == COLUMN_TIMESTAMP) return column->eval == expr_eval_slot;
     if (column->type.kind == COLUMN_JSON) return false;
@@ -72,7 +73,7 @@ static bool keeps_order(const struct expr *comparison, const struct expr *column
 
 #define MEMBERS_SOUGHT_MAX 255 /* each point is sought among all of them */
 
-/* ACCESS-8 */
+/* ACCESS-INTERVAL-4 */
 static bool is_name_of(const struct expr *comparison, const struct expr *side,
                        const struct access_input *input, uint32_t column) {
     if (side->kind != EXPR_CAST || !is_column(side->args[0], input, column)) return false;
@@ -135,7 +136,7 @@ static bool interval_of_op(enum program_op op, const struct expr *bound,
     }
 }
 
-/* ACCESS-9 */
+/* ACCESS-INTERVAL-5 */
 static bool find_local_time(const struct access_input *input, const struct expr *expr,
                             uint32_t column, struct found *found) {
     if (!input->has_fixed_zone || expr->operation != PROGRAM_EQ) return false;
@@ -176,7 +177,7 @@ static bool find_opposite(const struct access_input *input, const struct expr *e
            find_compare(input, expr, opposites[expr->operation], column, found);
 }
 
-/* ACCESS-7 */
+/* ACCESS-INTERVAL-3 */
 static bool find_optional(const struct access_input *input, const struct expr *arm,
                           struct found *found) {
     bool is_constant = (arm->flags & EXPR_STATEMENT_CONSTANT) != 0 &&
@@ -188,7 +189,7 @@ static bool find_optional(const struct access_input *input, const struct expr *a
     return true;
 }
 
-/* (ACCESS-10) The values below `low` and above `high`. */
+/* (ACCESS-INTERVAL-6) The values below `low` and above `high`. */
 static bool find_outside(const struct access_input *input, const struct expr *low,
                          const struct expr *high, struct found *found) {
     bool is_large = input->statistics != NULL && (double)input->statistics->rows > ROWS_SUPPOSED;
@@ -371,12 +372,12 @@ static bool join_halves(struct access_part *part, const struct found *found) {
     return true;
 }
 
-/* ACCESS-5 */
+/* ACCESS-INTERVAL-2 */
 void access_find_part(const struct access_input *input, struct access_path *path,
                       struct access_part *part, const struct index_part *definition) {
     uint64_t taken = 0, exact = 0;
     const bool may_be_optional = part == path->parts && (definition->flags & INDEX_PART_ARRAY) == 0;
-    bool is_optional = false; /* ACCESS-7: what the part has so far */
+    bool is_optional = false; /* ACCESS-INTERVAL-3: what the part has so far */
     for (uint32_t i = 0; i < input->conjunct_count; i++) {
         struct found found = {.is_exact = true};
         if (!find_intervals(input, input->conjuncts[i], definition->column, &found)) continue;

@@ -103,7 +103,8 @@ static enum status bound_eval(struct maker *maker, const struct expr *expr, uint
         out->value = near_number(&asked, type);
     else
         status = value_convert(&asked, &wide, &options, maker->arena, &out->value);
-    if (type->kind == COLUMN_ENUM) { /* (ACCESS-8) what is no member may be the empty one */
+    if (type->kind ==
+        COLUMN_ENUM) { /* (ACCESS-INTERVAL-4) what is no member may be the empty one */
         if (out->value.kind != VALUE_ENUM) out->value = column_type_zero(type);
         return STATUS_OK;
     }

@@ -84,7 +84,7 @@ static void put_types(struct writer *writer, const struct query *query) {
  * (TEMPORARY-2). */
 enum key_owner { KEY_OF_ALL, KEY_OF_SESSION };
 
-/* ACCESS-9 */
+/* ACCESS-INTERVAL-5 */
 static uint64_t rules_off_of(const struct session *session) {
     const struct settings *settings = session->settings;
     bool is_fixed = settings->zone == NULL || time_zone_is_fixed(settings->zone);
