@@ -432,6 +432,7 @@ struct scan_spec {
     /* An UPDATE reads the rows. Under READ COMMITTED it does not wait for a locked row whose last
      * committed version fails the filter, which InnoDB calls a semi-consistent read. */
     uint8_t is_for_update_statement;
+    uint8_t needs_entry_only; /* with a lock: see READ_ENTRY_SUFFICES in wire/request.h */
     uint8_t takes_stubs; /* without a program: keys are all that is wanted of rows (row/stub.h) */
 };
 

@@ -321,6 +321,7 @@ static void scan_choose_locks(struct scan *scan) {
     struct scan_spec *spec = &scan->spec;
     const struct absent_key key = scan_absent_key(spec);
     if (spec->position_kind != POSITION_POINTS || spec->position_count > 1) txn_begin_optimism(txn);
+    if (spec->needs_entry_only) scan->lock_flags |= READ_ENTRY_SUFFICES;
     if (spec->locks_ranges && txn->options.isolation <= ISOLATION_READ_COMMITTED)
         scan_choose_release(scan);
     if (spec->locks_ranges && txn_locks_ranges(txn, spec->wait_policy)) {

@@ -74,6 +74,9 @@ enum read_lock_flags {
     /* Semi-consistent read: a row that another transaction has locked is skipped if the filter
      * rejects its last committed version. */
     READ_SEMI_CONSISTENT = 8,
+    /* Only the index entry matters. A row that another transaction has locked is returned without
+     * a lock if it has the entry whether that transaction commits or not. */
+    READ_ENTRY_SUFFICES = 16,
 };
 
 /* READ: SQL daemon -> primary. snapshot 0 is a read of the newest committed versions (T8); with a

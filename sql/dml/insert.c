@@ -440,6 +440,7 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
     struct dml_relations *relations = dml_relations_open(execution, table, NULL);
     insertion->batch.relations = relations;
     insertion->batch.is_one_change = relations != NULL && dml_relations_are_own(relations);
+    if (relations != NULL && plan->row_count > 1) txn_begin_optimism(execution->context->txn);
     if (insertion->settles) insertion_settle_open(insertion);
     insertion->batch.context = insertion;
     if (insertion->counter_column >= 0) insertion->batch.redraw = insertion_redraw;

@@ -410,6 +410,7 @@ static enum status children_open(struct dml_relations *relations, const struct r
                                    .wait_policy =
                                        wait_policy_of(relations->execution->context->txn),
                                    .flags = lock_mode == LOCK_SHARED ? READ_KEYS_ONLY : 0,
+                                   .needs_entry_only = lock_mode == LOCK_SHARED,
                                    .sees_statement = 1};
     return scan_open(relations->execution->context->txn, &spec, relations->arena, scan_out);
 }
@@ -711,9 +712,8 @@ static enum status try_row(const struct dml_sending *sending, const struct write
         txn_end_attempt(txn);
     }
     if (status == STATUS_LOCK_NOWAIT) {
-        status = lock_key(sending, spec); /* An undo keeps a lock that was asked for twice. */
-        if (status == STATUS_OK) status = txn_fail_statement(txn);
-        if (status == STATUS_OK) status = lock_key(sending, spec); /* makes it exclusive again */
+        status = txn_fail_statement(txn);
+        if (status == STATUS_OK) status = lock_key(sending, spec);
         if (status == STATUS_OK) status = STATUS_LOCK_NOWAIT;
     }
     txn_leave_statement(txn, &outer);

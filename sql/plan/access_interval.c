@@ -7,10 +7,10 @@
  *   c LIKE 'abc%'                    one range
  *   e MEMBER OF (c) and its kin      points, of the array part of a multi-valued index
  *   any of these OR any of these     the list of both, when all are about the same column
- *   ? IS NULL OR any of these        and one of all values, if the constant is true
- *   (ACCESS-INTERVAL-3) c <> e, c NOT BETWEEN e AND f, c two ranges, of the values below and above
- *   (ACCESS-INTERVAL-6) NOT (c > e)                      c <= e (c, d) IN ((e, f), ..)
- *   points; those of two parts of one index go in pairs
+ *   ? IS NULL OR any of these        and all values, if the constant is true (ACCESS-INTERVAL-3)
+ *   c <> e, c NOT BETWEEN e AND f    two ranges, of the values below and above (ACCESS-INTERVAL-6)
+ *   NOT (c > e)                      c <= e
+ *   (c, d) IN ((e, f), ..)           points; those of two parts of one index go in pairs
  *
  *   (ACCESS-INTERVAL-1) Only a bare column on one side counts: a cast column would not keep the
  *       index's order. Text must be compared in the column's own collation, a TIMESTAMP in UTC, as

@@ -150,26 +150,6 @@ static struct plan_change *plan_change_make(struct planner *planner,
 
 /* ---- the source ---- */
 
-/* Could a row that was changed be met again? With one table, only if its path reads what is
- * assigned. */
-static bool source_moves_rows(const struct bound_modify *bound, const struct plan_node *node) {
-    if (bound->is_delete) return false;
-    if (bound->source->table_count != 1) return true;
-    while (node->kind != PLAN_SCAN && node->input != NULL) node = node->input;
-    if (node->kind != PLAN_SCAN) return true;
-    const struct table_definition *table = node->scan->bound->base->definition;
-    const struct index_definition *index = &table->indexes[node->scan->path->index];
-    const struct bound_target *target = &bound->targets[0];
-    for (uint32_t i = 0; i < target->assignment_count + target->generated.count; i++) {
-        const struct bound_assignment *set =
-            i < target->assignment_count ? &target->assignments[i]
-                                         : &target->generated.columns[i - target->assignment_count];
-        if (index_has_column(index, set->column)) return true;
-        if (index_has_column(table_primary(table), set->column)) return true;
-    }
-    return false;
-}
-
 static bool target_may_set(const struct bound_target *target, uint32_t column) {
     for (uint32_t i = 0; i < target->assignment_count; i++)
         if (target->assignments[i].column == column) return true;
@@ -191,6 +171,40 @@ static bool target_may_set_key(const struct bound_target *target) {
 static bool modify_takes_keys(const struct bound_modify *bound) {
     for (uint32_t i = 0; i < bound->target_count; i++)
         if (bound->is_delete || target_may_set_key(&bound->targets[i])) return true;
+    return false;
+}
+
+/* Whether a join reads its only target once, before all other tables. MySQL then updates each row
+ * as it is joined. */
+static bool is_only_read_first(const struct bound_modify *bound, const struct plan_scan *first) {
+    const struct bound_select *source = bound->source;
+    const struct bound_table *target = bound->targets[0].table;
+    if (bound->target_count > 1 || first->bound != target || modify_takes_keys(bound)) return false;
+    for (uint32_t i = 0; i < source->table_count; i++) {
+        const struct bound_table *table = source->tables[i];
+        if (table != target && (table->kind != BOUND_BASE || table->base == target->base))
+            return false;
+    }
+    return source->row_subquery_count + bound->set_subquery_count == 0;
+}
+
+/* Could a row that was changed be met again? With one table, only if its path reads what is
+ * assigned. */
+static bool source_moves_rows(const struct bound_modify *bound, const struct plan_node *node) {
+    if (bound->is_delete) return false;
+    while (node->kind != PLAN_SCAN && node->input != NULL) node = node->input;
+    if (node->kind != PLAN_SCAN) return true;
+    if (bound->source->table_count != 1 && !is_only_read_first(bound, node->scan)) return true;
+    const struct table_definition *table = node->scan->bound->base->definition;
+    const struct index_definition *index = &table->indexes[node->scan->path->index];
+    const struct bound_target *target = &bound->targets[0];
+    for (uint32_t i = 0; i < target->assignment_count + target->generated.count; i++) {
+        const struct bound_assignment *set =
+            i < target->assignment_count ? &target->assignments[i]
+                                         : &target->generated.columns[i - target->assignment_count];
+        if (index_has_column(index, set->column)) return true;
+        if (index_has_column(table_primary(table), set->column)) return true;
+    }
     return false;
 }
 

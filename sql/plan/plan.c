@@ -566,8 +566,10 @@ static bool has_lock_steps(const struct planner *planner, const struct plan *pla
     if (planner->scan_count > 1 || plan->bound->has_routine) return true;
     if (plan->kind == BOUND_MODIFY) return plan->modify->writes_may_wait;
     if (plan->kind != BOUND_INSERT) return false;
-    return planner->scan_count > 0 ||
-           plan->bound->insert->table->base->definition->reference_count > 0;
+    const struct bound_insert *insert = plan->bound->insert;
+    const struct table *table = insert->table->base;
+    return planner->scan_count > 0 || table->definition->reference_count > 0 ||
+           (table->referrer_count > 0 && insert->row_count > 1);
 }
 
 enum status plan_statement(const struct plan_input *input, struct plan **plan_out) {

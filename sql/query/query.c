@@ -217,10 +217,9 @@ static bool runs_once(const struct frame *frame) {
     return frame->copy != NULL || (frame->table != NULL && frame->table->next != NULL);
 }
 
-static bool has_failed_at_row(const struct session *session) {
-    uint16_t error = session->frame->diagnostics->error.number;
-    return error == ER_DUP_ENTRY || error == ER_ROW_IS_REFERENCED_2 ||
-           error == ER_NO_REFERENCED_ROW_2 || error == ER_LOCK_NOWAIT;
+static bool is_failure_of_row(enum status cause) {
+    return cause == STATUS_INVALID || cause == STATUS_DUPLICATE || cause == STATUS_OUT_OF_RANGE ||
+           cause == STATUS_LOCK_NOWAIT;
 }
 
 /* SQL-QUERY-5 */
@@ -229,8 +228,8 @@ static bool must_restart(const struct attempt *attempt, enum status status) {
     const struct transaction *transaction = session->transaction;
     if (txn_is_over(transaction->txn) || session->waiter->cancel != CANCEL_NOT) return false;
     if (txn_has_conflict(transaction->txn)) return true;
-    return status != STATUS_OK && txn_is_optimistic(transaction->txn) &&
-           !transaction->is_autocommit && has_failed_at_row(session);
+    return txn_is_optimistic(transaction->txn) && !transaction->is_autocommit &&
+           status != STATUS_OK && is_failure_of_row(cause_of(session, status));
 }
 
 /* Runs a statement whose batches would change the order of its locks. */

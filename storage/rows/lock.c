@@ -323,6 +323,7 @@ static enum lock_outcome acquire_upgrade(struct lock_table *table, uint32_t lock
     if (!granted->is_lone && lock_at(table, lock)->granted_count > 1)
         return acquire_wait(table, lock, held, wanted);
     granted->mode = LOCK_EXCLUSIVE;
+    granted->was_shared = true;
     holding_note_upgrade(table, held);
     return LOCK_GRANTED;
 }
@@ -441,7 +442,7 @@ void lock_release_vacated(struct lock_table *table, struct lock_name name, uint3
     if (lock != MEMORY_NONE) held = granted_find(table, lock, owner);
     if (held == MEMORY_NONE) return;
     struct lock_holding *holding = holding_at(table, held);
-    if (holding->origin == HOLDING_NEW) {
+    if (holding->mode == LOCK_EXCLUSIVE && !holding->was_shared) {
         release_held(table, held);
         return;
     }

@@ -104,7 +104,8 @@ MUST_USE enum status lock_release_one(struct lock_table *table, struct lock_name
 /* Releases a lock that the owner has asked for only once, because it does not need the row after
  * all. Any other lock stays. The owner must not be waiting. */
 void lock_release_unneeded(struct lock_table *table, struct lock_name name, uint32_t owner);
-/* The same for the key of an undone insert. A lock that stays becomes shared. */
+/* Releases the lock on the key of an undone insert. If the owner had a shared lock on the key
+ * before, it keeps that. */
 void lock_release_vacated(struct lock_table *table, struct lock_name name, uint32_t owner);
 /* Makes the locks of the owner's earlier rounds final. The locks that it takes from now on are
  * tentative, unless lock_round is 0. */

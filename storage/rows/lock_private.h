@@ -24,7 +24,8 @@ struct lock_holding {
     uint8_t mode;            /* enum lock_mode */
     uint8_t origin : 2;      /* enum holding_origin */
     uint8_t round_tag : 6;   /* a hash of the lock round in which it was granted; 0: none */
-    uint8_t is_written;      /* lock_note_written */
+    uint8_t is_written : 1;  /* lock_note_written */
+    uint8_t was_shared : 1;  /* it became exclusive by an upgrade */
     uint8_t is_lone;
 };
 

@@ -113,6 +113,7 @@ void lock_queue_grant(struct lock_table *table, uint32_t claim) {
         struct lock_holding *granted = holding_at(table, waiting->upgrades);
         CHECK(granted->owner == owner && granted->mode == LOCK_SHARED);
         granted->mode = LOCK_EXCLUSIVE;
+        granted->was_shared = true;
         memory_give(table->memory, claim, sizeof(struct lock_claim));
     } else {
         lock_add_holder(table, claim);

@@ -8,8 +8,8 @@
  *       inserts and no other search. READ COMMITTED does not lock the key at all.
  *   (PARTICIPANT-KEY-2) An insert locks a key in shared mode unless the key is vacant, because a
  *       duplicate only reads the row. The insert stops there, and locks no later key.
- *   (PARTICIPANT-KEY-3) An insert that is undone gives its key back. If another request of the
- *       transaction has asked for that lock too, it becomes shared, as after a search.
+ *   (PARTICIPANT-KEY-3) An insert that is undone gives its key back. Only the shared lock of an
+ *       earlier search stays.
  *
  * A key may change while a request waits for it. The request then gives back the lock that it was
  * granted and asks for the right one. Two inserts that wait for a rollback therefore do not

@@ -246,6 +246,26 @@ static bool scan_leaves_for_later(struct position_scan *scan, const struct fragm
     return fragment_comes_again(scan->table->fragment, scan->ordinal, row, &ranges);
 }
 
+/* READ_ENTRY_SUFFICES. InnoDB locks only the entry of the secondary index here, which a change of
+ * other columns leaves alone. */
+static bool scan_trusts_entry(struct position_scan *scan, const struct fragment_key *key,
+                              struct slice entry) {
+    if ((scan->lock_flags & READ_ENTRY_SUFFICES) == 0 || scan->ordinal == 0) return false;
+    const struct txn_lock lock = {.name = {scan->table->table_id, key->hash},
+                                  .mode = scan->lock_mode};
+    if (txn_probe_lock(scan->run->shard, scan->view.writer, &lock) != LOCK_REFUSED) return false;
+    struct version_view views[] = {scan->view, scan->view};
+    views[1].is_dirty = true;
+    for (uint32_t i = 0; i < ARRAY_COUNT(views); i++) {
+        struct version_read read;
+        if (fragment_read(scan->table->fragment, key, &views[i], &read) != VERSION_VISIBLE ||
+            !fragment_entry_matches(scan->table->fragment, scan->ordinal, version_row(read.version),
+                                    entry, scan->run->out->arena))
+            return false;
+    }
+    return true;
+}
+
 /* One key: locked, read, kept if it is still what the scan came for. `entry` is empty for
  * points. */
 static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice key_bytes,
@@ -253,8 +273,10 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
     CHECK(key_bytes.size > 0);
     struct fragment_key key = fragment_key_of(key_bytes);
     struct lock_name name = {scan->table->table_id, key.hash};
-    bool skip;
-    enum scan_stop stop = scan_lock_key(scan, &name, &key, &skip);
+    bool skip = false;
+    enum scan_stop stop = scan_trusts_entry(scan, &key, entry)
+                              ? SCAN_STOP_NONE
+                              : scan_lock_key(scan, &name, &key, &skip);
     if (stop != SCAN_STOP_NONE || skip) return stop;
     struct version_read read;
     bool kept = false;
@@ -572,10 +594,27 @@ static enum scan_stop scan_positions(struct position_scan *scan) {
     return may_escalate ? scan_shared_points(scan) : scan_points(scan);
 }
 
+/* Whether the scan resumes with a lock that it has waited for. A search for a primary key asks for
+ * that lock again in any case. Other scans do not if the row has left its place meanwhile. */
+static bool scan_take_awaited(const struct position_scan *scan, struct lock_name *name_out) {
+    struct transaction *txn = scan->run->txn;
+    if (scan->run->request == NULL || txn == NULL || scan->lock_mode == LOCK_NONE) return false;
+    if (scan_is_probe(scan) || (scan->position_kind == POSITION_POINTS && scan->ordinal == 0))
+        return false;
+    if (txn->awaited.request_number != txn->request_count) return false;
+    txn->awaited.request_number = 0;
+    *name_out = txn->awaited.name;
+    return name_out->table_id == scan->table->table_id &&
+           lock_held(scan->run->shard->locks, *name_out, txn->slot) != LOCK_NONE;
+}
+
 enum scan_stop position_scan_run(struct position_scan *scan) {
     CHECK(scan->lock_mode == LOCK_NONE || scan_is_probe(scan) || scan->run->txn != NULL);
     scan->covers_rows = scan_escalates(scan);
+    struct lock_name awaited;
+    bool has_awaited = scan_take_awaited(scan, &awaited) && !scan->covers_rows;
     enum scan_stop stop = scan_positions(scan);
+    if (has_awaited) lock_release_unneeded(scan->run->shard->locks, awaited, scan->run->txn->slot);
     uint32_t *left = &scan->run->shard->participants->work_left;
     if (scan->effort != NULL) /* as rows, for the other requests of this turn */
         *left -=

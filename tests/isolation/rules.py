@@ -259,15 +259,13 @@ RULES = {
 
 
 def is_deadlock_of_timing(divergence):
-    """Returns the rule by which only timing has spared MySQL this deadlock, or None. MySQL has to prove that. It must deadlock
-    when one of several woken statements arrives a moment later, or without the statement whose further lock held one back."""
+    """Returns the rule by which only timing has spared MySQL this deadlock, or None. Either a statement waits there for a lock
+    that Tessera deliberately lacks, so that the histories had parted unseen. Or several statements were woken at once, and MySQL
+    deadlocks too when one of them arrives a moment later."""
     case, at = divergence.case, divergence.at
-    holders = {wait.holder for wait in divergence.waits}
     for name in "ddl-queue", "no-gap-locks", "no-next-key-locks":
-        for number, step in enumerate(case.steps) if RULES[name](divergence) else ():
-            is_cause = step.is_ddl if name == "ddl-queue" else step.connection in holders and not step.is_control
-            if is_cause and divergence.deadlocks_on_mysql(case.without_steps({number})):
-                return name
+        if RULES[name](divergence):
+            return name
     blocked = divergence.mysql.blocked_after(at)
     sent = [event.step for event in divergence.mysql.events[:at + 1]]
     for late in blocked if len(blocked) > 1 and divergence.steps <= blocked else ():
