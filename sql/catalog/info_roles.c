@@ -96,7 +96,7 @@ static struct reached_roles reach_all(struct info_row *row) {
 
 /* Those with one of the flags. */
 static enum status rows_of_reached(struct info_row *row, uint8_t flags) {
-    const struct account_name *own = &row->session->identity->account;
+    const struct account_name *own = &session_principal(row->session)->account;
     struct reached_roles reached = reach_all(row);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < reached.count && status == STATUS_OK; i++) {

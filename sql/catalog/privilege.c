@@ -42,10 +42,8 @@ uint64_t privilege_of_level(enum privilege_level level) {
 
 /* ---- what is held ---- */
 
-/* The client's account, or the definer's of the stored program that is under way. */
 static const struct account_name *name_of(const struct session *session) {
-    const struct account_name *name = session->frame->account;
-    return name != NULL ? name : &session->identity->account;
+    return &session_principal(session)->account;
 }
 
 static struct holders holders_of(struct session *session) {
@@ -53,9 +51,13 @@ static struct holders holders_of(struct session *session) {
     const struct account_name *own = name_of(session);
     CHECK(session->schema != NULL);
     account_list_renew(list, session->schema);
-    if (own != &session->identity->account)
+    switch (session_principal(session)->kind) {
+    case PRINCIPAL_CLIENT: return *role_holders(session);
+    case PRINCIPAL_DEFINER:
         return role_holders_of_definer(session, account_list_find(list, own->user, own->host));
-    return *role_holders(session);
+    case PRINCIPAL_SYSTEM: return (struct holders){0}; /* PRINCIPAL-2 */
+    }
+    UNREACHABLE();
 }
 
 uint64_t privilege_global(struct session *session) {

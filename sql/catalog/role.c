@@ -186,7 +186,7 @@ static struct role_set first_roles(const struct session *session, const struct a
 }
 
 static const struct account *own_account(const struct session *session) {
-    const struct account_name *name = &session->identity->account;
+    const struct account_name *name = &session->client.account;
     return account_list_find(session->server->accounts, name->user, name->host);
 }
 
@@ -275,9 +275,10 @@ struct holders role_holders_of_definer(struct session *session, const struct acc
 }
 
 struct slice role_current(struct session *session) {
-    const struct account_name *name = session->frame->account;
+    const struct principal *principal = session_principal(session);
+    const struct account_name *name = &principal->account;
     struct account_list *list = session->server->accounts;
-    bool is_client = name == NULL || name == &session->identity->account;
+    bool is_client = principal->kind == PRINCIPAL_CLIENT;
     if (is_client && value_slice(&session->roles.value).size == 0) return SLICE_EMPTY;
     if (session->schema != NULL) account_list_renew(list, session->schema);
     if (is_client) {

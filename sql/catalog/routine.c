@@ -292,11 +292,9 @@ struct slice routine_show_create(const struct stored_routine *routine, struct ar
 
 enum status routine_check(struct session *session, uint64_t privilege, struct slice database,
                           const struct stored_routine *routine) {
-    const struct account_name *account = session->frame->account;
+    const struct account_name *account = &session_principal(session)->account;
     struct arena *arena = session->frame->arena;
-    if (account == NULL) return STATUS_OK;
-    bool is_definer = slice_equal(account->user, routine->definer.user) &&
-                      slice_equal_nocase(account->host, routine->definer.host);
+    bool is_definer = principal_is_account(session_principal(session), &routine->definer);
     uint64_t held = privilege_routine(session, database, routine->kind, routine->name);
     if (is_definer || (held & privilege) != 0) return STATUS_OK;
     const char *name =

@@ -83,12 +83,11 @@ static enum status carry_counter(struct session *session, const struct table *ol
 /* The server's own statement: what the client sees of statements is none of it. */
 static enum status copy_run(struct session *session, const struct ast_statement *statement,
                             struct exec_copy *copy) {
-    struct frame *frame = frame_push(session);
+    struct frame *frame = frame_push_system(session);
     struct answer answer = {0};
     struct recall recall = {0};
     frame->answer = &answer;
     frame->recall = &recall;
-    frame->account = NULL; /* ALTER TABLE has been checked as a whole */
     frame->copy = copy;
     enum status status = query_run_tree(session, statement);
     if (status == STATUS_OK)

@@ -106,8 +106,8 @@ static enum status check_grantor(const struct grant *grant) {
     bool may_all =
         (privilege_global(session) & PRIVILEGE(CREATE_USER)) != 0 && grant->ast->everything;
     if ((needed & ~held) == 0 || may_all) return STATUS_OK;
-    const char *user = arena_text(arena, session->identity->account.user);
-    const char *host = arena_text(arena, session->identity->account.host);
+    const char *user = arena_text(arena, session_principal(session)->account.user);
+    const char *host = arena_text(arena, session_principal(session)->account.host);
     if (grant->level == PRIVILEGE_GLOBAL)
         return diagnostics_error(session->frame->diagnostics, ER_ACCESS_DENIED_ERROR, user, host,
                                  "YES");

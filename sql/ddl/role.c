@@ -296,7 +296,7 @@ enum status set_role_run(struct session *session, const struct ast_statement *st
     const struct ast_set_role *ast = statement->set_role;
     const struct ast_account self = {.is_current = true};
     enum status status = STATUS_OK;
-    if (session->frame->account != &session->identity->account)
+    if (session_principal(session)->kind != PRINCIPAL_CLIENT)
         return diagnostics_unsupported(session->frame->diagnostics,
                                        "SET ROLE in a program that runs as its definer");
     const struct account *account = user_find(session, &self);

@@ -13,8 +13,8 @@
 void user_name(const struct session *session, const struct ast_account *ast, struct slice *user_out,
                struct slice *host_out) {
     if (ast->is_current) {
-        *user_out = session->identity->account.user;
-        *host_out = session->identity->account.host;
+        *user_out = session_principal(session)->account.user;
+        *host_out = session_principal(session)->account.host;
         return;
     }
     *user_out = ast->user;
@@ -333,11 +333,11 @@ static enum status check_mandatory(struct session *session, const struct ast_use
 /* One's own password and default roles need no privilege. */
 static enum status check_privilege(struct session *session, const struct ast_statement *statement) {
     const struct ast_user *ast = statement->user;
-    bool is_own = statement->kind == AST_ALTER_USER && ast->users.count == 1 &&
-                  ast->options.count == 0 &&
-                  user_find(session, &ast->users.items[0].account) ==
-                      account_list_find(session->server->accounts, session->identity->account.user,
-                                        session->identity->account.host);
+    bool is_own =
+        statement->kind == AST_ALTER_USER && ast->users.count == 1 && ast->options.count == 0 &&
+        user_find(session, &ast->users.items[0].account) ==
+            account_list_find(session->server->accounts, session_principal(session)->account.user,
+                              session_principal(session)->account.host);
     uint64_t needed = PRIVILEGE(CREATE_USER);
     if (is_own) return STATUS_OK;
     if (statement->kind == AST_CREATE_ROLE) needed |= PRIVILEGE(CREATE_ROLE);

@@ -30,8 +30,8 @@ struct ddl_moved ddl_view_move(struct session *session, const struct ddl_rename 
 static void append_account(struct buffer *out, const struct ast_create_view *ast,
                            const struct session *session) {
     bool is_given = ast->has_definer && !ast->definer.is_current;
-    struct slice host = is_given ? ast->definer.host : session->identity->account.host;
-    quote_name(out, is_given ? ast->definer.user : session->identity->account.user);
+    struct slice host = is_given ? ast->definer.host : session_principal(session)->account.host;
+    quote_name(out, is_given ? ast->definer.user : session_principal(session)->account.user);
     buffer_append_byte(out, '@');
     quote_name(out, host.size > 0 ? host : SLICE_LITERAL("%"));
 }
@@ -40,7 +40,7 @@ static void append_account(struct buffer *out, const struct ast_create_view *ast
 
 /* Another account than one's own may be named by who may be anybody; it need not be there yet. */
 enum status ddl_check_definer(struct session *session, const struct ast_account *definer) {
-    const struct account_name *own = &session->identity->account;
+    const struct account_name *own = &session_principal(session)->account;
     struct slice user = definer->user, host = definer->host;
     if (host.size == 0) host = SLICE_LITERAL("%");
     bool is_own = definer->is_current ||

@@ -322,7 +322,7 @@ static enum status entry_check(struct session *session, const struct query *quer
                                const struct plan_entry *entry) {
     const struct bound_statement *bound = entry->bound;
     enum status status = STATUS_OK;
-    if (session->frame->account == NULL) return STATUS_OK; /* the server's own */
+    if (principal_is_system(session_principal(session))) return STATUS_OK; /* PRINCIPAL-2 */
     status = privilege_check_accesses(session, bound->accesses, bound->access_count);
     if (status != STATUS_OK || query->is_explained) return status;
     if (bound->temporary_count > 0 && session->transaction->branch_phase != BRANCH_IS_NONE)

@@ -51,8 +51,7 @@ static bool is_ignore(const struct bound_statement *bound) {
 }
 
 static bool may_see(void *session, const struct table_definition *table) {
-    const struct session *own = session;
-    return own->frame->account == NULL ||
+    return principal_is_system(session_principal(session)) ||
            privilege_any_on_table(session, table->database, table->name);
 }
 
@@ -206,7 +205,7 @@ static enum statement_reads reads_of(const struct session *session, const struct
 /* Once a statement of a client, whatever is repeated or done inside it. */
 static enum status count_query(struct session *session, const struct query *query,
                                const struct plan_entry *entry) {
-    if (query->is_own || session->frame->account == NULL) return STATUS_OK; /* the server's own */
+    if (query->is_own || principal_is_system(session_principal(session))) return STATUS_OK;
     session->counts.tallies[tally_of(entry->ast)]++;
     bool is_update = entry->bound->kind != BOUND_QUERY && !query->is_explained;
     return is_update && session->run == NULL ? limit_count(session, LIMITED_UPDATES) : STATUS_OK;

@@ -216,10 +216,11 @@ enum status table_lock_pass_ddl(struct session *session, const struct ast_statem
 static enum status access_virtual(struct session *session, const struct ast_table_lock *ast,
                                   struct slice database) {
     if (!ast->is_write) return STATUS_OK;
-    return diagnostics_error(session->frame->diagnostics, ER_DBACCESS_DENIED_ERROR,
-                             arena_text(session->frame->arena, session->identity->account.user),
-                             arena_text(session->frame->arena, session->identity->account.host),
-                             arena_text(session->frame->arena, database));
+    return diagnostics_error(
+        session->frame->diagnostics, ER_DBACCESS_DENIED_ERROR,
+        arena_text(session->frame->arena, session_principal(session)->account.user),
+        arena_text(session->frame->arena, session_principal(session)->account.host),
+        arena_text(session->frame->arena, database));
 }
 
 /* The view and all that it reads. */

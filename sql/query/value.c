@@ -14,8 +14,8 @@
 
 /* CURRENT_USER(): in a stored program its definer, unless it runs as its invoker. */
 static struct slice current_user(const struct session *session, struct arena *arena) {
-    const struct account_name *account = session->frame->account;
-    if (account == NULL || account == &session->identity->account)
+    const struct account_name *account = &session_principal(session)->account;
+    if (session_principal(session)->kind == PRINCIPAL_CLIENT)
         return session->identity->current_user;
     struct buffer name = buffer_of(arena);
     buffer_append(&name, account->user);

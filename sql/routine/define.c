@@ -45,7 +45,7 @@ static enum status put_parameters(struct session *session, const struct ast_rout
 }
 
 struct account_name define_definer(const struct session *session, const struct ast_routine *ast) {
-    if (!ast->has_definer || ast->definer.is_current) return session->identity->account;
+    if (!ast->has_definer || ast->definer.is_current) return session_principal(session)->account;
     return (struct account_name){ast->definer.user, ast->definer.host};
 }
 
@@ -448,9 +448,7 @@ enum status routine_show(struct session *session, const struct ast_show *show) {
     if (status != STATUS_OK) return status;
     const uint64_t any = PRIVILEGE(CREATE_ROUTINE) | PRIVILEGE(ALTER_ROUTINE) | PRIVILEGE(EXECUTE);
     bool is_there = routine_find(session, kind, &show->name, &stored, NULL);
-    const struct account_name *own = session->frame->account;
-    bool is_definer = is_there && slice_equal(own->user, stored.definer.user) &&
-                      slice_equal_nocase(own->host, stored.definer.host);
+    bool is_definer = is_there && principal_is_account(session_principal(session), &stored.definer);
     bool sees_all = is_definer || (privilege_global(session) &
                                    (PRIVILEGE(SELECT) | PRIVILEGE(SHOW_ROUTINE))) != 0;
     uint64_t held = privilege_routine(session, database, (uint8_t)kind, show->name.object);

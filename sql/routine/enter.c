@@ -97,7 +97,8 @@ struct routine_run *routine_open(struct session *session, struct compiled_routin
     frame->diagnostics = &run->diagnostics;
     frame->answer = &run->answer;
     frame->database = frame->selected = routine->database;
-    if (!routine->stored.is_invoker) frame->account = &routine->stored.definer;
+    run->definer = (struct principal){PRINCIPAL_DEFINER, routine->stored.definer};
+    if (!routine->stored.is_invoker) frame->principal = &run->definer;
     return run;
 }
 

@@ -106,7 +106,8 @@ struct routine_run {
     const struct ast_routine *ast; /* the routine's */
     struct routine_run *caller;    /* the program that is under way around it, or NULL */
     struct frame *frame;
-    struct arena *arena; /* of the run */
+    struct principal definer; /* The principal of the frame, unless SQL SECURITY is INVOKER. */
+    struct arena *arena;      /* of the run */
     struct kept_value *variables;
     struct routine_cursor *cursors;
     struct routine_handled *handled; /* by handler */

@@ -27,6 +27,14 @@ struct frame *frame_push(struct session *session) {
     return frame;
 }
 
+struct frame *frame_push_system(struct session *session) {
+    struct principal *system = arena_new(session->frame->arena, struct principal);
+    *system = (struct principal){PRINCIPAL_SYSTEM, session_principal(session)->account};
+    struct frame *frame = frame_push(session);
+    frame->principal = system;
+    return frame;
+}
+
 /* The usual budget is made for the usual max_allowed_packet. A value that is longer may be there
  * several times: as it was, as it is read, computed, converted, and in its new row. */
 #define USUAL_PACKET_BYTES (64 * MIB)

@@ -23,6 +23,7 @@
 #define SQL_SESSION_FRAME_H
 
 #include "sql/common/error.h"
+#include "sql/session/principal.h"
 #include "sql/sql.h"
 
 struct ast_name;
@@ -56,10 +57,6 @@ struct recall {
     int64_t row_count;
 };
 
-struct account_name {
-    struct slice user, host; /* host: the account's pattern */
-};
-
 /* The first group is shared with the frame below unless it is given anew; the second begins
  * empty. */
 struct frame {
@@ -68,11 +65,10 @@ struct frame {
     struct answer *answer;
     struct recall *recall;
     struct result_sink *sink;
-    struct slice database; /* of names without one; empty: none */
-    struct slice selected; /* what DATABASE() gives */
-    const struct account_name
-        *account; /* whose privileges count; NULL: the server itself, who may do all */
-    const struct value *parameters; /* (FRAME-1) */
+    struct slice database;             /* of names without one; empty: none */
+    struct slice selected;             /* what DATABASE() gives */
+    const struct principal *principal; /* Read it with session_principal (PRINCIPAL-1). */
+    const struct value *parameters;    /* (FRAME-1) */
     uint32_t parameter_count;
     const struct column_type *parameter_types; /* of a program's variables; NULL: of the values */
 
@@ -91,6 +87,8 @@ struct frame {
 
 /* A statement inside the one that runs now. */
 struct frame *frame_push(struct session *session);
+/* Pushes a frame for a statement that the server has built itself (PRINCIPAL-2). */
+struct frame *frame_push_system(struct session *session);
 void frame_pop(struct session *session);
 /* What a statement of the session may take: more where max_allowed_packet is raised. */
 uint64_t frame_budget_bytes(const struct session *session);

@@ -83,6 +83,7 @@ struct session {
     struct frame lowest; /* the client's own statement */
     struct frame_arena *free_arenas;
 
+    struct principal client;               /* statement/life.c: the principal of the lowest frame */
     const struct identity *identity;       /* statement/life.c */
     const struct command *command;         /* statement/statement.c */
     const struct diagnostics *previous;    /* statement/statement.c: what SHOW WARNINGS shows */
@@ -110,6 +111,10 @@ struct session {
     struct work_counts counts; /* whoever does what is counted */
 };
 
+/* Returns the principal of the running statement, which is never NULL. */
+static inline const struct principal *session_principal(const struct session *session) {
+    return session->frame->principal;
+}
 static inline struct cluster *session_cluster(const struct session *session) {
     return session->server->options.cluster;
 }

@@ -85,8 +85,10 @@ struct session *session_open(struct sql_server *server, const struct session_opt
     session->waiter = options->waiter;
     session->id = options->connection_id;
     session->identity = identity_of(session, options);
+    session->client = (struct principal){PRINCIPAL_CLIENT, session->identity->account};
     arena_open(&session->state_arena, server->source, SESSION_STATE_BYTES_MAX);
     session->frame = &session->lowest;
+    session->lowest.principal = &session->client;
     session_set_database(session, options->database);
     statement_open(session);
     transaction_open_part(session);

@@ -153,7 +153,7 @@ static void frame_open(struct session *session) {
                                      .recall = &own->recall,
                                      .database = session_database(session),
                                      .selected = session_database(session),
-                                     .account = &session->identity->account,
+                                     .principal = &session->client,
                                      .above = session->lowest.above};
 }
 
