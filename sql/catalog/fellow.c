@@ -10,6 +10,7 @@
 #include "row/text/collation.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/persisted.h"
+#include "sql/catalog/quota.h"
 
 #define ANSWER_TIMEOUT_MS 1000
 #define JOIN_TIMEOUT_MS   300 /* of a start: many may start at once, and answer later */
@@ -164,6 +165,8 @@ static void answer(struct sql_server *server, struct consultation *question) {
         limit_answer(server, &reader, &arena, &text);
     } else if (question->topic == FELLOW_TABLE_USES) {
         status = table_use_answer(server, &reader, &arena);
+    } else if (question->topic == FELLOW_QUOTA_USE) {
+        quota_use_answer(server, &text);
     } else if (question->topic == FELLOW_FORGET_USE) {
         limit_forget_all(server);
     } else {

@@ -54,7 +54,7 @@ static uint32_t put_connections(const struct sql_server *server, struct counter 
         {"Bytes_sent", counters->bytes_sent, COUNTER_ADDS},
         {"Connections", counters->connections, COUNTER_ADDS},
         {"Max_used_connections", counters->max_used_connections, COUNTER_ADDS},
-        {"Prepared_stmt_count", server->prepared_count, COUNTER_ADDS},
+        {"Prepared_stmt_count", server->quotas.used[QUOTA_PREPARED_STATEMENTS], COUNTER_ADDS},
         {"Queries", counters->questions, COUNTER_ADDS},
         {"Slow_queries", counters->slow_queries, COUNTER_ADDS},
         {"Threads_cached", 0, COUNTER_ADDS},

@@ -14,6 +14,7 @@
 #include "base/grow.h"
 #include "row/text/collation.h"
 #include "sql/catalog/limit.h"
+#include "sql/catalog/quota.h"
 #include "sql/common/quote.h"
 
 /* ---- lists of names ---- */
@@ -195,6 +196,7 @@ void role_open(struct session *session) {
     struct role_set set = {0};
     if (account != NULL) set = first_roles(session, account, session->frame->arena);
     role_use(session, &set);
+    role_holders(session); /* quotas need to know an administrator before the first statement */
 }
 
 /* ---- holders ---- */
@@ -254,6 +256,7 @@ static void resolve(struct session *session) {
             holders_add(holders, &session->arena, set.items[i].account);
         role_add_inner(list, &session->arena, holders, 1);
     }
+    session->quota.is_administrator = quota_is_administrator(holders);
     session->accounts_version = account_list_version(list);
 }
 

@@ -2,6 +2,7 @@ sources = files(
     'frame.c',
     'named_lock.c',
     'plan_cache.c',
+    'quota.c',
     'session.c',
     'settings.c',
     'switch.c',

@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "base/random.h"
 #include "sql/exec/exec.h"
+#include "sql/session/quota.h"
 #include "sql/session/tally.h"
 #include "sql/session/variable.h"
 #include "sql/sql.h"
@@ -53,7 +54,7 @@ struct sql_server {
     struct map sessions_by_id;
     uint64_t statement_bytes_max, memory_bytes;
     struct work_counts handed_in; /* by sessions that have ended, or begun to count anew */
-    uint32_t prepared_count;
+    struct quotas quotas;
 
     struct variable_store globals;    /* settings.c: what differs from the list's defaults */
     struct persisted_list *persisted; /* catalog/persisted.c */

@@ -95,6 +95,7 @@ struct session {
     struct holders holders; /* catalog/role.c: of the identity, in the list of accounts_version */
     uint32_t accounts_version;
     struct account_use *use; /* catalog/limit.c: NULL: its account has no limits */
+    struct quota_holder quota;
     uint8_t must_change_password;
     struct named_lock_owner lock_owner; /* named_lock.c */
     struct user_variables *user_variables;

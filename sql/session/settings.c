@@ -554,6 +554,7 @@ void settings_take_global(struct sql_server *server, enum variable variable,
         return; /* it stays so, whatever the other daemons do */
     keep_old_value(server, variable);
     variable_store_put(&server->globals, variable, value);
+    quotas_renew(server);
     if (variable == VARIABLE_mandatory_roles) forget_holders(server);
     if (variable == VARIABLE_event_scheduler && server->events_waiter != NULL)
         waiter_wake(server->events_waiter);

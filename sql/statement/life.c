@@ -86,6 +86,7 @@ struct session *session_open(struct sql_server *server, const struct session_opt
     session->id = options->connection_id;
     session->identity = identity_of(session, options);
     session->client = (struct principal){PRINCIPAL_CLIENT, session->identity->account};
+    quota_holder_open(&session->quota, &server->quotas, &session->identity->account);
     arena_open(&session->state_arena, server->source, SESSION_STATE_BYTES_MAX);
     session->frame = &session->lowest;
     session->lowest.principal = &session->client;
@@ -124,6 +125,7 @@ void session_close(struct session *session) {
     transaction_close_part(session);
     statement_close(session);
     arena_close(&session->state_arena);
+    quota_holder_close(&session->quota);
     struct arena arena = session->arena; /* the session is in it */
     arena_close(&arena);
 }

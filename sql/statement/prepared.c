@@ -50,7 +50,7 @@ static void prepared_free(struct prepared_statement *prepared) {
 }
 
 static void prepared_close(struct session *session, struct prepared_statement *prepared) {
-    session->server->prepared_count--;
+    quota_give(&session->quota, QUOTA_PREPARED_STATEMENTS, 1);
     if (prepared->is_executing)
         prepared->is_doomed = 1; /* EXECUTE of something that deallocates it */
     else
@@ -115,10 +115,12 @@ static enum status prepared_new(struct session *session, struct slice text,
                                 struct prepared_statement **out) {
     session->counts.tallies[TALLY_stmt_prepare]++;
     struct arena arena;
-    struct value limit = settings_global(session->server, VARIABLE_max_prepared_stmt_count);
-    if (session->server->prepared_count >= limit.u)
+    enum quota_verdict verdict = quota_check(&session->quota, QUOTA_PREPARED_STATEMENTS, 1);
+    uint64_t total = session->server->quotas.limits[QUOTA_PREPARED_STATEMENTS].total;
+    if (verdict == QUOTA_EXCEEDS_TOTAL)
         return diagnostics_error(session->frame->diagnostics, ER_MAX_PREPARED_STMT_COUNT_REACHED,
-                                 (unsigned long)limit.u);
+                                 (unsigned long)total);
+    if (verdict != QUOTA_FITS) return quota_refuse(session, QUOTA_PREPARED_STATEMENTS, verdict);
     arena_open(&arena, session->server->source, 0);
     struct prepared_statement *prepared = arena_new(&arena, struct prepared_statement);
     prepared->arena = arena;
@@ -131,7 +133,7 @@ static enum status prepared_new(struct session *session, struct slice text,
         prepared_free(prepared);
         return status;
     }
-    session->server->prepared_count++;
+    quota_charge(&session->quota, QUOTA_PREPARED_STATEMENTS, 1);
     *out = prepared;
     return STATUS_OK;
 }

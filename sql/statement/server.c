@@ -83,6 +83,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     server->events = event_scheduler_open(server);
     server->fire = routine_fire;
     globals_load(server, options);
+    quotas_open(server);
     server->options.variable_names = server->options.variable_values = NULL;
     return server;
 }
@@ -93,6 +94,7 @@ void sql_server_close(struct sql_server *server) {
     plan_cache_close(server->plans);
     routine_cache_close(server->routines);
     table_lock_list_close(server->table_locks);
+    quotas_close(&server->quotas);
     limit_list_close(server->limits);
     account_list_close(server->accounts);
     map_close(&server->sessions_by_id);

@@ -1,0 +1,119 @@
+/* info_quota.c: information_schema.ACCOUNT_RESOURCE_USAGE, the use of shared resources by account.
+ *
+ * Each SQL daemon reports the counters of its own sessions, and the reading daemon adds them up. A
+ * daemon that does not answer in time is left out, as in the process list.
+ */
+#include "row/text/collation.h"
+#include "sql/catalog/fellow.h"
+#include "sql/catalog/info_schema.h"
+#include "sql/catalog/privilege.h"
+#include "sql/catalog/quota.h"
+#include "sql/catalog/role.h"
+
+struct usage {
+    struct account_name name;
+    uint64_t sum[QUOTA_RESOURCE_COUNT];
+    uint64_t daemon_max[QUOTA_DAEMON_RESOURCE_COUNT];
+};
+
+struct usage_table {
+    struct arena *arena;
+    struct slice_map by_account; /* struct usage */
+};
+
+static struct usage *usage_of(struct usage_table *table, const struct account_name *name) {
+    struct slice key = quota_account_key(name, table->arena);
+    struct usage *usage = slice_map_find(&table->by_account, key);
+    if (usage != NULL) return usage;
+    usage = arena_new(table->arena, struct usage);
+    usage->name = *name;
+    slice_map_put(&table->by_account, key, usage);
+    return usage;
+}
+
+/* A daemon's report is a sequence of | user | host | resource | amount |. */
+void quota_use_answer(const struct sql_server *server, struct buffer *out) {
+    const struct quota_account *account;
+    uint32_t cursor = 0;
+    while ((account = slice_map_next(&server->quotas.accounts, &cursor, NULL)) != NULL) {
+        for (enum quota_resource resource = 0; resource < QUOTA_DAEMON_RESOURCE_COUNT; resource++) {
+            if (account->used[resource] == 0) continue;
+            const struct value values[] = {value_of_string(account->name.user, COLLATION_BINARY),
+                                           value_of_string(account->name.host, COLLATION_BINARY),
+                                           value_of_uint(resource),
+                                           value_of_uint(account->used[resource])};
+            for (size_t i = 0; i < ARRAY_COUNT(values); i++) value_encode(&values[i], out);
+        }
+    }
+}
+
+static void add_report(struct usage_table *table, struct slice report) {
+    struct reader reader = reader_of(report);
+    while (reader_left(&reader) > 0) {
+        struct value values[4];
+        for (size_t i = 0; i < ARRAY_COUNT(values); i++)
+            values[i] = value_decode(&reader, table->arena);
+        if (reader.failed) return;
+        const struct account_name name = {fellow_text(&values[0]), fellow_text(&values[1])};
+        uint64_t resource = values[2].u, amount = values[3].u;
+        if (resource >= QUOTA_DAEMON_RESOURCE_COUNT) continue;
+        struct usage *usage = usage_of(table, &name);
+        usage->sum[resource] += amount;
+        usage->daemon_max[resource] = MAX(usage->daemon_max[resource], amount);
+    }
+}
+
+static enum status add_daemons(struct usage_table *table, struct session *session) {
+    struct buffer own = buffer_of(table->arena);
+    struct consult_answers answers;
+    quota_use_answer(session->server, &own);
+    add_report(table, buffer_slice(&own));
+    enum status status = fellows_ask(session, FELLOW_QUOTA_USE, SLICE_EMPTY, &answers);
+    for (uint32_t i = 0; status == STATUS_OK && i < answers.count; i++)
+        add_report(table, answers.items[i].text);
+    return status;
+}
+
+static enum status emit_usage(struct info_row *row, const struct usage *usage) {
+    const struct sql_server *server = row->session->server;
+    const struct holders holders = role_holders_of_definer(
+        row->session, account_list_find(server->accounts, usage->name.user, usage->name.host));
+    bool has_share = !quota_is_administrator(&holders);
+    enum status status = STATUS_OK;
+    for (enum quota_resource resource = 0; resource < QUOTA_RESOURCE_COUNT && status == STATUS_OK;
+         resource++) {
+        if (usage->sum[resource] == 0) continue;
+        bool is_per_daemon = resource < QUOTA_DAEMON_RESOURCE_COUNT;
+        info_text(row, usage->name.user);
+        info_text(row, usage->name.host);
+        info_literal(row, quota_resource_name(resource));
+        info_uint(row, usage->sum[resource]);
+        if (is_per_daemon)
+            info_uint(row, usage->daemon_max[resource]);
+        else
+            info_null(row);
+        if (has_share)
+            info_uint(row, server->quotas.limits[resource].share);
+        else
+            info_null(row);
+        info_literal(row, is_per_daemon ? "DAEMON" : "CLUSTER");
+        status = info_emit(row);
+    }
+    return status;
+}
+
+enum status info_account_resource_usage(struct info_row *row) {
+    struct session *session = row->session;
+    uint64_t overseeing = PRIVILEGE(PROCESS) | PRIVILEGE(CONNECTION_ADMIN) | PRIVILEGE(SUPER);
+    bool sees_all = (privilege_global(session) & overseeing) != 0;
+    struct usage_table table = {.arena = row->arena};
+    slice_map_open(&table.by_account, session->server->source, session->server->options.seed);
+    const struct usage *own = usage_of(&table, &session->quota.account->name), *usage;
+    enum status status = add_daemons(&table, session);
+    uint32_t cursor = 0;
+    while (status == STATUS_OK &&
+           (usage = slice_map_next(&table.by_account, &cursor, NULL)) != NULL)
+        if (sees_all || usage == own) status = emit_usage(row, usage);
+    slice_map_close(&table.by_account);
+    return status;
+}

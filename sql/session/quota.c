@@ -1,0 +1,146 @@
+/* quota.c: the limits of each shared resource, and the table of the accounts that use them.
+ *
+ * A share whose variable is 0 follows the total: it is three quarters of what ordinary accounts may
+ * use together. Most servers have one application, which should get most of the machine, and the
+ * last quarter keeps the other accounts in service. An administrator who raises max_connections or
+ * the daemon's memory then need not raise a second variable.
+ */
+#include "sql/session/quota.h"
+
+#include "sql/session/session.h"
+
+/* The reserve is this fraction of a total. */
+#define RESERVE_DIVISOR 16
+/* Administrators may open this many connections beyond max_connections. MySQL allows one. */
+#define RESERVED_CONNECTIONS 8
+/* A total up to this count is too small to divide, so it behaves as in MySQL. */
+#define UNDIVIDED_MAX 16
+
+#define SHARE_PREFIX "tessera_account_max_"
+
+static const enum variable share_variables[QUOTA_RESOURCE_COUNT] = {
+    [QUOTA_CONNECTIONS] = VARIABLE_tessera_account_max_connections,
+    [QUOTA_MEMORY_BYTES] = VARIABLE_tessera_account_max_memory_bytes,
+    [QUOTA_TEMPORARY_BYTES] = VARIABLE_tessera_account_max_temporary_bytes,
+    [QUOTA_SPILL_BYTES] = VARIABLE_tessera_account_max_spill_bytes,
+    [QUOTA_PREPARED_STATEMENTS] = VARIABLE_tessera_account_max_prepared_statements,
+    [QUOTA_NAMED_LOCKS] = VARIABLE_tessera_account_max_named_locks,
+    [QUOTA_RUNNING_EVENTS] = VARIABLE_tessera_account_max_running_events,
+    [QUOTA_XA_BRANCHES] = VARIABLE_tessera_account_max_xa_branches,
+    [QUOTA_DICTIONARY_BYTES] = VARIABLE_tessera_account_max_dictionary_bytes,
+};
+
+const char *quota_resource_name(enum quota_resource resource) {
+    return variable_info(share_variables[resource])->name + strlen(SHARE_PREFIX);
+}
+
+/* ---- limits ---- */
+
+static struct quota_limits limits_of(const struct sql_server *server,
+                                     enum quota_resource resource) {
+    struct quota_limits limits = {.total = server->quotas.totals[resource]};
+    if (resource == QUOTA_PREPARED_STATEMENTS)
+        limits.total = settings_global(server, VARIABLE_max_prepared_stmt_count).u;
+    limits.ordinary_max = limits.total;
+    if (limits.total > UNDIVIDED_MAX) limits.ordinary_max -= limits.total / RESERVE_DIVISOR;
+    if (resource == QUOTA_CONNECTIONS) {
+        limits.ordinary_max = settings_global(server, VARIABLE_max_connections).u;
+        limits.total = limits.ordinary_max + RESERVED_CONNECTIONS;
+    }
+    limits.share = settings_global(server, share_variables[resource]).u;
+    if (limits.share == 0)
+        limits.share = MAX(limits.ordinary_max - limits.ordinary_max / 4,
+                           MIN(limits.ordinary_max, (uint64_t)UNDIVIDED_MAX));
+    return limits;
+}
+
+void quotas_renew(struct sql_server *server) {
+    for (enum quota_resource resource = 0; resource < QUOTA_RESOURCE_COUNT; resource++)
+        server->quotas.limits[resource] = limits_of(server, resource);
+}
+
+void quota_set_total(struct sql_server *server, enum quota_resource resource, uint64_t total) {
+    server->quotas.totals[resource] = MIN(total, QUOTA_UNLIMITED);
+    server->quotas.limits[resource] = limits_of(server, resource);
+}
+
+void quotas_open(struct sql_server *server) {
+    struct quotas *quotas = &server->quotas;
+    slice_map_open(&quotas->accounts, server->source, server->options.seed);
+    for (enum quota_resource resource = 0; resource < QUOTA_RESOURCE_COUNT; resource++)
+        quota_set_total(server, resource, QUOTA_UNLIMITED);
+}
+
+void quotas_close(struct quotas *quotas) {
+    CHECK(quotas->accounts.count == 0);
+    slice_map_close(&quotas->accounts);
+}
+
+/* ---- holders ---- */
+
+struct slice quota_account_key(const struct account_name *name, struct arena *arena) {
+    struct buffer key = buffer_of(arena);
+    buffer_append(&key, name->user);
+    buffer_append_byte(&key, 0);
+    buffer_append(&key, name->host);
+    return buffer_slice(&key);
+}
+
+static struct quota_account *account_find_or_add(struct quotas *quotas,
+                                                 const struct account_name *name) {
+    struct arena arena;
+    arena_open(&arena, quotas->accounts.source, 0);
+    struct slice key = quota_account_key(name, &arena);
+    struct quota_account *account = slice_map_find(&quotas->accounts, key);
+    if (account != NULL) {
+        arena_close(&arena);
+        return account;
+    }
+    account = arena_new(&arena, struct quota_account);
+    account->arena = arena;
+    account->key = key;
+    account->name = (struct account_name){slice_part(key, 0, name->user.size),
+                                          slice_part(key, name->user.size + 1, key.size)};
+    slice_map_put(&quotas->accounts, key, account);
+    return account;
+}
+
+void quota_holder_open(struct quota_holder *holder, struct quotas *quotas,
+                       const struct account_name *account) {
+    *holder =
+        (struct quota_holder){.quotas = quotas, .account = account_find_or_add(quotas, account)};
+    holder->account->holder_count++;
+}
+
+void quota_holder_close(struct quota_holder *holder) {
+    struct quota_account *account = holder->account;
+    for (enum quota_resource resource = 0; resource < QUOTA_DAEMON_RESOURCE_COUNT; resource++)
+        quota_give(holder, resource, holder->held[resource]);
+    holder->account = NULL;
+    if (--account->holder_count > 0) return;
+    slice_map_remove(&holder->quotas->accounts, account->key);
+    struct arena arena = account->arena;
+    arena_close(&arena);
+}
+
+enum status quota_refuse(struct session *session, enum quota_resource resource,
+                         enum quota_verdict verdict) {
+    const struct quota_limits *limits = &session->server->quotas.limits[resource];
+    struct arena *arena = session->frame->arena;
+    const char *name = variable_info(share_variables[resource])->name;
+    uint64_t limit = limits->share;
+    if (verdict == QUOTA_EXCEEDS_TOTAL) {
+        name = arena_printf(arena, "%s of all accounts", quota_resource_name(resource));
+        limit = session->quota.is_administrator ? limits->total : limits->ordinary_max;
+    }
+    return diagnostics_error(session->frame->diagnostics, ER_USER_LIMIT_REACHED,
+                             arena_text(arena, session->quota.account->name.user), name,
+                             (long)limit);
+}
+
+enum status quota_take(struct session *session, enum quota_resource resource, uint64_t amount) {
+    enum quota_verdict verdict = quota_check(&session->quota, resource, amount);
+    if (verdict != QUOTA_FITS) return quota_refuse(session, resource, verdict);
+    quota_charge(&session->quota, resource, amount);
+    return STATUS_OK;
+}

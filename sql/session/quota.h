@@ -1,0 +1,145 @@
+/* sql/session/quota.h: the accounting that divides shared resources among accounts.
+ *
+ *   | the share of one account |        |         |
+ *   |<-------- for all ordinary accounts ------->| reserve |
+ *   |<------------------------ total --------------------->|
+ *
+ * Each SQL daemon counts what its own sessions hold, so taking a resource needs no message.
+ * sql/catalog/quota.h covers the resources that belong to the whole cluster.
+ *
+ *   (QUOTA-1) Use is charged to the login account of a session, and an event's to its definer. A
+ *       DEFINER routine therefore never spends the share of its author.
+ *   (QUOTA-2) An administrator (CONNECTION_ADMIN or SUPER) has no share. Only the total limits an
+ *       administrator, and ordinary accounts cannot take the last part of it.
+ *   (QUOTA-3) A session gives back everything that it still holds when it closes.
+ */
+#ifndef SQL_SESSION_QUOTA_H
+#define SQL_SESSION_QUOTA_H
+
+#include "base/slice_map.h"
+#include "sql/session/frame.h"
+#include "sql/session/variable.h"
+
+struct session;
+struct sql_server;
+
+/* The variable tessera_account_max_<name> sets the share of each resource. */
+enum quota_resource {
+    QUOTA_CONNECTIONS,
+    QUOTA_MEMORY_BYTES,
+    QUOTA_TEMPORARY_BYTES, /* rows and definitions of temporary tables */
+    QUOTA_SPILL_BYTES,
+    QUOTA_PREPARED_STATEMENTS,
+    QUOTA_NAMED_LOCKS,
+    QUOTA_RUNNING_EVENTS,
+    /* The following outlive sessions, so their use is read from the cluster when it is needed. */
+    QUOTA_XA_BRANCHES,
+    QUOTA_DICTIONARY_BYTES,
+    QUOTA_RESOURCE_COUNT,
+};
+#define QUOTA_DAEMON_RESOURCE_COUNT ((uint32_t)QUOTA_XA_BRANCHES)
+#define QUOTA_UNLIMITED             ((uint64_t)INT64_MAX)
+
+struct quota_limits {
+    uint64_t share;        /* of one ordinary account */
+    uint64_t ordinary_max; /* of all accounts together, if an ordinary account asks */
+    uint64_t total;
+};
+
+/* The use of one account at this daemon. The entry exists while a holder refers to it. */
+struct quota_account {
+    struct arena arena; /* the entry is in it */
+    struct slice key;
+    struct account_name name;
+    uint64_t used[QUOTA_DAEMON_RESOURCE_COUNT];
+    uint32_t holder_count;
+};
+
+struct quotas {
+    struct quota_limits limits[QUOTA_RESOURCE_COUNT];
+    uint64_t totals[QUOTA_RESOURCE_COUNT]; /* as quota_set_total gave them */
+    uint64_t used[QUOTA_DAEMON_RESOURCE_COUNT];
+    struct slice_map accounts; /* struct quota_account */
+};
+
+/* A session, or a run of an event, as a user of resources. */
+struct quota_holder {
+    struct quotas *quotas;
+    struct quota_account *account;
+    uint64_t held[QUOTA_DAEMON_RESOURCE_COUNT];
+    bool is_administrator; /* QUOTA-2; catalog/role.c keeps it current */
+};
+
+/* ---- the daemon ---- */
+
+/* The server's global variables must be open. Every total starts as QUOTA_UNLIMITED, except those
+ * that a variable or a constant gives. */
+void quotas_open(struct sql_server *server);
+void quotas_close(struct quotas *quotas);
+/* Sets how much of a resource exists, including the reserve. */
+void quota_set_total(struct sql_server *server, enum quota_resource resource, uint64_t total);
+/* Computes the limits again after a global variable has changed. */
+void quotas_renew(struct sql_server *server);
+/* Returns the resource's name, such as "named_locks". */
+const char *quota_resource_name(enum quota_resource resource);
+/* Returns a byte string that identifies the account, in the arena. */
+struct slice quota_account_key(const struct account_name *name, struct arena *arena);
+
+/* ---- holders ---- */
+
+void quota_holder_open(struct quota_holder *holder, struct quotas *quotas,
+                       const struct account_name *account);
+void quota_holder_close(struct quota_holder *holder); /* QUOTA-3 */
+
+enum quota_verdict {
+    QUOTA_FITS,
+    QUOTA_EXCEEDS_SHARE,
+    QUOTA_EXCEEDS_TOTAL, /* for an ordinary account, the total without the reserve */
+};
+/* What would be in use after a request was granted. */
+struct quota_demand {
+    uint64_t of_account, of_all;
+    bool is_administrator;
+};
+static inline enum quota_verdict quota_judge(const struct quota_limits *limits,
+                                             struct quota_demand demand) {
+    if (demand.is_administrator)
+        return demand.of_all > limits->total ? QUOTA_EXCEEDS_TOTAL : QUOTA_FITS;
+    if (demand.of_all > limits->ordinary_max) return QUOTA_EXCEEDS_TOTAL;
+    return demand.of_account > limits->share ? QUOTA_EXCEEDS_SHARE : QUOTA_FITS;
+}
+
+/* Tells whether the holder may take `amount` more. With 0 it tells whether a limit is passed. */
+static inline enum quota_verdict quota_check(const struct quota_holder *holder,
+                                             enum quota_resource resource, uint64_t amount) {
+    const struct quota_demand demand = {holder->account->used[resource] + amount,
+                                        holder->quotas->used[resource] + amount,
+                                        holder->is_administrator};
+    return quota_judge(&holder->quotas->limits[resource], demand);
+}
+
+/* Counts `amount` even beyond the limits, for a caller that has checked or cannot refuse. */
+static inline void quota_charge(struct quota_holder *holder, enum quota_resource resource,
+                                uint64_t amount) {
+    holder->held[resource] += amount;
+    holder->account->used[resource] += amount;
+    holder->quotas->used[resource] += amount;
+}
+
+static inline void quota_give(struct quota_holder *holder, enum quota_resource resource,
+                              uint64_t amount) {
+    CHECK(amount <= holder->held[resource]);
+    holder->held[resource] -= amount;
+    holder->account->used[resource] -= amount;
+    holder->quotas->used[resource] -= amount;
+}
+
+/* Puts ER_USER_LIMIT_REACHED (1226) into the session's diagnostics and returns its status. The
+ * message names the variable of the share, or the resource if the total is exhausted. */
+MUST_USE enum status quota_refuse(struct session *session, enum quota_resource resource,
+                                  enum quota_verdict verdict);
+/* Charges the session if `amount` fits, and refuses otherwise. */
+MUST_USE enum status quota_take(struct session *session, enum quota_resource resource,
+                                uint64_t amount);
+
+#endif
