@@ -15,6 +15,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/meter.h"
+
 struct arena_chunk {
     struct arena_chunk *next;
     size_t size; /* with this header */
@@ -36,15 +38,6 @@ void arena_open(struct arena *arena, struct chunk_source *source, size_t budget_
     arena_use_no_chunk(arena);
 }
 
-/* ARENA-3: what is small, also of a budget that was raised for long values. */
-#define SMALL_SHARE     8
-#define SMALL_BYTES_MAX ((size_t)256 << 20)
-
-static size_t budget_of(const struct arena *arena) {
-    if (!arena->source->is_short) return arena->budget_bytes;
-    return MIN(arena->budget_bytes / SMALL_SHARE, SMALL_BYTES_MAX);
-}
-
 static struct arena_chunk *arena_take_chunk(struct arena *arena, size_t size) {
     struct arena_chunk *chunk = arena->source->take(arena->source, size);
     CHECK(chunk != NULL);
@@ -52,7 +45,12 @@ static struct arena_chunk *arena_take_chunk(struct arena *arena, size_t size) {
     *chunk = (struct arena_chunk){.next = arena->chunks, .size = size};
     arena->chunks = chunk;
     arena->used_bytes += size;
-    if (arena->budget_bytes != 0 && arena->used_bytes > budget_of(arena)) arena->over_budget = true;
+    if (arena->budget_bytes != 0 && arena->used_bytes > arena->budget_bytes)
+        arena->over_budget = true;
+    if (arena->source->is_short) { /* ARENA-3 */
+        const struct meter *meter = meter_of(arena->source);
+        arena->over_budget |= meter != NULL && meter->is_exhausted;
+    }
     return chunk;
 }
 
@@ -122,9 +120,10 @@ void *arena_alloc_slow(struct arena *arena, size_t size) {
 }
 
 bool arena_has_room(struct arena *arena, size_t size) {
-    size_t budget = budget_of(arena);
-    bool has_room =
-        arena->budget_bytes == 0 || (size <= budget && arena->used_bytes <= budget - size);
+    size_t budget = arena->budget_bytes;
+    bool has_room = budget == 0 || (size <= budget && arena->used_bytes <= budget - size);
+    /* ARENA-3. A small piece is not worth the question: the meter notices it when it is made. */
+    if (has_room && size >= METER_STEP_BYTES) has_room = meter_has_room(arena->source, size);
     if (!has_room) arena->over_budget = true;
     return has_room;
 }

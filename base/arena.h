@@ -6,8 +6,8 @@
  *   (ARENA-1) arena_alloc never returns NULL. Over the budget it goes on and sets `over_budget`;
  *       whoever loops over rows asks arena_over_budget at each batch and ends the statement with
  *       MySQL's 3170/1038.
- *   (ARENA-3) Budgets add up to more than there is. While a source is short of memory, those that
- *       hold much of theirs count as over it; small ones go on.
+ *   (ARENA-3) Budgets add up to more than there is, so a source may have a limit of its own
+ *       (base/meter.h). An arena that grows beyond that limit counts as over its budget, too.
  *   - Pieces are aligned to 16 bytes. A piece above ARENA_CHUNK_BYTES / 4 gets its own chunk.
  */
 #ifndef BASE_ARENA_H
@@ -23,7 +23,7 @@ struct chunk_source {
     void (*give)(struct chunk_source *source, void *chunk, size_t size);
     /* May be NULL. A larger chunk with the same bytes, if they need not be copied; else NULL. */
     void *(*widen)(struct chunk_source *source, void *chunk, size_t size, size_t new_size);
-    bool is_short; /* ARENA-3 */
+    bool is_short; /* Its limit is near: a user that can do with less memory should (ARENA-3). */
 };
 
 struct arena_chunk;

@@ -13,6 +13,7 @@ base_sources = files(
     'lengthy.c',
     'machine.c',
     'map.c',
+    'meter.c',
     'paced_sort.c',
     'pool.c',
     'random.c',

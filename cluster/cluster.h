@@ -144,7 +144,8 @@ struct schema_cursor schema_seek_object(const struct schema *schema, struct slic
  * about them, but they are read and written by the calls below like all others. Their names are the
  * session's business, too. */
 struct locals;
-struct locals *locals_open(struct cluster *cluster);
+/* The tables draw their memory from `source`. If it is a meter, they keep to its limit. */
+struct locals *locals_open(struct cluster *cluster, struct chunk_source *source);
 /* No transaction of the session is open. */
 void locals_close(struct locals *locals);
 /* `definition` is copied; the name is free. NULL: there is no room (1114). */

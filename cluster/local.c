@@ -6,6 +6,7 @@
  */
 #include "cluster/local.h"
 
+#include "base/meter.h"
 #include "cluster/cluster_private.h"
 
 #define LOCAL_ID_FIRST         ((uint64_t)1 << 40) /* no table of the dictionary has such an id */
@@ -15,10 +16,9 @@
 
 /* ---- tables ---- */
 
-struct locals *locals_open(struct cluster *cluster) {
-    struct chunk_source *source = cluster->options.source;
+struct locals *locals_open(struct cluster *cluster, struct chunk_source *source) {
     struct locals *locals = source->take(source, sizeof *locals);
-    *locals = (struct locals){.cluster = cluster};
+    *locals = (struct locals){.cluster = cluster, .source = source};
     slice_map_open(&locals->tables, source, random_u64(&cluster->random));
     list_open(&locals->changed);
     return locals;
@@ -35,7 +35,7 @@ static void table_close(struct local_table *table) {
 }
 
 void locals_close(struct locals *locals) {
-    struct chunk_source *source = locals->cluster->options.source;
+    struct chunk_source *source = locals->source;
     uint32_t cursor = 0;
     for (struct local_table *table;
          (table = slice_map_next(&locals->tables, &cursor, NULL)) != NULL;)
@@ -91,8 +91,9 @@ static void table_open_indexes(struct local_table *table) {
     table->table.index_keys = keys;
 }
 
-/* What the table takes, which never shrinks; FULL: it takes more than before, and that is too
- * much. */
+/* Counts the table's memory, which never shrinks. Returns FULL if the table has grown beyond a
+ * budget. A refused batch leaves free pieces behind, so growth is also measured in live bytes:
+ * otherwise each refused batch would succeed when it is repeated. */
 static enum status count_bytes(struct local_table *table) {
     struct locals *locals = table->locals;
     uint64_t bytes = table->heap.arena.used_bytes + table->table_arena.used_bytes;
@@ -100,16 +101,18 @@ static enum status count_bytes(struct local_table *table) {
     table->counted_bytes = table->statistics.bytes = bytes;
     locals->bytes += more;
     locals->cluster->local_bytes += more;
-    bool is_full =
-        locals->bytes > LOCAL_BYTES_MAX || locals->cluster->local_bytes > LOCAL_BYTES_OF_ALL_MAX;
-    return more > 0 && is_full ? STATUS_FULL : STATUS_OK;
+    if (more == 0 && table->heap.live_bytes <= table->allowed_bytes) return STATUS_OK;
+    if (locals->cluster->local_bytes > LOCAL_BYTES_OF_ALL_MAX) return STATUS_FULL;
+    if (locals->bytes > LOCAL_BYTES_MAX || !meter_has_room(locals->source, 0)) return STATUS_FULL;
+    table->allowed_bytes = MAX(table->allowed_bytes, table->heap.live_bytes);
+    return STATUS_OK;
 }
 
 const struct table *local_table_create(struct locals *locals,
                                        const struct table_definition *definition) {
     struct cluster *cluster = locals->cluster;
     struct arena arena;
-    arena_open(&arena, cluster->options.source, 0);
+    arena_open(&arena, locals->source, 0);
     struct local_table *table = arena_new(&arena, struct local_table);
     table->locals = locals;
     table->table_arena = arena;
@@ -124,7 +127,7 @@ const struct table *local_table_create(struct locals *locals,
     table->next_value = MAX(copy->auto_increment, (uint64_t)1);
     table->next_row_id = 1;
     random_open(&table->random, copy->id);
-    local_heap_open(&table->heap, cluster->options.source);
+    local_heap_open(&table->heap, locals->source);
     table_open_indexes(table);
     if (count_bytes(table) != STATUS_OK) {
         table_close(table);

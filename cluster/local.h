@@ -32,6 +32,7 @@ struct local_heap_piece {
 };
 struct local_heap {
     struct arena arena;
+    uint64_t live_bytes;                             /* of the pieces that are in use */
     struct local_heap_piece *free[HEAP_CLASS_COUNT]; /* multiples of 16, then powers of two */
 };
 void local_heap_open(struct local_heap *heap, struct chunk_source *source);
@@ -95,6 +96,7 @@ struct local_table {
     struct slice name; /* database, 0, name */
     struct arena table_arena;
     uint64_t counted_bytes; /* of it and of the heap, in the budgets */
+    uint64_t allowed_bytes; /* the most live bytes that the budgets have allowed the heap */
     struct local_heap heap;
     struct random random;
     const struct key_layout **entry_keys; /* by index (LOCAL-3) */
@@ -114,6 +116,7 @@ static inline struct local_table *local_table_of(const struct table *table) {
 
 struct locals {
     struct cluster *cluster;
+    struct chunk_source *source;
     struct slice_map tables; /* by name */
     struct list changed;
     uint64_t bytes; /* of all heaps */

@@ -21,6 +21,7 @@ static uint32_t class_of(size_t size, size_t *rounded_out) {
 
 void local_heap_open(struct local_heap *heap, struct chunk_source *source) {
     memset(heap->free, 0, sizeof heap->free);
+    heap->live_bytes = 0;
     arena_open(&heap->arena, source, 0);
 }
 
@@ -30,6 +31,7 @@ void *local_heap_take(struct local_heap *heap, size_t size) {
     size_t rounded;
     struct local_heap_piece **list = &heap->free[class_of(size, &rounded)];
     struct local_heap_piece *piece = *list;
+    heap->live_bytes += rounded;
     if (piece == NULL) return arena_alloc(&heap->arena, rounded);
     *list = piece->next;
     return piece;
@@ -39,6 +41,7 @@ void local_heap_give(struct local_heap *heap, void *piece, size_t size) {
     size_t rounded;
     struct local_heap_piece **list = &heap->free[class_of(size, &rounded)];
     struct local_heap_piece *free = piece;
+    heap->live_bytes -= rounded;
     free->next = *list;
     *list = free;
 }

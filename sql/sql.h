@@ -18,6 +18,7 @@
 #include "row/value.h"
 #include "sql/common/spill.h"
 
+struct meter;
 struct sql_server;
 struct session;
 
@@ -188,6 +189,9 @@ struct result_sink {
 
 struct session_options {
     struct waiter *waiter;
+    /* The connection's memory (base/meter.h), above the server's source. The session draws from it
+     * and sets its limits. NULL: the session has a meter of its own. */
+    struct meter *meter;
     uint64_t connection_id;
     struct slice user, host; /* as the client gave / came from */
     struct slice account_user, account_host;
@@ -233,6 +237,8 @@ void session_execute(struct session *session, struct prepared_statement *stateme
                      const struct value *values, enum cursor_kind cursor, struct result_sink *sink);
 void session_fetch(struct session *session, struct prepared_statement *statement,
                    uint32_t row_count, struct result_sink *sink);
+/* (fiber) Answers a command with the error of the memory limit that refused the connection last. */
+void session_refuse_for_memory(struct session *session, struct result_sink *sink);
 /* Closes the cursor, forgets long data. */
 void session_statement_reset(struct session *session, struct prepared_statement *statement);
 void session_statement_close(struct session *session, uint32_t statement_id);

@@ -74,8 +74,8 @@ static void temporary_close(struct spill_files *files, struct spill_file *file) 
 struct spill_files *spill_files_open(const char *directory) {
     struct directory_files *own = calloc(1, sizeof *own);
     if (own == NULL) die("no memory for temporary files");
-    own->files =
-        (struct spill_files){temporary_open, temporary_append, temporary_read, temporary_close};
+    own->files = (struct spill_files){temporary_open, temporary_append, temporary_read,
+                                      temporary_close, NULL};
     own->directory = directory;
     return &own->files;
 }

@@ -25,6 +25,8 @@ struct spill_files {
     MUST_USE enum status (*read)(struct spill_files *files, struct spill_file *file,
                                  uint64_t offset, uint8_t *to, size_t size);
     void (*close)(struct spill_files *files, struct spill_file *file);
+    /* Returns how many bytes all files together may have now. NULL: there is no limit. */
+    uint64_t (*capacity)(struct spill_files *files);
 };
 
 #endif

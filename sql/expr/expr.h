@@ -238,10 +238,13 @@ MUST_USE static inline enum status expr_eval(const struct expr *expr, struct eva
                                              struct value *out) {
     return expr->eval(expr, context, out);
 }
-/* For who wants a text: an ENUM or a SET gives its names. */
+/* For who wants a text: an ENUM or a SET gives its names. It fails once the arena is over its
+ * budget, because each function of a nested call may copy a long text again. */
 MUST_USE static inline enum status
 expr_eval_named(const struct expr *expr, struct eval_context *context, struct value *out) {
     enum status status = expr_eval(expr, context, out);
+    if (status == STATUS_OK && arena_over_budget(context->arena))
+        return diagnostics_over_budget(context->diagnostics);
     if (status == STATUS_OK && expr->type.member_count > 0)
         *out = value_named(out, &expr->type, context->arena);
     return status;

@@ -16,6 +16,7 @@ base_tests = [
     'list',
     'machine',
     'map',
+    'meter',
     'paced_sort',
     'pool',
     'random',

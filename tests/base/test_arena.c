@@ -113,24 +113,6 @@ Test(arena, an_array_grows_and_keeps_its_items) {
     arena_close(&arena);
 }
 
-Test(arena, a_large_one_is_over_its_budget_while_memory_is_short) {
-    struct chunks chunks = chunks_open();
-    struct arena small, large;
-    arena_open(&small, &chunks.source, 800000);
-    arena_open(&large, &chunks.source, 800000);
-    chunks.source.is_short = true;
-    arena_alloc(&small, 50000);
-    cr_assert(arena_has_room(&small, 40000) && !arena_over_budget(&small));
-    arena_alloc(&large, 200000);
-    cr_assert(arena_over_budget(&large));
-    arena_reset(&large);
-    chunks.source.is_short = false;
-    cr_assert(arena_has_room(&large, 700000) && !arena_over_budget(&large));
-    cr_assert(!arena_has_room(&large, 900000) && arena_over_budget(&large));
-    arena_close(&small);
-    arena_close(&large);
-}
-
 Test(arena, what_came_behind_a_mark_is_forgotten_and_what_was_before_stays) {
     struct chunks chunks = chunks_open();
     struct arena arena;

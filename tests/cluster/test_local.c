@@ -84,7 +84,7 @@ static void run_transaction(struct realm_fiber *fiber, struct pair *pair) {
 }
 
 static void run_pair(struct realm_fiber *fiber) {
-    struct locals *locals = locals_open(fiber->cluster);
+    struct locals *locals = locals_open(fiber->cluster, fiber->arena.source);
     struct pair pair = {.tables = {realm_table(fiber->cluster, "t")}};
     pair.tables[1] = local_table_create(locals, pair.tables[0]->definition);
     random_open(&pair.random, 7);
@@ -98,7 +98,7 @@ Test(local, a_local_table_does_what_one_of_the_pool_does) { run_beside_table(run
 
 static void names(struct realm_fiber *fiber) {
     const struct table *pool = realm_table(fiber->cluster, "t");
-    struct locals *locals = locals_open(fiber->cluster);
+    struct locals *locals = locals_open(fiber->cluster, fiber->arena.source);
     const struct slice u = SLICE_LITERAL("u"), t = SLICE_LITERAL("t");
     uint64_t first;
     cr_assert_null(local_table_find(locals, REALM_DATABASE, t));
@@ -124,7 +124,7 @@ Test(local, a_local_table_has_its_name_and_counter_for_itself) { run_beside_tabl
 /* ---- full ---- */
 
 static void fill(struct realm_fiber *fiber) {
-    struct locals *locals = locals_open(fiber->cluster);
+    struct locals *locals = locals_open(fiber->cluster, fiber->arena.source);
     const struct table *own =
         local_table_create(locals, realm_table(fiber->cluster, "t")->definition);
     struct row_write writes[1000];

@@ -1,0 +1,55 @@
+/* base/meter.h: a chunk source that counts the memory drawn through it.
+ *
+ *   arenas, maps, buffers --take--> meter --take--> parent source
+ *                                     '--on_change--> owner, which knows the limits
+ *
+ * A connection draws all of its memory through one meter, as a PostgreSQL backend draws it through
+ * its top memory context, so new code is counted without knowing of the meter.
+ *
+ *   (METER-1) A meter never refuses a chunk, because arena_alloc cannot fail (ARENA-1). The owner
+ *       marks the meter as exhausted instead, and stops the work that uses it.
+ *   (METER-2) The owner hears of changes in steps of METER_STEP_BYTES. A short statement therefore
+ *       pays only an addition and a comparison for each chunk.
+ */
+#ifndef BASE_METER_H
+#define BASE_METER_H
+
+#include "base/arena.h"
+
+#define METER_STEP_BYTES ((size_t)32768)
+
+enum meter_change { METER_GREW, METER_SHRANK };
+
+struct meter_owner {
+    /* Called after reported_bytes has changed. It may set is_exhausted and source.is_short. */
+    void (*on_change)(struct meter_owner *owner, enum meter_change change);
+    /* Returns whether `size` more bytes stay within the limits. */
+    bool (*has_room)(struct meter_owner *owner, size_t size);
+};
+
+struct meter {
+    struct chunk_source source;
+    struct chunk_source *parent;
+    struct meter_owner *owner; /* NULL: the meter has no limit. */
+    size_t used_bytes;
+    size_t reported_bytes; /* At least used_bytes, and less than three steps more (METER-2). */
+    /* Each arena that takes a chunk now is over its budget. This implies source.is_short. */
+    bool is_exhausted;
+};
+
+/* A meter holds nothing of its own, so it needs no closing. */
+void meter_open(struct meter *meter, struct chunk_source *parent);
+/* Returns the meter whose source this is, or NULL for any other source. */
+struct meter *meter_of(struct chunk_source *source);
+
+/* The following accept any source. One that is no meter counts nothing and always has room. */
+
+bool meter_has_room(struct chunk_source *source, size_t size);
+/* Counts memory that was allocated elsewhere, for instance by a library. */
+void meter_charge(struct chunk_source *source, size_t size);
+void meter_refund(struct chunk_source *source, size_t size);
+/* Hands the arena over to another source, with the charge for its chunks. Each of the two sources
+ * is either the source that the chunks came from, or a meter directly above that one. */
+void meter_move_arena(struct arena *arena, struct chunk_source *to);
+
+#endif
