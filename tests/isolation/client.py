@@ -1,4 +1,4 @@
-"""A minimal MySQL client whose reads never block, for root without a password.
+"""A minimal MySQL client whose reads never block, for accounts without a password.
 
 The usual drivers block from the first byte of an answer to its last. That does not do here, because a server sends the
 first result of a multi-statement packet while the second statement waits for a lock.
@@ -61,18 +61,18 @@ def read_answer():
 
 
 class Connection:
-    def __init__(self, port):
+    def __init__(self, port, user="root"):
         self.socket = socket.create_connection(("127.0.0.1", port), ANSWER_SECONDS_MAX)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.buffer = bytearray()
-        self.start(self.log_in())
+        self.start(self.log_in(user))
         self.id = self.wait()
 
-    def log_in(self):
+    def log_in(self, user):
         greeting = yield
         if greeting[0] == ERR:
             return SqlError(greeting)
-        self.write(1, struct.pack("<IIB23x", CAPABILITIES, 1 << 24, UTF8MB4) + b"root\0\0caching_sha2_password\0")
+        self.write(1, struct.pack("<IIB23x", CAPABILITIES, 1 << 24, UTF8MB4) + user.encode() + b"\0\0caching_sha2_password\0")
         packet = yield
         if packet[0] == EOF:  # the account has another authentication method, for which the password is empty too
             self.write(3, b"")

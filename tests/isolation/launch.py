@@ -1,13 +1,13 @@
-"""Starts the servers of a run: a private MySQL 8.4, and Tessera in several deployments."""
+"""Starts the servers of a run: a private MySQL 8.4, and Tessera in several deployments. tests/privileges uses it too."""
 import contextlib
 import os
+import re
 import shutil
 import subprocess
 import sys
 import tempfile
 
 from client import Connection
-from servers import MySQL, Tessera
 
 sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "live", "lib"))
 import live  # noqa: E402
@@ -65,18 +65,29 @@ def private_mysql():
 
 
 @contextlib.contextmanager
-def mysql(port):
+def mysql(server_type, port):
+    """Yields server_type(ports). Without a port, a private MySQL is started."""
     port = port or int(os.environ.get("MYSQL_PORT", 0))
-    with contextlib.nullcontext(port) if port else private_mysql() as port, contextlib.closing(MySQL([port])) as server:
+    with contextlib.nullcontext(port) if port else private_mysql() as port, contextlib.closing(server_type([port])) as server:
         yield server
 
 
+def print_crashes(cluster):
+    """Prints the reports of failed checks and of sanitizers, because the logs are deleted with the cluster."""
+    for node in cluster.nodes():
+        with open(os.path.join(cluster.data, node, "log"), errors="replace") as log:
+            if report := re.search(r"(broken invariant|runtime error|ERROR: AddressSanitizer)(.*\n){1,30}", log.read()):
+                print("".join(f"# {node}: {line}\n" for line in report[0].splitlines()), flush=True)
+
+
 @contextlib.contextmanager
-def tessera(deployment):
-    """`deployment` is a name in DEPLOYMENTS, or the ports of a running cluster's SQL daemons, with commas."""
+def tessera(server_type, deployment):
+    """Yields server_type(ports). `deployment` is a name in DEPLOYMENTS, or the ports of a running cluster's SQL daemons, with commas."""
     with contextlib.ExitStack() as stack:
         if deployment in DEPLOYMENTS:
-            ports = stack.enter_context(live.Cluster(*DEPLOYMENTS[deployment])).sql_ports()
+            cluster = stack.enter_context(live.Cluster(*DEPLOYMENTS[deployment]))
+            stack.callback(print_crashes, cluster)
+            ports = cluster.sql_ports()
         else:
             ports = [int(port) for port in deployment.split(",")]
-        yield stack.enter_context(contextlib.closing(Tessera(ports)))
+        yield stack.enter_context(contextlib.closing(server_type(ports)))

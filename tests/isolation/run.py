@@ -11,6 +11,7 @@ from case import parse
 from client import SqlError
 from compare import compare, compare_all
 from generate import generate
+from servers import MySQL, Tessera
 from shrink import shrink
 
 
@@ -67,9 +68,9 @@ def run_deployment(options, mysql, tessera, cases):
 def main():
     options = arguments()
     deployments, total, seed = options.tessera or list(launch.DEPLOYMENTS), collections.Counter(), options.seed
-    with launch.mysql(options.mysql_port) as mysql:
+    with launch.mysql(MySQL, options.mysql_port) as mysql:
         for deployment in deployments:
-            with launch.tessera(deployment) as tessera:
+            with launch.tessera(Tessera, deployment) as tessera:
                 if not tessera.reports_row_waits:
                     print("# This Tessera does not show lock waits, so time-outs decide which statements are blocked.")
                 tally = run_deployment(options, mysql, tessera, cases_for(options, deployment, seed, options.seconds / len(deployments)))

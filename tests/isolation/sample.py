@@ -13,6 +13,7 @@ from case import parse
 from compare import compare_all, judge
 from generate import SEEDS_PER_SCHEMA, generate
 from player import play
+from servers import MySQL, Tessera
 
 PATH = os.path.join(os.path.dirname(os.path.abspath(__file__)), "sample.txt")
 HEADER = "# Cases and the traces that MySQL 8.4.2 gave for them. sample.py wrote this file; case.py describes the format.\n"
@@ -63,8 +64,8 @@ def main():
     parser.add_argument("--mysql-port", type=int, help="a running MySQL 8.4 (a private one is started)")
     options = parser.parse_args()
     with contextlib.ExitStack() as stack:
-        mysql = stack.enter_context(launch.mysql(options.mysql_port))
-        text = record(mysql, [stack.enter_context(launch.tessera(name)) for name in launch.DEPLOYMENTS], options.kilobytes * 1000)
+        mysql = stack.enter_context(launch.mysql(MySQL, options.mysql_port))
+        text = record(mysql, [stack.enter_context(launch.tessera(Tessera, name)) for name in launch.DEPLOYMENTS], options.kilobytes * 1000)
     with open(PATH, "w") as file:
         file.write(text)
 

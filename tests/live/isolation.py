@@ -14,6 +14,7 @@ from compare import judge  # noqa: E402
 from live import Cases, expect, wait_until  # noqa: E402
 from player import play  # noqa: E402
 from rules import RULES  # noqa: E402
+from servers import Tessera  # noqa: E402
 
 # MySQL makes B wait for A's gap lock, which the rule no-gap-locks excuses.
 EXCUSED = """case excused
@@ -74,7 +75,7 @@ def main():
     cases, recorded = Cases(), sample.load()
     cases.run("each rule has a line in the compatibility page", rules_are_documented)
     for deployment in launch.DEPLOYMENTS:
-        with launch.tessera(deployment) as server:
+        with launch.tessera(Tessera, deployment) as server:
             cases.run(f"{deployment}: the process list shows lock waits", process_list_shows_waits, server)
             cases.run(f"{deployment}: a rule excuses no lost update and no deadlock", a_rule_excuses_no_fault, server)
             for case, trace in recorded:
