@@ -1,0 +1,321 @@
+"""The generator: makes a case from a seed.
+
+A case is a few episodes on the same accounts and objects, followed by an audit in which the administrator reads all tables and
+grants. An episode has the administrator grant roughly what a statement needs, runs the statement, disturbs the grants or the
+objects, and runs it again. The generator does not know which steps succeed. It assumes that objects exist once it has tried to
+create them, and a wrong assumption only tests another error.
+"""
+import random
+import re
+from typing import NamedTuple
+
+from actions import ACCOUNTS, DEFINITIONS, METADATA, QUERIES, READS, SESSION_AND_SERVER, WRITES, Action, Need
+from case import ADMIN, DATABASES, RECONNECT, ROLES, SPARE_ACCOUNTS, USERS, Case, Step
+
+COLUMN_PRIVILEGES = ("SELECT", "INSERT", "UPDATE", "REFERENCES")
+TABLE_PRIVILEGES = (*COLUMN_PRIVILEGES, "DELETE", "CREATE", "DROP", "ALTER", "INDEX", "TRIGGER", "CREATE VIEW", "SHOW VIEW")
+ROUTINE_PRIVILEGES = ("EXECUTE", "ALTER ROUTINE")
+DATABASE_PRIVILEGES = (*TABLE_PRIVILEGES, *ROUTINE_PRIVILEGES, "CREATE ROUTINE", "CREATE TEMPORARY TABLES", "LOCK TABLES", "EVENT")
+GLOBAL_PRIVILEGES = ("CREATE USER", "CREATE ROLE", "DROP ROLE", "PROCESS", "RELOAD", "SUPER", "SHOW DATABASES", "SYSTEM_USER", "ROLE_ADMIN",
+                     "SET_ANY_DEFINER", "ALLOW_NONEXISTENT_DEFINER", "SHOW_ROUTINE", "SYSTEM_VARIABLES_ADMIN")
+PATTERNS = {"app_1": ("app_1", r"app\_1", "app%", r"app\_%"), "appx1": ("appx1", "app_1", "app%1"), "bank": ("bank", "b_nk", "ba%")}
+PASSWORDS = ("", "", "", "", "other", "x" * 300)
+COLUMNS = "(id INT PRIMARY KEY, col_a INT, col_b INT)"
+
+
+class Name(NamedTuple):
+    database: str
+    name: str  # its first letter gives the kind of object
+
+    def __str__(self):
+        return f"{self.database}.{self.name}"
+
+
+class Grant(NamedTuple):
+    privileges: str
+    level: str
+    grantee: str
+
+
+def sql_list(values):
+    return "(" + ", ".join(f'"{value}"' for value in values) + ")"
+
+
+class Generator:
+    def __init__(self, seed):
+        self.random = random.Random(f"privileges {seed}")
+        self.steps, self.objects, self.grants, self.number = [], [], [], 100
+        self.databases = self.random.sample(DATABASES, 2)
+        self.with_triggers = []  # tables
+        self.members = set()  # pairs of a role and an account
+
+    def chance(self, probability):
+        return self.random.random() < probability
+
+    def pick(self, *choices):
+        return self.random.choice(choices)
+
+    def add(self, account, sql):
+        self.steps.append(Step(account, sql))
+
+    # Objects. The administrator creates a table or a routine when a statement first names it.
+
+    def known(self, kinds):
+        return [name for name in self.objects if name.name[0] in kinds]
+
+    def free_name(self, kind):
+        count = len(self.known(kind))
+        return Name(self.pick(*self.databases), f"{kind}{min(count + 1, 9)}")
+
+    def table(self):
+        name = Name(self.pick(*self.databases), self.pick("t1", "t1", "t2"))
+        if name not in self.objects:
+            self.objects.append(name)
+            base = 10 * len(self.objects)
+            self.add(ADMIN, f"CREATE TABLE {name} {COLUMNS}; INSERT INTO {name} VALUES (1, {base + 1}, {base + 2}), (2, {base + 3}, {base + 4})")
+        return name
+
+    def relation(self):
+        return self.pick(*self.known("v")) if self.known("v") and self.chance(0.35) else self.table()
+
+    def routine(self, kind):
+        if not self.known(kind):
+            name, value = self.free_name(kind), f"(SELECT MAX(col_b) FROM {self.table()})"
+            self.add(ADMIN, self.routine_text(name, "", f"SET @result = {value}"))
+            self.objects.append(name)
+        return self.pick(*self.known(kind))
+
+    def routine_text(self, name, definer, body):
+        security = self.pick("", "", "SQL SECURITY INVOKER ")
+        if name.name[0] == "p":
+            return f"CREATE {definer}PROCEDURE {name}() {security}{body}"
+        return f"CREATE {definer}FUNCTION {name}() RETURNS INT {security}BEGIN {body}; RETURN ASCII(CURRENT_USER()); END"
+
+    def bind(self, action, **given):
+        """Returns the text of the action, and its needs with objects in place of the placeholders."""
+        makers = {
+            "t": self.relation, "u": self.relation, "f": lambda: self.routine("f"), "p": lambda: self.routine("p"),
+            "n": lambda: Name(self.pick(*self.databases), self.pick("t3", "t4")), "d": lambda: value_of("t").database,
+            "user": lambda: self.pick(*USERS), "role": lambda: self.pick(*ROLES), "account": lambda: self.pick(*USERS, *ROLES),
+            "spare": lambda: self.pick(*SPARE_ACCOUNTS, "zoe@LocalHost"), "password": lambda: self.pick(*PASSWORDS),
+            "number": lambda: self.number, "databases": lambda: sql_list(DATABASES), "t.name": lambda: value_of("t").name,
+            "grantees": lambda: sql_list(f"'{name}'@'%'" for name in USERS + ROLES), "": lambda: None,
+        }
+
+        def value_of(placeholder):
+            if placeholder not in given:
+                given[placeholder] = makers[placeholder]()
+            return given[placeholder]
+
+        self.number += 1
+        sql = re.sub(r"\{([a-z.]+)\}", lambda match: str(value_of(match[1])), action.sql)
+        return Action(tuple(need._replace(target=value_of(need.target)) for need in action.needs), sql)
+
+    def action(self, *groups, **given):
+        return self.bind(self.pick(*self.pick(*groups)), **given)
+
+    # Grants
+
+    def level_for(self, need):
+        """Returns the privilege and a level on which it covers the need: a column, an object, a database pattern, or all."""
+        privilege, columns, target = need
+        if target is None or (privilege != "ALL" and self.chance(0.08)):
+            return privilege, "*.*"
+        if isinstance(target, str) or self.chance(0.3):
+            database = target if isinstance(target, str) else target.database
+            return privilege, f"`{self.pick(database, *PATTERNS[database])}`.*"
+        if columns and self.chance(0.6):
+            return f"{privilege} {columns if self.chance(0.8) else self.pick('(id)', '(col_a)', '(id,col_b)')}", str(target)
+        return privilege, {"f": "FUNCTION ", "p": "PROCEDURE "}.get(target.name[0], "") + str(target)
+
+    def grant(self, account, need, option=""):
+        grantee = self.role_of(account) if account in USERS and self.chance(0.15) else account
+        grant = Grant(*self.level_for(need), grantee)
+        self.grants.append(grant)
+        self.add(ADMIN, f"GRANT {grant.privileges} ON {grant.level} TO {grantee}{option}")
+
+    def role_of(self, user):
+        """Gives the user a role, directly or through the other role, and usually activates it."""
+        role, other = self.random.sample(ROLES, 2)
+        if (role, user) not in self.members:
+            self.members.add((role, user))
+            self.add(ADMIN, f"GRANT {role} TO {user}" if role == ROLES[0] or self.chance(0.5) else f"GRANT {role} TO {other}; GRANT {other} TO {user}")
+            if self.chance(0.7):
+                self.add(ADMIN, f"SET DEFAULT ROLE ALL TO {user}")
+            self.add(user, self.pick("SET ROLE ALL", "SET ROLE ALL", "SET ROLE DEFAULT", RECONNECT))
+        return role
+
+    def provide(self, account, needs, completeness=0.6, option=""):
+        """Grants all the needs with the given probability, and otherwise all but one."""
+        needs = list(needs)
+        if needs and not self.chance(completeness):
+            needs.remove(self.pick(*needs))
+        for need in needs if account != ADMIN else ():
+            self.grant(account, need, option)
+
+    def any_need(self):
+        return self.pick(
+            lambda: Need(self.pick(*COLUMN_PRIVILEGES), self.pick("(id)", "(col_a,col_b)"), self.relation()),
+            lambda: Need(self.pick("ALL", *TABLE_PRIVILEGES), "", self.relation()),
+            lambda: Need(self.pick("ALL", *DATABASE_PRIVILEGES), "", self.pick(*self.databases)),
+            lambda: Need(self.pick(*ROUTINE_PRIVILEGES), "", self.routine(self.pick("f", "p"))),
+            lambda: Need(self.pick(*GLOBAL_PRIVILEGES), "", None))()
+
+    def revoke(self, account):
+        """Revokes one of the latest grants, either as it was given or in wider or narrower terms."""
+        if self.grants:
+            privileges, level, grantee = self.pick(*self.grants[-4:])
+            privileges = self.pick(privileges, privileges, privileges, privileges.split(" (")[0], "ALL", "GRANT OPTION")
+            self.add(account, f"REVOKE {privileges} ON {level} FROM {grantee}")
+
+    def disturb(self, user):
+        """Changes something on which the user's last statement may have depended."""
+        if user == ADMIN or self.chance(0.55):
+            self.revoke(ADMIN)
+        elif self.chance(0.3):
+            self.add(ADMIN, self.action(DEFINITIONS).sql)
+        else:
+            role = self.pick(*ROLES)
+            for sql in self.pick([f"REVOKE ALL PRIVILEGES, GRANT OPTION FROM {user}"], [f"REVOKE {role} FROM {user}"],
+                                 [f"DROP ROLE {role}", f"CREATE ROLE {role}"], [f"DROP USER {user}"], [f"DROP USER {user}", f"CREATE USER {user}"],
+                                 [f"RENAME USER {user} TO zoe"], [f"ALTER USER {user} ACCOUNT LOCK"]):
+                self.add(ADMIN, sql)
+
+    # Episodes
+
+    def attempt(self, user, action):
+        self.provide(user, action.needs)
+        self.add(user, action.sql)
+
+    def repeated_statement(self, user):
+        """The second run must notice the change, also if the server has kept a plan or a prepared statement."""
+        needs, sql = self.action(READS, WRITES)
+        self.provide(user, needs, 0.75)
+        if ";" not in sql and not sql.startswith("EXPLAIN") and self.chance(0.3):
+            self.add(user, f'PREPARE s FROM "{sql}"')
+            sql = "EXECUTE s"
+        self.add(user, sql)
+        self.disturb(user)
+        self.add(user, sql)
+
+    def single_statements(self, user):
+        for _ in range(3):
+            self.attempt(user, self.action(READS, WRITES, DEFINITIONS, DEFINITIONS, SESSION_AND_SERVER))
+
+    def metadata(self, user):
+        self.grant(user, self.any_need())
+        self.attempt(user, self.action(METADATA))
+        for _ in range(4):
+            self.add(user, self.action(METADATA).sql)
+
+    def account_management(self, user):
+        if self.chance(0.4):
+            self.grant(self.pick(*USERS, *ROLES), Need("SYSTEM_USER", "", None))
+        for _ in range(2):
+            self.attempt(user, self.action(ACCOUNTS))
+        self.add(other := self.pick(*USERS), RECONNECT)
+        self.add(other, "SELECT CURRENT_USER(), CURRENT_ROLE()")
+
+    def delegation(self, user):
+        """The user passes on a privilege, on the level on which it is held or on another one."""
+        need = self.any_need()
+        self.grant(user, need, self.pick(*[" WITH GRANT OPTION"] * 4, ""))
+        for _ in range(2):
+            self.grants.append(grant := Grant(*self.level_for(need), self.pick(*USERS, *ROLES)))
+            self.add(user, f"GRANT {grant.privileges} ON {grant.level} TO {grant.grantee}{self.pick('', '', ' WITH GRANT OPTION')}")
+        self.revoke(self.pick(user, ADMIN))
+
+    def temporary_table(self, user):
+        """The temporary table usually hides a table or a view, which the next statements name."""
+        name = self.pick(self.relation(), *self.known("t")[-1:], *self.with_triggers[-1:] * 2, Name(self.pick(*self.databases), "t3"))
+        self.provide(user, [Need("CREATE TEMPORARY TABLES", "", name.database)], 0.9)
+        self.add(user, f"CREATE TEMPORARY TABLE {name} {COLUMNS}; INSERT INTO {name} VALUES (1, 7, 8)")
+        for _ in range(4):
+            needs, sql = self.action(READS, WRITES, DEFINITIONS, **{self.pick("t", "t", "u"): name})
+            self.attempt(user, Action(tuple(need for need in needs if need.target != name), sql))
+
+    def stored_object(self, user):
+        """An author creates an object. The user, who needs other privileges, runs it before and after a disturbance."""
+        author = self.pick(*USERS, *USERS, ADMIN)
+        definer = self.pick(*USERS) if self.chance(0.6 if author == ADMIN else 0.1) else author
+        clause = f"DEFINER = {definer} " if definer != author else ""
+        creation, body_needs, uses = self.pick(self.view, self.view, self.function, self.procedure, self.trigger)(clause)
+        self.provide(author, creation.needs + (Need("SET_ANY_DEFINER", "", None),) * bool(clause), 0.9)
+        self.provide(definer, body_needs, 0.75)
+        self.add(author, creation.sql)
+        user = self.pick(user, user, user, ADMIN)
+        self.provide(user, [need for use in uses for need in use.needs] + list(body_needs) * self.chance(0.3), 0.85)
+        for is_first in True, False:
+            for use in uses:
+                self.add(user, use.sql)
+            if is_first:
+                self.add(self.pick(user, author) if ADMIN not in (user, author) else self.pick(*USERS), self.action(METADATA).sql)
+                self.disturb(self.pick(definer, definer, user))
+
+    # Each kind of stored object returns its creation, the needs of its body, and the actions that use it.
+
+    def view(self, definer):
+        body, name = self.action(QUERIES), self.free_name("v")
+        uses = [self.action(QUERIES[:4], t=name), self.action(READS, WRITES, t=name)]
+        self.objects.append(name)
+        sql = f"CREATE {self.pick('', '', '', 'ALGORITHM = TEMPTABLE ')}{definer}{self.pick('', '', 'SQL SECURITY INVOKER ')}VIEW {name} AS {body.sql}"
+        writes = tuple(Need(need.privilege, "", body.needs[0].target) for need in uses[1].needs
+                       if need.privilege in ("INSERT", "UPDATE", "DELETE") and body.needs and body.needs[0].privilege == "SELECT")
+        return Action((Need("CREATE VIEW", "", name),), sql), body.needs + writes, uses
+
+    def stored_routine(self, kind, definer, body, call):
+        name = self.free_name(kind)
+        self.objects.append(name)
+        creation = Action((Need("CREATE ROUTINE", "", name.database),), self.routine_text(name, definer, body.sql))
+        return creation, body.needs, [Action((Need("EXECUTE", "", name),), call.format(name))]
+
+    def function(self, definer):
+        return self.stored_routine("f", definer, self.action(WRITES), "SELECT {}()")
+
+    def procedure(self, definer):
+        """The player must see each change of global privileges and each dropped account, so no procedure hides one."""
+        accounts = [action for action in ACCOUNTS if not action.sql.startswith(("REVOKE ALL", "DROP", "RENAME"))]
+        definitions = [action for action in DEFINITIONS if re.match(r"\w+ (TABLE|INDEX)", action.sql)]
+        return self.stored_routine("p", definer, self.action(WRITES, WRITES, definitions, accounts), "CALL {}(); SELECT @result")
+
+    def trigger(self, definer):
+        table, event = self.table(), self.pick("INSERT", "UPDATE", "DELETE")
+        self.with_triggers.append(table)
+        row = "NEW" if event == "INSERT" else "OLD"
+        body = self.action(WRITES, WRITES, [Action((Need("SELECT", "(col_b)", "own"),), f"SET @result = {row}.col_b")], own=table)
+        if event != "DELETE" and self.chance(0.3):
+            body = Action((Need("UPDATE", "(col_b)", table), Need("SELECT", "(col_a)", table)), "SET NEW.col_b = NEW.col_a")
+        creation = Action((Need("TRIGGER", "", table),),
+                          f"CREATE {definer}TRIGGER {table.database}.{self.pick('g1', 'g1', 'g2')} BEFORE {event} ON {table} FOR EACH ROW {body.sql}")
+        use = self.action([action for action in WRITES if action.sql.startswith(event)], t=table)
+        return creation, body.needs + creation.needs * bool(definer), [use, Action((), "SELECT @result")]
+
+    def event(self, user):
+        """The player waits until the event has run, and the audit shows what it did."""
+        body, database = self.action(WRITES), self.pick(*self.databases)
+        self.provide(user, [Need("EVENT", "", database), *body.needs])
+        self.add(user, f"CREATE EVENT {database}.e2 ON SCHEDULE AT CURRENT_TIMESTAMP DO {body.sql}")
+
+    def audit(self):
+        for table in self.known("t"):
+            self.add(ADMIN, f"SELECT * FROM {table}")
+        self.add(ADMIN, f"SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA IN {sql_list(self.databases)}")
+        for account in USERS + ROLES:
+            if any(account in step.sql or account == step.account for step in self.steps[1:]):
+                self.add(ADMIN, f"SHOW GRANTS FOR {account}")
+
+    def case_steps(self):
+        self.add(ADMIN, f"CREATE USER {', '.join(USERS)}; CREATE ROLE {', '.join(ROLES)}; "
+                 + "; ".join(f"CREATE DATABASE {name}" for name in self.databases))
+        if self.chance(0.5):  # a tenant
+            self.grant(USERS[0], Need("ALL", "", self.databases[0]))
+        weights = {self.stored_object: 12, self.repeated_statement: 4, self.single_statements: 5, self.metadata: 4,
+                   self.account_management: 3, self.delegation: 3, self.temporary_table: 3, self.event: 0.5}
+        for episode in self.random.choices(list(weights), list(weights.values()), k=self.random.randint(3, 6)):
+            episode(self.pick(*USERS))
+        self.audit()
+        return tuple(self.steps)
+
+
+def generate(seed):
+    return Case(str(seed), Generator(seed).case_steps())

@@ -1,0 +1,77 @@
+#!/usr/bin/env python3
+"""Plays scenarios of accounts and privileges on MySQL 8.4 and on Tessera, and reports the differences. See README.md in this folder."""
+import argparse
+import collections
+import itertools
+import sys
+import time
+
+from case import parse
+from compare import compare, report
+from generate import generate
+from player import MySQL, Server
+from shared import DEPLOYMENTS, launch
+from shrink import shrink
+
+
+def arguments():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seconds", type=float, default=60, help="length of the run, shared among the deployments (60)")
+    parser.add_argument("--seed", type=int, default=int(time.time()) * 1000, help="first seed (from the clock)")
+    parser.add_argument("--count", type=int, help="play this many seeds on each deployment, however long that takes")
+    parser.add_argument("--replay", metavar="FILE", help="play the cases in this file instead of generated ones")
+    parser.add_argument("--only", metavar="TEXT", help="skip the cases whose text does not contain this")
+    parser.add_argument("--tessera", action="append", metavar="DEPLOYMENT",
+                        help=f"{', '.join(DEPLOYMENTS)} (both), or PORT,PORT of running SQL daemons; may be repeated")
+    parser.add_argument("--mysql-port", type=int, help="a running MySQL 8.4 that holds nothing of value (a private one is started)")
+    parser.add_argument("--differences", type=int, default=5, help="leave a deployment after this many kinds of difference (5)")
+    parser.add_argument("--no-shrink", action="store_true", help="print differences as they were found")
+    return parser.parse_args()
+
+
+def cases_for(options, seeds, seconds):
+    if options.replay:
+        with open(options.replay) as file:
+            yield from (case for case, _ in parse(file.read()))
+        return
+    deadline = time.monotonic() + seconds
+    for seed in itertools.islice(itertools.count(options.seed), options.count) if options.count else seeds:
+        if options.count is None and time.monotonic() > deadline:
+            return
+        yield generate(seed)
+
+
+def run_deployment(options, mysql, tessera, cases):
+    """Returns the counts of passed and failed cases, of compared steps, and of each rule. The loss of a daemon ends the run."""
+    tally, kinds = collections.Counter(), set()
+    for case in cases:
+        if options.only and options.only not in case.text():
+            continue
+        verdict = compare(mysql, tessera, case)
+        tally.update(["failed" if verdict.faults else "passed", *verdict.rules], steps=verdict.compared_count)
+        for fault in verdict.faults:
+            if fault.kind not in kinds:
+                kinds.add(fault.kind)
+                is_final = options.no_shrink or verdict.is_server_lost
+                print(report(fault if is_final else shrink(fault, lambda smaller: compare(mysql, tessera, smaller))), flush=True)
+        if verdict.is_server_lost or len(kinds) >= options.differences:
+            break
+    return tally
+
+
+def main():
+    options = arguments()
+    deployments, total, seeds = options.tessera or DEPLOYMENTS, collections.Counter(), itertools.count(options.seed)
+    print(f"# from seed {options.seed}", flush=True)
+    with launch.mysql(MySQL, options.mysql_port) as mysql:
+        for deployment in deployments:
+            with launch.tessera(Server, deployment) as tessera:
+                tally = run_deployment(options, mysql, tessera, cases_for(options, seeds, options.seconds / len(deployments)))
+            print(f"# {deployment}: " + ", ".join(f"{count} {name}" for name, count in tally.most_common()), flush=True)
+            total += tally
+    print(f"{total['passed']} passed, {total['failed']} failed")
+    sys.exit(1 if total["failed"] else 0)
+
+
+if __name__ == "__main__":
+    main()
