@@ -8,8 +8,10 @@
     heavy      statements on tables of long rows, beside the same watch
     kills      statements that are killed at any of their waits; afterwards nothing is locked
     beside     sessions beside DDL, LOCK TABLES and KILL QUERY
+    stranger   statements of an account without privileges, beside secrets that must stay hidden and unchanged (nets/intruders.py)
+    tenant     the same for an account that has ALL on one database
 
-All but `sizes` and `heavy` run on daemons under ASan and UBSan; the last two on storage daemons with two replicas. What is random comes
+All but `sizes` and `heavy` run on daemons under ASan and UBSan; `kills` and `beside` on storage daemons with two replicas. What is random comes
 from the seed and the number of the case: --net NAME --case N runs one again. A fault has a kind (nets/watched.py); those in
 nets/fuzz.known are passed over, and must still be there. The last line is "N passed, N failed"."""
 import argparse
@@ -23,6 +25,7 @@ import live  # noqa: E402
 from beside import SCHEMA as SCHEMA_BESIDE, Beside, Kills  # noqa: E402
 from functions import Functions, Sizes  # noqa: E402
 from heavy import SCHEMA as SCHEMA_HEAVY, Heavy  # noqa: E402
+from intruders import TENANT_SCHEMA, Stranger, Tenant  # noqa: E402
 from known import Known  # noqa: E402
 from lab import Fault, Lab, Step  # noqa: E402
 from places import SCHEMA, Places  # noqa: E402
@@ -38,6 +41,8 @@ NETS = (
     (Heavy, live.BUILD, ("--embedded",), SCHEMA_HEAVY, 0.15),
     (Kills, SANITIZED, POOL, SCHEMA_BESIDE, 0.15),
     (Beside, SANITIZED, POOL, SCHEMA_BESIDE, 0.15),
+    (Stranger, SANITIZED, ("--embedded",), (), 0.06),
+    (Tenant, SANITIZED, ("--embedded",), TENANT_SCHEMA, 0.14),
 )
 
 
@@ -106,17 +111,17 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("seconds", type=float, nargs="?", default=60)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--net", choices=[net.name for net, *_ in NETS])
+    parser.add_argument("--net", action="append", choices=[net.name for net, *_ in NETS], help="may be repeated")
     parser.add_argument("--case", type=int)
     parser.add_argument(
         "--slow", type=float, default=50, metavar="MS", help="of its thread's time that a daemon may let SELECT 1 wait"
     )
     options = parser.parse_args()
     run = Run(options)
-    nets = [net for net in NETS if options.net in (None, net[0].name)]
+    nets = [net for net in NETS if options.net is None or net[0].name in options.net]
     for make, build, layout, schema, part in nets:
         with Watched(*layout, build=build) as watched:
-            lab, net = Lab(watched, schema), make(options, run.known)
+            lab, net = getattr(make, "lab_type", Lab)(watched, schema), make(options, run.known)
             net.begin(lab)
             run.net(net, lab, options.seconds * part / sum(each[-1] for each in nets))
     if options.net is None:

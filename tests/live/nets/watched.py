@@ -146,9 +146,9 @@ class Watched:
             file.seek(max(0, os.path.getsize(file.name) - size))
             return file.read().decode("utf8", "replace")
 
-    def connect(self, **options):
+    def connect(self, user="root", connection_type=Connection, **options):
         options = {"autocommit": True, "read_timeout": 60, "connect_timeout": 10, "charset": "utf8mb4", **options}
-        return Connection(host="127.0.0.1", port=self.cluster.port, user="root", **options)
+        return connection_type(host="127.0.0.1", port=self.cluster.port, user=user, **options)
 
     def ended(self):
         """The name of a node whose daemon has ended, or None."""
