@@ -187,11 +187,13 @@ struct ddl_change {
     uint32_t *refused_out; /* RENAME_TABLE: how many were looked at when it was refused */
     uint32_t wait_s;       /* for others' changes, transactions and statements; 0: without an end */
     const struct table_definition *definition; /* CREATE and ALTER TABLE; ids of new indexes 0 */
-    struct slice object;                       /* PUT_OBJECT, CREATE_DATABASE */
-    uint32_t partitioned_id;                   /* EXCHANGE_PARTITION: with that table's */
-    uint16_t partition;                        /* partition at this place */
-    uint32_t based_on;                         /* schema version that was looked at */
-    struct ddl_copying *copying;               /* filled in with BUSY; or NULL */
+    /* PUT_OBJECT, CREATE_DATABASE: the bytes. DROP_TABLE: the name of an object that is dropped in
+     * the same change if it exists. */
+    struct slice object;
+    uint32_t partitioned_id;     /* EXCHANGE_PARTITION: with that table's */
+    uint16_t partition;          /* partition at this place */
+    uint32_t based_on;           /* schema version that was looked at */
+    struct ddl_copying *copying; /* filled in with BUSY; or NULL */
     struct schema *held;  /* released once the change is sent: no change passes a version that
                             somebody holds (V3). NULL: the caller holds none */
     uint8_t holds_lock;   /* a table lock protects it: LOCK_NOWAIT instead of a long wait in line */

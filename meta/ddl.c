@@ -56,6 +56,10 @@ static enum status ddl_drop_table(const struct ddl_run *run) {
     if (table == NULL) return STATUS_NOT_FOUND;
     decision_next_version(run->decision);
     decision_drop_table(run->decision, table);
+    /* The request names the object that holds the table's triggers. */
+    struct slice key = object_key(run->decision->arena, run->ddl->database, run->ddl->definition);
+    if (run->ddl->definition.size > 0 && slice_map_find(&run->dictionary->objects, key) != NULL)
+        decision_drop_object(run->decision, key);
     return STATUS_OK;
 }
 

@@ -132,7 +132,8 @@ static void begin_copy(struct controller *controller, struct decision *decision)
 void rebuild_publish_copy(struct decision *decision, struct table_definition *copy,
                           uint32_t next_index_id) {
     struct buffer name = buffer_of(decision->arena);
-    buffer_printf(&name, "#copy-%" PRIu64, copy->id);
+    /* No table of a client can have this name, because it ends with a space. */
+    buffer_printf(&name, "#copy-%" PRIu64 " ", copy->id);
     copy->name = buffer_slice(&name);
     copy->options |= TABLE_HIDDEN;
     decision_put_table(decision, (uint32_t)copy->id, next_index_id,

@@ -104,6 +104,7 @@ struct sql_account {
     struct slice user, host_pattern; /* the row of mysql.user that matched */
     struct slice plugin, stored;     /* authentication plugin and string */
     struct slice second;             /* what is stored for another password that is right, too */
+    uint64_t id;                     /* differs from that of an earlier account of this name */
     uint8_t is_locked, needs_tls, password_expired;
 };
 /* Who wants to be in: as the client gives the name, and from where. */
@@ -195,6 +196,7 @@ struct session_options {
     uint64_t connection_id;
     struct slice user, host; /* as the client gave / came from */
     struct slice account_user, account_host;
+    uint64_t account_id; /* as it was authenticated; 0 means the account that has the name now */
     uint8_t must_change_password; /* before anything else */
     struct slice database;        /* may be empty */
     uint32_t capabilities; /* FOUND_ROWS, MULTI_STATEMENTS, LOCAL_FILES, IGNORE_SPACE, ... (bits of

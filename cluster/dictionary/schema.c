@@ -430,7 +430,9 @@ uint32_t schema_version(const struct schema *schema) { return schema->version; }
 const struct table *schema_table(const struct schema *schema, struct slice database,
                                  struct slice name) {
     struct schema_entry key = {.database = database, .name = name};
-    return entry_table(schema, shelf_find(&schema->tables, &key));
+    const struct table *table = entry_table(schema, shelf_find(&schema->tables, &key));
+    bool is_hidden = table != NULL && (table->definition->options & TABLE_HIDDEN) != 0;
+    return is_hidden ? NULL : table; /* The copy that an ALTER fills is reached only by its id. */
 }
 
 const struct table *schema_table_by_id(const struct schema *schema, uint64_t table_id) {

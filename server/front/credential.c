@@ -308,6 +308,7 @@ static void login_open_session(struct connection *connection, const struct login
         .host = is_local_address ? SLICE_LITERAL("localhost") : connection_host(connection),
         .account_user = connection->account.user,
         .account_host = connection->account.host_pattern,
+        .account_id = connection->account.id,
         .capabilities = protocol_capabilities(connection->protocol),
         .collation_id = login->collation_id,
         .tls_version = tls == NULL ? NULL : tls_version(tls),

@@ -68,7 +68,9 @@ enum status bind_array_keys(struct binder *binder, const struct table_definition
     cast->type = list->type;
     cast->flags = EXPR_NULLABLE;
     *out = cast;
+    binder->is_stored_text = 1;
     status = bind_exprs(binder, result.expr->args, 1, cast->args);
+    binder->is_stored_text = 0;
     if (status != STATUS_OK) return status;
     return bind_array_type(result.expr->cast.type, binder->arena, binder->diagnostics,
                            &element->type);

@@ -32,6 +32,10 @@ struct bind_catalog {
     enum status (*find_table)(const struct bind_catalog *catalog, struct slice schema,
                               struct slice name, const struct table **base_out,
                               const struct virtual_table **virtual_out);
+    /* The same for a name that carries a table id. May be NULL if no name does. */
+    enum status (*find_by_id)(const struct bind_catalog *catalog, const struct ast_name *name,
+                              const struct table **base_out,
+                              const struct virtual_table **virtual_out);
     /* A table of the session alone, which hides others of its name, or NULL. May be NULL. */
     const struct table *(*find_temporary)(const struct bind_catalog *catalog, struct slice schema,
                                           struct slice name);

@@ -421,6 +421,16 @@ struct bound_security {
     struct slice user, host;   /* empty: who runs the statement */
 };
 
+static inline bool bound_has_definer(const struct bound_security *security) {
+    return security != NULL && security->user.size + security->host.size > 0;
+}
+
+/* A stored function that the statement calls, and for which it needs EXECUTE. */
+struct bound_call {
+    const struct bound_security *security; /* NULL if the call is not inside a view. */
+    struct slice schema, name;
+};
+
 /* For sql/privilege: what the statement needs. */
 struct bound_access {
     const struct bound_security *security; /* NULL: the statement names the table itself */
@@ -463,6 +473,9 @@ struct bound_statement {
         *parameter_types;          /* what the binder made of each; KIND NULL: whatever comes */
     struct bound_access *accesses; /* none for a session's own tables */
     uint32_t access_count;
+    struct bound_call *calls;
+    const struct bound_security **definer_views; /* with SQL SECURITY DEFINER, at any depth */
+    uint32_t call_count, definer_view_count;
     const struct table **temporaries; /* that it reads or writes */
     uint32_t temporary_count;
     /* no user variables assigned, no RAND ...: the plan may be cached in any case */

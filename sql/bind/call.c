@@ -44,6 +44,19 @@ static void number_state(struct binder *binder, struct expr *expr) {
     if (is_rand) expr->operation = (uint16_t)binder->statement->rand_state_count++;
 }
 
+/* Inside a view with SQL SECURITY DEFINER, CURRENT_USER() is the definer's name. */
+static void name_definer(struct binder *binder, struct expr *call) {
+    const struct bound_security *security = binder->security;
+    struct buffer name = buffer_of(binder->arena);
+    buffer_append(&name, security->user);
+    buffer_append_byte(&name, '@');
+    buffer_append(&name, security->host);
+    const struct value value = value_of_string(buffer_slice(&name), call->type.collation);
+    uint8_t coercibility = call->coercibility;
+    *call = *expr_constant(binder->arena, value, &call->type);
+    call->coercibility = coercibility;
+}
+
 static enum status call_scalar(struct binder *binder, const struct function *function,
                                struct expr **args, uint32_t arg_count, struct expr **out) {
     if (!takes_count(function, arg_count)) return tell_count(binder, function);
@@ -56,7 +69,10 @@ static enum status call_scalar(struct binder *binder, const struct function *fun
     struct function_call call = bind_call_of(binder, expr);
     *out = expr;
     if (function->flags & FUNCTION_IS_TRUTH) bind_array_search(binder, expr);
-    return function->resolve(&call);
+    enum status status = function->resolve(&call);
+    if (bound_has_definer(binder->security) && strcmp(function->name, "CURRENT_USER") == 0)
+        name_definer(binder, expr);
+    return status;
 }
 
 enum status bind_function(struct binder *binder, const char *name, struct expr **args,
@@ -260,6 +276,7 @@ static enum status call_routine(struct binder *binder, const struct ast_expr *as
     if (status != STATUS_OK) return status;
     bool is_text = column_kind_is_string(routine->returns.kind);
     expr->name = routine->name;
+    expr->security = binder->security;
     expr->type = routine->returns;
     expr->collation = routine->returns.collation;
     expr->coercibility = is_text ? COERCE_IMPLICIT : COERCE_NUMERIC;
@@ -283,12 +300,21 @@ static enum status bind_stored(struct binder *binder, const struct ast_expr *ast
     struct slice schema = ast->call.schema.size > 0 ? ast->call.schema : binder->input->database;
     const struct ast_name name = {.schema = schema, .object = ast->call.name};
     struct bind_routine routine;
+    /* DDL refuses such a definition. One from an older version must not run either, because the
+     * function would have the privileges of any account that writes a row. */
+    if (binder->is_stored_text)
+        return diagnostics_unsupported(binder->diagnostics,
+                                       "a stored function in a table's definition");
     bool is_there = catalog->find_function != NULL &&
                     catalog->find_function(catalog, &name, binder->arena, &routine) == STATUS_OK;
     if (is_there && has_named_args(ast))
         return diagnostics_error(binder->diagnostics, ER_WRONG_PARAMETERS_TO_STORED_FCT,
                                  bind_text(binder, ast->call.name));
-    return is_there ? call_routine(binder, ast, &routine, out) : tell_no_function(binder, ast);
+    if (!is_there) return tell_no_function(binder, ast);
+    *BIND_PUSH(binder->arena, &binder->statement->calls, &binder->statement->call_count) =
+        (struct bound_call){binder->security, bind_copy(binder, schema),
+                            bind_copy(binder, ast->call.name)};
+    return call_routine(binder, ast, &routine, out);
 }
 
 enum status bind_call(struct binder *binder, const struct ast_expr *ast, struct expr **out) {

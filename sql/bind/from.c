@@ -60,16 +60,26 @@ static enum status note_temporary(struct binder *binder, const struct table *tab
     return STATUS_OK;
 }
 
+static enum status find_table(struct binder *binder, const struct ast_name *name,
+                              const struct table **base_out,
+                              const struct virtual_table **virtual_out) {
+    const struct bind_catalog *catalog = binder->input->catalog;
+    if (name->table_id != 0) return catalog->find_by_id(catalog, name, base_out, virtual_out);
+    *base_out = bind_temporary(binder, name);
+    if (*base_out != NULL) return STATUS_OK;
+    return catalog->find_table(catalog, schema_of(binder, name), name->object, base_out,
+                               virtual_out);
+}
+
 enum status bind_named_table(struct binder *binder, const struct ast_name *name, struct slice alias,
                              struct bound_table **out) {
-    const struct bind_catalog *catalog = binder->input->catalog;
     struct slice schema = schema_of(binder, name);
     const struct virtual_table *virtual_table = NULL;
     if (schema.size == 0) return diagnostics_error(binder->diagnostics, ER_NO_DB_ERROR);
-    const struct table *base = bind_temporary(binder, name);
-    enum status status =
-        base != NULL ? note_temporary(binder, base)
-                     : catalog->find_table(catalog, schema, name->object, &base, &virtual_table);
+    const struct table *base = NULL;
+    enum status status = find_table(binder, name, &base, &virtual_table);
+    if (status == STATUS_OK && base != NULL && (base->definition->options & TABLE_TEMPORARY) != 0)
+        status = note_temporary(binder, base);
     if (status == STATUS_INVALID) return status;
     if (status == STATUS_NOT_FOUND) return tell_no_table(binder, schema, name->object);
     if (status != STATUS_OK) return diagnostics_status(binder->diagnostics, status);
@@ -228,9 +238,11 @@ static enum status bind_named(struct binder *binder, const struct ast_table_ref 
     struct bound_cte *cte = find_cte(binder, &ref->name);
     struct slice schema = schema_of(binder, &ref->name);
     struct bind_view view;
+    if (binder->is_stored_text) /* It would be read with the privileges of any writer. */
+        return diagnostics_unsupported(binder->diagnostics, "a query in a table's definition");
     if (cte != NULL && ref->partitions.count > 0) return bind_partitions(binder, ref, NULL);
     if (cte != NULL) return bind_cte_table(binder, ref, cte, out);
-    bool is_view = schema.size > 0 && catalog->find_view != NULL &&
+    bool is_view = schema.size > 0 && catalog->find_view != NULL && ref->name.table_id == 0 &&
                    bind_temporary(binder, &ref->name) == NULL &&
                    catalog->find_view(catalog, schema, ref->name.object, &view) == STATUS_OK;
     if (is_view && ref->partitions.count > 0) return bind_partitions(binder, ref, NULL);

@@ -130,7 +130,7 @@ struct binder {
     const struct bound_security *security; /* of the view that is being bound */
     uint32_t select_depth;                 /* blocks that are being bound */
     uint8_t names_a_target;    /* what is named is written, not read: no SELECT privilege */
-    uint8_t is_stored_text;    /* of the dictionary: may call what others cannot name */
+    uint8_t is_stored_text;    /* of a table: may call internal functions, but no stored ones */
     struct bound_table *named; /* that the last column's name meant: a view's is of its tables */
     uint32_t named_column;
     uint32_t node_count; /* since the fiber gave way */

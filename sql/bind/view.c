@@ -68,6 +68,8 @@ static const struct bound_security *security_of(struct binder *binder, const str
     if (view->user.size + view->host.size == 0) return security;
     security->user = bind_copy(binder, view->user);
     security->host = bind_copy(binder, view->host);
+    struct bound_statement *statement = binder->statement;
+    *BIND_PUSH(binder->arena, &statement->definer_views, &statement->definer_view_count) = security;
     return security;
 }
 

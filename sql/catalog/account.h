@@ -64,6 +64,7 @@ enum account_number {
     ACCOUNT_REQUIRES_CURRENT,
     ACCOUNT_PASSWORD_US, /* when the password was set */
     ACCOUNT_UNLOCKED_US, /* when failed logins were forgiven */
+    ACCOUNT_ID,          /* drawn at random by CREATE USER; read it with account_id */
     ACCOUNT_NUMBER_COUNT
 };
 struct account {
@@ -85,6 +86,12 @@ struct account {
     uint32_t place;               /* in its list */
     struct account *next_of_hash; /* account.c */
 };
+
+/* Tells the account from earlier and later ones of its name. It is never 0, not even for an account
+ * that was created before ids were stored. */
+static inline uint64_t account_id(const struct account *account) {
+    return account->numbers[ACCOUNT_ID] | 1;
+}
 
 struct account_list;
 struct account_list *account_list_open(struct arena *arena, struct chunk_source *source);

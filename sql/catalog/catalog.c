@@ -31,19 +31,49 @@ static enum status find_table(const struct bind_catalog *base, struct slice sche
                               const struct virtual_table **virtual_out) {
     struct session *session = catalog_of(base)->session;
     *base_out = NULL;
-    if (catalog_is_own(session, schema)) {
-        *virtual_out = session->frame->table;
-        return STATUS_OK;
-    }
     *virtual_out = info_schema_find(session->server->info, schema, name);
     if (*virtual_out != NULL) return STATUS_OK;
     *base_out = schema_table(session->schema, schema, name);
     return *base_out != NULL ? STATUS_OK : STATUS_NOT_FOUND;
 }
 
+struct ast_name catalog_name_of(const struct table_definition *table, struct arena *arena) {
+    return (struct ast_name){.schema = arena_copy(arena, table->database),
+                             .object = arena_copy(arena, table->name),
+                             .table_id = table->id};
+}
+
+/* A table that has another name by now is not found, because privileges are checked by name. */
+static enum status find_by_id(const struct bind_catalog *base, const struct ast_name *name,
+                              const struct table **base_out,
+                              const struct virtual_table **virtual_out) {
+    struct session *session = catalog_of(base)->session;
+    if (name->table_id == FRAME_TABLE_ID) {
+        *virtual_out = session->frame->table;
+        return STATUS_OK;
+    }
+    const struct table *table = temporary_find(session, name->schema, name->object);
+    if (table == NULL || table->definition->id != name->table_id)
+        table = schema_table_by_id(session->schema, name->table_id);
+    if (table == NULL || !slice_equal(table->definition->database, name->schema) ||
+        !slice_equal(table->definition->name, name->object))
+        return STATUS_NOT_FOUND;
+    *base_out = table;
+    return STATUS_OK;
+}
+
+static enum status find_no_table(const struct bind_catalog *base, struct slice schema,
+                                 struct slice name, const struct table **base_out,
+                                 const struct virtual_table **virtual_out) {
+    (void)base, (void)schema, (void)name, (void)base_out, (void)virtual_out;
+    return STATUS_NOT_FOUND;
+}
+
 static const struct table *find_temporary(const struct bind_catalog *base, struct slice schema,
                                           struct slice name) {
-    return temporary_find(catalog_of(base)->session, schema, name);
+    const struct session *session = catalog_of(base)->session;
+    const struct table *table = temporary_find(session, schema, name);
+    return table == session->frame->filled ? NULL : table;
 }
 
 bool catalog_view(struct session *session, struct slice database, struct slice name,
@@ -74,8 +104,7 @@ static enum status find_view(const struct bind_catalog *base, struct slice schem
 
 static bool has_schema(const struct bind_catalog *base, struct slice schema) {
     struct session *session = catalog_of(base)->session;
-    return catalog_is_own(session, schema) || catalog_is_virtual(schema) ||
-           schema_has_database(session->schema, schema);
+    return catalog_is_virtual(schema) || schema_has_database(session->schema, schema);
 }
 
 static enum status system_variable(const struct bind_catalog *base, enum ast_scope scope,
@@ -138,7 +167,15 @@ static enum status find_function(const struct bind_catalog *base, const struct a
 }
 
 void catalog_open(struct catalog *catalog, struct session *session) {
+    if (principal_is_system(session_principal(session))) { /* PRINCIPAL-3 */
+        *catalog = (struct catalog){.base = {.find_table = find_no_table,
+                                             .find_by_id = find_by_id,
+                                             .system_variable = system_variable},
+                                    .session = session};
+        return;
+    }
     *catalog = (struct catalog){.base = {.find_table = find_table,
+                                         .find_by_id = find_by_id,
                                          .find_temporary = find_temporary,
                                          .find_view = find_view,
                                          .has_schema = has_schema,

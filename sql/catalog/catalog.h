@@ -52,8 +52,12 @@ const struct table *catalog_find(const struct session *session, struct slice dat
  * suspend. */
 uint64_t catalog_counter(struct session *session, const struct table *table);
 bool catalog_is_virtual(struct slice database);
-/* Where the table stands that was made for the statement alone; no name that a client can make. */
-#define FRAME_DATABASE SLICE_LITERAL("#own")
+/* The database and the id of the table that was made for one statement. A name that the server
+ * keeps for itself ends with a space, because the name of a database, table or view cannot. */
+#define FRAME_DATABASE SLICE_LITERAL("#own ")
+#define FRAME_TABLE_ID UINT64_MAX
+/* Returns a name that can only mean this table, for a statement that the server builds. */
+struct ast_name catalog_name_of(const struct table_definition *table, struct arena *arena);
 bool catalog_is_own(const struct session *session, struct slice database);
 /* The object that a view is; its bytes are view.c's. */
 bool catalog_view(struct session *session, struct slice database, struct slice name,

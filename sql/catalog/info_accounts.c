@@ -22,8 +22,8 @@ enum status info_each_account(struct info_row *row, info_on_account *visit) {
         accounts[i] = account_copy(account_list_at(list, i), row->arena);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
-        bool is_own = slice_equal(accounts[i]->user, session_principal(session)->account.user) &&
-                      slice_equal(accounts[i]->host, session_principal(session)->account.host);
+        const struct account_name name = {accounts[i]->user, accounts[i]->host};
+        bool is_own = principal_is_account(session_principal(session), &name);
         if (sees_all || is_own) status = visit(row, accounts[i]);
     }
     return status;

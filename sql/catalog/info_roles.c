@@ -75,7 +75,7 @@ static void reach(struct reached_roles *reached, struct arena *arena, const stru
 static struct reached_roles reach_all(struct info_row *row) {
     struct session *session = row->session;
     struct arena *arena = row->arena;
-    const struct account *own = role_holders(session)->count > 0 ? session->holders.items[0] : NULL;
+    const struct account *own = role_own_account(session);
     struct reached_roles reached = {0};
     if (own == NULL) return reached;
     struct role_set set = role_granted(session, own, arena);
@@ -127,7 +127,7 @@ enum status info_administrable_roles(struct info_row *row) {
 enum status info_enabled_roles(struct info_row *row) {
     struct session *session = row->session;
     struct slice names = arena_copy(row->arena, role_current(session));
-    const struct account *own = role_holders(session)->count > 0 ? session->holders.items[0] : NULL;
+    const struct account *own = role_own_account(session);
     enum status status = STATUS_OK;
     if (own == NULL) return STATUS_OK;
     struct role_set set = role_granted(session, own, row->arena);

@@ -16,9 +16,7 @@ typedef enum status on_routine(struct info_row *row, struct slice database,
 /* ---- who sees what ---- */
 
 static bool is_definer(const struct session *session, const struct stored_routine *routine) {
-    const struct account_name *own = &session_principal(session)->account;
-    return slice_equal(own->user, routine->definer.user) &&
-           slice_equal_nocase(own->host, routine->definer.host);
+    return principal_is_account(session_principal(session), &routine->definer);
 }
 
 static bool sees_text(struct session *session, const struct stored_routine *routine) {

@@ -187,8 +187,8 @@ static enum status emit_connections(struct info_row *row, struct slice text) {
 /* The list is copied first: giving a row may wait, and sessions end meanwhile. */
 enum status info_processlist(struct info_row *row) {
     struct session *self = row->session;
-    const struct viewer viewer = {self->identity->account,
-                                  (privilege_global(self) & PRIVILEGE(PROCESS)) != 0};
+    bool sees_all = (privilege_global(self) & PRIVILEGE(PROCESS)) != 0;
+    const struct viewer viewer = {principal_owner(session_principal(self)), sees_all};
     struct buffer own = buffer_of(row->arena), question = buffer_of(row->arena);
     struct consult_answers answers;
     struct slice lock_waits;

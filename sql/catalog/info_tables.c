@@ -217,7 +217,10 @@ static enum status row_of_views(struct info_row *row, const struct table_definit
     info_text(row, view.text);
     info_literal(row, check_options[view.check]);
     info_literal(row, view.is_updatable ? "YES" : "NO");
-    info_text(row, view.definer);
+    struct slice user, host;
+    view_definer(&view, row->arena, &user, &host);
+    info_literal(row, arena_printf(row->arena, "%s@%s", arena_text(row->arena, user),
+                                   arena_text(row->arena, host)));
     info_literal(row, view.is_invoker ? "INVOKER" : "DEFINER");
     info_literal(row, "utf8mb4");
     info_literal(row, collation_find(view.collation)->name);

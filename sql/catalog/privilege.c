@@ -47,17 +47,10 @@ static const struct account_name *name_of(const struct session *session) {
 }
 
 static struct holders holders_of(struct session *session) {
-    struct account_list *list = session->server->accounts;
-    const struct account_name *own = name_of(session);
     CHECK(session->schema != NULL);
-    account_list_renew(list, session->schema);
-    switch (session_principal(session)->kind) {
-    case PRINCIPAL_CLIENT: return *role_holders(session);
-    case PRINCIPAL_DEFINER:
-        return role_holders_of_definer(session, account_list_find(list, own->user, own->host));
-    case PRINCIPAL_SYSTEM: return (struct holders){0}; /* PRINCIPAL-2 */
-    }
-    UNREACHABLE();
+    account_list_renew(session->server->accounts, session->schema);
+    if (session_principal(session)->kind == PRINCIPAL_CLIENT) return *role_holders(session);
+    return role_holders_of_principal(session);
 }
 
 uint64_t privilege_global(struct session *session) {
@@ -260,17 +253,10 @@ static enum status check_access(struct session *session, const struct bound_acce
 static enum status check_within_view(struct session *session, const struct bound_access *access) {
     const struct bound_security *security = access->security;
     struct holders holders = holders_of(session);
-    bool has_definer = security->user.size + security->host.size > 0;
     if (catalog_is_virtual(access->schema)) return STATUS_OK;
-    if (has_definer) {
-        const struct account *definer =
-            account_list_find(session->server->accounts, security->user, security->host);
-        if (definer == NULL)
-            return diagnostics_error(session->frame->diagnostics, ER_NO_SUCH_USER,
-                                     text_of(session, security->user),
-                                     text_of(session, security->host));
-        holders = role_holders_of_definer(session, definer);
-    }
+    if (bound_has_definer(security))
+        holders = role_holders_of_definer(
+            session, account_list_find(session->server->accounts, security->user, security->host));
     if (lack_of(&holders, access).privileges == 0) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_VIEW_INVALID,
                              text_of(session, security->schema), text_of(session, security->view));

@@ -164,12 +164,18 @@ static void put_names(struct buffer *out, const struct role_set *set) {
     }
 }
 
-void role_use(struct session *session, const struct role_set *set) {
+static void use_for(struct session *session, struct principal *principal,
+                    const struct role_set *set) {
     struct buffer text = buffer_of(session->frame->arena);
     put_names(&text, set);
     const struct value value = value_of_string(buffer_slice(&text), COLLATION_UTF8MB3_GENERAL_CI);
-    kept_value_set(&session->roles, &session->arena, &value);
+    kept_value_set(&principal->roles, principal->arena, &value);
+    principal->has_set_roles = true;
     session->accounts_version = 0; /* what it holds is looked up anew */
+}
+
+void role_use(struct session *session, const struct role_set *set) {
+    use_for(session, session->frame->principal, set);
 }
 
 /* The roles with which a session of the account begins. */
@@ -186,16 +192,32 @@ static struct role_set first_roles(const struct session *session, const struct a
     return set;
 }
 
-static const struct account *own_account(const struct session *session) {
+const struct account *role_client_account(const struct session *session) {
     const struct account_name *name = &session->client.account;
-    return account_list_find(session->server->accounts, name->user, name->host);
+    const struct account *account =
+        account_list_find(session->server->accounts, name->user, name->host);
+    bool is_same = account != NULL && account_id(account) == session->client.account_id;
+    return is_same ? account : NULL; /* PRINCIPAL-4 */
+}
+
+const struct account *role_own_account(struct session *session) {
+    const struct principal *principal = session_principal(session);
+    struct account_list *list = session->server->accounts;
+    if (session->schema != NULL) account_list_renew(list, session->schema);
+    switch (principal->kind) {
+    case PRINCIPAL_CLIENT: return role_client_account(session);
+    case PRINCIPAL_DEFINER:
+        return account_list_find(list, principal->account.user, principal->account.host);
+    case PRINCIPAL_SYSTEM: return NULL;
+    }
+    UNREACHABLE();
 }
 
 void role_open(struct session *session) {
-    const struct account *account = own_account(session);
+    const struct account *account = role_client_account(session);
     struct role_set set = {0};
     if (account != NULL) set = first_roles(session, account, session->frame->arena);
-    role_use(session, &set);
+    use_for(session, &session->client, &set);
     role_holders(session); /* quotas need to know an administrator before the first statement */
 }
 
@@ -223,12 +245,13 @@ void role_add_inner(struct account_list *list, struct arena *arena, struct holde
     }
 }
 
-/* Those of the session's text that its account still has (ROLE-1). */
-static struct role_set still_granted(struct session *session, const struct account *account) {
+/* Those of the principal's active roles that its account still has (ROLE-1). */
+static struct role_set still_granted(struct session *session, const struct principal *principal,
+                                     const struct account *account) {
     struct arena *arena = session->frame->arena;
     struct account_list *list = session->server->accounts;
     struct role_set set = role_granted(session, account, arena);
-    struct slice text = value_slice(&session->roles.value);
+    struct slice text = value_slice(&principal->roles.value);
     struct account_name name;
     account_walk_begin(list);
     while (role_list_next(&text, arena, &name)) {
@@ -245,13 +268,14 @@ static struct role_set still_granted(struct session *session, const struct accou
 static void resolve(struct session *session) {
     struct account_list *list = session->server->accounts;
     struct holders *holders = &session->holders;
-    const struct account *account = own_account(session);
+    const struct account *account = role_client_account(session);
     holders->count = 0;
+    session->client.is_dropped = account == NULL;
     if (account != NULL) holders_add(holders, &session->arena, account);
     session->use = account != NULL ? limit_use(session->server, account) : NULL;
-    if (account != NULL && value_slice(&session->roles.value).size > 0) {
-        struct role_set set = still_granted(session, account);
-        role_use(session, &set);
+    if (account != NULL && value_slice(&session->client.roles.value).size > 0) {
+        struct role_set set = still_granted(session, &session->client, account);
+        use_for(session, &session->client, &set);
         for (uint32_t i = 0; i < set.count; i++)
             holders_add(holders, &session->arena, set.items[i].account);
         role_add_inner(list, &session->arena, holders, 1);
@@ -266,31 +290,48 @@ const struct holders *role_holders(struct session *session) {
     return &session->holders;
 }
 
-struct holders role_holders_of_definer(struct session *session, const struct account *account) {
+static struct holders holders_with(struct session *session, const struct account *account,
+                                   const struct role_set *set) {
     struct arena *arena = session->frame->arena;
     struct holders holders = {0};
-    if (account == NULL) return holders;
-    struct role_set set = first_roles(session, account, arena);
     holders_add(&holders, arena, account);
-    for (uint32_t i = 0; i < set.count; i++) holders_add(&holders, arena, set.items[i].account);
-    if (set.count > 0) role_add_inner(session->server->accounts, arena, &holders, 1);
+    for (uint32_t i = 0; i < set->count; i++) holders_add(&holders, arena, set->items[i].account);
+    if (set->count > 0) role_add_inner(session->server->accounts, arena, &holders, 1);
     return holders;
+}
+
+struct holders role_holders_of_definer(struct session *session, const struct account *account) {
+    if (account == NULL) return (struct holders){0};
+    const struct role_set set = first_roles(session, account, session->frame->arena);
+    return holders_with(session, account, &set);
+}
+
+/* The active roles of the running definer, whose account is given. */
+static struct role_set definer_roles(struct session *session, const struct account *account) {
+    const struct principal *principal = session_principal(session);
+    return principal->has_set_roles ? still_granted(session, principal, account)
+                                    : first_roles(session, account, session->frame->arena);
+}
+
+struct holders role_holders_of_principal(struct session *session) {
+    if (session_principal(session)->kind == PRINCIPAL_CLIENT) return *role_holders(session);
+    const struct account *account = role_own_account(session);
+    if (account == NULL) return (struct holders){0}; /* also PRINCIPAL-2 */
+    const struct role_set set = definer_roles(session, account);
+    return holders_with(session, account, &set);
 }
 
 struct slice role_current(struct session *session) {
     const struct principal *principal = session_principal(session);
-    const struct account_name *name = &principal->account;
-    struct account_list *list = session->server->accounts;
     bool is_client = principal->kind == PRINCIPAL_CLIENT;
-    if (is_client && value_slice(&session->roles.value).size == 0) return SLICE_EMPTY;
-    if (session->schema != NULL) account_list_renew(list, session->schema);
+    if (is_client && value_slice(&principal->roles.value).size == 0) return SLICE_EMPTY;
+    const struct account *account = role_own_account(session);
+    if (account == NULL) return SLICE_EMPTY;
     if (is_client) {
         (void)role_holders(session); /* some may be gone (ROLE-1) */
-        return value_slice(&session->roles.value);
+        return value_slice(&principal->roles.value);
     }
-    const struct account *definer = account_list_find(list, name->user, name->host);
-    if (definer == NULL) return SLICE_EMPTY;
-    struct role_set set = first_roles(session, definer, session->frame->arena);
+    const struct role_set set = definer_roles(session, account);
     struct buffer text = buffer_of(session->frame->arena);
     put_names(&text, &set);
     return buffer_slice(&text);

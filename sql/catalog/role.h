@@ -27,12 +27,18 @@ bool role_is_mandatory(const struct session *session, const struct account *role
 
 /* A session begins: with its account's default roles, or all of them. */
 void role_open(struct session *session);
-/* The session uses these, which its account has. */
+/* Returns the account that logged in, or NULL if it was dropped (PRINCIPAL-4). */
+const struct account *role_client_account(const struct session *session);
+/* Returns the account of the running principal, or NULL if it has none (PRINCIPAL-4). */
+const struct account *role_own_account(struct session *session);
+/* Activates roles that the principal's account has. A definer's last until its program ends. */
 void role_use(struct session *session, const struct role_set *set);
 /* As CURRENT_ROLE() gives it; empty: none. */
 struct slice role_current(struct session *session);
 /* The client's account and its active roles, in the newest list. Valid until that changes. */
 const struct holders *role_holders(struct session *session);
+/* The running principal's account and its active roles. */
+struct holders role_holders_of_principal(struct session *session);
 /* Of a stored program's or a view's definer: its default roles count. */
 struct holders role_holders_of_definer(struct session *session, const struct account *account);
 /* Adds the roles of the roles, from place `from` on; those before are only not repeated. */

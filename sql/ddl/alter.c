@@ -355,7 +355,7 @@ static enum status alter_by_copy(struct ddl_alter *alter, struct table_definitio
     change.copying = &copying;
     enum status status = alter_change(alter, &change);
     if (status != STATUS_BUSY) return alter_refused(session, &change, status);
-    const struct table *old = schema_table(session->schema, alter->old->database, alter->old->name);
+    const struct table *old = schema_table_by_id(session->schema, alter->old->id);
     const struct table *copy = schema_table_by_id(session->schema, copying.copy_id);
     status = ddl_copy_rows(alter, old, copy, &session->frame->answer->affected_rows);
     enum status switched = dictionary_copied(session, &copying, status);
@@ -383,7 +383,7 @@ static enum status alter_by_proof(struct ddl_alter *alter, const struct table_de
 static enum status alter_temporary(struct ddl_alter *alter, struct table_definition *definition) {
     struct session *session = alter->table.session;
     struct slice database = alter->old->database, name = alter->old->name;
-    definition->name = SLICE_LITERAL("#copy");
+    definition->name = SLICE_LITERAL("#copy "); /* No client's table name ends with a space. */
     const struct table *old = temporary_find(session, database, name);
     const struct table *copy;
     enum status status = temporary_create(session, definition, &copy);
@@ -446,13 +446,18 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_wish *
     return status == STATUS_OK ? alter_by_copy(alter, definition) : status;
 }
 
-/* The new name must be free before anything is changed: the change and the renaming are two. */
+/* The renaming is checked before anything is changed, because it is a second change. A temporary
+ * table needs the privileges on its new name too, since it will hide any table of that name. */
 static enum status check_new_name(const struct ddl_alter *alter) {
     struct session *session = alter->table.session;
     struct slice database;
     if (alter->rename_to == NULL) return STATUS_OK;
-    enum status status = catalog_database(session, alter->rename_to->schema, &database);
-    if (status == STATUS_OK) status = ddl_name_fits(session, alter->rename_to->object);
+    const struct table_definition *old = alter->old;
+    enum status status = ddl_check_new_name(session, alter->rename_to, &database);
+    if (status == STATUS_OK && !ddl_is_temporary(old))
+        status = privilege_check_table(session, PRIVILEGE(DROP), old->database, old->name);
+    if (status == STATUS_OK && !ddl_is_temporary(old))
+        status = ddl_triggers_check_move(session, old->database, old->name, database);
     if (status != STATUS_OK) return status;
     const struct table *other =
         ddl_is_temporary(alter->old)

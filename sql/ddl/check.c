@@ -13,7 +13,6 @@
  */
 #include "base/grow.h"
 #include "sql/ddl/ddl.h"
-#include "sql/function/function.h"
 #include "sql/parse/ast_print.h"
 
 /* ---- names ---- */
@@ -95,11 +94,10 @@ static enum status check_column(const struct condition_check *check, struct slic
 }
 
 static enum status check_call(const struct condition_check *check, const struct ast_expr *expr) {
-    const struct function *function = function_find(expr->call.name);
     if (ddl_call_is_steady(expr)) return STATUS_OK;
     return diagnostics_error(check->table->diagnostics,
                              ER_CHECK_CONSTRAINT_NAMED_FUNCTION_IS_NOT_ALLOWED, check->name,
-                             function_lower_case(function, check->table->arena));
+                             ddl_call_name(expr, check->table->arena));
 }
 
 static enum status check_node(const struct condition_check *check, const struct ast_expr *expr) {

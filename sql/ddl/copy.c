@@ -5,8 +5,10 @@
  *
  *   INSERT INTO db.`#copy-7` (kept columns) SELECT kept columns FROM db.t ORDER BY primary key
  *
- * run in pieces (dml/copy.c). Columns that are new get their defaults. The AUTO_INCREMENT counter
- * goes on where the old one is. EXCHANGE PARTITION copies in the same way, all columns.
+ * It names both tables by id, and it runs as the system principal because the ALTER was checked as
+ * a whole. It runs in pieces (dml/copy.c). Columns that are new get their defaults. The
+ * AUTO_INCREMENT counter goes on where the old one is. EXCHANGE PARTITION copies in the same way,
+ * all columns.
  */
 #include "sql/dml/copy.h"
 #include "sql/common/primary_key.h"
@@ -54,9 +56,8 @@ static struct ast_orders order_of(const struct ddl_alter *alter) {
 static const struct ast_statement *copy_statement(const struct ddl_alter *alter,
                                                   const struct table *copy) {
     struct arena *arena = alter->table.arena;
-    const struct ast_name to = {.schema = arena_copy(arena, copy->definition->database),
-                                .object = arena_copy(arena, copy->definition->name)};
-    const struct ast_name from = {.schema = alter->old->database, .object = alter->old->name};
+    const struct ast_name to = catalog_name_of(copy->definition, arena);
+    const struct ast_name from = catalog_name_of(alter->old, arena);
     const struct ast_exprs targets = columns_of(alter, COPY_TO),
                            sources = columns_of(alter, COPY_FROM);
     if (targets.count == 0) return NULL;

@@ -165,6 +165,12 @@ MUST_USE enum status ddl_expressions_check(struct ddl_table *table,
 bool ddl_expressions_name(const struct ddl_table *table, const uint8_t *columns);
 /* Is the function worth the same for the same row, whoever asks, and whenever? */
 bool ddl_call_is_steady(const struct ast_expr *call);
+/* Returns the built-in function that the call names, or NULL if it can only be a stored one. */
+const struct function *ddl_call_builtin(const struct ast_expr *call);
+/* Refuses a stored function in a partitioning expression or value. MySQL does so in its parser. */
+MUST_USE enum status ddl_partition_refuse_routine(const struct ddl_table *table);
+/* Returns the function's name as errors about a definition print it. */
+const char *ddl_call_name(const struct ast_expr *call, struct arena *arena);
 /* The column that a key part is about. */
 const struct column_definition *ddl_part_column(const struct ddl_table *table,
                                                 const struct index_part *part);
@@ -253,11 +259,19 @@ struct slice ddl_index_name(const struct ddl_table *table, struct slice wanted);
  * there, its rows. */
 MUST_USE enum status ddl_select_columns(struct ddl_table *table,
                                         const struct ast_create_table *create);
-MUST_USE enum status ddl_select_rows(struct ddl_table *table,
-                                     const struct ast_create_table *create);
+MUST_USE enum status ddl_select_rows(struct ddl_table *table, const struct ast_create_table *create,
+                                     const struct table *made);
 
 /* A new name of at most 64 characters; 1059. */
 MUST_USE enum status ddl_name_fits(struct session *session, struct slice name);
+/* The same for a table or view. Fails with ER_WRONG_TABLE_NAME (1103) if the name ends with a
+ * space, which keeps the server's hidden tables out of reach. */
+MUST_USE enum status ddl_check_table_name(struct session *session, struct slice name);
+/* Fails with ER_NONUNIQ_TABLE (1066) if the list names a table twice. */
+MUST_USE enum status ddl_check_distinct(struct session *session, const struct ast_names *names);
+/* Checks the name that a table is to get, and the privileges on it. */
+MUST_USE enum status ddl_check_new_name(struct session *session, const struct ast_name *name,
+                                        struct slice *database_out);
 /* The error that a refusal of meta's means where no other is known. */
 MUST_USE enum status ddl_refused(struct session *session, enum status status);
 /* table_lock_change for a change of one table, or of a whole database if `table` is empty. */
@@ -274,6 +288,9 @@ MUST_USE enum status ddl_database_collation(struct session *session,
 /* Triggers go with their table, and follow its name (trigger.c). */
 MUST_USE enum status ddl_triggers_drop(struct session *session, struct slice database,
                                        struct slice table);
+/* Fails with ER_TRG_IN_WRONG_SCHEMA (1435) if the table has triggers and leaves its database. */
+MUST_USE enum status ddl_triggers_check_move(struct session *session, struct slice database,
+                                             struct slice table, struct slice new_database);
 /* They go with a table whose last name will be `last`. */
 struct ddl_moved ddl_triggers_move(struct session *session, const struct ddl_rename *rename,
                                    struct slice last);

@@ -5,8 +5,10 @@
  * between can leave some. A RENAME is one change, whatever it names. A table that has got a child
  * while its request waited for its turn (OLD_SCHEMA) is looked at again.
  */
+#include "base/slice_map.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
+#include "sql/common/quote.h"
 #include "sql/common/reference.h"
 #include "sql/ddl/ddl.h"
 #include "sql/query/query.h"
@@ -21,18 +23,44 @@ static struct ddl_change change_of(struct session *session, enum ddl_kind kind,
                                .name = arena_copy(session->frame->arena, name)};
 }
 
+/* One name of a DROP TABLE. It is resolved once, so the table that goes is the one that was
+ * checked. */
+struct drop_target {
+    struct slice database;
+    const struct table *temporary;
+    bool is_stored; /* It is a table of the dictionary, and the principal may drop it. */
+};
+
 /* All tables of a statement are locked at once, so that a time-out leaves all of them. */
-static struct ddl_lock lock_of(struct session *session, const struct ast_names *names) {
+static struct ddl_lock lock_of(struct session *session, const struct ast_names *names,
+                               const struct drop_target *targets) {
     struct arena *arena = session->frame->arena;
     struct table_access *tables = arena_array(arena, struct table_access, names->count);
     uint32_t count = 0;
-    for (uint32_t i = 0; i < names->count; i++) {
-        const struct ast_name *name = &names->items[i];
-        struct slice database = name->schema.size > 0 ? name->schema : session->frame->database;
-        if (temporary_find(session, database, name->object) == NULL)
-            tables[count++] = (struct table_access){database, name->object, TABLE_LOCK_WRITE};
-    }
+    for (uint32_t i = 0; i < names->count; i++)
+        if (targets[i].is_stored)
+            tables[count++] = (struct table_access){targets[i].database, names->items[i].object,
+                                                    TABLE_LOCK_WRITE};
     return (struct ddl_lock){DDL_LOCK_WHOLE, tables, count};
+}
+
+enum status ddl_check_distinct(struct session *session, const struct ast_names *names) {
+    struct arena *arena = session->frame->arena;
+    struct slice_map seen;
+    enum status status = STATUS_OK;
+    slice_map_open(&seen, session->server->source, random_u64(&session->server->random));
+    for (uint32_t i = 0; i < names->count && status == STATUS_OK; i++) {
+        struct ast_name *name = &names->items[i];
+        struct buffer key = buffer_of(arena);
+        quote_name(&key, name->schema.size > 0 ? name->schema : session->frame->database);
+        buffer_append_byte(&key, '.');
+        buffer_append(&key, name->object);
+        if (slice_map_put(&seen, buffer_slice(&key), name) != NULL)
+            status = diagnostics_error(session->frame->diagnostics, ER_NONUNIQ_TABLE,
+                                       arena_text(arena, name->object));
+    }
+    slice_map_close(&seen);
+    return status;
 }
 
 static void append_name(struct buffer *names, struct slice database, struct slice name) {
@@ -62,9 +90,7 @@ static enum status check_parent(struct session *session, const struct ast_names 
     struct slice database;
     enum status status = catalog_database(session, name->schema, &database);
     if (status != STATUS_OK) return status;
-    bool is_shared = temporary_find(session, database, name->object) == NULL &&
-                     schema_table(session->schema, database, name->object) != NULL;
-    if (!is_shared) return STATUS_OK;
+    if (schema_table(session->schema, database, name->object) == NULL) return STATUS_OK;
     const struct table *child =
         ddl_referring_table(session, database, name->object, names, &reference);
     if (child == NULL) return STATUS_OK;
@@ -82,47 +108,53 @@ static enum status drop_one(struct session *session, const struct ast_names *nam
         if (status != STATUS_OK) return status;
         struct ddl_change change =
             change_of(session, DDL_DROP_TABLE, database, names->items[place].object);
+        change.object = routine_key(session->frame->arena, AST_TRIGGER, change.name);
         status = table_lock_change(session, lock, &change);
     }
     return status == STATUS_OK || status == STATUS_NOT_FOUND ? status
                                                              : ddl_refused(session, status);
 }
 
+static enum status resolve_target(struct session *session, const struct ast_drop *drop,
+                                  const struct ast_name *name, struct drop_target *out) {
+    *out = (struct drop_target){0};
+    enum status status = catalog_database(session, name->schema, &out->database);
+    if (status != STATUS_OK) return status;
+    out->temporary = temporary_find(session, out->database, name->object);
+    if (out->temporary != NULL && query_is_at(session, out->temporary))
+        return diagnostics_error(session->frame->diagnostics, ER_CANT_REOPEN_TABLE,
+                                 arena_text(session->frame->arena, name->object));
+    if (out->temporary != NULL || drop->is_temporary) return STATUS_OK;
+    status = ddl_name(session, name, PRIVILEGE(DROP), &out->database);
+    out->is_stored =
+        status == STATUS_OK && schema_table(session->schema, out->database, name->object) != NULL;
+    return status;
+}
+
 enum status ddl_drop_table_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_drop *drop = statement->drop;
-    struct buffer missing = buffer_of(session->frame->arena), gone = missing;
-    struct slice database;
-    for (uint32_t i = 0; i < drop->names.count; i++) {
-        const struct ast_name *name = &drop->names.items[i];
-        enum status status = catalog_database(session, name->schema, &database);
-        if (status != STATUS_OK) return status;
-        const struct table *own = temporary_find(session, database, name->object);
-        if (own != NULL && query_is_at(session, own))
-            return diagnostics_error(session->frame->diagnostics, ER_CANT_REOPEN_TABLE,
-                                     arena_text(session->frame->arena, name->object));
-        if (own != NULL) continue;
-        if (!drop->is_temporary) status = ddl_name(session, name, PRIVILEGE(DROP), &database);
-        if (status != STATUS_OK) return status;
-        if (drop->is_temporary || schema_table(session->schema, database, name->object) == NULL)
-            append_name(&missing, database, name->object);
+    const struct ast_names *names = &drop->names;
+    struct arena *arena = session->frame->arena;
+    struct buffer missing = buffer_of(arena), gone = missing;
+    struct drop_target *targets = arena_array(arena, struct drop_target, names->count);
+    enum status status = ddl_check_distinct(session, names);
+    for (uint32_t i = 0; i < names->count && status == STATUS_OK; i++) {
+        status = resolve_target(session, drop, &names->items[i], &targets[i]);
+        if (targets[i].temporary == NULL && !targets[i].is_stored)
+            append_name(&missing, targets[i].database, names->items[i].object);
     }
-    const struct ddl_lock lock = lock_of(session, &drop->names);
-    enum status status = tell_missing(session, drop, &missing);
-    for (uint32_t i = 0; i < drop->names.count && status == STATUS_OK && !drop->is_temporary; i++)
-        status = check_parent(session, &drop->names, i);
-    for (uint32_t i = 0; i < drop->names.count && status == STATUS_OK; i++) {
-        const struct ast_name *name = &drop->names.items[i];
-        status = catalog_database(session, name->schema, &database);
-        if (status != STATUS_OK) break;
-        const struct table *own = temporary_find(session, database, name->object);
-        if (own != NULL) temporary_drop(session, own);
-        bool is_over = own != NULL || drop->is_temporary;
-        if (is_over || schema_table(session->schema, database, name->object) == NULL) continue;
-        status = drop_one(session, &drop->names, i, database, &lock);
-        bool is_gone = status == STATUS_NOT_FOUND;
-        if (is_gone) append_name(&gone, database, name->object);
-        if (status != STATUS_OK && !is_gone) return status;
-        status = is_gone ? STATUS_OK : ddl_triggers_drop(session, database, name->object);
+    if (status != STATUS_OK) return status;
+    const struct ddl_lock lock = lock_of(session, names, targets);
+    status = tell_missing(session, drop, &missing);
+    for (uint32_t i = 0; i < names->count && status == STATUS_OK; i++)
+        if (targets[i].is_stored) status = check_parent(session, names, i);
+    for (uint32_t i = 0; i < names->count && status == STATUS_OK; i++) {
+        if (targets[i].temporary != NULL) temporary_drop(session, targets[i].temporary);
+        if (!targets[i].is_stored) continue;
+        status = drop_one(session, names, i, targets[i].database, &lock);
+        if (status != STATUS_NOT_FOUND) continue;
+        append_name(&gone, targets[i].database, names->items[i].object);
+        status = STATUS_OK;
     }
     return status == STATUS_OK ? tell_missing(session, drop, &gone) : status;
 }
@@ -173,6 +205,16 @@ enum status ddl_truncate_run(struct session *session, const struct ast_statement
 
 /* ---- RENAME ---- */
 
+enum status ddl_check_new_name(struct session *session, const struct ast_name *name,
+                               struct slice *database_out) {
+    enum status status =
+        ddl_name(session, name, PRIVILEGE(CREATE) | PRIVILEGE(INSERT), database_out);
+    if (status == STATUS_OK) status = ddl_check_table_name(session, name->object);
+    if (status != STATUS_OK || schema_has_database(session->schema, *database_out)) return status;
+    return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
+                             arena_text(session->frame->arena, *database_out));
+}
+
 /* Names, and who may use them. Which are there is the dictionary's to say: an earlier pair may have
  * given or left a name. */
 static enum status rename_name(struct session *session, const struct ast_name *from,
@@ -180,16 +222,9 @@ static enum status rename_name(struct session *session, const struct ast_name *f
     struct arena *arena = session->frame->arena;
     struct slice database, new_database;
     enum status status = ddl_name(session, from, PRIVILEGE(ALTER) | PRIVILEGE(DROP), &database);
-    if (status == STATUS_OK)
-        status = ddl_name(session, to, PRIVILEGE(CREATE) | PRIVILEGE(INSERT), &new_database);
-    if (status == STATUS_OK) status = ddl_name_fits(session, to->object);
+    if (status == STATUS_OK) status = ddl_check_table_name(session, from->object);
+    if (status == STATUS_OK) status = ddl_check_new_name(session, to, &new_database);
     if (status != STATUS_OK) return status;
-    if (!schema_has_database(session->schema, new_database))
-        return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
-                                 arena_text(arena, new_database));
-    bool is_moved = !slice_equal(database, new_database);
-    if (is_moved && table_has_triggers(session, database, from->object))
-        return diagnostics_error(session->frame->diagnostics, ER_TRG_IN_WRONG_SCHEMA);
     *rename_out = (struct ddl_rename){.database = arena_copy(arena, database),
                                       .name = from->object,
                                       .new_database = arena_copy(arena, new_database),
@@ -225,20 +260,25 @@ static bool follow_renames(const struct ddl_change *change, uint32_t first, stru
     return true;
 }
 
-/* Does a view have the name when the first `count` pairs are done? */
-static bool is_view_after(struct session *session, const struct ddl_rename *renames, uint32_t count,
-                          struct slice database, struct slice name) {
+/* Takes a name as it is after the first `count` pairs, and returns the name that its table or view
+ * had before the statement. The result is empty if an earlier pair has vacated the name. */
+static struct ast_name origin_of(const struct ddl_rename *renames, uint32_t count,
+                                 struct slice database, struct slice name) {
     for (uint32_t i = count; i > 0; i--) {
         const struct ddl_rename *rename = &renames[i - 1];
         if (slice_equal(rename->new_database, database) && slice_equal(rename->new_name, name)) {
             database = rename->database;
             name = rename->name;
         } else if (slice_equal(rename->database, database) && slice_equal(rename->name, name)) {
-            return false;
+            return (struct ast_name){0};
         }
     }
+    return (struct ast_name){.schema = database, .object = name};
+}
+
+static bool is_view_name(struct session *session, const struct ast_name *name) {
     struct view view;
-    return view_find(session, database, name, &view);
+    return name->object.size > 0 && view_find(session, name->schema, name->object, &view);
 }
 
 /* What moves with pair `place`. To meta a view is just an object: its name is judged here. */
@@ -246,9 +286,13 @@ static enum status rename_object(struct session *session, const struct ddl_chang
                                  uint32_t place, struct ddl_moved *out) {
     const struct ddl_rename *renames = change->renames, *rename = &renames[place];
     struct arena *arena = session->frame->arena;
-    bool is_view = is_view_after(session, renames, place, rename->database, rename->name);
-    if (is_view_after(session, renames, place, rename->new_database, rename->new_name))
-        return rename_refused(session, rename, STATUS_DUPLICATE);
+    const struct ast_name from = origin_of(renames, place, rename->database, rename->name);
+    const struct ast_name to = origin_of(renames, place, rename->new_database, rename->new_name);
+    bool is_view = is_view_name(session, &from);
+    if (is_view_name(session, &to)) return rename_refused(session, rename, STATUS_DUPLICATE);
+    enum status status =
+        ddl_triggers_check_move(session, from.schema, from.object, rename->new_database);
+    if (status != STATUS_OK) return status;
     if (is_view && !slice_equal(rename->database, rename->new_database))
         return diagnostics_error(session->frame->diagnostics, ER_FORBID_SCHEMA_CHANGE,
                                  arena_text(arena, rename->database),
@@ -269,6 +313,9 @@ static enum status rename_once(struct session *session, const struct ast_rename 
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
         status = rename_name(session, &rename->from.items[i], &rename->to.items[i], &renames[i]);
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
+        if (schema_table(session->schema, renames[i].new_database, renames[i].new_name) == NULL)
+            status = ddl_triggers_drop(session, renames[i].new_database, renames[i].new_name);
     if (status != STATUS_OK) return status;
     uint32_t refused = 0;
     struct ddl_change change = {.kind = DDL_RENAME_TABLE,

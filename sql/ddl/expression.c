@@ -11,12 +11,14 @@
  *   a column behind that has an expression, too                 3767     3107
  *   a subquery or parameter                                     3769     3102       3758
  *   a function that is worth something else each time                    3763       3758
+ *   a stored function, or one that waits or sets something      3770     3763       3758
  *   a row                                                       3771     3764       3758
  *   a variable                                                  3772     3772       3772
  *
  * A default that names a generated column answers 1235: generated columns are computed last.
  */
 #include "base/grow.h"
+#include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
 #include "sql/function/function.h"
 #include "sql/parse/ast_print.h"
@@ -27,14 +29,15 @@ struct expression_use {
     enum mysql_error had_column, counter, later, query, function, row, variable;
 };
 
-static const struct expression_use of_default = {"default value expression",
-                                                 ER_DEPENDENT_BY_DEFAULT_GENERATED_VALUE,
-                                                 ER_DEFAULT_VAL_GENERATED_REF_AUTO_INC,
-                                                 ER_DEFAULT_VAL_GENERATED_NON_PRIOR,
-                                                 ER_DEFAULT_VAL_GENERATED_FUNCTION_IS_NOT_ALLOWED,
-                                                 (enum mysql_error)0, /* any function may stand */
-                                                 ER_DEFAULT_VAL_GENERATED_ROW_VALUE,
-                                                 ER_DEFAULT_VAL_GENERATED_VARIABLES};
+static const struct expression_use of_default = {
+    "default value expression",
+    ER_DEPENDENT_BY_DEFAULT_GENERATED_VALUE,
+    ER_DEFAULT_VAL_GENERATED_REF_AUTO_INC,
+    ER_DEFAULT_VAL_GENERATED_NON_PRIOR,
+    ER_DEFAULT_VAL_GENERATED_FUNCTION_IS_NOT_ALLOWED,
+    ER_DEFAULT_VAL_GENERATED_NAMED_FUNCTION_IS_NOT_ALLOWED,
+    ER_DEFAULT_VAL_GENERATED_ROW_VALUE,
+    ER_DEFAULT_VAL_GENERATED_VARIABLES};
 static const struct expression_use of_generated = {
     "generated column function",
     ER_DEPENDENT_BY_GENERATED_COLUMN,
@@ -90,9 +93,33 @@ static enum status check_name(const struct expression_check *check, struct slice
     return diagnostics_unsupported(table->diagnostics, "a default that reads a generated column");
 }
 
+const struct function *ddl_call_builtin(const struct ast_expr *call) {
+    return call->call.schema.size > 0 ? NULL : function_find(call->call.name);
+}
+
+const char *ddl_call_name(const struct ast_expr *call, struct arena *arena) {
+    const struct function *function = ddl_call_builtin(call);
+    struct buffer name = buffer_of(arena);
+    if (function != NULL) return function_lower_case(function, arena);
+    if (call->call.schema.size > 0) {
+        quote_name(&name, call->call.schema);
+        buffer_append_byte(&name, '.');
+    }
+    quote_name(&name, call->call.name);
+    return arena_text(arena, buffer_slice(&name));
+}
+
+/* A default may differ from row to row, but it may not act with the authority of the writer. */
+static bool call_has_effect(const struct ast_expr *call) {
+    const struct function *function = ddl_call_builtin(call);
+    return function == NULL || (function->flags & FUNCTION_WAITS) != 0 ||
+           strcmp(function->name, "BENCHMARK") == 0 ||
+           strcmp(function->name, "LAST_INSERT_ID") == 0;
+}
+
 bool ddl_call_is_steady(const struct ast_expr *expr) {
-    const struct function *function = function_find(expr->call.name);
-    if (function == NULL) return true; /* 1305, when it is bound */
+    const struct function *function = ddl_call_builtin(expr);
+    if (function == NULL) return false;
     const struct function *clocks = function_clocks.functions;
     bool is_clock = function >= clocks && function < clocks + function_clocks.count;
     bool is_epoch = expr->arg_count == 0 && strcmp(function->name, "UNIX_TIMESTAMP") == 0;
@@ -102,13 +129,14 @@ bool ddl_call_is_steady(const struct ast_expr *expr) {
 }
 
 static enum status check_call(const struct expression_check *check, const struct ast_expr *expr) {
-    const struct function *function = function_find(expr->call.name);
+    const struct function *function = ddl_call_builtin(expr);
     if (function != NULL && (function->flags & FUNCTION_INTERNAL) != 0)
         return diagnostics_error(check->table->diagnostics, ER_SP_DOES_NOT_EXIST, "FUNCTION",
                                  ddl_text(check->table, expr->call.name));
-    if (check->use->function == 0 || ddl_call_is_steady(expr)) return STATUS_OK;
+    if (check->use == &of_default ? !call_has_effect(expr) : ddl_call_is_steady(expr))
+        return STATUS_OK;
     return diagnostics_error(check->table->diagnostics, check->use->function, check->owner,
-                             function_lower_case(function, check->table->arena));
+                             ddl_call_name(expr, check->table->arena));
 }
 
 static enum status check_node(const struct expression_check *check, const struct ast_expr *expr) {

@@ -33,18 +33,25 @@ static bool is_plain(struct slice word) {
 
 /* Of a table `database/name`, in its column `value`. */
 static enum status read_stop_words(struct ddl_table *table, struct slice path, struct slice *out) {
-    struct buffer text = buffer_of(table->arena), words = buffer_of(table->arena);
+    struct buffer words = buffer_of(table->arena);
     struct recorder recorder;
     const uint8_t *slash = path.size == 0 ? NULL : memchr(path.data, '/', path.size);
     if (slash == NULL)
         return diagnostics_error(table->diagnostics, ER_WRONG_ARGUMENTS, "stopword table");
     size_t at = (size_t)(slash - path.data);
-    buffer_append(&text, SLICE_LITERAL("SELECT CONVERT(value USING utf8mb4) FROM "));
-    quote_name(&text, slice_part(path, 0, at));
-    buffer_append_byte(&text, '.');
-    quote_name(&text, slice_part(path, at + 1, path.size));
+    struct ast_name name = {.schema = slice_part(path, 0, at),
+                            .object = slice_part(path, at + 1, path.size)};
+    const struct table *source = schema_table(table->session->schema, name.schema, name.object);
+    if (source != NULL) name = catalog_name_of(source->definition, table->arena);
+    const struct parse_input input = {
+        .text = SLICE_LITERAL("SELECT CONVERT(value USING utf8mb4) FROM stop_words")};
+    struct parse_result parsed;
+    enum status status = parse_statement(table->arena, &input, &parsed);
+    if (status != STATUS_OK) return query_parse_error(table->session, status, &parsed.error);
+    parsed.statement->query->body->select->from.items[0]->name = name;
+    const struct query query = {.ast = parsed.statement, .is_own = 1};
     recorder_open(&recorder, table->arena, STOP_WORDS_MAX);
-    enum status status = query_record(table->session, buffer_slice(&text), &recorder);
+    status = query_record_query(table->session, &query, &recorder);
     for (uint64_t i = 0; i < recorder.row_count && status == STATUS_OK; i++) {
         const struct value *word = &recorder.rows[i][0];
         if (word->kind != VALUE_STRING || !is_plain(value_slice(word))) continue;

@@ -132,11 +132,18 @@ static enum status check_call(const struct ddl_table *table, const struct ast_ex
     return allowed->kinds == 0 ? STATUS_OK : check_kinds(table, call, allowed->kinds);
 }
 
+enum status ddl_partition_refuse_routine(const struct ddl_table *table) {
+    return diagnostics_error_text(table->diagnostics, ER_PARSE_ERROR,
+                                  "Constant, random or timezone-dependent expressions in "
+                                  "(sub)partitioning function are not allowed");
+}
+
 static enum status check_expression(const struct ddl_table *table, const struct ast_expr *expr) {
     enum status status = STATUS_OK;
     switch ((int)expr->kind) {
     case AST_EXPR_COLUMN: return check_named(table, expr);
     case AST_EXPR_CALL:
+        if (ddl_call_builtin(expr) == NULL) return ddl_partition_refuse_routine(table);
         if (slice_equal_nocase(expr->call.name, SLICE_LITERAL("UNIX_TIMESTAMP")))
             return check_zone(table, expr);
         status = check_call(table, expr);

@@ -72,8 +72,15 @@ static enum status take_column_value(const struct listing *list, uint32_t column
     return STATUS_OK;
 }
 
+static bool calls_routine(const struct ast_expr *expr) {
+    bool calls = expr->kind == AST_EXPR_CALL && ddl_call_builtin(expr) == NULL;
+    for (uint32_t i = 0; i < expr->arg_count && !calls; i++) calls = calls_routine(expr->args[i]);
+    return calls;
+}
+
 static enum status take_value(const struct listing *list, const struct ast_expr *ast,
                               uint32_t column, struct value *out) {
+    if (calls_routine(ast)) return ddl_partition_refuse_routine(list->table);
     enum status status = query_eval(list->table->session, ast, out);
     if (status != STATUS_OK) return status;
     *out = value_copy(out, list->table->arena);

@@ -296,9 +296,6 @@ enum status set_role_run(struct session *session, const struct ast_statement *st
     const struct ast_set_role *ast = statement->set_role;
     const struct ast_account self = {.is_current = true};
     enum status status = STATUS_OK;
-    if (session_principal(session)->kind != PRINCIPAL_CLIENT)
-        return diagnostics_unsupported(session->frame->diagnostics,
-                                       "SET ROLE in a program that runs as its definer");
     const struct account *account = user_find(session, &self);
     struct role_set set = {0};
     if (account != NULL && ast->choice != AST_ROLES_NONE)
@@ -324,7 +321,7 @@ static enum status used_by(struct session *session, const struct ast_show *show,
     bool is_client = !show->has_account || show->account.is_current;
     *used = (struct holders){0};
     if (show->roles.count == 0) {
-        if (is_client) *used = *role_holders(session);
+        if (is_client) *used = role_holders_of_principal(session);
         return STATUS_OK;
     }
     struct role_set set = role_granted(session, found, arena);

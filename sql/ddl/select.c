@@ -127,45 +127,50 @@ enum status ddl_select_columns(struct ddl_table *table, const struct ast_create_
 /* ---- rows ---- */
 
 static const struct ast_statement *insert_of(const struct ddl_table *table,
-                                             const struct ast_create_table *create) {
+                                             const struct ast_create_table *create,
+                                             const struct ast_name *name) {
     uint32_t count = table->selected_count, first = table->column_count - count;
-    const struct ast_name name = {.schema = table->definition.database,
-                                  .object = table->definition.name};
     struct ast_exprs columns = {.items = arena_array(table->arena, struct ast_expr *, count),
                                 .capacity = count};
     for (uint32_t i = first; i < table->column_count; i++)
         ast_make_push(&columns, ast_make_column(table->arena, table->columns[i].name));
-    struct ast_statement *statement = ast_make_insert(table->arena, &name, &columns, create->query);
+    struct ast_statement *statement = ast_make_insert(table->arena, name, &columns, create->query);
     statement->insert->is_replace = create->duplicate == AST_DUPLICATE_REPLACE;
     statement->insert->is_ignore = create->duplicate == AST_DUPLICATE_IGNORE;
     return statement;
 }
 
-/* The first error stays, whatever becomes of this. */
-static void take_back(struct ddl_table *table) {
-    const struct table *own =
-        temporary_find(table->session, table->definition.database, table->definition.name);
-    if (own != NULL) {
-        temporary_drop(table->session, own);
+/* Drops the new table, but no other that has taken its name. The first error stays. */
+static void take_back(struct session *session, const struct ast_name *name) {
+    const struct table *made = temporary_find(session, name->schema, name->object);
+    if (made != NULL && made->definition->id == name->table_id) {
+        temporary_drop(session, made);
         return;
     }
-    struct ddl_change change = {.kind = DDL_DROP_TABLE,
-                                .database = table->definition.database,
-                                .name = table->definition.name};
-    if (dictionary_change(table->session, &change) == STATUS_OK)
-        table->session->frame->answer->has_changed_dictionary = 0;
+    made = schema_table(session->schema, name->schema, name->object);
+    if (made == NULL || made->definition->id != name->table_id) return;
+    struct ddl_change change = {
+        .kind = DDL_DROP_TABLE, .database = name->schema, .name = name->object};
+    if (dictionary_change(session, &change) == STATUS_OK)
+        session->frame->answer->has_changed_dictionary = 0;
 }
 
-enum status ddl_select_rows(struct ddl_table *table, const struct ast_create_table *create) {
+enum status ddl_select_rows(struct ddl_table *table, const struct ast_create_table *create,
+                            const struct table *made) {
     struct session *session = table->session;
-    frame_push(session);
-    enum status status = query_run_tree(session, insert_of(table, create));
+    if (made == NULL) /* Another session has already dropped or renamed it. */
+        return diagnostics_error(table->diagnostics, ER_NO_SUCH_TABLE,
+                                 ddl_text(table, table->definition.database),
+                                 ddl_text(table, table->definition.name));
+    const struct ast_name name = catalog_name_of(made->definition, table->arena);
+    frame_push(session)->filled = create->is_temporary ? made : NULL;
+    enum status status = query_run_tree(session, insert_of(table, create, &name));
     bool ends = !create->is_temporary; /* else whatever transaction is open goes on */
     if (ends && status == STATUS_OK)
         status = transaction_commit_implicitly(session);
     else if (ends)
         transaction_roll_back(session);
     frame_pop(session);
-    if (status != STATUS_OK) take_back(table);
+    if (status != STATUS_OK) take_back(session, &name);
     return status;
 }

@@ -400,7 +400,7 @@ enum status ddl_name_fits(struct session *session, struct slice name) {
                              arena_text(session->frame->arena, name));
 }
 
-static enum status check_table_name(struct session *session, struct slice name) {
+enum status ddl_check_table_name(struct session *session, struct slice name) {
     if (name.size == 0 || name.data[name.size - 1] == ' ')
         return diagnostics_error(session->frame->diagnostics, ER_WRONG_TABLE_NAME,
                                  arena_text(session->frame->arena, name));
@@ -423,7 +423,7 @@ static enum status create_temporary(struct session *session, const struct ast_cr
     const struct table *made;
     if (status == STATUS_OK) status = temporary_create(session, definition, &made);
     if (status != STATUS_OK) return status;
-    return create->query == NULL ? STATUS_OK : ddl_select_rows(&table, create);
+    return create->query == NULL ? STATUS_OK : ddl_select_rows(&table, create, made);
 }
 
 enum status ddl_create_table_run(struct session *session, const struct ast_statement *statement) {
@@ -441,7 +441,7 @@ enum status ddl_create_table_run(struct session *session, const struct ast_state
     } else {
         status = ddl_name(session, &create->table, privileges, &database);
     }
-    if (status == STATUS_OK) status = check_table_name(session, create->table.object);
+    if (status == STATUS_OK) status = ddl_check_table_name(session, create->table.object);
     if (status != STATUS_OK) return status;
     if (!schema_has_database(session->schema, database))
         return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
@@ -464,5 +464,7 @@ enum status ddl_create_table_run(struct session *session, const struct ast_state
     status = dictionary_change(session, &change);
     if (status == STATUS_DUPLICATE) return table_exists(session, create);
     if (status != STATUS_OK) return ddl_refused(session, status);
-    return create->query == NULL ? STATUS_OK : ddl_select_rows(&table, create);
+    if (create->query == NULL) return STATUS_OK;
+    return ddl_select_rows(&table, create,
+                           schema_table(session->schema, change.database, change.name));
 }

@@ -2,9 +2,10 @@
  *
  * They are an object of their own (catalog/routine.h). With a new name it goes in the same change:
  * nobody meets the new table of the old name with triggers that were another's. The change also
- * names what has none: meta refuses it when somebody has made some since. A dropped table's
- * goes behind it; when that does not come to pass because the daemon ends in between, the next
- * table of the name clears it away.
+ * names what has none: meta refuses it when somebody has made some since. DROP TABLE removes
+ * the object in the same change as the table. An object can still be left without a table, by a
+ * CREATE TRIGGER that ran beside a DROP or by an older version. CREATE TABLE and RENAME TABLE
+ * remove it before they give the name to another table.
  */
 #include "sql/catalog/routine.h"
 #include "sql/ddl/ddl.h"
@@ -13,11 +14,20 @@ enum status ddl_triggers_drop(struct session *session, struct slice database, st
     struct arena *arena = session->frame->arena;
     if (!table_has_triggers(session, database, table)) return STATUS_OK;
     struct ddl_change change = {.kind = DDL_DROP_OBJECT,
+                                .based_on = schema_version(session->schema),
                                 .database = arena_copy(arena, database),
                                 .name = routine_key(arena, AST_TRIGGER, table)};
     enum status status = dictionary_change(session, &change);
-    return status == STATUS_OK || status == STATUS_NOT_FOUND ? STATUS_OK
-                                                             : ddl_refused(session, status);
+    /* OLD_SCHEMA means that the object is gone, or belongs to a new table by now. */
+    bool is_gone = status == STATUS_OK || status == STATUS_NOT_FOUND || status == STATUS_OLD_SCHEMA;
+    return is_gone ? STATUS_OK : ddl_refused(session, status);
+}
+
+enum status ddl_triggers_check_move(struct session *session, struct slice database,
+                                    struct slice table, struct slice new_database) {
+    if (slice_equal(database, new_database) || !table_has_triggers(session, database, table))
+        return STATUS_OK;
+    return diagnostics_error(session->frame->diagnostics, ER_TRG_IN_WRONG_SCHEMA);
 }
 
 struct ddl_moved ddl_triggers_move(struct session *session, const struct ddl_rename *rename,

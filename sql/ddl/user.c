@@ -30,6 +30,7 @@ const char *user_text(struct session *session, const struct ast_account *ast) {
 
 const struct account *user_find(struct session *session, const struct ast_account *ast) {
     struct slice user, host;
+    if (ast->is_current) return role_own_account(session);
     user_name(session, ast, &user, &host);
     account_list_renew(session->server->accounts, session->schema);
     return account_list_find(session->server->accounts, user, host);
@@ -251,6 +252,7 @@ static enum status create_once(struct session *session, const struct ast_user *a
                               .is_role = is_role,
                               .is_locked = is_role,
                               .is_expired = is_role};
+    account.numbers[ACCOUNT_ID] = random_u64(&session->server->random);
     user_name(session, &spec->account, &account.user, &account.host);
     if (user_find(session, &spec->account) != NULL) {
         diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_USER_ALREADY_EXISTS,
@@ -333,11 +335,9 @@ static enum status check_mandatory(struct session *session, const struct ast_use
 /* One's own password and default roles need no privilege. */
 static enum status check_privilege(struct session *session, const struct ast_statement *statement) {
     const struct ast_user *ast = statement->user;
-    bool is_own =
-        statement->kind == AST_ALTER_USER && ast->users.count == 1 && ast->options.count == 0 &&
-        user_find(session, &ast->users.items[0].account) ==
-            account_list_find(session->server->accounts, session_principal(session)->account.user,
-                              session_principal(session)->account.host);
+    bool is_own = statement->kind == AST_ALTER_USER && ast->users.count == 1 &&
+                  ast->options.count == 0 && role_own_account(session) != NULL &&
+                  user_find(session, &ast->users.items[0].account) == role_own_account(session);
     uint64_t needed = PRIVILEGE(CREATE_USER);
     if (is_own) return STATUS_OK;
     if (statement->kind == AST_CREATE_ROLE) needed |= PRIVILEGE(CREATE_ROLE);
@@ -394,16 +394,19 @@ enum status rename_user_run(struct session *session, const struct ast_statement 
     return status;
 }
 
+/* As in MySQL, SET PASSWORD without FOR means the client's account even in a definer's program. The
+ * definer then needs the privilege to change it. */
 static enum status set_password_once(struct session *session, const struct ast_set_password *set) {
     const struct ast_account self = {.is_current = true};
-    const struct ast_account *whose = set->has_account ? &set->account : &self;
     const struct ast_user_spec spec = {.password_kind =
                                            set->is_random ? AST_PASSWORD_RANDOM : AST_PASSWORD_TEXT,
                                        .password = set->password,
                                        .has_replaced = set->has_replaced,
                                        .replaced = set->replaced,
                                        .retain_current = set->retain_current};
-    const struct account *found = user_find(session, whose);
+    account_list_renew(session->server->accounts, session->schema);
+    const struct account *found =
+        set->has_account ? user_find(session, &set->account) : role_client_account(session);
     bool is_own = found == user_find(session, &self);
     enum status status =
         is_own ? STATUS_OK : privilege_check_global(session, PRIVILEGE(CREATE_USER));

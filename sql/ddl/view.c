@@ -142,7 +142,7 @@ static enum status check_name(struct session *session, const struct ast_statemen
     bool is_alter = statement->kind == AST_ALTER_VIEW;
     bool is_table = schema_table(session->schema, database, ast->name.object) != NULL;
     bool is_view = view_find(session, database, ast->name.object, &old);
-    enum status status = ddl_name_fits(session, ast->name.object);
+    enum status status = ddl_check_table_name(session, ast->name.object);
     if (status != STATUS_OK) return status;
     if (is_table && (is_alter || ast->or_replace))
         return not_a_view(session, database, ast->name.object);
@@ -202,35 +202,45 @@ enum status ddl_create_view_run(struct session *session, const struct ast_statem
 
 /* ---- DROP ---- */
 
-static enum status drop_one(struct session *session, const struct ast_name *name,
-                            struct buffer *missing) {
+/* Adds the name to *missing if there is no such view. */
+static enum status check_dropped(struct session *session, const struct ast_name *name,
+                                 struct buffer *missing) {
     struct slice database;
     struct view view;
     enum status status = ddl_name(session, name, PRIVILEGE(DROP), &database);
     if (status != STATUS_OK) return status;
     if (schema_table(session->schema, database, name->object) != NULL)
         return not_a_view(session, database, name->object);
+    if (view_find(session, database, name->object, &view)) return STATUS_OK;
+    if (missing->size > 0) buffer_append_byte(missing, ',');
+    buffer_append(missing, database);
+    buffer_append_byte(missing, '.');
+    buffer_append(missing, name->object);
+    return STATUS_OK;
+}
+
+static enum status drop_one(struct session *session, const struct ast_name *name) {
+    struct slice database = name->schema.size > 0 ? name->schema : session->frame->database;
+    struct view view;
+    if (!view_find(session, database, name->object, &view)) return STATUS_OK;
     struct ddl_change change = {.kind = DDL_DROP_OBJECT,
                                 .database = arena_copy(session->frame->arena, database),
                                 .name = view_key(session, name->object)};
-    status = view_find(session, database, name->object, &view) ? dictionary_change(session, &change)
-                                                               : STATUS_NOT_FOUND;
-    if (status == STATUS_NOT_FOUND) {
-        if (missing->size > 0) buffer_append_byte(missing, ',');
-        buffer_append(missing, change.database);
-        buffer_append_byte(missing, '.');
-        buffer_append(missing, name->object);
-        return STATUS_OK;
-    }
-    return status == STATUS_OK ? STATUS_OK : ddl_refused(session, status);
+    enum status status = dictionary_change(session, &change);
+    return status == STATUS_OK || status == STATUS_NOT_FOUND ? STATUS_OK
+                                                             : ddl_refused(session, status);
 }
 
+/* All names are checked before the first view is dropped, as in MySQL. */
 enum status ddl_drop_view_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_drop *drop = statement->drop;
     struct buffer missing = buffer_of(session->frame->arena);
-    enum status status = STATUS_OK;
+    enum status status = ddl_check_distinct(session, &drop->names);
     for (uint32_t i = 0; i < drop->names.count && status == STATUS_OK; i++)
-        status = drop_one(session, &drop->names.items[i], &missing);
+        status = check_dropped(session, &drop->names.items[i], &missing);
+    bool may_drop = missing.size == 0 || drop->if_exists;
+    for (uint32_t i = 0; i < drop->names.count && status == STATUS_OK && may_drop; i++)
+        status = drop_one(session, &drop->names.items[i]);
     if (status != STATUS_OK || missing.size == 0) return status;
     const char *names = arena_text(session->frame->arena, buffer_slice(&missing));
     if (!drop->if_exists)

@@ -147,7 +147,7 @@ static bool leaf_equal(const struct expr *a, const struct expr *b) {
     case EXPR_SLOT:
     case EXPR_VALUES: return a->slot == b->slot;
     case EXPR_CALL: return a->function == b->function;
-    case EXPR_ROUTINE:
+    case EXPR_ROUTINE: return slice_equal(a->name, b->name) && a->security == b->security;
     case EXPR_VARIABLE: return slice_equal(a->name, b->name);
     case EXPR_CAST:
         return a->ordinal == b->ordinal && a->type.scale == b->type.scale &&

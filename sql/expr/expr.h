@@ -20,6 +20,7 @@
 
 struct expr;
 struct function; /* sql/expr/function.h */
+struct bound_security;
 struct bound_subquery;
 struct json_column; /* sql/expr/json/column.h */
 struct bound_table;
@@ -141,8 +142,11 @@ struct expr {
             const struct function *function;
             const struct json_column *json_column; /* of JSON_VALUE and casts to arrays */
         };
-        struct slice
-            name; /* VARIABLE, ROUTINE; CAST_BESIDE: of the operation; CAST_STORED: of the column */
+        struct {
+            /* VARIABLE, ROUTINE; CAST_BESIDE: of the operation; CAST_STORED: of the column */
+            struct slice name;
+            const struct bound_security *security; /* ROUTINE: the view that calls it, or NULL */
+        };
     };
     const struct bound_subquery *subquery; /* SLOT of a subquery */
     /* What a folded CONSTANT or the SLOT of an aggregate stands for, or NULL. Error messages print
@@ -182,7 +186,8 @@ struct routine_call {
     const struct value *args;
     struct expr *const *exprs; /* that gave them */
     uint32_t arg_count;
-    struct arena *arena; /* of the result */
+    struct arena *arena;                   /* of the result */
+    const struct bound_security *security; /* the view that makes the call, or NULL */
 };
 
 struct time_zone; /* sql/expr/timezone.h */

@@ -16,6 +16,9 @@ struct ast_type;
 struct ast_name {
     struct slice schema, object;
     uint32_t offset; /* of its first byte in the text */
+    /* The table that the name was already resolved to, in a statement that the server has built.
+     * The parser always leaves it 0. */
+    uint64_t table_id;
 };
 
 struct ast_identifiers {

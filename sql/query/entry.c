@@ -14,6 +14,7 @@
 #include "sql/query/private.h"
 
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/definer.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
 #include "sql/parse/normalise.h"
@@ -317,13 +318,28 @@ static enum status entry_take(struct session *session, const struct query *query
     return STATUS_OK;
 }
 
+static enum status check_privileges(struct session *session, const struct bound_statement *bound) {
+    if (bound->definer_view_count + bound->call_count == 0)
+        return privilege_check_accesses(session, bound->accesses, bound->access_count);
+    /* An account that may not read a view must not learn anything about its definer. */
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < bound->access_count && status == STATUS_OK; i++)
+        if (bound->accesses[i].security == NULL)
+            status = privilege_check_accesses(session, &bound->accesses[i], 1);
+    if (status == STATUS_OK) status = definer_check_statement(session, bound);
+    for (uint32_t i = 0; i < bound->access_count && status == STATUS_OK; i++)
+        if (bound->accesses[i].security != NULL)
+            status = privilege_check_accesses(session, &bound->accesses[i], 1);
+    return status;
+}
+
 /* May the session, and may it now? */
 static enum status entry_check(struct session *session, const struct query *query,
                                const struct plan_entry *entry) {
     const struct bound_statement *bound = entry->bound;
     enum status status = STATUS_OK;
     if (principal_is_system(session_principal(session))) return STATUS_OK; /* PRINCIPAL-2 */
-    status = privilege_check_accesses(session, bound->accesses, bound->access_count);
+    status = check_privileges(session, bound);
     if (status != STATUS_OK || query->is_explained) return status;
     if (bound->temporary_count > 0 && session->transaction->branch_phase != BRANCH_IS_NONE)
         return diagnostics_error(session->frame->diagnostics, ER_XA_TEMP_TABLE);
@@ -352,7 +368,21 @@ static enum status entry_look(struct session *session, const struct query *query
     enum status status = entry_compile(session, query, entry, &is_lasting);
     if (status != STATUS_OK) return status;
     const struct bound_statement *bound = entry->bound;
-    return privilege_check_accesses(session, bound->accesses, bound->access_count);
+    if (session->frame->made != NULL && bound->temporary_count > 0) /* TEMPORARY-1 */
+        return diagnostics_error(
+            session->frame->diagnostics, ER_VIEW_SELECT_TMPTABLE,
+            arena_text(session->frame->arena, bound->temporaries[0]->definition->name));
+    return check_privileges(session, bound);
+}
+
+static const struct bound_security *security_copy(const struct bound_security *security,
+                                                  struct arena *arena) {
+    if (security == NULL) return NULL;
+    struct bound_security *copy = arena_new(arena, struct bound_security);
+    *copy = (struct bound_security){
+        arena_copy(arena, security->schema), arena_copy(arena, security->view),
+        arena_copy(arena, security->user), arena_copy(arena, security->host)};
+    return copy;
 }
 
 enum status query_accesses(struct session *session, const struct query *query,
@@ -365,9 +395,11 @@ enum status query_accesses(struct session *session, const struct query *query,
     *count_out = status == STATUS_OK ? bound->access_count : 0;
     struct bound_access *accesses = arena_array(arena, struct bound_access, *count_out);
     for (uint32_t i = 0; i < *count_out; i++) {
-        accesses[i] = (struct bound_access){.schema = arena_copy(arena, bound->accesses[i].schema),
-                                            .table = arena_copy(arena, bound->accesses[i].table),
-                                            .privileges = bound->accesses[i].privileges};
+        accesses[i] =
+            (struct bound_access){.security = security_copy(bound->accesses[i].security, arena),
+                                  .schema = arena_copy(arena, bound->accesses[i].schema),
+                                  .table = arena_copy(arena, bound->accesses[i].table),
+                                  .privileges = bound->accesses[i].privileges};
     }
     *out = accesses;
     plan_cache_give(cache, entry);

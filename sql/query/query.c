@@ -439,15 +439,20 @@ enum status query_run_tree(struct session *session, const struct ast_statement *
 }
 
 enum status query_record(struct session *session, struct slice text, struct recorder *recorder) {
+    const struct query query = {
+        .text = text, .parse_mode = session->settings->parse_mode, .is_own = 1};
+    return query_record_query(session, &query, recorder);
+}
+
+enum status query_record_query(struct session *session, const struct query *query,
+                               struct recorder *recorder) {
     struct frame *frame = frame_push(session);
     struct answer answer = {0};
     struct recall recall = *frame->recall;
-    const struct query query = {
-        .text = text, .parse_mode = session->settings->parse_mode, .is_own = 1};
     frame->sink = &recorder->sink;
     frame->answer = &answer;
     frame->recall = &recall;
-    enum status status = query_run(session, &query);
+    enum status status = query_run(session, query);
     frame_pop(session);
     return status;
 }

@@ -49,6 +49,8 @@ bool query_is_at(const struct session *session, const struct table *temporary);
  * errors. */
 MUST_USE enum status query_record(struct session *session, struct slice text,
                                   struct recorder *recorder);
+MUST_USE enum status query_record_query(struct session *session, const struct query *query,
+                                        struct recorder *recorder);
 void query_context(struct session *session, struct arena *arena, struct eval_context *context);
 /* Is evaluating it a statement: does it hold a query, or call a stored function? */
 bool query_is_needed(const struct ast_expr *expr);

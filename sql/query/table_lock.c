@@ -9,6 +9,7 @@
 
 #include "base/grow.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/definer.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
 #include "sql/common/quote.h"
@@ -170,13 +171,20 @@ static enum status pass_alter(struct session *session, const struct ast_alter_ta
     return status;
 }
 
+/* Waits while another session holds FLUSH TABLES WITH READ LOCK. No table lock overlaps the
+ * access. */
+static enum status pass_global(struct session *session) {
+    const struct table_access nameless = {.mode = TABLE_LOCK_WRITE};
+    if (session->table_locks->has_read_lock)
+        return diagnostics_error(session->frame->diagnostics, ER_CANT_UPDATE_WITH_READLOCK);
+    return session->table_locks->has_locks ? STATUS_OK : table_lock_pass(session, &nameless);
+}
+
 /* What concerns no table that could be locked. */
 static enum status pass_other(struct session *session) {
     const struct table_lock_holder *holder = session->table_locks;
-    if (!holder->has_locks) return STATUS_OK;
-    return diagnostics_error(session->frame->diagnostics, holder->has_read_lock
-                                                              ? ER_CANT_UPDATE_WITH_READLOCK
-                                                              : ER_LOCK_OR_ACTIVE_TRANSACTION);
+    if (!holder->has_locks || holder->has_read_lock) return pass_global(session);
+    return diagnostics_error(session->frame->diagnostics, ER_LOCK_OR_ACTIVE_TRANSACTION);
 }
 
 enum status table_lock_pass_ddl(struct session *session, const struct ast_statement *statement) {
@@ -193,10 +201,12 @@ enum status table_lock_pass_ddl(struct session *session, const struct ast_statem
     case AST_DROP_TABLE:
     case AST_TRUNCATE: return pass_names(session, &statement->drop->names);
     case AST_RENAME_TABLE: return pass_rename(session, statement->rename);
+    case AST_DROP_VIEW:
+        status = pass_other(session);
+        return status == STATUS_OK ? pass_names(session, &statement->drop->names) : status;
     case AST_CREATE_DATABASE:
     case AST_ALTER_DATABASE:
     case AST_DROP_DATABASE:
-    case AST_DROP_VIEW:
     case AST_CREATE_PROCEDURE:
     case AST_CREATE_FUNCTION:
     case AST_ALTER_PROCEDURE:
@@ -206,8 +216,14 @@ enum status table_lock_pass_ddl(struct session *session, const struct ast_statem
     case AST_CREATE_EVENT:
     case AST_ALTER_EVENT:
     case AST_DROP_EVENT: return pass_other(session);
+    case AST_FLUSH:
+    case AST_LOCK_TABLES:
+    case AST_ANALYZE_TABLE:
+    case AST_OPTIMIZE_TABLE:
+    case AST_REPAIR_TABLE:
+    case AST_CHECK_TABLE: return STATUS_OK; /* These change nothing that a dump contains. */
     }
-    return STATUS_OK;
+    return pass_global(session);
 }
 
 /* ---- the statements ---- */
@@ -223,28 +239,48 @@ static enum status access_virtual(struct session *session, const struct ast_tabl
         arena_text(session->frame->arena, database));
 }
 
+static bool may_lock(struct session *session, const struct bound_access *access) {
+    const uint64_t needed = PRIVILEGE(LOCK_TABLES) | PRIVILEGE(SELECT);
+    return (privilege_table(session, access->schema, access->table) & needed) == needed;
+}
+
+/* A table behind a view is locked only if the view's definer or the locking principal could lock it
+ * directly. MySQL accepts the latter so that a dump can lock the views of all accounts. */
+static enum status check_behind_view(struct session *session, const struct bound_access *access) {
+    struct principal definer;
+    if (access->security == NULL || may_lock(session, access)) return STATUS_OK;
+    definer_push_view(session, access->security, &definer);
+    bool may = may_lock(session, access);
+    frame_pop(session);
+    if (may) return STATUS_OK;
+    return diagnostics_error(session->frame->diagnostics, ER_VIEW_INVALID,
+                             arena_text(session->frame->arena, access->security->schema),
+                             arena_text(session->frame->arena, access->security->view));
+}
+
 /* The view and all that it reads. */
 static enum status access_view(struct session *session, const struct ast_table_lock *ast,
                                struct slice database, struct wanted_locks *list) {
     struct buffer text = buffer_of(session->frame->arena);
     const struct bound_access *accesses;
-    uint32_t count;
+    uint32_t count = 0;
     buffer_append(&text, SLICE_LITERAL("select * from "));
     quote_name(&text, database);
     buffer_append_byte(&text, '.');
     quote_name(&text, ast->table.object);
     const struct query query = {.text = buffer_slice(&text)};
-    enum status status = query_accesses(session, &query, &accesses, &count);
+    enum status status = privilege_check_database(session, PRIVILEGE(LOCK_TABLES), database);
+    if (status == STATUS_OK) status = query_accesses(session, &query, &accesses, &count);
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
         if (catalog_is_virtual(accesses[i].schema)) continue;
+        status = check_behind_view(session, &accesses[i]);
         list_add(
             session, list,
             &(struct table_access){.database = accesses[i].schema,
                                    .table = accesses[i].table,
                                    .mode = ast->is_write ? TABLE_LOCK_WRITE : TABLE_LOCK_READ});
     }
-    return status == STATUS_OK ? privilege_check_database(session, PRIVILEGE(LOCK_TABLES), database)
-                               : status;
+    return status;
 }
 
 static enum status access_of(struct session *session, const struct ast_table_lock *ast,

@@ -43,8 +43,7 @@ enum status table_lock_check_own(struct session *session, const struct table_acc
     struct diagnostics *diagnostics = session->frame->diagnostics;
     bool writes = access->mode == TABLE_LOCK_WRITE;
     if (!session->table_locks->has_locks || slice_equal(access->database, SYSTEM_DATABASE) ||
-        catalog_is_virtual(access->database) ||
-        (access->database.size > 0 && access->database.data[0] == '#'))
+        catalog_is_virtual(access->database) || catalog_is_own(session, access->database))
         return STATUS_OK;
     if (session->table_locks->has_read_lock)
         return writes ? diagnostics_error(diagnostics, ER_CANT_UPDATE_WITH_READLOCK) : STATUS_OK;

@@ -154,6 +154,8 @@ void transaction_abort(struct session *session) {
 }
 
 enum status transaction_commit_implicitly(struct session *session) {
+    if (session->transaction->is_running) /* The outer statement still uses the transaction. */
+        return diagnostics_error(session->frame->diagnostics, ER_COMMIT_NOT_ALLOWED_IN_SF_OR_TRG);
     enum status status = refuse_in_branch(session);
     return status == STATUS_OK ? transaction_commit(session) : status;
 }
@@ -549,7 +551,7 @@ enum status set_transaction_run(struct session *session, const struct ast_statem
     const struct ast_set_transaction *set = statement->set_transaction;
     struct transaction *transaction = transaction_of(session);
     if (set->scope == AST_SCOPE_NONE) {
-        if (transaction_flags(session) & RESULT_IN_TRANSACTION)
+        if (transaction->is_running || (transaction_flags(session) & RESULT_IN_TRANSACTION) != 0)
             return diagnostics_error(session->frame->diagnostics,
                                      ER_CANT_CHANGE_TX_CHARACTERISTICS);
         if (set->isolation != AST_ISOLATION_UNSET)

@@ -31,6 +31,19 @@ static bool is_target(const struct ast_expr *arg) {
     return arg->kind == AST_EXPR_USER_VARIABLE || arg->kind == AST_EXPR_PARAMETER;
 }
 
+/* An argument that is a column of a trigger's row needs SELECT (see routine_check_reads). */
+static enum status read_arg(struct session *session, const struct ast_expr *arg,
+                            struct value *out) {
+    struct routine_run *caller = session->frame->run;
+    enum status status = STATUS_OK;
+    if (caller != NULL && arg->kind == AST_EXPR_PARAMETER) {
+        const struct ast_fragment *fragment = &routine_step_now(caller)->fragment;
+        status = routine_check_column(caller, fragment->variables.items[arg->parameter.ordinal],
+                                      PRIVILEGE(SELECT));
+    }
+    return status == STATUS_OK ? query_eval(session, arg, out) : status;
+}
+
 static enum status evaluate_args(struct call *call, const struct stored_routine *stored,
                                  const char *name) {
     struct session *session = call->session;
@@ -46,7 +59,7 @@ static enum status evaluate_args(struct call *call, const struct stored_routine 
         call->values[i] = value_null();
         if (gives_value(mode) && !is_target(arg))
             return diagnostics_error(diagnostics, ER_SP_NOT_VAR_ARG, (int)(i + 1), name);
-        if (mode != AST_PARAMETER_OUT) status = query_eval(session, arg, &call->values[i]);
+        if (mode != AST_PARAMETER_OUT) status = read_arg(session, arg, &call->values[i]);
     }
     return status;
 }
@@ -180,7 +193,6 @@ enum status routine_call_run(struct session *session, const struct ast_statement
         return report_missing(session, database, ast->name.object);
     status = routine_check(session, PRIVILEGE(EXECUTE), database, &stored);
     if (status == STATUS_OK) status = routine_check_depth(session, &stored, database);
-    if (status == STATUS_OK) status = routine_check_definer(session, &stored);
     if (status == STATUS_OK)
         status = evaluate_args(&call, &stored, full_name(session, database, stored.name));
     if (status != STATUS_OK) return status;

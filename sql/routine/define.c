@@ -265,7 +265,8 @@ static enum status find_table(struct session *session, const struct ast_routine 
     if (is_split) return diagnostics_error(session->frame->diagnostics, ER_TRG_IN_WRONG_SCHEMA);
     enum status status = ddl_name(session, &name, PRIVILEGE(TRIGGER), database_out);
     if (status != STATUS_OK) return status;
-    if (view_find(session, *database_out, name.object, &view))
+    if (view_find(session, *database_out, name.object, &view) ||
+        temporary_find(session, *database_out, name.object) != NULL)
         return diagnostics_error(session->frame->diagnostics, ER_TRG_ON_VIEW_OR_TEMP_TABLE,
                                  text_of(session, name.object));
     status = catalog_table(session, &name, table_out);

@@ -8,7 +8,6 @@
  */
 #include "base/fiber.h"
 #include "row/text/collation.h"
-#include "sql/catalog/account.h"
 #include "sql/query/transaction.h"
 #include "sql/routine/private.h"
 
@@ -97,7 +96,8 @@ struct routine_run *routine_open(struct session *session, struct compiled_routin
     frame->diagnostics = &run->diagnostics;
     frame->answer = &run->answer;
     frame->database = frame->selected = routine->database;
-    run->definer = (struct principal){PRINCIPAL_DEFINER, routine->stored.definer};
+    run->definer = (struct principal){
+        .kind = PRINCIPAL_DEFINER, .account = routine->stored.definer, .arena = arena};
     if (!routine->stored.is_invoker) frame->principal = &run->definer;
     return run;
 }
@@ -114,16 +114,6 @@ void routine_abandon(struct session *session, struct frame *frame) {
     session->run = frame->run->caller;
     routine_give(session, frame->run->routine);
     frame->run = NULL;
-}
-
-enum status routine_check_definer(struct session *session, const struct stored_routine *stored) {
-    account_list_renew(session->server->accounts, session->schema);
-    if (stored->is_invoker || account_list_find(session->server->accounts, stored->definer.user,
-                                                stored->definer.host) != NULL)
-        return STATUS_OK;
-    return diagnostics_error(session->frame->diagnostics, ER_NO_SUCH_USER,
-                             arena_text(session->frame->arena, stored->definer.user),
-                             arena_text(session->frame->arena, stored->definer.host));
 }
 
 bool routine_is_inner(const struct session *session) {

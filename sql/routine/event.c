@@ -296,10 +296,7 @@ enum status routine_event_run(struct session *session, struct slice database,
                               const struct stored_routine *event, struct slice bytes) {
     struct compiled_routine *routine;
     struct routine_surroundings surroundings;
-    enum status status = routine_check_definer(session, event);
-    if (status == STATUS_OK) status = privilege_check_database(session, PRIVILEGE(EVENT), database);
-    if (status != STATUS_OK) return status;
-    status = routine_surroundings_enter(session, event, &surroundings);
+    enum status status = routine_surroundings_enter(session, event, &surroundings);
     if (status == STATUS_OK) status = routine_take(session, database, event, bytes, &routine);
     if (status == STATUS_OK) {
         struct routine_run *run = routine_open(session, routine);

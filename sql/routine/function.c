@@ -5,6 +5,7 @@
  * LAST_INSERT_ID() and its kin ends with the function.
  */
 #include "row/text/collation.h"
+#include "sql/catalog/definer.h"
 #include "sql/catalog/privilege.h"
 #include "sql/routine/private.h"
 
@@ -66,8 +67,8 @@ static enum status run_function(struct session *session, struct compiled_routine
     return status;
 }
 
-enum status routine_function(void *context, const struct routine_call *call, struct value *out) {
-    struct session *session = context;
+static enum status call_function(struct session *session, const struct routine_call *call,
+                                 struct value *out) {
     struct compiled_routine *routine;
     struct routine_surroundings surroundings;
     enum status status = take(session, call->name, &routine);
@@ -75,7 +76,6 @@ enum status routine_function(void *context, const struct routine_call *call, str
     const struct stored_routine *stored = &routine->stored;
     status = routine_check(session, PRIVILEGE(EXECUTE), routine->database, stored);
     if (status == STATUS_OK) status = routine_check_depth(session, stored, routine->database);
-    if (status == STATUS_OK) status = routine_check_definer(session, stored);
     if (status == STATUS_OK) {
         status = routine_surroundings_enter(session, stored, &surroundings);
         if (status == STATUS_OK) status = run_function(session, routine, call, out);
@@ -83,4 +83,16 @@ enum status routine_function(void *context, const struct routine_call *call, str
     }
     routine_give(session, routine);
     return status;
+}
+
+/* A view calls a function with the view's authority. Otherwise the view's author could borrow the
+ * privileges of its readers through a function with SQL SECURITY INVOKER. */
+enum status routine_function(void *context, const struct routine_call *call, struct value *out) {
+    struct session *session = context;
+    struct principal definer;
+    if (call->security == NULL) return call_function(session, call, out);
+    definer_push_view(session, call->security, &definer);
+    enum status status = call_function(session, call, out);
+    frame_pop(session);
+    return definer_hide_error(session, call->security, status);
 }

@@ -6,6 +6,7 @@ sources = files(
     'enter.c',
     'event.c',
     'function.c',
+    'rights.c',
     'rows.c',
     'run.c',
     'trigger.c',

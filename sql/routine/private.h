@@ -67,9 +67,6 @@ void routine_surroundings_leave(struct session *session, const struct routine_su
 MUST_USE enum status routine_check_depth(struct session *session,
                                          const struct stored_routine *stored,
                                          struct slice database);
-/* 1449 */
-MUST_USE enum status routine_check_definer(struct session *session,
-                                           const struct stored_routine *stored);
 /* In a frame of its own, which goes with it. */
 struct routine_run *routine_open(struct session *session, struct compiled_routine *routine);
 void routine_close(struct routine_run *run);
@@ -118,11 +115,13 @@ struct routine_run {
     uint32_t conditions_before; /* in the diagnostics, of earlier steps */
     uint8_t is_inner; /* of a statement under way: a function or a trigger, or called by one */
     uint8_t is_returned;
+    uint8_t checks_columns;   /* The trigger's definer lacks SELECT or UPDATE on the whole table. */
     struct recall recall;     /* of a function: what it does is not remembered */
     struct kept_value result; /* of a function */
 };
 
-/* The program's arguments are in its first variables. Its errors are in its diagnostics. */
+/* Checks the program's rights and runs it. No stored code runs in any other way. The arguments are
+ * in its first variables, and its errors are in its diagnostics. */
 MUST_USE enum status routine_steps(struct routine_run *run);
 /* As the variable's type has it. */
 MUST_USE enum status routine_assign(struct routine_run *run, uint32_t variable,
@@ -141,6 +140,17 @@ void routine_clear_diagnostics(struct routine_run *run);
 static inline const struct ast_step *routine_step_now(const struct routine_run *run) {
     return &run->ast->steps.items[run->at];
 }
+
+/* ---- rights.c ---- */
+
+/* Checks that the program may start, with the definer's privileges of this moment. */
+MUST_USE enum status routine_check_rights(struct routine_run *run);
+/* Checks SELECT or UPDATE if the variable is a column of NEW or OLD. */
+MUST_USE enum status routine_check_column(struct routine_run *run, uint32_t variable,
+                                          uint64_t privilege);
+/* Checks SELECT on the columns of NEW and OLD that the fragment reads. */
+MUST_USE enum status routine_check_reads(struct routine_run *run,
+                                         const struct ast_fragment *fragment);
 
 /* ---- rows.c: rows into variables ---- */
 

@@ -71,6 +71,8 @@ static enum status open_cursor(struct routine_run *run, uint32_t number) {
     struct routine_cursor *cursor = &run->cursors[number];
     const struct ast_fragment *fragment = &run->ast->cursors.items[number].query;
     if (cursor->is_open) return diagnostics_error(&run->diagnostics, ER_SP_CURSOR_ALREADY_OPEN);
+    enum status allowed = routine_check_reads(run, fragment);
+    if (allowed != STATUS_OK) return allowed;
     if (cursor->arena == NULL) cursor->arena = frame_add_arena(session);
     const struct query query =
         routine_bind(run, fragment, &run->routine->queries[run->ast->steps.count + number]);

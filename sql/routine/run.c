@@ -12,6 +12,7 @@
  *   (ROUTINE-RUN-3) Between two statements of a procedure no version of the dictionary is held on
  *       to: a program that runs for hours keeps no change of tables waiting.
  */
+#include "sql/catalog/privilege.h"
 #include "sql/dml/dml.h"
 #include "sql/routine/private.h"
 
@@ -33,8 +34,9 @@ enum status routine_convert(struct session *session, const struct column_definit
 
 enum status routine_assign(struct routine_run *run, uint32_t variable, const struct value *value) {
     struct value converted;
-    enum status status =
-        routine_convert(run->session, &run->routine->variables[variable], value, &converted);
+    enum status status = routine_check_column(run, variable, PRIVILEGE(UPDATE));
+    if (status != STATUS_OK) return status;
+    status = routine_convert(run->session, &run->routine->variables[variable], value, &converted);
     if (status != STATUS_OK) return status;
     if (arena_over_budget(run->arena)) /* before more is taken: a handler may go on */
         return diagnostics_error_text(&run->diagnostics, ER_OUT_OF_SORTMEMORY,
@@ -86,6 +88,8 @@ enum status routine_eval(struct routine_run *run, const struct ast_fragment *fra
                          const struct query *query, struct value *out) {
     *out = value_null();
     if (fragment->expr == NULL) return STATUS_OK;
+    enum status status = routine_check_reads(run, fragment);
+    if (status != STATUS_OK) return status;
     struct query bound = routine_bind(run, fragment, query);
     bound.is_expression = 1;
     if (bound.text.size > 0) return eval_query(run, &bound, out);
@@ -128,7 +132,8 @@ static enum status run_statement(struct routine_run *run) {
     const struct ast_step *step = routine_step_now(run);
     begin_statement(run, step->fragment.statement);
     const struct query query = routine_bind(run, &step->fragment, &run->routine->queries[run->at]);
-    enum status status;
+    enum status status = routine_check_reads(run, &step->fragment);
+    if (status != STATUS_OK) return status;
     if (step->targets.count > 0)
         status = routine_select_into(run, &query);
     else if (query.text.size > 0)
@@ -207,6 +212,8 @@ static enum status give_way(struct routine_run *run) {
 
 enum status routine_steps(struct routine_run *run) {
     struct arena *arena = run->session->frame->arena;
+    enum status admitted = routine_check_rights(run);
+    if (admitted != STATUS_OK) return admitted;
     while (run->at < run->ast->steps.count) {
         run->conditions_before = run->diagnostics.count;
         run->next = run->at + 1;

@@ -18,6 +18,7 @@ struct frame *frame_push(struct session *session) {
     frame->above = above;
     frame->table = NULL;
     frame->made = NULL;
+    frame->filled = NULL;
     frame->copy = NULL;
     frame->entry = NULL;
     frame->run = NULL;
@@ -29,7 +30,8 @@ struct frame *frame_push(struct session *session) {
 
 struct frame *frame_push_system(struct session *session) {
     struct principal *system = arena_new(session->frame->arena, struct principal);
-    *system = (struct principal){PRINCIPAL_SYSTEM, session_principal(session)->account};
+    *system = (struct principal){.kind = PRINCIPAL_SYSTEM,
+                                 .account = session_principal(session)->account};
     struct frame *frame = frame_push(session);
     frame->principal = system;
     return frame;

@@ -33,6 +33,7 @@ struct frame_triggers;
 struct routine_run;
 struct plan_entry;
 struct session;
+struct table;
 struct virtual_table;
 
 /* What the client will be told at the end. */
@@ -65,17 +66,19 @@ struct frame {
     struct answer *answer;
     struct recall *recall;
     struct result_sink *sink;
-    struct slice database;             /* of names without one; empty: none */
-    struct slice selected;             /* what DATABASE() gives */
-    const struct principal *principal; /* Read it with session_principal (PRINCIPAL-1). */
-    const struct value *parameters;    /* (FRAME-1) */
+    struct slice database;          /* of names without one; empty: none */
+    struct slice selected;          /* what DATABASE() gives */
+    struct principal *principal;    /* Read it with session_principal (PRINCIPAL-1). */
+    const struct value *parameters; /* (FRAME-1) */
     uint32_t parameter_count;
     const struct column_type *parameter_types; /* of a program's variables; NULL: of the values */
 
     /* made for this statement: what SHOW .. WHERE filters, the file that LOAD DATA reads */
     const struct virtual_table *table;
-    const struct ast_name *made;     /* the view that is checked before it is there */
-    uint8_t is_made_read;            /* by what it reads: there is no such view yet */
+    const struct ast_name *made; /* the view that is checked before it is there */
+    uint8_t is_made_read;        /* by what it reads: there is no such view yet */
+    /* The temporary table that CREATE .. SELECT fills. The query's names do not see it yet. */
+    const struct table *filled;
     struct exec_copy *copy;          /* where the rows of an ALTER TABLE go */
     struct plan_entry *entry;        /* in use */
     struct routine_run *run;         /* the stored program whose statement it is (sql/routine/) */

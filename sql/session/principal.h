@@ -8,11 +8,15 @@
  *   (PRINCIPAL-2) The system principal runs only statements that the server has built itself, on
  *       behalf of a statement whose privileges were already checked. Their tables are not checked
  *       again. It holds no privileges, so any other check fails for it.
+ *   (PRINCIPAL-3) The system principal never runs a stored program or reads a view. Its catalog
+ *       resolves no name, only table ids, and routine_steps refuses to start under it.
+ *   (PRINCIPAL-4) A session belongs to the account that logged in, not to its name. After DROP USER
+ *       or RENAME USER it holds nothing, even if another account takes the name.
  */
 #ifndef SQL_SESSION_PRINCIPAL_H
 #define SQL_SESSION_PRINCIPAL_H
 
-#include "base/bytes.h"
+#include "sql/session/variable.h"
 
 struct account_name {
     struct slice user, host; /* The host is the account's pattern, not the client's address. */
@@ -29,6 +33,14 @@ struct principal {
     /* The system principal carries the account that it works for. That name only appears in
      * CURRENT_USER() and in messages, and grants nothing. */
     struct account_name account;
+    uint64_t account_id; /* Only the client has one (PRINCIPAL-4). */
+    bool is_dropped;     /* The client's account was gone when its privileges were last resolved. */
+
+    /* The roles that SET ROLE has activated, as CURRENT_ROLE() prints them. A definer uses its
+     * default roles until then. Only catalog/role.c writes them. */
+    bool has_set_roles;
+    struct kept_value roles;
+    struct arena *arena; /* Holds the roles, and lives as long as the principal. */
 };
 
 /* User names are case sensitive and host names are not. */
@@ -40,10 +52,19 @@ static inline bool principal_is_system(const struct principal *principal) {
     return principal->kind == PRINCIPAL_SYSTEM;
 }
 
-/* Returns whether the principal is the given account. The system principal is no account. */
+/* Returns whether the principal is the given account. Neither the system principal nor the session
+ * of a dropped account is any account. */
 static inline bool principal_is_account(const struct principal *principal,
                                         const struct account_name *account) {
-    return !principal_is_system(principal) && account_name_equal(&principal->account, account);
+    return !principal_is_system(principal) && !principal->is_dropped &&
+           account_name_equal(&principal->account, account);
+}
+
+/* Returns the name of the account whose sessions the principal may see and kill. The name is empty,
+ * which no account's is, if the principal is no account. */
+static inline struct account_name principal_owner(const struct principal *principal) {
+    return principal_is_account(principal, &principal->account) ? principal->account
+                                                                : (struct account_name){0};
 }
 
 #endif

@@ -91,7 +91,6 @@ struct session {
     const struct transaction *transaction; /* query/transaction.c */
     struct txn *restartable_txn; /* query/transaction.c: its statement may restart; or NULL */
     struct kept_value database;  /* session.c: selected by USE; empty: none */
-    struct kept_value roles;     /* catalog/role.c: active ones, as CURRENT_ROLE() gives them */
     struct holders holders; /* catalog/role.c: of the identity, in the list of accounts_version */
     uint32_t accounts_version;
     struct account_use *use; /* catalog/limit.c: NULL: its account has no limits */

@@ -40,8 +40,8 @@ static enum status analyze_check(struct session *session, const struct ast_expla
 /* ---- FOR CONNECTION ---- */
 
 static bool may_see(struct session *session, const struct session *other) {
-    return slice_equal(other->identity->account.user, session->identity->account.user) ||
-           (privilege_global(session) & PRIVILEGE(PROCESS)) != 0;
+    return (privilege_global(session) & PRIVILEGE(PROCESS)) != 0 ||
+           principal_is_account(session_principal(session), &other->identity->account);
 }
 
 /* The other statement's plan stays as long as it is looked at, even when that one ends. */

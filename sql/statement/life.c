@@ -68,6 +68,22 @@ static const struct identity *identity_of(struct session *session,
     return identity;
 }
 
+/* PRINCIPAL-4 */
+static struct principal client_of(struct session *session, const struct session_options *options) {
+    struct principal client = {.kind = PRINCIPAL_CLIENT,
+                               .account = session->identity->account,
+                               .account_id = options->account_id,
+                               .arena = &session->arena};
+    if (client.account_id != 0) return client;
+    struct account_list *list = session->server->accounts;
+    const struct schema *schema = schema_current(session_cluster(session));
+    if (schema != NULL) account_list_renew(list, schema);
+    const struct account *account =
+        account_list_find(list, client.account.user, client.account.host);
+    if (account != NULL) client.account_id = account_id(account);
+    return client;
+}
+
 static void use_first(struct session *session, struct slice database) {
     if (database.size == 0) return;
     session->schema = schema_hold(session_cluster(session));
@@ -85,7 +101,7 @@ struct session *session_open(struct sql_server *server, const struct session_opt
     session->waiter = options->waiter;
     session->id = options->connection_id;
     session->identity = identity_of(session, options);
-    session->client = (struct principal){PRINCIPAL_CLIENT, session->identity->account};
+    session->client = client_of(session, options);
     quota_holder_open(&session->quota, &server->quotas, &session->identity->account);
     arena_open(&session->state_arena, server->source, SESSION_STATE_BYTES_MAX);
     session->frame = &session->lowest;
@@ -243,10 +259,11 @@ enum status session_kill(struct session *killer, uint64_t connection_id, enum ki
     bool holds = killer->schema == NULL;
     if (holds) killer->schema = schema_hold(session_cluster(killer));
     uint64_t enough = PRIVILEGE(SUPER) | PRIVILEGE(CONNECTION_ADMIN);
+    bool is_admin = (privilege_global(killer) & enough) != 0;
     const struct kill_order order = {.connection_id = connection_id,
                                      .kind = kind,
-                                     .by = killer->identity->account,
-                                     .is_admin = (privilege_global(killer) & enough) != 0};
+                                     .by = principal_owner(session_principal(killer)),
+                                     .is_admin = is_admin || connection_id == killer->id};
     if (holds) {
         schema_release(session_cluster(killer), killer->schema);
         killer->schema = NULL;

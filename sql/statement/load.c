@@ -292,7 +292,8 @@ static const struct ast_statement *insert_of(const struct load *load) {
     const struct ast_name to = {.schema = arena_copy(arena, load->definition->database),
                                 .object = arena_copy(arena, load->definition->name)};
     const struct ast_name from = {.schema = load->base.definition->database,
-                                  .object = load->base.definition->name};
+                                  .object = load->base.definition->name,
+                                  .table_id = FRAME_TABLE_ID};
     uint32_t count = load->target_count + set->count;
     struct ast_exprs columns = {.items = arena_array(arena, struct ast_expr *, count),
                                 .capacity = count};

@@ -180,6 +180,7 @@ enum status sql_account_find(struct sql_server *server, struct waiter *waiter, s
     if (account == NULL) return STATUS_NOT_FOUND;
     *account_out = (struct sql_account){.user = account->user,
                                         .host_pattern = account->host,
+                                        .id = account_id(account),
                                         .plugin = account->plugin,
                                         .stored = account->stored,
                                         .is_locked = account->is_locked,

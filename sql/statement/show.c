@@ -323,7 +323,8 @@ static enum status run_where(struct show *show) {
                                  .show = show};
     definition->database = FRAME_DATABASE;
     definition->name = SLICE_LITERAL("rows");
-    const struct ast_name name = {.schema = definition->database, .object = definition->name};
+    const struct ast_name name = {
+        .schema = definition->database, .object = definition->name, .table_id = FRAME_TABLE_ID};
     const struct ast_exprs all = {0};
     struct arena *arena = session->frame->arena;
     struct ast_query *query = ast_make_select(arena, &all, &name, show->ast->where);

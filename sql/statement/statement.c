@@ -284,6 +284,14 @@ static uint32_t flags_of(const struct statement_rule *rule, const struct ast_sta
     return is_own ? rule->flags & ~(uint32_t)RULE_COMMITS : rule->flags;
 }
 
+static bool sets_autocommit(const struct ast_set *set) {
+    for (uint32_t i = 0; i < set->count; i++)
+        if (set->items[i].kind == AST_SET_SYSTEM &&
+            variable_find(set->items[i].name) == VARIABLE_autocommit)
+            return true;
+    return false;
+}
+
 /* What a function or a trigger may not do, for it is part of a statement. */
 static enum status refuse_inner(struct session *session, const struct ast_statement *statement) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
@@ -293,6 +301,14 @@ static enum status refuse_inner(struct session *session, const struct ast_statem
     case AST_EXECUTE:
     case AST_DEALLOCATE:
         return diagnostics_error(diagnostics, ER_STMT_NOT_ALLOWED_IN_SF_OR_TRG, "Dynamic SQL");
+    case AST_FLUSH:
+    case AST_RESET:
+        return diagnostics_error(diagnostics, ER_STMT_NOT_ALLOWED_IN_SF_OR_TRG,
+                                 statement->kind == AST_FLUSH ? "FLUSH" : "RESET");
+    case AST_SET:
+        if (!sets_autocommit(statement->set)) break;
+        return diagnostics_error(diagnostics, ER_SP_CANT_SET_AUTOCOMMIT);
+    case AST_SET_PASSWORD: return diagnostics_error(diagnostics, ER_SP_CANT_SET_AUTOCOMMIT);
     case AST_BEGIN:
     case AST_XA:
     case AST_COMMIT:

@@ -66,6 +66,28 @@ static void put_objects(struct realm_fiber *fiber) {
     CHECK(put_object(fiber, DEFINITION_BYTES_MAX + 1) == STATUS_TOO_LARGE);
 }
 
+static void drop_with_object(struct realm_fiber *fiber) {
+    struct slice bytes;
+    const struct ddl_change change = {.kind = DDL_DROP_TABLE,
+                                      .database = REALM_DATABASE,
+                                      .name = SLICE_LITERAL("t"),
+                                      .object = SLICE_LITERAL("view/v")};
+    CHECK(put_object(fiber, 1) == STATUS_OK);
+    uint32_t before = schema_version(schema_current(fiber->cluster));
+    CHECK(cluster_ddl(fiber->cluster, &fiber->waiter, &change) == STATUS_OK);
+    const struct schema *after = schema_current(fiber->cluster);
+    CHECK(schema_version(after) == before + 1);
+    CHECK(!schema_object(after, REALM_DATABASE, change.object, &bytes));
+}
+
+Test(ddl, a_table_and_its_object_are_dropped_in_one_change) {
+    struct realm *realm = realm_open(&wide);
+    realm_call(realm, NODE_SQL_FIRST, create_plain, NULL);
+    realm_call(realm, NODE_SQL_FIRST, drop_with_object, NULL);
+    cr_assert_not(has_table(realm, NODE_SQL_FIRST, "t"));
+    realm_close(realm);
+}
+
 Test(ddl, what_fits_in_no_message_is_refused) {
     struct realm *realm = realm_open(&wide);
     realm_call(realm, NODE_SQL_FIRST, create_plain, NULL);
@@ -572,6 +594,10 @@ static enum status copy_rows(struct realm_fiber *fiber, const struct ddl_copying
     const struct table *old = schema_table(schema, REALM_DATABASE, SLICE_LITERAL("t"));
     const struct table *copy = schema_table_by_id(schema, copying->copy_id);
     CHECK(old != NULL && copy != NULL);
+    /* Clients can neither find the copy by its name nor take that name. */
+    struct slice hidden = copy->definition->name;
+    CHECK(schema_table(schema, REALM_DATABASE, hidden) == NULL);
+    CHECK(hidden.data[hidden.size - 1] == ' ');
     struct txn *txn = realm_begin(fiber, TXN_EXPLICIT);
     enum status status = realm_scan(fiber, txn, old, 0, &rows);
     if (status == STATUS_OK) status = realm_insert(fiber, txn, old, 7777, 1);

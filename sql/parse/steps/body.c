@@ -316,6 +316,9 @@ static bool is_other_set(const struct steps_parser *r) {
     steps_next(&ahead); /* SET */
     if (is_word_of(&ahead, scopes)) steps_next(&ahead);
     if (!is_word_of(&ahead, others)) return false;
+    if (steps_is(&ahead, "PASSWORD") &&
+        steps_find(&r->variables, SLICE_LITERAL("password")) == STEPS_NONE)
+        return true;
     steps_next(&ahead);
     return !steps_is(&ahead, "=") && !steps_is(&ahead, ":=");
 }

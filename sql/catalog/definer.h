@@ -1,0 +1,27 @@
+/* sql/catalog/definer.h: the rights of the definers of views and stored programs.
+ *
+ * A definer's privileges are never cached in a plan or a compiled program. They are checked at each
+ * execution, so REVOKE and DROP USER take effect at once. A locked account remains a valid definer,
+ * as in MySQL.
+ */
+#ifndef SQL_CATALOG_DEFINER_H
+#define SQL_CATALOG_DEFINER_H
+
+#include "sql/catalog/catalog.h"
+
+/* Fails with ER_NO_SUCH_USER (1449) if the account does not exist. */
+MUST_USE enum status definer_check_exists(struct session *session,
+                                          const struct account_name *definer);
+/* Pushes a frame with the authority of the view: its definer's, or the current principal's if the
+ * view and all views around it have SQL SECURITY INVOKER. *storage must outlive the frame. */
+void definer_push_view(struct session *session, const struct bound_security *view,
+                       struct principal *storage);
+/* Replaces an error that would reveal names inside the view with ER_VIEW_INVALID (1356). */
+MUST_USE enum status definer_hide_error(struct session *session, const struct bound_security *view,
+                                        enum status status);
+/* Checks that the definers of the statement's views exist, and that each stored function may be
+ * executed by the principal that calls it. The check does not wait for a row to make the call. */
+MUST_USE enum status definer_check_statement(struct session *session,
+                                             const struct bound_statement *bound);
+
+#endif
