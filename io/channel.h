@@ -30,8 +30,8 @@ void channel_close(struct channel *channel);
 /* Bits of enum loop_interest; with rings, LOOP_READ is among them. */
 void channel_want(struct channel *channel, unsigned interest);
 
-/* Sends `bytes`, which are few and the first that this end sends, and rings with them. All that the
- * other end has sent was received, and it sends no more before it has these. UNAVAILABLE: nothing
+/* Sends `bytes`, which are few, and rings with them. Each end has received all that the other has
+ * sent so far, and the other end sends no more before it has these. UNAVAILABLE: nothing
  * was sent and the channel stays a socket: it is no unix socket, or there is no memory. */
 MUST_USE enum status channel_hand_over(struct channel *channel, struct slice bytes);
 static inline bool channel_has_rings(const struct channel *channel) {

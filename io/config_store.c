@@ -15,15 +15,20 @@
  */
 #include "io/config_store.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
 #include <pthread.h>
 #include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "io/distrust.h"
 #include "io/file.h"
+#include "io/ownership.h"
 
 enum { WATCHES_MAX = 16 };
 
@@ -350,6 +355,19 @@ static void config_close_database(struct config_store *store) {
     sqlite3_close(store->database);
 }
 
+/* SQLite creates a database that all users can read, and gives its write-ahead log the same mode.
+ * So the database is created here, and the files that an earlier version left are made private. */
+static enum status config_make_private(const char *path) {
+    char log_path[PATH_MAX];
+    snprintf(log_path, sizeof log_path, "%s-wal", path);
+    int fd = ownership_open(path, O_RDWR | O_CREAT);
+    if (fd < 0) return errno == EPERM ? STATUS_DENIED : config_status(SQLITE_CANTOPEN);
+    close(fd);
+    if (!ownership_check_entry(log_path)) return STATUS_DENIED;
+    (void)chmod(log_path, 0600);
+    return chmod(path, 0600) == 0 ? STATUS_OK : STATUS_DENIED;
+}
+
 enum status config_store_open(struct loop *loop, const char *path,
                               struct config_store **store_out) {
     struct config_store *store = calloc(1, sizeof *store);
@@ -358,7 +376,8 @@ enum status config_store_open(struct loop *loop, const char *path,
     snprintf(copy, sizeof copy, "%s", path);
     snprintf(store->directory, sizeof store->directory, "%s", dirname(copy));
     directory_distrust(store->directory);
-    enum status status = config_status(sqlite3_open(path, &store->database));
+    enum status status = config_make_private(path);
+    if (status == STATUS_OK) status = config_status(sqlite3_open(path, &store->database));
     if (status == STATUS_OK) status = config_prepare(store);
     if (status != STATUS_OK) {
         config_close_database(store);

@@ -39,6 +39,7 @@
 
 #include "io/distrust.h"
 #include "io/file.h"
+#include "io/ownership.h"
 
 enum { OPEN_FILES_MAX = 3 }; /* one that is removed takes room as long as it is open */
 
@@ -143,6 +144,10 @@ static void disk_sync_directory(struct disk *disk) {
         die_unsynced(disk->directory, "cannot sync %s", disk->directory); /* IO-DISK-4 */
 }
 
+static int disk_open_name(const struct disk *disk, const char *name, int flags) {
+    return ownership_open_at(disk->directory_fd, disk->directory, name, flags);
+}
+
 enum file_creation { FILE_MUST_EXIST, FILE_MAY_BE_CREATED };
 
 /* NULL: it does not exist, or is unreadable (then errno says so). */
@@ -155,9 +160,9 @@ static struct open_file *disk_file(struct disk *disk, const char *name,
         return file;
     }
     struct open_file *file = disk_place(disk);
-    file->fd = openat(disk->directory_fd, name, O_RDWR | O_CLOEXEC);
+    file->fd = disk_open_name(disk, name, O_RDWR);
     if (file->fd < 0 && errno == ENOENT && creation == FILE_MAY_BE_CREATED) {
-        file->fd = openat(disk->directory_fd, name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+        file->fd = disk_open_name(disk, name, O_RDWR | O_CREAT);
         if (file->fd >= 0) disk_sync_directory(disk); /* IO-DISK-2 */
     }
     if (file->fd < 0) return NULL;
@@ -207,7 +212,7 @@ static enum status disk_read_at(int fd, struct disk_job *job) {
 }
 
 static enum status disk_read(struct disk *disk, struct disk_job *job) {
-    int fd = openat(disk->directory_fd, job->name, O_RDONLY | O_CLOEXEC);
+    int fd = disk_open_name(disk, job->name, O_RDONLY);
     if (fd < 0) return errno == ENOENT ? STATUS_NOT_FOUND : STATUS_CORRUPT;
     enum status status = disk_read_at(fd, job);
     close(fd);
@@ -249,7 +254,7 @@ static enum status disk_publish(struct disk *disk, struct disk_job *job) {
 
 /* The name goes first, so nobody meets half a file, whatever happens (IO-DISK-5). */
 static void disk_unlink(struct disk *disk, const char *name) {
-    int fd = openat(disk->directory_fd, name, O_WRONLY | O_CLOEXEC);
+    int fd = disk_open_name(disk, name, O_WRONLY);
     (void)unlinkat(disk->directory_fd, name, 0);
     if (fd < 0) return;
     struct stat stat_buffer = {0};
@@ -296,7 +301,8 @@ static enum status disk_list(struct disk *disk, struct disk_job *job) {
     while ((entry = readdir(directory)) != NULL) {
         struct stat stat_buffer;
         if (!name_is_listed(entry->d_name)) continue;
-        if (fstatat(disk->directory_fd, entry->d_name, &stat_buffer, 0) != 0) continue;
+        if (fstatat(disk->directory_fd, entry->d_name, &stat_buffer, AT_SYMLINK_NOFOLLOW) != 0)
+            continue;
         if (S_ISREG(stat_buffer.st_mode))
             disk_list_add(job, entry->d_name, (uint64_t)stat_buffer.st_size);
     }
@@ -375,7 +381,7 @@ bool disk_write_at_once(struct disk *disk, const struct disk_job *job) { /* IO-D
     if (at_once->thread_writes > 0 || strcmp(at_once->name, job->name) != 0) return false;
     uint64_t begin_us = clock_monotonic_us();
     if (begin_us < at_once->rest_until_us) return false;
-    if (at_once->fd < 0) at_once->fd = openat(disk->directory_fd, job->name, O_WRONLY | O_CLOEXEC);
+    if (at_once->fd < 0) at_once->fd = disk_open_name(disk, job->name, O_WRONLY);
     if (at_once->fd < 0) return false;
     disk_write_bytes(disk, at_once->fd, job);
     at_once->writing_at = job->offset;
@@ -400,6 +406,7 @@ struct disk *disk_open(struct loop *loop, const char *directory, struct life *li
     struct disk *disk = calloc(1, sizeof *disk);
     if (disk == NULL) die("no memory for a disk");
     snprintf(disk->directory, sizeof disk->directory, "%s", directory);
+    if (!ownership_check_entries(directory)) die("cannot use the directory %s", directory);
     disk->directory_fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (disk->directory_fd < 0) die("cannot open the directory %s", directory);
     disk->unanswered_end = &disk->unanswered;

@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "io/file.h"
+#include "io/ownership.h"
 
 #define MARK         "unsynced"
 #define WINDOW_BYTES ((size_t)64 << 20) /* that is looked at in one go */
@@ -37,7 +38,9 @@ void die_unsynced(const char *directory, const char *format, ...) {
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     snprintf(path, sizeof path, "%s/" MARK, directory);
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600); /* DISTRUST-1 */
+    /* Unlike ownership_open, this sets the mark even if the directory has become unsafe. */
+    const int flags = O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
+    int fd = open(path, flags, 0600); /* DISTRUST-1 */
     if (fd < 0) say("%s cannot be marked as unsynced: %s", directory, strerror(errno));
     say("%s%s%s", text, error == 0 ? "" : ": ", error == 0 ? "" : strerror(error));
     _exit(EXIT_UNSYNCED);
@@ -71,7 +74,7 @@ static void file_distrust(const char *directory, int directory_fd, const char *n
     struct stat stat_buffer;
     if (fstatat(directory_fd, name, &stat_buffer, AT_SYMLINK_NOFOLLOW) != 0) return;
     if (!S_ISREG(stat_buffer.st_mode)) return;
-    int fd = openat(directory_fd, name, O_RDWR | O_CLOEXEC);
+    int fd = ownership_open_at(directory_fd, directory, name, O_RDWR);
     if (fd < 0) die("cannot open %s/%s", directory, name);
     for (int tries = 0;; tries++) {
         if (fdatasync(fd) != 0) die_unsynced(directory, "cannot sync %s/%s", directory, name);

@@ -19,6 +19,7 @@
 
 #include "base/limits.h"
 #include "io/distrust.h"
+#include "io/ownership.h"
 
 enum { LOCK_LOOK_MS = 5 };
 
@@ -66,25 +67,11 @@ static enum status file_status(int error) {
     return STATUS_CORRUPT;
 }
 
-static enum status directory_make_one(const char *path) {
-    struct stat stat_buffer;
-    if (mkdir(path, 0700) == 0) return STATUS_OK;
-    if (errno != EEXIST) return file_status(errno);
-    if (stat(path, &stat_buffer) != 0) return file_status(errno);
-    return S_ISDIR(stat_buffer.st_mode) ? STATUS_OK : STATUS_INVALID;
-}
-
 enum status directory_make(const char *path) {
-    char part[PATH_MAX];
-    size_t size = strlen(path);
-    if (size == 0 || size >= sizeof part) return STATUS_INVALID;
-    for (size_t i = 1; i <= size; i++) {
-        if (path[i] != '/' && path[i] != '\0') continue;
-        memcpy(part, path, i);
-        part[i] = '\0';
-        enum status status = directory_make_one(part);
-        if (status != STATUS_OK) return status;
-    }
+    if (path[0] == '\0') return STATUS_INVALID;
+    int fd = ownership_open_directory(path, DIRECTORY_MAY_BE_CREATED);
+    if (fd < 0) return file_status(errno);
+    close(fd);
     return STATUS_OK;
 }
 
@@ -111,16 +98,26 @@ static enum status file_read_open(int fd, size_t bytes_max, struct slice *bytes_
     return STATUS_OK;
 }
 
-enum status file_read(const char *path, size_t bytes_max, struct slice *bytes_out) {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+/* `fd` is the result of an open, which may have failed. */
+static enum status file_read_and_close(int fd, size_t bytes_max, struct slice *bytes_out) {
     if (fd < 0) return file_status(errno);
     enum status status = file_read_open(fd, bytes_max, bytes_out);
     close(fd);
     return status;
 }
 
+enum status file_read(const char *path, size_t bytes_max, struct slice *bytes_out) {
+    return file_read_and_close(open(path, O_RDONLY | O_CLOEXEC), bytes_max, bytes_out);
+}
+
+enum status file_read_owned(const char *path, size_t bytes_max, struct slice *bytes_out) {
+    return file_read_and_close(ownership_open(path, O_RDONLY), bytes_max, bytes_out);
+}
+
+/* A file that a crash left is replaced and not reused, so that the new one is certainly private. */
 static enum status file_write_synced(const char *path, struct slice bytes) {
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    (void)unlink(path);
+    int fd = ownership_open(path, O_WRONLY | O_CREAT | O_EXCL);
     if (fd < 0) return file_status(errno);
     size_t at = 0;
     while (at < bytes.size) {
@@ -137,6 +134,7 @@ enum status file_write(const char *path, struct slice bytes) {
     char beside[PATH_MAX], directory[PATH_MAX];
     if ((size_t)snprintf(beside, sizeof beside, "%s.new", path) >= sizeof beside)
         return STATUS_INVALID;
+    if (!ownership_check_entry(path)) return STATUS_DENIED;
     enum status status = file_write_synced(beside, bytes);
     if (status != STATUS_OK) {
         (void)unlink(beside);
@@ -189,7 +187,7 @@ static int file_lock_read(int fd, char said_out[FILE_SAID_BYTES_MAX]) {
 }
 
 enum status file_lock(const char *path, int *fd_out, int *pid_out) {
-    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    int fd = ownership_open(path, O_RDWR | O_CREAT);
     if (fd < 0) return file_status(errno);
     if (!lock_byte_take(fd, LOCK_TAKEN)) {
         char said[FILE_SAID_BYTES_MAX];
@@ -224,7 +222,8 @@ void file_unlock(int fd) { close(fd); }
 
 int file_lock_look(const char *path, char said_out[FILE_SAID_BYTES_MAX]) {
     said_out[0] = '\0';
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = ownership_open(path, O_RDONLY);
+    if (fd < 0 && errno == EPERM) die("cannot tell which process holds %s", path);
     if (fd < 0) return 0;
     bool is_held = lock_byte_is_taken(fd, LOCK_NUMBERED);
     int pid = file_lock_read(fd, said_out);

@@ -1,4 +1,7 @@
 /* io/file.h: small files, directories, and how a process ends when the machine fails it.
+ *
+ * The functions that create, write or lock accept only the paths that io/ownership.h calls safe.
+ * They return DENIED for any other path.
  */
 #ifndef IO_FILE_H
 #define IO_FILE_H
@@ -27,6 +30,8 @@ void directory_sync(const char *path);
 /* The whole file, malloc'ed and with a NUL behind it; free it. NOT_FOUND, DENIED, TOO_LARGE (above
  * bytes_max), CORRUPT (unreadable). */
 MUST_USE enum status file_read(const char *path, size_t bytes_max, struct slice *bytes_out);
+/* The same for a file of a cluster, which must be safe. */
+MUST_USE enum status file_read_owned(const char *path, size_t bytes_max, struct slice *bytes_out);
 /* Written beside it, synced and renamed: after a crash the old or the new content. Mode 0600. */
 MUST_USE enum status file_write(const char *path, struct slice bytes);
 bool file_exists(const char *path);
@@ -43,7 +48,8 @@ void file_unlock(int fd);
 #define FILE_SAID_BYTES_MAX 256
 void file_lock_say(int fd, const char *said);
 /* Who holds the lock: its process number, 0 when nobody does; what the last holder said. Looking
- * keeps nobody from taking the lock. */
+ * keeps nobody from taking the lock. An unsafe file ends the process, because the answer 0 would
+ * be a guess. */
 int file_lock_look(const char *path, char said_out[FILE_SAID_BYTES_MAX]);
 int file_lock_holder(const char *path);
 

@@ -19,6 +19,7 @@
 #include "io/loop.h"
 #include "io/mailbox.h"
 #include "io/memory.h"
+#include "io/ownership.h"
 #include "io/rsa.h"
 #include "io/socket.h"
 #include "io/tls.h"

@@ -29,6 +29,7 @@
 
 #include "io/file.h"
 #include "io/mailbox.h"
+#include "io/ownership.h"
 
 enum { LIFE_THREADS_MAX = 32, WATCH_STACK_BYTES = 65536 };
 #define LIFE_MAGIC UINT64_C(0x7465737365726131)
@@ -70,8 +71,9 @@ static void life_make_mutexes(struct life *life) {
 }
 
 struct life *life_hold(const char *path) {
+    if (!ownership_check_entry(path)) die("cannot make %s", path);
     (void)unlink(path); /* LIFE-3 */
-    int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int fd = ownership_open(path, O_RDWR | O_CREAT | O_EXCL);
     /* Without holes: a store into one would end the process when the disk is full. */
     if (fd < 0 || posix_fallocate(fd, 0, sizeof(struct life)) != 0) die("cannot make %s", path);
     struct life *life = mmap(NULL, sizeof *life, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
@@ -109,7 +111,7 @@ enum page_use { PAGE_TO_READ, PAGE_TO_WATCH };
 static struct life *page_map(const char *path, enum page_use use) {
     int protection = use == PAGE_TO_READ ? PROT_READ : PROT_READ | PROT_WRITE;
     struct stat stat_buffer;
-    int fd = open(path, O_RDWR | O_CLOEXEC);
+    int fd = ownership_open(path, O_RDWR);
     if (fd < 0) return NULL;
     struct life *life = MAP_FAILED;
     bool is_whole = fstat(fd, &stat_buffer) == 0 && stat_buffer.st_size >= (off_t)sizeof *life;

@@ -10,6 +10,7 @@ io_sources = files(
     'loop.c',
     'mailbox.c',
     'memory.c',
+    'ownership.c',
     'ring.c',
     'rsa.c',
     'socket.c',

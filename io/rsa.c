@@ -24,7 +24,7 @@ enum { RSA_BITS = 2048, RSA_FILE_BYTES_MAX = 65536, LOCK_TIMEOUT_MS = 10000 };
 
 static EVP_PKEY *rsa_load(const char *path) {
     struct slice text;
-    if (file_read(path, RSA_FILE_BYTES_MAX, &text) != STATUS_OK) return NULL;
+    if (file_read_owned(path, RSA_FILE_BYTES_MAX, &text) != STATUS_OK) return NULL;
     BIO *bio = BIO_new_mem_buf(text.data, (int)text.size);
     EVP_PKEY *key = bio == NULL ? NULL : PEM_read_bio_PrivateKey(bio, NULL, NULL, NULL);
     BIO_free(bio);

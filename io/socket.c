@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "io/file.h"
+#include "io/ownership.h"
 
 enum { BACKLOG = 4096, PORT_BYTES_MAX = 6 };
 
@@ -117,7 +118,10 @@ static enum status socket_status(int error) {
 
 static enum status place_bind(int fd, const struct socket_place *place, const char *address) {
     int one = 1;
-    if (!address_is_unix(address)) (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
+    if (!address_is_unix(address))
+        (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
+    else if (!ownership_check_entry(address_path(address)))
+        return STATUS_DENIED;
     if (bind(fd, place_address(place), place->size) == 0) return STATUS_OK;
     if (errno != EADDRINUSE || !address_is_unix(address)) return socket_status(errno);
     if (place_is_alive(place)) return STATUS_BUSY;
@@ -132,13 +136,15 @@ enum status socket_listen(const char *address, enum socket_access access, int *f
     int fd = socket_open(&place);
     if (fd < 0) return socket_status(errno);
     status = place_bind(fd, &place, address);
+    /* The mode is set first, because clients can connect as soon as the socket listens. */
+    if (status == STATUS_OK && address_is_unix(address) &&
+        chmod(address_path(address), access == SOCKET_EVERYBODY ? 0777 : 0600) != 0)
+        status = socket_status(errno);
     if (status == STATUS_OK && listen(fd, BACKLOG) != 0) status = socket_status(errno);
     if (status != STATUS_OK) {
         close(fd);
         return status;
     }
-    if (address_is_unix(address))
-        (void)chmod(address_path(address), access == SOCKET_EVERYBODY ? 0777 : 0600);
     *fd_out = fd;
     return STATUS_OK;
 }
@@ -219,6 +225,23 @@ enum status socket_connect(const char *address, int *fd_out) {
     }
     *fd_out = fd;
     return STATUS_OK;
+}
+
+/* A cleaner of temporary files may remove the directory of a running cluster's sockets, and another
+ * user may then create it again. So the check at the start of a daemon is not enough. */
+static bool listener_is_trusted(int fd) {
+    struct ucred listener;
+    socklen_t size = sizeof listener;
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &listener, &size) != 0) return false;
+    return listener.uid == geteuid() || listener.uid == 0;
+}
+
+enum status socket_connect_daemon(const char *address, int *fd_out) {
+    enum status status = socket_connect(address, fd_out);
+    if (status != STATUS_OK || !address_is_unix(address) || listener_is_trusted(*fd_out))
+        return status;
+    close(*fd_out);
+    return STATUS_DENIED;
 }
 
 enum status socket_error(int fd) {
@@ -326,7 +349,7 @@ enum status socket_take(const char *address, uint32_t timeout_ms, int *taken_out
     uint8_t byte;
     size_t size;
     int fd;
-    if (socket_connect(address, &fd) != STATUS_OK) return STATUS_UNAVAILABLE;
+    if (socket_connect_daemon(address, &fd) != STATUS_OK) return STATUS_UNAVAILABLE;
     struct pollfd wait = {.fd = fd, .events = POLLIN};
     bool is_there = poll(&wait, 1, (int)timeout_ms) == 1 &&
                     socket_receive_gift(fd, &byte, 1, &size, &gift) == STATUS_OK;

@@ -20,7 +20,8 @@ struct socket_peer {
 };
 
 /* BUSY: the address is in use (a stale unix socket is replaced). DENIED. INVALID: no such address.
- * A unix socket may be used by everybody on the host when `access` says so. */
+ * A unix socket must lie in a safe directory (io/ownership.h). With SOCKET_EVERYBODY, each user who
+ * may search that directory can connect. */
 enum socket_access { SOCKET_OWNER, SOCKET_EVERYBODY };
 MUST_USE enum status socket_listen(const char *address, enum socket_access access, int *fd_out);
 /* The same for who is nothing without it: ends the process, with the reason. */
@@ -31,6 +32,9 @@ void socket_bound_address(int fd, char address_out[SOCKET_ADDRESS_BYTES_MAX]);
 MUST_USE enum status socket_accept(int fd, int *fd_out, struct socket_peer *peer_out);
 /* Begins to connect: writable when it is done, then socket_error. UNAVAILABLE: refused at once. */
 MUST_USE enum status socket_connect(const char *address, int *fd_out);
+/* The same for a daemon of the cluster. Returns DENIED if the process that listens on a unix socket
+ * belongs neither to this user nor to root. */
+MUST_USE enum status socket_connect_daemon(const char *address, int *fd_out);
 /* What a non-blocking connect came to: OK or UNAVAILABLE. */
 MUST_USE enum status socket_error(int fd);
 

@@ -23,6 +23,7 @@ server_sources = files(
     'process/layout.c',
     'process/plan.c',
     'process/process.c',
+    'process/secret.c',
     'process/setting.c',
     'tool/ask.c',
     'tool/json.c',

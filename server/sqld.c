@@ -251,6 +251,8 @@ static int sqld_serve(struct sqld *sqld) {
     }
     if (directory_make(sqld->tls_directory) != STATUS_OK)
         die("cannot make the directory %s", sqld->tls_directory);
+    if (!ownership_check_entries(sqld->tls_directory))
+        die("cannot use the directory %s", sqld->tls_directory);
     sqld_open_machines(sqld);
     sqld_open_front(sqld, fds);
     return daemon_run(&sqld->daemon, sqld_is_ready, sqld);

@@ -192,7 +192,7 @@ static void door_make(struct door *door) {
 static void door_map(struct door *door) {
     char path[PATH_MAX];
     door_path(door, "load", path);
-    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    int fd = ownership_open(path, O_RDWR | O_CREAT);
     if (fd < 0 || ftruncate(fd, sizeof *door->page) != 0) die("cannot make %s", path);
     door->page = mmap(NULL, sizeof *door->page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (door->page == MAP_FAILED) die("cannot map %s", path);

@@ -18,7 +18,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { SECRET_BYTES = 32, SECRET_FILE_BYTES_MAX = 4096, SPARE_DESCRIPTORS = 1024 };
+#include "server/process/secret.h"
+
+enum { SPARE_DESCRIPTORS = 1024 };
 
 void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
     const struct setting rows[DAEMON_SETTING_COUNT] = {
@@ -86,37 +88,33 @@ void daemon_path(const struct daemon *daemon, const char *name, char path_out[40
         die("the path %s is too long", daemon->options.data);
 }
 
-/* The file's bytes without the line's end; made of chance when there is no file. */
+/* Creates the secret if its file is missing. */
 static struct slice daemon_secret(const struct daemon *daemon) {
     char path[4096];
-    struct slice secret;
     if (daemon->options.secret_file != NULL)
         snprintf(path, sizeof path, "%s", daemon->options.secret_file);
     else
         daemon_path(daemon, "secret", path);
-    enum status status = file_read(path, SECRET_FILE_BYTES_MAX, &secret);
-    if (status == STATUS_NOT_FOUND) {
-        uint8_t random[SECRET_BYTES];
-        char text[2 * SECRET_BYTES + 1];
-        entropy_fill(random, sizeof random);
-        for (size_t i = 0; i < SECRET_BYTES; i++) snprintf(text + 2 * i, 3, "%02x", random[i]);
-        status = file_write(path, slice_of_text(text));
-        if (status == STATUS_OK) status = file_read(path, SECRET_FILE_BYTES_MAX, &secret);
-    }
-    if (status != STATUS_OK) die("cannot read the secret in %s: %s", path, status_text(status));
-    while (secret.size > 0 && secret.data[secret.size - 1] == '\n') secret.size--;
-    if (secret.size == 0) die("the secret in %s is empty", path);
-    return secret;
+    enum status status = secret_make(path);
+    if (status != STATUS_OK) die("cannot write a secret to %s: %s", path, status_text(status));
+    return secret_read(path);
+}
+
+/* After this function the process runs as the owner of its directory. */
+static void daemon_claim_directory(const struct daemon *daemon) {
+    const char *directory = daemon->options.data;
+    if (!ownership_adopt(directory)) _exit(EXIT_FAILED);
+    enum status status = directory_make(directory);
+    if (status != STATUS_OK)
+        die("cannot make the directory %s: %s", directory, status_text(status));
+    if (!ownership_check_entries(directory)) _exit(EXIT_FAILED);
 }
 
 static void daemon_lock(struct daemon *daemon) { /* DAEMON-1 */
     char path[4096];
     int pid = 0;
-    enum status status = directory_make(daemon->options.data);
-    if (status != STATUS_OK)
-        die("cannot make the directory %s: %s", daemon->options.data, status_text(status));
     daemon_path(daemon, "pid", path);
-    status = file_lock(path, &daemon->lock_fd, &pid);
+    enum status status = file_lock(path, &daemon->lock_fd, &pid);
     if (status == STATUS_BUSY) die("%s is in use by process %d", daemon->options.data, pid);
     if (status != STATUS_OK) die("cannot lock %s: %s", path, status_text(status));
 }
@@ -151,8 +149,9 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
     *daemon = (struct daemon){.options = *options};
     if (daemon_host(daemon).size > HOST_CHARS_MAX)
         die("the name of a host has %d characters at most", HOST_CHARS_MAX);
+    descriptors_raise(CONNECTIONS_MAX + SPARE_DESCRIPTORS); /* Root can raise the hard limit. */
+    daemon_claim_directory(daemon);
     daemon_lock(daemon);
-    descriptors_raise(CONNECTIONS_MAX + SPARE_DESCRIPTORS);
     daemon->loop = loop_open();
     loop_catch_signals(daemon->loop);
     heap_open(&daemon->heap);
@@ -165,7 +164,7 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
                                                           .secret = secret,
                                                           .life = daemon_hold_life(daemon, role),
                                                           .watches_lives = role == ROLE_META});
-    free((void *)(uintptr_t)secret.data);
+    secret_free(secret);
     daemon_listen(daemon);
 }
 

@@ -8,14 +8,18 @@
  */
 #include "server/process/plan.h"
 
+#include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/hash.h"
 #include "meta/meta.h"
 #include "server/process/daemon.h"
 #include "server/process/process.h"
+#include "server/process/secret.h"
 
 enum { SOCKET_PATH_MAX = 96, PLAN_SETTING_COUNT = 13, PORTS_TEXT_MAX = PLAN_SQL_MAX * 6 + 1 };
 
@@ -67,6 +71,18 @@ void plan_path(const struct plan *plan, const struct plan_node *node, const char
     if (size < 0 || size >= PLAN_PATH_BYTES_MAX) die("the path %s is too long", plan->directory);
 }
 
+/* Any user can predict the name and create it first, as a directory or as a link. */
+static void socket_directory_make(const char *directory) {
+    struct stat facts;
+    if (directory_make(directory) == STATUS_OK && lstat(directory, &facts) == 0 &&
+        S_ISDIR(facts.st_mode))
+        return;
+    errno = 0;
+    die("cannot use %s for the cluster's sockets. Remove it, or move the cluster to a shorter "
+        "path, so that its sockets fit into its own directory",
+        directory);
+}
+
 void plan_socket(const struct plan *plan, const struct plan_node *node, const char *file,
                  char path_out[PLAN_PATH_BYTES_MAX]) {
     char short_directory[64];
@@ -75,8 +91,7 @@ void plan_socket(const struct plan *plan, const struct plan_node *node, const ch
     uint64_t hash = hash_bytes(slice_of_text(plan->directory));
     snprintf(short_directory, sizeof short_directory, "/tmp/tessera-%u-%016lx", (unsigned)getuid(),
              (unsigned long)hash);
-    if (directory_make(short_directory) != STATUS_OK)
-        die("cannot make the directory %s for sockets", short_directory);
+    socket_directory_make(short_directory);
     snprintf(path_out, PLAN_PATH_BYTES_MAX, "%s/%s-%s", short_directory,
              node == NULL ? "all" : node->name, file);
 }
@@ -154,13 +169,43 @@ static bool ports_parse(struct plan *plan, const char *text) {
     return *text == '\0';
 }
 
+enum status plan_set_directory(struct plan *plan, const char *directory) {
+    char path[PATH_MAX]; /* realpath may fill this many bytes. */
+    if (realpath(directory, path) == NULL) return STATUS_NOT_FOUND;
+    size_t size = strlen(path) + 1;
+    if (size > sizeof plan->directory) return STATUS_TOO_LARGE;
+    memcpy(plan->directory, path, size);
+    return STATUS_OK;
+}
+
+static bool plan_check_node_directories(const struct plan *plan) {
+    char path[PLAN_PATH_BYTES_MAX];
+    struct plan_node nodes[PLAN_NODES_MAX];
+    for (uint32_t i = plan_nodes(plan, nodes); i-- > 0;) {
+        plan_path(plan, NULL, nodes[i].name, path);
+        if (!ownership_check_entry(path)) return false;
+    }
+    return true;
+}
+
+bool plan_check_for_start(const struct plan *plan) {
+    char path[PLAN_PATH_BYTES_MAX];
+    struct plan_node nodes[PLAN_NODES_MAX];
+    if (!ownership_check_entries(plan->directory)) return false;
+    plan_path(plan, NULL, "secret", path);
+    if (file_exists(path)) secret_free(secret_read(path));
+    for (uint32_t i = plan_nodes(plan, nodes); i-- > 0;)
+        plan_socket(plan, &nodes[i], nodes[i].role == ROLE_SQL ? "mysql.sock" : "peer.sock", path);
+    return true;
+}
+
 enum status plan_read(const char *directory, struct plan *plan_out) {
     char path[PLAN_PATH_BYTES_MAX], *ports = NULL;
     struct setting settings[PLAN_SETTING_COUNT];
     *plan_out = (struct plan){0};
-    if (realpath(directory, path) == NULL) return STATUS_NOT_FOUND;
-    snprintf(plan_out->directory, sizeof plan_out->directory, "%s", path);
+    if (plan_set_directory(plan_out, directory) != STATUS_OK) return STATUS_NOT_FOUND;
     plan_path(plan_out, NULL, "cluster.conf", path);
+    if (!ownership_check_entry(path)) return STATUS_DENIED;
     if (!file_exists(path)) return STATUS_NOT_FOUND;
     plan_settings(plan_out, &ports, settings);
     struct program program = {.name = "tessera",
@@ -171,7 +216,8 @@ enum status plan_read(const char *directory, struct plan *plan_out) {
                     plan_out->storage > 0 && ports != NULL && ports_parse(plan_out, ports);
     setting_close(&program);
     if (plan_out->shards == 0) plan_out->shards = plan_out->replicas; /* an earlier version's */
-    return is_right ? STATUS_OK : STATUS_INVALID;
+    if (!is_right) return STATUS_INVALID;
+    return plan_check_node_directories(plan_out) ? STATUS_OK : STATUS_DENIED;
 }
 
 enum status plan_write(const struct plan *plan) {

@@ -37,15 +37,22 @@ uint32_t plan_nodes(const struct plan *plan, struct plan_node nodes_out[PLAN_NOD
 /* False: there is no such node. */
 bool plan_find(const struct plan *plan, const char *name, struct plan_node *node_out);
 
-/* NOT_FOUND: there is no cluster in the directory. INVALID: its file is damaged. */
+/* Stores the absolute path of the directory. Returns NOT_FOUND or TOO_LARGE if it cannot. */
+MUST_USE enum status plan_set_directory(struct plan *plan, const char *directory);
+/* NOT_FOUND: there is no cluster in the directory. INVALID: its file is damaged. DENIED: the file
+ * or a node's directory is not safe (io/ownership.h), and a message was printed. */
 MUST_USE enum status plan_read(const char *directory, struct plan *plan_out);
 MUST_USE enum status plan_write(const struct plan *plan);
+
+/* Checks all entries of the directory, the secret, and the directory of the sockets. If one is
+ * unsafe, it prints a message and returns false or ends the process. */
+bool plan_check_for_start(const struct plan *plan);
 
 /* DIR/<name of node>/<file>, or DIR/<file> when node is NULL. */
 void plan_path(const struct plan *plan, const struct plan_node *node, const char *file,
                char path_out[PLAN_PATH_BYTES_MAX]);
 /* The same for a unix socket: in a short directory of the user when DIR is too long for one. Some
- * bytes may be put behind its name. */
+ * bytes may be put behind its name. Ends the process if that short directory is not safe. */
 void plan_socket(const struct plan *plan, const struct plan_node *node, const char *file,
                  char path_out[PLAN_PATH_BYTES_MAX]);
 /* The process that runs it, 0: none. */

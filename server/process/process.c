@@ -136,12 +136,14 @@ static _Noreturn void child_run(const struct arguments *arguments, const char *l
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     setsid();
-    int log = open(log_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    int log = ownership_open(log_path, O_WRONLY | O_CREAT | O_APPEND);
     int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
     const int outputs[] = {[PROCESS_LOGS] = log, [PROCESS_SPEAKS] = 1, [PROCESS_SILENT] = nothing};
     if (log < 0 || nothing < 0 || dup2(nothing, 0) < 0 || dup2(outputs[inherited->output], 1) < 0 ||
         dup2(log, 2) < 0)
         die("cannot open %s", log_path);
+    /* Root may have started the tool, and the child must not get root's open files. */
+    (void)close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
     const struct inherited_ports *ports = &inherited->ports;
     if (ports->own >= 0) fcntl(ports->own, F_SETFD, 0);
     if (ports->shared >= 0) fcntl(ports->shared, F_SETFD, 0);
@@ -151,12 +153,15 @@ static _Noreturn void child_run(const struct arguments *arguments, const char *l
 
 static int child_start(const struct plan *plan, const struct plan_node *node,
                        const struct arguments *arguments, const struct inherited *inherited) {
-    char log_path[PLAN_PATH_BYTES_MAX];
+    char log_path[PLAN_PATH_BYTES_MAX], directory[PLAN_PATH_BYTES_MAX];
     plan_path(plan, node, "log", log_path);
     fflush(stdout); /* or the child has it, too */
     int pid = fork();
-    if (pid == 0) child_run(arguments, log_path, inherited);
-    return pid;
+    if (pid != 0) return pid;
+    /* A core dump contains rows and the secret, so it belongs in the node's private directory. */
+    plan_path(plan, node, "", directory);
+    if (chdir(directory) != 0) die("cannot enter %s", directory);
+    child_run(arguments, log_path, inherited);
 }
 
 int process_start(const struct plan *plan, const struct plan_node *node,
@@ -175,16 +180,24 @@ int process_start(const struct plan *plan, const struct plan_node *node,
 int process_start_keeper(const struct plan *plan, const struct plan_node *node,
                          const struct inherited *inherited) {
     char path[PLAN_PATH_BYTES_MAX], program[PATH_MAX];
-    plan_path(plan, node, "", path);
+    plan_path(plan, NULL, node->name, path);
     enum status status = directory_make(path);
     if (status == STATUS_OK && access(path, W_OK) != 0) status = STATUS_DENIED;
     if (status != STATUS_OK) {
         fprintf(stderr, "tessera: cannot write into %s: %s\n", path, status_text(status));
         return -1;
     }
+    if (!ownership_check_entries(path)) return -1;
+    program_path("tessera", program);
+    if (access(program, X_OK) != 0) {
+        fprintf(stderr,
+                "tessera: uid %u, the owner of %s, may not run %s; install the programs where that "
+                "user can reach them\n",
+                (unsigned)geteuid(), plan->directory, program);
+        return -1;
+    }
     struct arguments *arguments = calloc(1, sizeof *arguments);
     if (arguments == NULL) die("no memory to start %s", node->name);
-    program_path("tessera", program);
     argument_add(arguments, "%.500s", program);
     argument_add(arguments, "keep");
     argument_add(arguments, "%s", node->name);
@@ -203,7 +216,10 @@ bool process_end(int pid, int signal_number, uint32_t timeout_ms) {
     /* A paused one must hear of it. Behind the signal, SIGCONT would disturb the leak check with
      * which programs under a sanitizer end. */
     if (signal_number != SIGKILL) (void)syscall(SYS_pidfd_send_signal, pid_fd, SIGCONT, NULL, 0);
-    (void)syscall(SYS_pidfd_send_signal, pid_fd, signal_number, NULL, 0);
+    if (syscall(SYS_pidfd_send_signal, pid_fd, signal_number, NULL, 0) != 0 && errno == EPERM) {
+        say("process %d runs as another user; that user or root must end it with kill", pid);
+        timeout_ms = 0;
+    }
     struct pollfd poll_fd = {.fd = pid_fd, .events = POLLIN};
     bool is_gone = poll(&poll_fd, 1, (int)timeout_ms) > 0;
     close(pid_fd);
@@ -238,7 +254,8 @@ bool process_is_ending(int pid) {
 void process_show_log(const struct plan *plan, const struct plan_node *node) {
     char path[PLAN_PATH_BYTES_MAX], text[LOG_TAIL_BYTES];
     plan_path(plan, node, "log", path);
-    FILE *file = fopen(path, "re");
+    int fd = ownership_open(path, O_RDONLY);
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
     if (file != NULL) {
         (void)fseek(file, -LOG_TAIL_BYTES, SEEK_END); /* a shorter one is read from its start */
         size_t size = fread(text, 1, sizeof text, file);

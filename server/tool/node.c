@@ -14,8 +14,10 @@ static bool call_fail(struct node_call *call) {
 }
 
 static bool call_read_plan(struct node_call *call, const char *directory) {
+    if (!ownership_adopt(directory)) return call_fail(call);
     switch ((int)plan_read(directory, &call->plan)) {
     case STATUS_OK: return true;
+    case STATUS_DENIED: return call_fail(call);
     case STATUS_NOT_FOUND:
         fprintf(stderr, "tessera: there is no cluster in %s; `tessera up` makes one\n", directory);
         return call_fail(call);

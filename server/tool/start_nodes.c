@@ -74,6 +74,7 @@ int tool_start(int argument_count, char **arguments) {
         .takes = CALL_WITH_ANY_NODE};
     struct plan_node nodes[PLAN_NODES_MAX];
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
+    if (!plan_check_for_start(&call.plan)) return 1;
     struct tool_start *all = calloc(1, sizeof *all);
     if (all == NULL) die("no memory");
     all->plan = call.plan;

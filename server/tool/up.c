@@ -21,6 +21,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "server/process/secret.h"
 #include "server/tool/keep.h"
 #include "server/tool/start.h"
 #include "server/tool/tool.h"
@@ -345,13 +346,9 @@ static bool up_lock(struct up *up) { /* TOOL-UP-4 */
 /* ---- starting ---- */
 
 static enum status up_make_secret(const struct plan *plan) {
-    char path[PLAN_PATH_BYTES_MAX], text[65];
-    uint8_t random[32];
+    char path[PLAN_PATH_BYTES_MAX];
     plan_path(plan, NULL, "secret", path);
-    if (file_exists(path)) return STATUS_OK;
-    entropy_fill(random, sizeof random);
-    for (size_t i = 0; i < sizeof random; i++) snprintf(text + 2 * i, 3, "%02x", random[i]);
-    return file_write(path, slice_of(text, 64));
+    return secret_make(path);
 }
 
 static bool up_start_all(struct up *up) {
@@ -496,7 +493,7 @@ static int up_again(struct up *up, struct plan *kept) {
     up->plan = *kept;
     if (up->gave_bind && !up_choose_layout(up)) return 1;
     up->node_count = plan_nodes(&up->plan, up->nodes);
-    if (up_check_memory(up) != 0 || !up_lock(up)) return 1;
+    if (up_check_memory(up) != 0 || !plan_check_for_start(&up->plan) || !up_lock(up)) return 1;
     if (up_all_run(up)) {
         printf("the cluster in %s is running already\n", kept->directory);
         if (up->gave_memory || up->gave_bind)
@@ -518,19 +515,35 @@ static int up_first(struct up *up) {
     if (!up_bind_ports(up)) return 1;
     up->is_directory_new = !file_exists(up->directory);
     enum status status = directory_make(up->directory);
-    if (status != STATUS_OK || realpath(up->directory, up->plan.directory) == NULL) {
+    if (status == STATUS_OK) status = plan_set_directory(&up->plan, up->directory);
+    if (status != STATUS_OK) {
         fprintf(stderr, "tessera: cannot make the directory %s: %s\n", up->directory,
                 status_text(status));
         return 1;
     }
-    if (!up_finds_nothing(up) || !up_lock(up) || !up_finds_nothing(up)) return 1;
+    if (!up_finds_nothing(up) || !plan_check_for_start(&up->plan)) return 1;
+    if (!up_lock(up) || !up_finds_nothing(up)) return 1;
     printf("making a cluster in %s\n", up->plan.directory);
     return up_run(up);
 }
 
+static int up_in_directory(struct up *up) {
+    struct plan kept;
+    uid_t caller = geteuid();
+    if (!ownership_adopt(up->directory)) return 1;
+    if (geteuid() != caller)
+        printf("note: the cluster runs as uid %u, because that user owns %s\n", (unsigned)geteuid(),
+               up->directory);
+    switch ((int)plan_read(up->directory, &kept)) {
+    case STATUS_OK: return up_again(up, &kept);
+    case STATUS_NOT_FOUND: return up_first(up);
+    case STATUS_DENIED: return 1;
+    }
+    return refuse("the directory's cluster.conf is damaged");
+}
+
 int tool_up(int argument_count, char **arguments) {
     struct setting settings[UP_SETTING_COUNT];
-    struct plan kept;
     struct up *up = calloc(1, sizeof *up);
     if (up == NULL) die("no memory");
     up->plan = (struct plan){.meta = 1, .hosts = 1};
@@ -548,11 +561,7 @@ int tool_up(int argument_count, char **arguments) {
     if (outcome == SETTING_RUN) {
         char data_default[] = TOOL_DATA_DEFAULT;
         if (up->directory == NULL) up->directory = data_default;
-        switch ((int)plan_read(up->directory, &kept)) {
-        case STATUS_OK: result = up_again(up, &kept); break;
-        case STATUS_NOT_FOUND: result = up_first(up); break;
-        default: result = refuse("the directory's cluster.conf is damaged");
-        }
+        result = up_in_directory(up);
     }
     free(up);
     return result;

@@ -8,6 +8,7 @@ io_tests = [
     'file',
     'loop',
     'memory',
+    'ownership',
     'rsa',
     'socket',
     'tls',

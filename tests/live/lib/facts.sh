@@ -4,6 +4,7 @@
 # writes is in $work, where every cluster is a directory; when the test ends, the clusters are ended, $work is
 # removed and "N passed, N failed" is the last line.
 set -uo pipefail
+umask 022 # Tessera refuses a directory that its group can write.
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../../.." || exit 1
 tool=${BUILD:-build}/server/tessera
 work=$(mktemp -d)

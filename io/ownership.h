@@ -1,0 +1,35 @@
+/* io/ownership.h: access to directories and files that no other user of the machine can change.
+ *
+ * Each function that refuses a path writes one line to stderr, which names the path, the reason and
+ * the remedy. Functions that return a descriptor return -1 and set errno on failure, and errno is
+ * EPERM after a refusal. ownership.c states the rules.
+ */
+#ifndef IO_OWNERSHIP_H
+#define IO_OWNERSHIP_H
+
+#include <stdbool.h>
+
+/* Prepares the process for work in a data directory. Call it before any thread starts.
+ *
+ * If root calls it for a directory of another user, the process becomes that user for good. It
+ * loses its supplementary groups and most of its environment. Files that the process creates
+ * afterwards are private. Returns false if the directory is refused. A missing directory is
+ * accepted if it would be safe to create it. */
+bool ownership_adopt(const char *directory);
+
+enum directory_creation { DIRECTORY_MUST_EXIST, DIRECTORY_MAY_BE_CREATED };
+/* Returns an O_PATH descriptor of a safe directory. Missing directories get mode 0700. */
+int ownership_open_directory(const char *path, enum directory_creation creation);
+
+/* Opens a safe regular file in a safe directory, like open(2). A new file gets mode 0600. `flags`
+ * must not contain O_TRUNC, because that would change the file before it is checked. */
+int ownership_open(const char *path, int flags);
+/* The same for a directory that the caller has checked. `directory` is its path, for messages. */
+int ownership_open_at(int directory_fd, const char *directory, const char *name, int flags);
+
+/* Returns true if `path` lies in a safe directory, and is either missing or a safe entry. */
+bool ownership_check_entry(const char *path);
+/* Returns true if the directory and all of its entries are safe. It does not descend. */
+bool ownership_check_entries(const char *directory);
+
+#endif

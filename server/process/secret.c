@@ -1,0 +1,39 @@
+/* secret.c: creates and reads the cluster's secret, which is 32 random bytes in hexadecimal. */
+#include "server/process/secret.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+enum { SECRET_BYTES = 32, SECRET_FILE_BYTES_MAX = 4096 };
+
+enum status secret_make(const char *path) {
+    uint8_t random[SECRET_BYTES];
+    char text[2 * SECRET_BYTES + 1];
+    if (file_exists(path)) return STATUS_OK;
+    entropy_fill(random, sizeof random);
+    for (size_t i = 0; i < SECRET_BYTES; i++) snprintf(text + 2 * i, 3, "%02x", random[i]);
+    return file_write(path, slice_of_text(text));
+}
+
+struct slice secret_read(const char *path) {
+    struct slice secret;
+    struct stat facts;
+    enum status status = file_read_owned(path, SECRET_FILE_BYTES_MAX, &secret);
+    if (status != STATUS_OK || stat(path, &facts) != 0) die("cannot read the secret in %s", path);
+    errno = 0; /* No system call is the cause of the failures below. */
+    if ((facts.st_mode & (S_IRGRP | S_IROTH)) != 0)
+        die("refusing %s: other users can read it. Run `chmod 600` on it, and replace the secret "
+            "if they may have done so",
+            path);
+    while (secret.size > 0 && secret.data[secret.size - 1] == '\n') secret.size--;
+    if (secret.size == 0) die("the secret in %s is empty", path);
+    return secret;
+}
+
+void secret_free(struct slice secret) {
+    void *bytes = (void *)(uintptr_t)secret.data;
+    explicit_bzero(bytes, secret.size);
+    free(bytes);
+}
