@@ -6,6 +6,7 @@ server_sources = files(
     'driver/disk_files.c',
     'driver/driver.c',
     'driver/lives.c',
+    'driver/peer_auth.c',
     'driver/peers.c',
     'driver/store_ops.c',
     'front/command.c',

@@ -15,10 +15,11 @@ enum node_role { ROLE_META = 1, ROLE_STORAGE = 2, ROLE_SQL = 3, ROLE_TOOL = 4 };
 #define NODE_SQL_FIRST     201
 #define NODE_TOOL_FIRST    901
 
-/* HELLO: the first message on every connection, both ways. secret is the cluster's, compared in
- * constant time. */
+/* CHALLENGE, then HELLO: the first two messages on every connection, in both directions. The proof
+ * shows that the sender knows the cluster's secret (server/driver/peer_auth.h). */
+#define CHALLENGE_FIELDS(F) F(bytes, nonce)
 #define HELLO_FIELDS(F)                                                                            \
-    F(u16, node) F(u8, role) F(u32, incarnation) F(u8, wire_version) F(bytes, secret)
+    F(u16, node) F(u8, role) F(u32, incarnation) F(u8, wire_version) F(bytes, proof)
 
 enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
 /* PEER: driver -> its own machines. DEAD is proof (a watcher saw EOWNERDEAD), CLOSED alone proves
@@ -64,6 +65,7 @@ enum proposal_kind { PROPOSAL_LIST = 1, PROPOSAL_UNLIST = 2, PROPOSAL_SYNC = 3 }
 #define CONSULT_FIELDS(F)   F(u8, topic) F(bytes, text)
 #define CONSULTED_FIELDS(F) F(u8, status) F(bytes, text)
 
+MESSAGE_STRUCT(challenge, CHALLENGE_FIELDS)
 MESSAGE_STRUCT(hello, HELLO_FIELDS)
 MESSAGE_STRUCT(peer, PEER_FIELDS)
 /* `register` is a keyword of C. */

@@ -17,7 +17,7 @@
 #include "wire/replicate.h"
 #include "wire/request.h"
 
-#define WIRE_VERSION 3
+#define WIRE_VERSION 4
 
 /* (number, NAME, struct and member name, FIELDS). Numbers are for ever; 62 and 63 were used
  * once. */
@@ -73,6 +73,7 @@
     M(69, VOUCHED, vouched, VOUCHED_FIELDS)                                                        \
     M(70, COVER, cover, COVER_FIELDS)                                                              \
     M(71, COVERED, covered, COVERED_FIELDS)                                                        \
+    M(111, CHALLENGE, challenge, CHALLENGE_FIELDS)                                                 \
     M(80, HELLO, hello, HELLO_FIELDS)                                                              \
     M(81, PEER, peer, PEER_FIELDS)                                                                 \
     M(82, REGISTER, register_node, REGISTER_FIELDS)                                                \

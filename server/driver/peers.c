@@ -3,11 +3,13 @@
  * A link is one connection. A neighbour is a node that we know; it has a link while it is
  * connected.
  *
- *   connects:  CONNECTING --writable--> GREETING --HELLO--> OPEN
- *   accepts:                            GREETING --HELLO--> OPEN          any --failure--> closed
+ *   connects:  CONNECTING --writable--> CHALLENGING --CHALLENGE--> GREETING --HELLO--> OPEN
+ *   accepts:                            CHALLENGING --CHALLENGE--> GREETING --HELLO--> OPEN
+ *   any state --failure--> CLOSED
  *
- *   (PEERS-1) Before the peer's HELLO with the right secret a link takes GREETING_BYTES_MAX and no
- *       other message; who is not greeted within GREETING_US is closed.
+ *   (PEERS-1) Until it is OPEN, a link accepts only the two short messages of the handshake, and it
+ *       is closed after GREETING_US. At most PEERS_STRANGERS_MAX accepted links are not OPEN. One
+ *       more closes the oldest, so that idle connections cannot keep a real peer out.
  *   (PEERS-2) A second connection of a node replaces the first: machines see CLOSED, then OPEN.
  *   (PEERS-3) Machines are told of a link once it is OPEN and exactly once when it closes after
  *       that.
@@ -23,25 +25,25 @@
 
 #include <stdlib.h>
 
-#include "base/codec/digest.h"
 #include "base/list.h"
 #include "base/machine.h"
+#include "server/driver/peer_auth.h"
 
-#define GREETING_BYTES_MAX 1024
-#define GREETING_US        5000000
-#define SLICE_US           1000
-#define RETRY_US_MIN       5000
-#define RETRY_US_MAX       500000
-#define RECEIVE_BYTES      CHANNEL_RING_BYTES
-#define KEPT_BYTES_MAX     (1 * MIB)
-#define UNSENT_BYTES_MAX   (512 * MIB)
+#define GREETING_US      5000000
+#define SLICE_US         1000
+#define RETRY_US_MIN     5000
+#define RETRY_US_MAX     500000
+#define RECEIVE_BYTES    CHANNEL_RING_BYTES
+#define KEPT_BYTES_MAX   (1 * MIB)
+#define UNSENT_BYTES_MAX (512 * MIB)
 
 enum { NODE_NUMBERS_MAX = 1024 };
 
-enum { CONNECTING, GREETING, OPEN, CLOSED };
+enum { CONNECTING, CHALLENGING, GREETING, OPEN, CLOSED };
 
 static const struct machine_state link_states[] = {
-    [CONNECTING] = {"connecting", TO(GREETING) | TO(CLOSED)},
+    [CONNECTING] = {"connecting", TO(CHALLENGING) | TO(CLOSED)},
+    [CHALLENGING] = {"challenging", TO(GREETING) | TO(CLOSED)},
     [GREETING] = {"greeting", TO(OPEN) | TO(CLOSED)},
     [OPEN] = {"open", TO(CLOSED)},
     [CLOSED] = {"closed", 0},
@@ -58,7 +60,8 @@ struct link {
     struct peers *peers;
     struct neighbour *peer; /* NULL: accepted and not greeted yet, or a tool */
     struct channel channel;
-    struct list_link all, dirty, backlog;
+    struct list_link all, dirty, backlog, stranger;
+    struct peer_auth handshake;
     struct stream_bytes in, out;
     uint64_t greet_until_us;
     uint32_t incarnation; /* PEERS-5 */
@@ -80,6 +83,8 @@ struct peers {
     struct peers_options options;
     uint32_t incarnation; /* of this process, for HELLO (PEERS-5) */
     struct list listeners, links, dirty, backlogs;
+    struct list strangers; /* The accepted links that are not OPEN, oldest first (PEERS-1). */
+    uint32_t stranger_count;
     struct list neighbours; /* all that by_node has: few, of numbers far apart */
     struct neighbour *by_node[NODE_NUMBERS_MAX];
     uint8_t *secret;
@@ -131,24 +136,22 @@ static void link_encode(struct link *link, const struct message *message) {
     link_mark_dirty(link);
 }
 
-static void link_greet(struct link *link) {
+static void link_challenge(struct link *link) {
+    struct message challenge = peer_auth_challenge(&link->handshake);
+    link_encode(link, &challenge);
+}
+
+static void link_greet(struct link *link, uint16_t to_node) {
     const struct peers *peers = link->peers;
-    struct message hello = {.header = {.kind = MESSAGE_HELLO,
-                                       .wire_version = WIRE_VERSION,
-                                       .from_node = peers->options.node,
-                                       .from_incarnation = peers->incarnation}};
-    hello.hello = (struct hello){.node = peers->options.node,
-                                 .role = peers->options.role,
-                                 .incarnation = peers->incarnation,
-                                 .wire_version = WIRE_VERSION,
-                                 .secret = peers->options.secret};
+    struct message hello =
+        peer_auth_hello(&link->handshake, peers->options.role, peers->incarnation, to_node);
     link_encode(link, &hello);
 }
 
 /* PEERS-6 */
-static void link_greet_back(struct link *link) {
+static void link_greet_back(struct link *link, uint16_t to_node) {
     bool has_rows = link->peers->options.role == ROLE_STORAGE && link->role != ROLE_TOOL;
-    link_greet(link);
+    link_greet(link, to_node);
     if (has_rows && channel_hand_over(&link->channel, bytes_held(&link->out)) == STATUS_OK)
         link->out.start = link->out.end;
 }
@@ -160,6 +163,9 @@ static struct link *link_open(struct peers *peers, int fd, uint8_t first_state) 
     if (link == NULL) die("no memory for a peer");
     machine_open(&link->machine, link_states, first_state);
     link->peers = peers;
+    peer_auth_open(&link->handshake,
+                   first_state == CONNECTING ? PEER_AUTH_CONNECTOR : PEER_AUTH_ACCEPTOR,
+                   peers->options.node, peers->options.secret);
     link->greet_until_us = clock_monotonic_us() + GREETING_US;
     peers->deadline_us = MIN(peers->deadline_us, link->greet_until_us);
     channel_open(&link->channel, peers->options.loop, fd,
@@ -182,6 +188,12 @@ static void link_free(struct link *link) {
     free(link);
 }
 
+static void link_leave_strangers(struct link *link) {
+    if (!list_holds(&link->stranger)) return;
+    list_remove(&link->stranger);
+    link->peers->stranger_count--;
+}
+
 /* Tells the machines last: their effects may send to other links. */
 static void link_close(struct link *link) {
     struct peers *peers = link->peers;
@@ -190,6 +202,7 @@ static void link_close(struct link *link) {
     uint32_t incarnation = link->incarnation;
     machine_move(&link->machine, CLOSED);
     list_remove(&link->all);
+    link_leave_strangers(link);
     if (list_holds(&link->dirty)) list_remove(&link->dirty);
     if (list_holds(&link->backlog)) list_remove(&link->backlog);
     link_free(link);
@@ -213,11 +226,23 @@ static struct neighbour *peer_of(struct peers *peers, uint16_t node) {
     return peer;
 }
 
+/* Returns false if the link must be closed. */
+static bool link_accept_challenge(struct link *link, const struct message *message) {
+    if (!peer_auth_take_challenge(&link->handshake, message)) return false;
+    machine_move(&link->machine, GREETING);
+    if (link->handshake.side == PEER_AUTH_CONNECTOR)
+        link_greet(link, link->peer->node);
+    else
+        link_challenge(link); /* PEER-AUTH-4 */
+    return true;
+}
+
 /* False: the link is not what it says, close it. */
-static bool link_accept_hello(struct link *link, const struct hello *hello) {
+static bool link_accept_hello(struct link *link, const struct message *message) {
     struct peers *peers = link->peers;
-    if (!digest_equal(hello->secret, peers->options.secret)) return false;
-    if (hello->wire_version != WIRE_VERSION || hello->node >= NODE_NUMBERS_MAX) return false;
+    const struct hello *hello = &message->hello;
+    if (!peer_auth_verify(&link->handshake, message)) return false;
+    if (hello->node >= NODE_NUMBERS_MAX) return false;
     if (link->peer != NULL && link->peer->node != hello->node) return false;
     if (hello->node == peers->options.node) return false;
     if (peers->by_node[hello->node] != NULL && peers->by_node[hello->node]->is_local) return false;
@@ -231,7 +256,8 @@ static bool link_accept_hello(struct link *link, const struct hello *hello) {
         link->peer = peer;
     }
     machine_move(&link->machine, OPEN);
-    if (is_accepted) link_greet_back(link);
+    link_leave_strangers(link);
+    if (is_accepted) link_greet_back(link, hello->node);
     if (link->peer == NULL) return true;
     link->peer->retry_us = RETRY_US_MIN;
     peers->options.changed(peers->options.context, hello->node, hello->incarnation,
@@ -260,15 +286,15 @@ static void link_answer_tool(struct link *link, const struct message *ask) {
 static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_us) {
     struct message message;
     if (message_decode(frame, &message) != STATUS_OK) return false;
-    if (link->machine.state == GREETING)
-        return message.header.kind == MESSAGE_HELLO && link_accept_hello(link, &message.hello);
+    if (link->machine.state == CHALLENGING) return link_accept_challenge(link, &message);
+    if (link->machine.state == GREETING) return link_accept_hello(link, &message);
     if (message.header.kind == MESSAGE_STATUS_ASK) {
         link_answer_tool(link, &message);
         return true;
     }
     /* A tool only asks, PEER never travels, and nobody greets twice. */
     if (link->peer == NULL || message.header.kind == MESSAGE_PEER ||
-        message.header.kind == MESSAGE_HELLO)
+        message.header.kind == MESSAGE_CHALLENGE || message.header.kind == MESSAGE_HELLO)
         return false;
     if (message.header.from_incarnation != 0) link->incarnation = message.header.from_incarnation;
     link->peers->options.deliver(link->peers->options.context, &message, now_us);
@@ -282,7 +308,7 @@ static bool link_take_frames(struct link *link) {
         struct slice held = bytes_held(&link->in);
         if (message_frame(held, &size) != STATUS_OK) return false;
         /* PEERS-1 */
-        if (link->machine.state == GREETING && size > GREETING_BYTES_MAX) return false;
+        if (link->machine.state != OPEN && size > PEER_AUTH_FRAME_BYTES_MAX) return false;
         if (size == 0 || size > held.size) {
             if (size > held.size) bytes_room(&link->in, size - held.size);
             return true;
@@ -308,8 +334,8 @@ static void link_work(struct link *link) {
 static void link_on_readable(struct link *link) {
     if (list_holds(&link->backlog)) return; /* PEERS-7 */
     size_t got = 0;
-    bool is_brief = link->machine.state == GREETING && !channel_has_rings(&link->channel);
-    uint8_t *room = bytes_room(&link->in, is_brief ? GREETING_BYTES_MAX : RECEIVE_BYTES);
+    bool is_brief = link->machine.state != OPEN && !channel_has_rings(&link->channel);
+    uint8_t *room = bytes_room(&link->in, is_brief ? PEER_AUTH_FRAME_BYTES_MAX : RECEIVE_BYTES);
     enum status status =
         channel_receive(&link->channel, room, link->in.capacity - link->in.end, &got);
     if (status == STATUS_BUSY) return;
@@ -348,15 +374,15 @@ static void link_on_ready(struct channel *channel, enum loop_interest what) {
         link_close(link);
         return;
     }
-    machine_move(&link->machine, GREETING);
+    machine_move(&link->machine, CHALLENGING);
     channel_want(channel, LOOP_READ);
-    link_greet(link);
+    link_challenge(link);
 }
 
 static void peer_connect(struct peers *peers, struct neighbour *peer) {
     int fd;
     peer->retry_at_us = UINT64_MAX;
-    if (socket_connect(peer->address, &fd) != STATUS_OK) {
+    if (socket_connect_daemon(peer->address, &fd) != STATUS_OK) {
         peer_retry_later(peers, peer);
         return;
     }
@@ -369,7 +395,12 @@ static void listener_on_ready(struct loop_watch *watch, enum loop_interest what)
     struct listener *listener = CONTAINER_OF(watch, struct listener, watch);
     struct socket_peer from;
     int fd;
-    if (socket_accept(watch->fd, &fd, &from) == STATUS_OK) link_open(listener->peers, fd, GREETING);
+    if (socket_accept(watch->fd, &fd, &from) != STATUS_OK) return;
+    struct peers *peers = listener->peers;
+    if (peers->stranger_count == PEERS_STRANGERS_MAX) /* PEERS-1 */
+        link_close(CONTAINER_OF(list_first(&peers->strangers), struct link, stranger));
+    list_push_last(&peers->strangers, &link_open(peers, fd, CHALLENGING)->stranger);
+    peers->stranger_count++;
 }
 
 struct peers *peers_open(const struct peers_options *options) {
@@ -384,6 +415,7 @@ struct peers *peers_open(const struct peers_options *options) {
     list_open(&peers->links);
     list_open(&peers->dirty);
     list_open(&peers->backlogs);
+    list_open(&peers->strangers);
     list_open(&peers->neighbours);
     return peers;
 }

@@ -1,7 +1,7 @@
 /* server/driver/peers.h: connections between the nodes of a cluster: frames in, frames out.
  *
- * Of two nodes the one with the larger number connects. The first frame each way is HELLO with the
- * cluster's secret; nothing else is believed before it.
+ * Of two nodes the one with the larger number connects. Both prove that they know the cluster's
+ * secret (peer_auth.h) before any other message is accepted.
  */
 #ifndef SERVER_DRIVER_PEERS_H
 #define SERVER_DRIVER_PEERS_H
@@ -9,6 +9,9 @@
 #include "io/io.h"
 #include "wire/configuration.h"
 #include "wire/step.h"
+
+/* The most accepted connections that may be unauthenticated at a time. */
+#define PEERS_STRANGERS_MAX 256
 
 struct peers;
 

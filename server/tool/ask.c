@@ -1,4 +1,4 @@
-/* ask.c: HELLO as a tool, STATUS_ASK, and the STATUS_TELL that comes back; one socket, one wait. */
+/* ask.c: the tool's status request to one daemon: the handshake, STATUS_ASK and STATUS_TELL. */
 #include "server/tool/ask.h"
 
 #include <poll.h>
@@ -6,7 +6,8 @@
 #include <stdlib.h>
 
 #include "meta/meta.h"
-#include "wire/message.h"
+#include "server/driver/peer_auth.h"
+#include "server/process/secret.h"
 
 #define ANSWER_BYTES_MAX ((size_t)16 * MIB)
 
@@ -15,6 +16,7 @@ struct ask {
     uint64_t until_us;
     uint8_t *bytes;
     size_t size, capacity;
+    size_t decoded_size; /* The bytes at the start that belong to earlier frames. */
 };
 
 static enum status ask_wait(const struct ask *ask, short what) {
@@ -50,52 +52,66 @@ static enum status ask_receive_more(struct ask *ask) {
     return status == STATUS_END ? STATUS_UNAVAILABLE : status;
 }
 
-/* Frames until STATUS_TELL; others (the HELLO) are passed over. */
-static enum status ask_answer(struct ask *ask, struct slice *json_out) {
-    size_t at = 0, size;
+/* The message borrows from `ask` until the next call. */
+static enum status ask_receive(struct ask *ask, size_t size_max, struct message *message_out) {
     for (;;) {
-        struct slice held = slice_of(ask->bytes + at, ask->size - at);
-        struct message message;
-        if (held.size > ANSWER_BYTES_MAX || message_frame(held, &size) != STATUS_OK)
-            return STATUS_CORRUPT;
-        if (size == 0 || size > held.size) {
-            enum status status = ask_receive_more(ask);
-            if (status != STATUS_OK) return status;
-            continue;
+        size_t size;
+        struct slice held =
+            slice_of(bytes_after(ask->bytes, ask->decoded_size), ask->size - ask->decoded_size);
+        if (message_frame(held, &size) != STATUS_OK || size > size_max) return STATUS_CORRUPT;
+        if (size != 0 && size <= held.size) {
+            ask->decoded_size += size;
+            return message_decode(slice_part(held, 0, size), message_out);
         }
-        if (message_decode(slice_part(held, 0, size), &message) != STATUS_OK) return STATUS_CORRUPT;
-        at += size;
-        if (message.header.kind != MESSAGE_STATUS_TELL) continue;
-        size_t json_size = message.status_tell.json.size;
-        uint8_t *json = malloc(json_size + 1);
-        if (json == NULL) die("no memory for an answer");
-        if (json_size > 0) memcpy(json, message.status_tell.json.data, json_size);
-        *json_out = slice_of(json, json_size);
-        return STATUS_OK;
+        enum status status = ask_receive_more(ask);
+        if (status != STATUS_OK) return status;
     }
 }
 
-static enum status ask_on_socket(const struct plan *plan, struct ask *ask, struct slice *json_out) {
-    char path[PLAN_PATH_BYTES_MAX];
-    struct slice secret;
-    plan_path(plan, NULL, "secret", path);
-    enum status status = file_read(path, 4096, &secret);
+/* Returns DENIED if the daemon does not prove that it is `node` and knows the secret. */
+static enum status ask_authenticate(struct ask *ask, uint16_t node, struct slice secret) {
+    struct peer_auth handshake;
+    peer_auth_open(&handshake, PEER_AUTH_CONNECTOR, NODE_TOOL_FIRST, secret);
+    struct message message = peer_auth_challenge(&handshake);
+    enum status status = ask_send(ask, &message);
+    if (status == STATUS_OK) status = ask_receive(ask, PEER_AUTH_FRAME_BYTES_MAX, &message);
     if (status != STATUS_OK) return status;
-    struct message hello = {.header = {.kind = MESSAGE_HELLO, .wire_version = WIRE_VERSION}};
-    hello.hello = (struct hello){
-        .node = NODE_TOOL_FIRST, .role = ROLE_TOOL, .wire_version = WIRE_VERSION, .secret = secret};
-    struct message question = {
-        .header = {.kind = MESSAGE_STATUS_ASK, .wire_version = WIRE_VERSION}};
-    question.header.from_node = NODE_TOOL_FIRST;
-    while (hello.hello.secret.size > 0 && secret.data[hello.hello.secret.size - 1] == '\n')
-        hello.hello.secret.size--;
-    status = ask_wait(ask, POLLOUT);
+    if (!peer_auth_take_challenge(&handshake, &message)) return STATUS_DENIED;
+    message = peer_auth_hello(&handshake, ROLE_TOOL, 0, node);
+    status = ask_send(ask, &message);
+    if (status == STATUS_OK) status = ask_receive(ask, PEER_AUTH_FRAME_BYTES_MAX, &message);
+    if (status != STATUS_OK) return status;
+    bool is_proved = peer_auth_verify(&handshake, &message) && message.hello.node == node;
+    return is_proved ? STATUS_OK : STATUS_DENIED;
+}
+
+static enum status ask_question(struct ask *ask, struct slice *json_out) {
+    struct message message = {.header = {.kind = MESSAGE_STATUS_ASK,
+                                         .wire_version = WIRE_VERSION,
+                                         .from_node = NODE_TOOL_FIRST}};
+    enum status status = ask_send(ask, &message);
+    if (status == STATUS_OK) status = ask_receive(ask, ANSWER_BYTES_MAX, &message);
+    if (status != STATUS_OK) return status;
+    if (message.header.kind != MESSAGE_STATUS_TELL) return STATUS_CORRUPT;
+    size_t json_size = message.status_tell.json.size;
+    uint8_t *json = malloc(json_size + 1);
+    if (json == NULL) die("no memory for an answer");
+    if (json_size > 0) memcpy(json, message.status_tell.json.data, json_size);
+    *json_out = slice_of(json, json_size);
+    return STATUS_OK;
+}
+
+static enum status ask_on_socket(const struct plan *plan, uint16_t node, struct ask *ask,
+                                 struct slice *json_out) {
+    char path[PLAN_PATH_BYTES_MAX];
+    plan_path(plan, NULL, "secret", path);
+    if (!file_exists(path)) return STATUS_NOT_FOUND;
+    struct slice secret = secret_read(path);
+    enum status status = ask_wait(ask, POLLOUT);
     if (status == STATUS_OK) status = socket_error(ask->fd);
-    if (status == STATUS_OK) status = ask_send(ask, &hello);
-    if (status == STATUS_OK) status = ask_send(ask, &question);
-    if (status == STATUS_OK) status = ask_answer(ask, json_out);
-    free((void *)(uintptr_t)secret.data);
-    return status;
+    if (status == STATUS_OK) status = ask_authenticate(ask, node, secret);
+    secret_free(secret);
+    return status == STATUS_OK ? ask_question(ask, json_out) : status;
 }
 
 enum status ask_state(const struct plan *plan, const struct plan_node *node, uint32_t timeout_ms,
@@ -104,9 +120,9 @@ enum status ask_state(const struct plan *plan, const struct plan_node *node, uin
     struct ask ask = {.until_us = clock_monotonic_us() + (uint64_t)timeout_ms * 1000};
     plan_socket(plan, node, "peer.sock", path);
     snprintf(address, sizeof address, "unix:%s", path);
-    enum status status = socket_connect(address, &ask.fd);
+    enum status status = socket_connect_daemon(address, &ask.fd);
     if (status != STATUS_OK) return status;
-    status = ask_on_socket(plan, &ask, json_out);
+    status = ask_on_socket(plan, node->node, &ask, json_out);
     socket_close(ask.fd);
     free(ask.bytes);
     return status;

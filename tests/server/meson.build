@@ -1,6 +1,6 @@
 # Each name is a file <room>/test_<name>.c here and the tests of server/<room>/<name>.c.
 server_tests = {
-    'driver': ['disk_files', 'driver'],
+    'driver': ['disk_files', 'driver', 'peer_auth'],
     'process': ['layout', 'setting'],
     'front': ['front', 'zone'],
     'tool': ['json'],

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "server/driver/driver.h"
+#include "server/driver/peer_auth.h"
 #include "server/driver/peers.h"
 
 enum { NODE_ASKER = 201, NODE_TOY = 11, BLOCK_BYTES = 8 };
@@ -190,6 +191,57 @@ Test(driver, a_wrong_secret_opens_no_peer) {
     cr_assert_eq(toy.opened, 0);
     cr_assert_eq(asker.answered, 0);
     driver_close(asking);
+    driver_close(serving);
+    world_close(&world);
+}
+
+static bool socket_is_closed(int fd) {
+    uint8_t bytes[PEER_AUTH_FRAME_BYTES_MAX];
+    size_t size;
+    return socket_receive(fd, bytes, sizeof bytes, &size) == STATUS_END;
+}
+
+/* PEERS-1 */
+Test(driver, idle_strangers_are_bounded_and_keep_no_peer_out) {
+    struct world world;
+    struct toy toy = {0};
+    struct asker asker = {.wanted = 1};
+    int fds[PEERS_STRANGERS_MAX + 10];
+    world_open(&world);
+    struct driver *serving = toy_serve(&world, &toy);
+    for (size_t i = 0; i < ARRAY_COUNT(fds); i++) {
+        cr_assert_eq(socket_connect(world.address, &fds[i]), STATUS_OK);
+        driver_turn(serving, 0);
+    }
+    for (size_t i = 0; i < 10; i++) cr_assert(socket_is_closed(fds[i]), "stranger %zu", i);
+    struct driver *asking = world_driver(&world, NODE_ASKER, "secret");
+    asker_start(asking, &asker);
+    peers_add(driver_peers(asking), NODE_TOY, slice_of_text(world.address));
+    while (asker.answered == 0) {
+        driver_turn(asking, clock_monotonic_us() + 500);
+        driver_turn(serving, clock_monotonic_us() + 500);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(fds); i++) socket_close(fds[i]);
+    driver_close(asking);
+    driver_close(serving);
+    world_close(&world);
+}
+
+/* PEERS-1 */
+Test(driver, a_stranger_cannot_announce_a_long_frame) {
+    struct world world;
+    struct toy toy = {0};
+    uint8_t size_bytes[4];
+    size_t sent;
+    int fd;
+    world_open(&world);
+    struct driver *serving = toy_serve(&world, &toy);
+    cr_assert_eq(socket_connect(world.address, &fd), STATUS_OK);
+    store_le32(size_bytes, PEER_AUTH_FRAME_BYTES_MAX + 1);
+    cr_assert_eq(socket_send(fd, slice_of(size_bytes, sizeof size_bytes), &sent), STATUS_OK);
+    for (int i = 0; i < 10; i++) driver_turn(serving, 0);
+    cr_assert(socket_is_closed(fd));
+    socket_close(fd);
     driver_close(serving);
     world_close(&world);
 }
