@@ -9,6 +9,7 @@
  *       because a transaction needs it to remove the entry.
  *   (DML-CONFLICT-2) A free key is locked exclusively, too, so statements that bring the same new
  *       key queue. INSERT IGNORE takes shared locks as in InnoDB, and keeps none on a free key.
+ *       READ COMMITTED locks no free primary key for a row that may turn into an update.
  *   (DML-CONFLICT-3) A batch keeps the state of each key that its proposals have. Its own writes
  *       change these states, so each proposal meets the rows before it as if they were stored.
  */
@@ -78,14 +79,24 @@ bool conflict_keys_equal(const struct conflict_search *search, uint32_t index, s
 /* ---- reading ---- */
 
 /* DML-CONFLICT-2 */
+/* DML-CONFLICT-2 */
+static bool locks_free_key(const struct conflict_search *search, uint32_t index) {
+    if (search->use != CONFLICTS_UPDATED) return search->use == CONFLICTS_REPLACED;
+    if (index != 0 || !txn_releases_rejected(search->execution->context->txn)) return true;
+    for (uint32_t i = 1; i < search->table->definition->index_count; i++)
+        if (conflict_index_is_unique(search->table, i)) return false;
+    return true;
+}
+
 static struct scan_spec locking_read(const struct conflict_search *search,
                                      const struct lookup *lookup) {
     bool is_skipped = search->use == CONFLICTS_SKIPPED;
-    return (struct scan_spec){.table = search->table,
-                              .position_kind = POSITION_POINTS,
-                              .lock_mode = is_skipped ? LOCK_SHARED : LOCK_EXCLUSIVE,
-                              .wait_policy = lookup->wait_policy,
-                              .flags = is_skipped ? READ_RELEASE_FILTERED : 0};
+    return (struct scan_spec){
+        .table = search->table,
+        .position_kind = POSITION_POINTS,
+        .lock_mode = is_skipped ? LOCK_SHARED : LOCK_EXCLUSIVE,
+        .wait_policy = lookup->wait_policy,
+        .flags = locks_free_key(search, lookup->index) ? 0 : READ_RELEASE_FILTERED};
 }
 
 /* `places` gives the key of the lookup for each position; NULL: all positions are of the first. */

@@ -278,6 +278,8 @@ static enum status parent_open(struct txn *txn, struct parent_question *question
                                    .position_count = keys->position_count,
                                    .lock_mode = lock_mode,
                                    .wait_policy = wait_policy_of(txn),
+                                   /* READ COMMITTED then keeps no lock on a missing parent. */
+                                   .locks_ranges = txn_releases_rejected(txn),
                                    .flags = READ_KEYS_ONLY};
     return scan_open(txn, &spec, arena, &question->scan);
 }

@@ -157,6 +157,15 @@ static bool scan_is_gathered(struct scan_stage *self, const struct execution *ex
     return true;
 }
 
+/* MySQL merges the partitions of an index that an UPDATE or DELETE searches. A query reads them one
+ * after the other. */
+static enum scan_order scan_order_of(const struct execution *execution,
+                                     const struct plan_scan *plan) {
+    bool merges = plan->order == SCAN_USUAL_ORDER && plan->bound->base->partitions != NULL &&
+                  execution->context->plan->kind == BOUND_MODIFY && plan->path->kind != ACCESS_FULL;
+    return merges ? SCAN_INDEX_ORDER : plan->order;
+}
+
 static enum status scan_start(struct scan_stage *self, struct execution *execution) {
     const struct plan_scan *plan = self->stage.node->scan;
     if (scan_is_gathered(self, execution)) return STATUS_OK;
@@ -171,7 +180,7 @@ static enum status scan_start(struct scan_stage *self, struct execution *executi
     self->is_done = positions.count == 0;
     if (self->is_done) return STATUS_OK;
     const struct scan_run run = {.positions = &positions,
-                                 .order = plan->order,
+                                 .order = scan_order_of(execution, plan),
                                  .arena = self->arena,
                                  .reads_ahead =
                                      exec_may_read_ahead(execution, self->stage.node, plan->bound),

@@ -227,6 +227,8 @@ class Statements:
 
     def joined_delete(self):
         tables, condition = self.join()
+        while re.match(r"c\.t_id [^=]", condition):  # MySQL may scan the target of a DELETE in spite of FORCE INDEX
+            tables, condition = self.join()
         return f"DELETE c FROM {tables} WHERE {condition} AND t.v > {self.number() // 2}"
 
     def subquery_write(self):

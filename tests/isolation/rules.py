@@ -146,8 +146,12 @@ def no_index_locks(divergence):
     has skipped the row. Other statements then meet the entry's lock, even those of the row's owner."""
     if divergence.skips_fewer_rows:
         return "INDEX (k)" in divergence.step.sql and any(re.search(r"INDEX ?\((t `)?k", other.sql) for other in divergence.sent_by_others)
-    waiting = {divergence.case.steps[number].connection for number in divergence.mysql.blocked_after(divergence.at)}
-    return any(wait.index not in ("PRIMARY", "") and wait.step in divergence.early and (
+    outcomes, steps = divergence.mysql.outcomes, divergence.case.steps
+    has_checked_child = any(outcomes.get(event.step) == "error 1451" for event in divergence.mysql.events[:divergence.at])
+    if has_checked_child and divergence.steps == divergence.late and all(re.search(r"\bc\b", steps[i].sql) for i in divergence.late):
+        return True  # RESTRICT has locked the child's entry there, and the whole child here
+    waiting = {steps[number].connection for number in divergence.mysql.blocked_after(divergence.at)}
+    return any(wait.index not in ("PRIMARY", "") and (
         wait.holder in waiting or any("SKIP LOCKED" in step.sql or "NOWAIT" in step.sql for step in divergence.sent_by(wait.holder)))
         for wait in divergence.waits)
 
@@ -223,6 +227,8 @@ def fewer_deadlocks(divergence):
 def ddl_queue(divergence):
     """Statements need not queue after DDL that waits. The DDL itself must wait for the writers of its table."""
     case, outcomes = divergence.case, divergence.tessera.outcomes
+    if divergence.steps == divergence.late and all(case.steps[step].is_ddl for step in divergence.late):
+        return bool(divergence.mysql.blocked_after(divergence.at))  # DDL waits for running statements on other tables too
     waits = [wait for wait in divergence.waits if wait.mode == "METADATA"]
     for wait in waits:
         if wait.step in divergence.early and case.steps[wait.step].is_ddl and wait.holder_mode == "SHARED_WRITE":
@@ -234,12 +240,24 @@ def ddl_queue(divergence):
     return bool(waits)
 
 
+def instant_ddl(divergence):
+    """MySQL has rebuilt the table for a change that needs no rebuild here, so an older snapshot cannot read it there."""
+    has_ddl = any(step.is_ddl and "ADD COLUMN" in step.sql for step in divergence.sent_by_others)
+    return has_ddl and divergence.steps == divergence.wrong and all(divergence.expected[step] == "error 1412" for step in divergence.wrong)
+
+
+def racers(divergence):
+    """The statements that the event may have woken, and one that follows a rollback in the same packet."""
+    blocked = divergence.mysql.blocked_after(divergence.at)
+    return blocked | {divergence.mysql.events[divergence.at].step} if "; " in divergence.step.sql else blocked
+
+
 def wake_order(divergence):
     """Statements that one commit wakes race with each other, on MySQL too. Waiters for one exclusive lock do not."""
-    blocked = divergence.mysql.blocked_after(divergence.at)
+    blocked = racers(divergence)
     waits = [wait for wait in divergence.waits if wait.step in blocked]
     is_one_queue = len({(wait.table, wait.index, wait.record) for wait in waits}) == 1 and all(wait.mode[0] == "X" for wait in waits)
-    return len(blocked) > 1 and not is_one_queue and divergence.steps <= blocked
+    return len(blocked) > 1 and (not is_one_queue or "; " in divergence.step.sql) and divergence.steps <= blocked
 
 
 RULES = {
@@ -252,6 +270,7 @@ RULES = {
     "unwritten-child": unwritten_child,
     "rejected-key-rows": rejected_key_rows,
     "ddl-queue": ddl_queue,
+    "instant-ddl": instant_ddl,
     "wake-order": wake_order,
     "first-error": first_error,
     "dirty-batches": dirty_batches,
@@ -263,7 +282,7 @@ def is_deadlock_of_timing(divergence):
     that Tessera deliberately lacks, so that the histories had parted unseen. Or several statements were woken at once, and MySQL
     deadlocks too when one of them arrives a moment later."""
     case, at = divergence.case, divergence.at
-    for name in "ddl-queue", "no-gap-locks", "no-next-key-locks":
+    for name in "ddl-queue", "no-gap-locks", "no-next-key-locks", "no-index-locks":
         if RULES[name](divergence):
             return name
     blocked = divergence.mysql.blocked_after(at)
