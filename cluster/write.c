@@ -24,6 +24,8 @@
  *       one meets a lock, all are undone and the batch is written in pieces: the writes before the
  *       locked one, that write with one waiting group at a time, and then the rest. In a lock
  *       attempt the batch fails instead, and the caller chooses the order.
+ *   (WRITE-8) InnoDB finds a duplicate of a unique key before it waits for a range of a secondary
+ *       index. So a write whose row has met a range first tries its entries alone, and undoes them.
  */
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
@@ -93,6 +95,7 @@ struct write_batch {
     size_t group_bytes;       /* about what a group of the table's own ops will hold */
     uint32_t statement;       /* WRITE-1 */
     uint32_t statement_first; /* of its first piece */
+    bool checks_entries;      /* WRITE-8: of the write at locked_at, before it waits */
     bool is_commit;           /* WRITE-3 */
     bool is_first_request;    /* of its transaction */
     bool is_too_large;        /* even a stub is: lists of keys are not cut */
@@ -417,9 +420,15 @@ static enum status batch_send_at_once(struct write_batch *batch) {
     return status;
 }
 
+/* WRITE-8 */
+static bool batch_is_check(const struct write_batch *batch) {
+    return batch->checks_entries && batch->write_first == batch->locked_at;
+}
+
 /* The groups after a refused one are not sent, and keep the status OK. */
 static enum status batch_send_in_order(struct write_batch *batch) {
     for (uint32_t i = 0; i < batch->group_count; i++) {
+        if (batch_is_check(batch) && batch->groups[i]->target->index == 0) continue;
         enum status status = group_send(batch, batch->groups[i]);
         if (status == STATUS_OK) status = group_await(batch, batch->groups[i]);
         if (status != STATUS_OK || batch->groups[i]->status != STATUS_OK) return status;
@@ -484,6 +493,7 @@ static enum status batch_meet_lock(struct write_batch *batch, const struct write
     if (status != STATUS_OK) return batch_fail(batch, group, status);
     batch->locked_at = MAX(group_origin(group).write, batch->write_first);
     batch->write_end = MAX(batch->locked_at, batch->write_first + 1);
+    batch->checks_entries = group->target->index == 0 && group->ask.answer.written.is_at_range;
     return batch_take_back(batch);
 }
 
@@ -552,11 +562,15 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     if (status != STATUS_OK) return status;
     bool is_whole = batch->write_end - batch->write_first == batch->spec->count;
     batch->is_commit = batch->spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
-                       is_whole && batch->group_count == 1 && batch->long_count == 0 &&
-                       is_only_shard(txn, batch->groups[0]->shard);
+                       is_whole && !batch->checks_entries && batch->group_count == 1 &&
+                       batch->long_count == 0 && is_only_shard(txn, batch->groups[0]->shard);
     batch->is_first_request = txn->shard_count == 0;
     batch->lock_round = batch_lock_round(batch);
     status = batch->lock_round != 0 ? batch_send_at_once(batch) : batch_send_in_order(batch);
+    if (status == STATUS_OK && batch_is_check(batch) && batch_refused(batch) == NULL) {
+        batch->checks_entries = false;
+        return batch_take_back(batch);
+    }
     if (status == STATUS_OK && batch->long_count > 0 && batch_refused(batch) == NULL)
         status = batch_send_parts(batch);
     if (status != STATUS_OK) {

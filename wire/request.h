@@ -183,10 +183,11 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
 
 /* WRITTEN: the answer to WRITE and CHANGE. On a refusal nothing of the request stays. error_detail:
  * ordinal of the op (WRITE) or of the assigned column (CHANGE). timestamp: of the commit, with
- * COMMIT_AFTER. */
+ * COMMIT_AFTER. is_at_range: a refused op has met another transaction's range (X12). */
 #define WRITTEN_FIELDS(F)                                                                          \
     F(u8, status)                                                                                  \
     F(u32, error_detail)                                                                           \
+    F(u8, is_at_range)                                                                             \
     F(u32, matched) F(u32, changed) F(u8, more) F(u64, timestamp) F(bytes, resume)
 
 /* ROLL_BACK: undo all statements >= statement_number; locks stay (as InnoDB). Requests of the

@@ -41,7 +41,9 @@ static struct run_end write_failed(struct run *run, enum status status, uint32_t
     if (status == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, run->txn->slot};
     if (status == STATUS_FULL && txn_may_wait_for_memory(run))
         return (struct run_end){RUN_WAIT_MEMORY, WRITER_NONE};
-    struct written written = {.status = (uint8_t)status, .error_detail = detail};
+    struct written written = {.status = (uint8_t)status,
+                              .error_detail = detail,
+                              .is_at_range = run->txn != NULL && run->txn->gate_since_us != 0};
     answer_written(run, &written);
     txn_drop_if_autocommit(run);
     return run_done();

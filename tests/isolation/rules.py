@@ -150,6 +150,8 @@ def no_index_locks(divergence):
     has_checked_child = any(outcomes.get(event.step) == "error 1451" for event in divergence.mysql.events[:divergence.at])
     if has_checked_child and divergence.steps == divergence.late and all(re.search(r"\bc\b", steps[i].sql) for i in divergence.late):
         return True  # RESTRICT has locked the child's entry there, and the whole child here
+    if divergence.steps == divergence.late and any(wait.index not in ("PRIMARY", "") and "GAP,INS" not in wait.mode for wait in divergence.waits):
+        return True  # a statement queues for an entry there and for the row here, where later statements queue after it
     waiting = {steps[number].connection for number in divergence.mysql.blocked_after(divergence.at)}
     return any(wait.index not in ("PRIMARY", "") and (
         wait.holder in waiting or any("SKIP LOCKED" in step.sql or "NOWAIT" in step.sql for step in divergence.sent_by(wait.holder)))
@@ -207,6 +209,10 @@ def dirty_batches(divergence):
 
 def first_error(divergence):
     """A statement breaks two constraints, or fails with ER_DUP_ENTRY here before MySQL has run its foreign key actions."""
+    failed_moves = {divergence.case.steps[step].connection for step, outcome in divergence.mysql.outcomes.items()
+                    if outcome == "error 1062" and divergence.case.steps[step].statement.startswith("UPDATE t SET id")}
+    if any(wait.table == "c" and wait.holder in failed_moves and wait.step in divergence.early for wait in divergence.waits):
+        return True  # those actions have locked children there
     if divergence.late or not all(divergence.actual[step] in CONSTRAINT_ERRORS for step in divergence.steps):
         return False
     has_foreign_key = any("FOREIGN KEY" in sql for sql in divergence.case.schema)
@@ -240,10 +246,18 @@ def ddl_queue(divergence):
     return bool(waits)
 
 
+def prepared_branch(divergence):
+    """A shard cannot tell whether a prepared XA branch has been committed in another shard, so it waits for the decision."""
+    sent = [step.sql for step in divergence.sent_by_others]
+    is_prepared = any(f"XA PREPARE 'xid{name}'" in sent and not any(step.is_ending for step in divergence.sent_by(name)) for name in "ABCD")
+    return is_prepared and not divergence.case.locks_ranges and divergence.steps == divergence.late and all(
+        divergence.case.steps[step].statement.startswith("UPDATE") for step in divergence.late)
+
+
 def instant_ddl(divergence):
     """MySQL has rebuilt the table for a change that needs no rebuild here, so an older snapshot cannot read it there."""
     has_ddl = any(step.is_ddl and "ADD COLUMN" in step.sql for step in divergence.sent_by_others)
-    return has_ddl and divergence.steps == divergence.wrong and all(divergence.expected[step] == "error 1412" for step in divergence.wrong)
+    return has_ddl and all(divergence.expected.get(step) == "error 1412" for step in divergence.steps)
 
 
 def racers(divergence):
@@ -270,6 +284,7 @@ RULES = {
     "unwritten-child": unwritten_child,
     "rejected-key-rows": rejected_key_rows,
     "ddl-queue": ddl_queue,
+    "prepared-branch": prepared_branch,
     "instant-ddl": instant_ddl,
     "wake-order": wake_order,
     "first-error": first_error,
