@@ -77,6 +77,11 @@ void arena_close(struct arena *arena) {
 }
 
 void arena_reset(struct arena *arena) {
+    if (arena->used_bytes == ARENA_CHUNK_BYTES && arena->chunks->size == ARENA_CHUNK_BYTES) {
+        arena->over_budget = false; /* The usual case: its only chunk is the one to keep. */
+        arena_share_chunk(arena, arena->chunks);
+        return;
+    }
     struct arena_chunk *kept = NULL;
     for (struct arena_chunk *chunk = arena->chunks, *next; chunk != NULL; chunk = next) {
         next = chunk->next;
@@ -136,7 +141,7 @@ void *arena_array_bytes(struct arena *arena, size_t count, size_t each) {
     size_t size;
     bool overflows = __builtin_mul_overflow(count, each, &size);
     CHECK(!overflows);
-    return arena_alloc_zeroed(arena, size);
+    return size == 0 ? arena->at : arena_alloc_zeroed(arena, size);
 }
 
 struct slice arena_copy(struct arena *arena, struct slice bytes) {

@@ -42,4 +42,7 @@ static inline uint64_t deadline_earliest_us(const struct deadline_heap *heap) {
 /* Disarms and returns the earliest one if its time is now_us or before, else NULL. */
 struct deadline *deadline_pop(struct deadline_heap *heap, uint64_t now_us);
 
+/* Unlike the macro MIN, this evaluates each argument once. */
+static inline uint64_t deadline_min(uint64_t a_us, uint64_t b_us) { return MIN(a_us, b_us); }
+
 #endif

@@ -696,8 +696,29 @@ static enum status scan_lock_unique_key(struct scan *scan) {
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
+/* scan_await_batch for the most common scan: it reads one shard and locks nothing. */
+static enum status scan_await_only_part(struct scan *scan) {
+    struct scan_part *part = scan->parts[0];
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK) {
+        switch (part->state) {
+        case PART_IDLE: status = part_ask(part); break;
+        case PART_ASKED:
+            status = part->ask.state == ASK_SENT ? scan_await(scan) : part_absorb(part);
+            break;
+        case PART_FULL:
+            if (part->row_count > 0) return STATUS_OK;
+            scan_part_drained(part);
+            break;
+        case PART_DONE: return STATUS_END;
+        }
+    }
+    return status;
+}
+
 /* Waits until a batch can be given. Returns END when the scan has no more rows. */
 static enum status scan_await_batch(struct scan *scan) {
+    if (scan->part_count == 1 && !scan_is_locking(scan)) return scan_await_only_part(scan);
     for (;;) {
         bool is_pending;
         enum status status = scan_ask_idle(scan);

@@ -53,7 +53,7 @@ bool scan_merge_is_ready(struct scan *scan) {
 static void scan_make_room(struct scan *scan, uint32_t count) {
     if (count <= scan->row_capacity) return;
     scan->row_capacity = MAX(count, MAX(2 * scan->row_capacity, 16u));
-    scan->rows = arena_array(&scan->scan_arena, struct scan_row, scan->row_capacity);
+    scan->rows = arena_alloc(&scan->scan_arena, scan->row_capacity * sizeof *scan->rows);
 }
 
 /* Takes the prefixes off a row: its index key, and the hash that names its lock. */
@@ -75,6 +75,7 @@ static inline bool part_next_row(const struct scan *scan, uint32_t place,
     if (!unpack_row(&part->rows, &row)) return false;
     row_out->bytes = row.bytes;
     row_out->part = place;
+    row_out->lock_hash = 0;
     row_out->ordinal = part->ordinals != NULL && row.ordinal < part->position_count
                            ? part->ordinals[row.ordinal]
                            : row.ordinal;

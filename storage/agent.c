@@ -1,6 +1,7 @@
 /* agent.c: how a storage node becomes and stays part of the cluster. See agent.h. */
 #include "storage/agent.h"
 
+#include "base/deadline.h"
 #include "storage/replica/backup.h"
 #include "storage/store_private.h"
 
@@ -295,7 +296,7 @@ uint64_t agent_deadline(const struct store *store) {
     switch ((enum agent_state)agent->machine.state) {
     case AGENT_RECOVERING: return UINT64_MAX;
     case AGENT_REGISTERING: return agent_register_due_us(agent);
-    case AGENT_SERVING: return MIN(agent->beat_us, agent_register_due_us(agent));
+    case AGENT_SERVING: return deadline_min(agent->beat_us, agent_register_due_us(agent));
     }
     UNREACHABLE();
 }

@@ -9,6 +9,7 @@
  */
 #include "storage/shard.h"
 
+#include "base/deadline.h"
 #include "storage/replica/backup.h"
 #include "storage/state/refusal.h"
 #include "storage/system/system_shard.h"
@@ -308,11 +309,13 @@ void shard_on_peer(struct shard *shard, const struct peer *peer, struct effects 
 }
 
 uint64_t shard_deadline(const struct shard *shard) {
-    uint64_t earliest = MIN(backup_deadline(shard), replica_deadline(shard));
-    earliest = MIN(earliest, backup_read_deadline(shard));
+    uint64_t earliest = deadline_min(backup_deadline(shard), replica_deadline(shard));
+    earliest = deadline_min(earliest, backup_read_deadline(shard));
     if (!shard_leads(shard)) return earliest;
-    earliest = MIN(earliest, MIN(participant_deadline(shard), system_deadline(shard)));
-    return MIN(earliest, MIN(shard_role_deadline(shard), wait_report_deadline(shard)));
+    earliest =
+        deadline_min(earliest, deadline_min(participant_deadline(shard), system_deadline(shard)));
+    return deadline_min(earliest,
+                        deadline_min(shard_role_deadline(shard), wait_report_deadline(shard)));
 }
 
 void shard_on_deadline(struct shard *shard, struct effects *out) {

@@ -30,6 +30,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/deadline.h"
 #include "base/list.h"
 #include "server/driver/disk_files.h"
 #include "server/driver/lives.h"
@@ -374,10 +375,10 @@ static uint64_t driver_wake_at_us(struct driver *driver) {
     uint64_t wake_at_us = peers_deadline_us(driver->peers);
     for (uint32_t i = 0; i < driver->machine_count; i++) {
         const struct driven *driven = &driver->machines[i];
-        wake_at_us = MIN(wake_at_us, driven_has_report(driven) ? 0 : driven->deadline_us);
+        wake_at_us = deadline_min(wake_at_us, driven_has_report(driven) ? 0 : driven->deadline_us);
     }
     if (driver->guest.deadline_us != NULL)
-        wake_at_us = MIN(wake_at_us, driver->guest.deadline_us(driver->guest.context));
+        wake_at_us = deadline_min(wake_at_us, driver->guest.deadline_us(driver->guest.context));
     return wake_at_us;
 }
 
@@ -394,7 +395,7 @@ static void driver_forget_turn(struct driver *driver) {
 }
 
 void driver_turn(struct driver *driver, uint64_t until_us) {
-    until_us = MIN(until_us, driver_wake_at_us(driver));
+    until_us = deadline_min(until_us, driver_wake_at_us(driver));
     peers_work_off(driver->peers);
     driver->now_us = loop_turn(driver->options.loop, until_us);
     if (peers_deadline_us(driver->peers) <= driver->now_us)

@@ -228,7 +228,7 @@ static uint64_t front_deadline_us(void *context) {
     struct front *front = context;
     if (!list_is_empty(&front->dirty)) return 0;
     uint64_t deadline_us =
-        MIN(tasks_deadline_us(&front->tasks), deadline_earliest_us(&front->deadlines));
+        deadline_min(tasks_deadline_us(&front->tasks), deadline_earliest_us(&front->deadlines));
     return MIN(deadline_us, front->look_again_us);
 }
 

@@ -138,6 +138,8 @@ enum status hint_next(struct slice *text, struct arena *arena, struct hint *out)
 }
 
 struct slice hints_of_statement(struct slice statement) {
+    if (statement.size == 0 || memchr(statement.data, '+', statement.size) == NULL)
+        return SLICE_EMPTY;
     size_t at = 0;
     while (at < statement.size && is_space(statement.data[at])) at++;
     while (at < statement.size && is_word(statement.data[at])) at++;

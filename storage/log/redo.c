@@ -26,6 +26,7 @@
  *       little earlier, and when it is not done by then the next batch waits for it.
  *   - Where the room for batches comes from: redo_space.c.
  */
+#include "base/deadline.h"
 #include "storage/log/redo_private.h"
 
 #include <inttypes.h>
@@ -598,7 +599,7 @@ static uint64_t redo_quiet_due_us(const struct redo *redo) {
 
 uint64_t redo_deadline_us(const struct redo *redo) {
     CHECK(redo != NULL);
-    return MIN(redo_sync_due_us(redo), redo_quiet_due_us(redo));
+    return deadline_min(redo_sync_due_us(redo), redo_quiet_due_us(redo));
 }
 
 void redo_step(struct redo *redo, const struct event *event, struct effects *out) {

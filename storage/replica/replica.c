@@ -6,6 +6,7 @@
  */
 #include "storage/replica/replica.h"
 
+#include "base/deadline.h"
 #include "storage/replica/private.h"
 #include "storage/replica/proof.h"
 #include "storage/state/message.h"
@@ -342,13 +343,14 @@ uint64_t replica_deadline(const struct shard *shard) {
     const struct replication *replication = shard->replication;
     if (!shard_leads(shard)) return UINT64_MAX;
     uint64_t earliest = replication->tell_us == 0 ? UINT64_MAX : replication->tell_us;
-    earliest = MIN(earliest, pace_deadline(shard));
+    earliest = deadline_min(earliest, pace_deadline(shard));
     for (uint32_t i = 0; i < replication->peer_count; i++) {
         const struct replica_peer *peer = &replication->peers[i];
         if (peer->asked_us != 0)
-            earliest = MIN(earliest, MAX(peer->asked_us, peer->resent_us) + REPLICA_RESEND_US);
+            earliest =
+                deadline_min(earliest, MAX(peer->asked_us, peer->resent_us) + REPLICA_RESEND_US);
         bool proposes = replica_may_propose(shard, peer);
-        if (proposes) earliest = MIN(earliest, peer->proposed_us + REPLICA_PROPOSE_US);
+        if (proposes) earliest = deadline_min(earliest, peer->proposed_us + REPLICA_PROPOSE_US);
     }
     return earliest;
 }

@@ -3,6 +3,7 @@
  */
 #include "storage/system/system_shard.h"
 
+#include "base/deadline.h"
 #include "storage/system/private.h"
 
 struct system_shard *system_shard_open(struct shard *shard) {
@@ -143,6 +144,7 @@ void system_on_deadline(struct shard *shard, struct effects *out) {
 
 uint64_t system_deadline(const struct shard *shard) {
     if (shard->system == NULL || !system_is_serving(shard)) return UINT64_MAX;
-    return MIN(MIN(shard->system->horizon.publish_us, shard->system->deadlock.due_us),
-               named_lock_deadline(shard));
+    return deadline_min(
+        deadline_min(shard->system->horizon.publish_us, shard->system->deadlock.due_us),
+        named_lock_deadline(shard));
 }

@@ -14,6 +14,7 @@
  *   (PARTICIPANT-REPLICA-2) Slots of committed ones are there, too. Until their versions are
  *       stamped no further record is applied: what the log brings next lies above them.
  */
+#include "base/deadline.h"
 #include "storage/log/checkpoint.h"
 #include "storage/rows/range_lock.h"
 #include "storage/txn/branch.h"
@@ -470,12 +471,12 @@ void participant_on_deadline(struct shard *shard, struct effects *out) {
 
 uint64_t participant_deadline(const struct shard *shard) {
     const struct participants *participants = shard->participants;
-    uint64_t earliest = MIN(lock_deadline_next(shard->locks),
-                            deadline_earliest_us(&participants->finish_deadlines));
-    earliest = MIN(earliest, memory_deadline(participants));
-    earliest = MIN(earliest, deadline_earliest_us(&participants->requests.patience));
+    uint64_t earliest = deadline_min(lock_deadline_next(shard->locks),
+                                     deadline_earliest_us(&participants->finish_deadlines));
+    earliest = deadline_min(earliest, memory_deadline(participants));
+    earliest = deadline_min(earliest, deadline_earliest_us(&participants->requests.patience));
     if (participants->floor_asked_us != 0)
-        earliest = MIN(earliest, participants->floor_asked_us + FLOOR_RETRY_US);
+        earliest = deadline_min(earliest, participants->floor_asked_us + FLOOR_RETRY_US);
     return earliest;
 }
 

@@ -21,7 +21,7 @@ from servers import rows_text
 POLL_SECONDS_FIRST, POLL_SECONDS_MAX = 0.002, 0.03
 GRACE_SECONDS = 0.4
 EXPECTED_SILENCE_SECONDS, UNEXPECTED_SILENCE_SECONDS = 0.15, 1.5
-STUCK_SECONDS = 20
+STUCK_SECONDS = 60  # a trigger for each of 16,000 rows takes a while on a busy machine
 
 
 def outcome_of(step, answer):

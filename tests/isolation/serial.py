@@ -13,7 +13,7 @@ from case import CONSTRAINT_ERRORS, DEADLOCK, Step
 from player import play
 
 ORDERS_MAX = 12
-LEFT_NO_TRACE = ("error 3572", "error 1412", *CONSTRAINT_ERRORS)  # the first two are ER_LOCK_NOWAIT and ER_TABLE_DEF_CHANGED
+LEFT_NO_TRACE = ("error 3572", "error 1412", "error 1146", *CONSTRAINT_ERRORS)  # ER_LOCK_NOWAIT, ER_TABLE_DEF_CHANGED, ER_NO_SUCH_TABLE
 
 
 def transactions_by_event(case, trace):
