@@ -109,12 +109,15 @@ const char *ddl_call_name(const struct ast_expr *call, struct arena *arena) {
     return arena_text(arena, buffer_slice(&name));
 }
 
-/* A default may differ from row to row, but it may not act with the authority of the writer. */
-static bool call_has_effect(const struct ast_expr *call) {
+/* A default may differ from row to row, but it may not act with the authority of the writer.
+ * Aggregate and window functions are refused too, because their clauses can hold further calls. */
+static bool default_may_call(const struct ast_expr *call) {
+    static const char *const refused[] = {"BENCHMARK", "LAST_INSERT_ID", "LOAD_FILE"};
     const struct function *function = ddl_call_builtin(call);
-    return function == NULL || (function->flags & FUNCTION_WAITS) != 0 ||
-           strcmp(function->name, "BENCHMARK") == 0 ||
-           strcmp(function->name, "LAST_INSERT_ID") == 0;
+    if (function == NULL || function->class != FUNCTION_SCALAR) return false;
+    for (size_t i = 0; i < ARRAY_COUNT(refused); i++)
+        if (strcmp(function->name, refused[i]) == 0) return false;
+    return (function->flags & FUNCTION_WAITS) == 0;
 }
 
 bool ddl_call_is_steady(const struct ast_expr *expr) {
@@ -133,7 +136,7 @@ static enum status check_call(const struct expression_check *check, const struct
     if (function != NULL && (function->flags & FUNCTION_INTERNAL) != 0)
         return diagnostics_error(check->table->diagnostics, ER_SP_DOES_NOT_EXIST, "FUNCTION",
                                  ddl_text(check->table, expr->call.name));
-    if (check->use == &of_default ? !call_has_effect(expr) : ddl_call_is_steady(expr))
+    if (check->use == &of_default ? default_may_call(expr) : ddl_call_is_steady(expr))
         return STATUS_OK;
     return diagnostics_error(check->table->diagnostics, check->use->function, check->owner,
                              ddl_call_name(expr, check->table->arena));
