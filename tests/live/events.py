@@ -116,6 +116,18 @@ def dumped(c):
     expect(c.mysql(show) == before, f"{before}\n{c.mysql(show)}")
 
 
+def needs_its_definer(c):
+    port = ports(c)[0]
+    ask(port, "CREATE USER planner")
+    ask(port, "GRANT INSERT ON e.* TO planner")
+    for name, definer, error in (("unallowed", "planner", "Access denied for user 'planner'@'%' to database 'e'"),
+                                 ("orphaned", "absent", "definer ('absent'@'%') does not exist")):
+        ask(port, f"CREATE DEFINER = {definer} EVENT {name} ON SCHEDULE AT CURRENT_TIMESTAMP "
+                  "DO INSERT INTO runs (what) VALUES ('refused')")
+        await_log(c, error)
+    expect(ask(port, "SELECT COUNT(*) FROM runs WHERE what = 'refused'") == ((0,),), "a refused event has run")
+
+
 def main():
     cases = Cases()
     with Cluster("--storage", "2", "--replicas", "1", "--sql", "2") as c:
@@ -124,6 +136,7 @@ def main():
         cases.run("events go on when their daemon is killed", goes_on, c)
         cases.run("what is over is dropped, or kept and disabled", ends, c)
         cases.run("errors and kills are in the log", fails, c)
+        cases.run("an event needs a definer with the EVENT privilege", needs_its_definer, c)
         cases.run("mysqldump --events", dumped, c)
     cases.end()
 
