@@ -83,6 +83,7 @@ static enum message_kind answer_of(enum message_kind kind) {
     case MESSAGE_STATISTICS: return MESSAGE_COUNTED;
     case MESSAGE_LOCK_WAITS: return MESSAGE_LOCK_WAIT_LIST;
     case MESSAGE_DDL: return MESSAGE_DDL_DONE;
+    case MESSAGE_DICTIONARY_USE: return MESSAGE_DICTIONARY_USED;
     case MESSAGE_CONSULT: return MESSAGE_CONSULTED;
     }
     return MESSAGE_DONE;
@@ -184,6 +185,10 @@ static void ask_keep(struct ask *ask, const struct message *message) {
     case MESSAGE_LOCK_WAIT_LIST:
         ask->answer.lock_wait_list.list =
             arena == NULL ? none : arena_copy(arena, message->lock_wait_list.list);
+        return;
+    case MESSAGE_DICTIONARY_USED:
+        ask->answer.dictionary_used.list =
+            arena == NULL ? none : arena_copy(arena, message->dictionary_used.list);
         return;
     case MESSAGE_CONSULTED:
         ask->answer.consulted.text =
@@ -298,6 +303,7 @@ enum status ask_status(const struct ask *ask) {
     case MESSAGE_BRANCH_LIST: return (enum status)answer->branch_list.status;
     case MESSAGE_COUNTED: return (enum status)answer->counted.status;
     case MESSAGE_DDL_DONE: return (enum status)answer->ddl_done.status;
+    case MESSAGE_DICTIONARY_USED: return (enum status)answer->dictionary_used.status;
     case MESSAGE_CONSULTED: return (enum status)answer->consulted.status;
     }
     return STATUS_OK;

@@ -12,8 +12,9 @@
 #include "cluster/ending.h"
 #include "cluster/refusal.h"
 
-#define RETRY_US       20000
-#define TABLES_WAIT_MS 1000
+#define RETRY_US        20000
+#define TABLES_WAIT_MS  1000
+#define AT_ONCE_WAIT_MS 1000
 
 /* Its place in the configuration. */
 static uint32_t place_of_name(const struct cluster *cluster, struct slice name) {
@@ -97,9 +98,16 @@ static void branches_add(struct buffer *branches, uint16_t shard, struct slice l
         branch.name = reader_take(&reader, size);
         uint16_t participants_size = reader_u16(&reader);
         branch.participants = reader_take(&reader, participants_size);
+        uint16_t owner_size = reader_u16(&reader);
+        branch.owner = reader_take(&reader, owner_size);
         if (reader.failed) return;
         buffer_append(branches, slice_of(&branch, sizeof branch));
     }
+}
+
+static struct prepared_branches branches_of(const struct buffer *branches) {
+    return (struct prepared_branches){(struct prepared_branch *)branches->data,
+                                      (uint32_t)(branches->size / sizeof(struct prepared_branch))};
 }
 
 enum status cluster_branches(struct cluster *cluster, struct waiter *waiter, struct slice name,
@@ -120,10 +128,29 @@ enum status cluster_branches(struct cluster *cluster, struct waiter *waiter, str
         branches_add(&branches, shard, list);
         is_found = name.size > 0 && branches.size > 0;
     }
-    *list_out =
-        (struct prepared_branches){(struct prepared_branch *)branches.data,
-                                   (uint32_t)(branches.size / sizeof(struct prepared_branch))};
+    *list_out = branches_of(&branches);
     return STATUS_OK;
+}
+
+enum status cluster_branches_at_once(struct cluster *cluster, struct waiter *waiter,
+                                     struct arena *arena, struct prepared_branches *list_out) {
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    uint32_t count = configuration == NULL ? 0 : configuration->shard_count;
+    struct ask *asks = arena_array(arena, struct ask, count);
+    for (uint32_t i = 0; i < count; i++) {
+        asks[i] = (struct ask){.owner = ASK_OF_FIBER, .waiter = waiter, .arena = arena};
+        ask_shard(cluster, &asks[i], MESSAGE_BRANCHES, cluster->route.shards[i].shard)->branches =
+            (struct branches){SLICE_EMPTY};
+    }
+    struct buffer branches = buffer_of(arena);
+    enum status status = asks_wait(asks, count, waiter, AT_ONCE_WAIT_MS);
+    for (uint32_t i = 0; i < count; i++) {
+        if (asks[i].state == ASK_ANSWERED && ask_status(&asks[i]) == STATUS_OK)
+            branches_add(&branches, asks[i].shard, asks[i].answer.branch_list.list);
+        ask_forget(cluster, &asks[i]);
+    }
+    *list_out = branches_of(&branches);
+    return status;
 }
 
 /* ---- the tables that they hold ---- */

@@ -178,6 +178,12 @@ struct ddl_moved {
     uint8_t is_alone; /* no table has the name: it is a view */
 };
 
+/* The account that pays for a change, and how much it and all accounts may have afterwards. */
+struct ddl_quota {
+    struct slice owner; /* empty: the server itself, without a limit */
+    uint64_t owner_bytes_max, all_bytes_max;
+};
+
 struct ddl_change {
     enum ddl_kind kind;
     struct slice database, name;
@@ -199,6 +205,9 @@ struct ddl_change {
     uint8_t holds_lock;   /* a table lock protects it: LOCK_NOWAIT instead of a long wait in line */
     uint8_t ignores_kill; /* only a shutdown interrupts it */
     uint8_t outlasts_meta; /* once it is sent, it waits for meta however long meta is away */
+    uint8_t is_for_server; /* no account pays for it */
+    struct ddl_quota quota;
+    enum ddl_excess *excess_out; /* with DENIED: the limit that the change exceeds; or NULL */
 };
 /* Returns when the change is public on every live SQL daemon, this one included. DUPLICATE: it
  * exists already; NOT_FOUND: it does not; TIMEOUT, CANCELLED: nothing has changed, or will be as it
@@ -211,6 +220,19 @@ MUST_USE enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
  * status is the caller's to tell. */
 MUST_USE enum status cluster_ddl_copied(struct cluster *cluster, struct waiter *waiter,
                                         const struct ddl_copying *copying, enum status outcome);
+
+struct owner_use {
+    struct slice owner;
+    uint64_t bytes;
+};
+struct dictionary_uses {
+    struct owner_use *items;
+    uint32_t count;
+};
+/* (fiber) Asks meta how many bytes each owner has in the dictionary. The list is in `arena`.
+ * Returns OK, CANCELLED, or UNAVAILABLE if meta does not answer within a second. */
+MUST_USE enum status cluster_dictionary_use(struct cluster *cluster, struct waiter *waiter,
+                                            struct arena *arena, struct dictionary_uses *uses_out);
 
 /* ---- transactions ---- */
 
@@ -315,14 +337,15 @@ bool txn_is_row_by_row(const struct txn *txn);
  * another one is, open or prepared. */
 MUST_USE enum status txn_enter_branch(struct txn *txn, struct slice name);
 /* (fiber) Prepares a branch, and frees the txn. OK: it waits for its manager, whatever becomes of
- * this daemon. Else as txn_commit. */
-MUST_USE enum status txn_prepare(struct txn *txn, uint64_t *session_floor_out);
+ * this daemon. Else as txn_commit. The shards keep `owner` with the branch. */
+MUST_USE enum status txn_prepare(struct txn *txn, struct slice owner, uint64_t *session_floor_out);
 struct prepared_branch {
     uint32_t incarnation;
     uint64_t txn_number;
     uint16_t shard; /* that decides for it */
     struct slice name;
     struct slice participants; /* shard numbers, packed u16 */
+    struct slice owner;        /* as given to txn_prepare */
 };
 struct prepared_branches {
     struct prepared_branch *items;
@@ -332,6 +355,11 @@ struct prepared_branches {
 MUST_USE enum status cluster_branches(struct cluster *cluster, struct waiter *waiter,
                                       struct slice name, struct arena *arena,
                                       struct prepared_branches *list_out);
+/* (fiber) Asks all shards at once, and leaves out the branches of a shard that does not answer
+ * within a second. Returns OK or CANCELLED, and a list in both cases. */
+MUST_USE enum status cluster_branches_at_once(struct cluster *cluster, struct waiter *waiter,
+                                              struct arena *arena,
+                                              struct prepared_branches *list_out);
 /* A table, or one of its partitions or hidden tables, that a prepared branch holds locks in. */
 struct branch_table {
     uint64_t txn_number;
@@ -580,6 +608,9 @@ void named_lock_owner_open(struct named_lock_owner *owner, uint64_t id, struct w
  * Returns OK, LOCK_TIMEOUT, DEADLOCK, FULL, UNAVAILABLE or CANCELLED. Only OK takes the lock. */
 MUST_USE enum status cluster_named_lock_get(struct cluster *cluster, struct named_lock_owner *owner,
                                             struct slice name, uint32_t wait_ms);
+/* Returns how many of the owner's cluster_named_lock_get calls for the name are not undone. */
+uint64_t cluster_named_lock_depth(const struct cluster *cluster,
+                                  const struct named_lock_owner *owner, struct slice name);
 /* (fiber) Undoes one cluster_named_lock_get. Returns OK, DENIED if another session holds the lock,
  * or NOT_FOUND if none does. A holder's release completes even if the fiber is cancelled. */
 MUST_USE enum status cluster_named_lock_release(struct cluster *cluster,
@@ -651,6 +682,8 @@ MUST_USE enum status cluster_consult(struct cluster *cluster, struct waiter *wai
                                      const struct consult_spec *spec, struct arena *arena,
                                      struct consult_answers *answers_out);
 
+/* Returns the number of SQL daemons that meta believes to run, including this one. */
+uint32_t cluster_sql_daemon_count(const struct cluster *cluster);
 /* (fiber) Until there is a connection to all that meta believes to run, or timeout_ms. */
 MUST_USE enum status cluster_wait_fellows(struct cluster *cluster, struct waiter *waiter,
                                           uint32_t timeout_ms);

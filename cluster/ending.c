@@ -164,6 +164,9 @@ static void shard_ask_prepare(struct ending_shard *shard) {
         .participants = is_first ? ending_participants(ending) : SLICE_EMPTY,
         .branch = arena_copy(ending->cluster->out->arena, ending->branch),
     };
+    if (ending->branch.size > 0)
+        message->prepare.branch_owner =
+            arena_copy(ending->cluster->out->arena, ending->branch_owner);
     shard->was_prepare_sent = true;
 }
 
@@ -454,6 +457,7 @@ void ending_commit(struct txn *txn, struct ending_result *result) {
 void ending_hold(struct txn *txn, struct ending_result *result) {
     struct ending *ending = ending_open(txn, ENDING_PREPARING, result);
     ending->branch = arena_copy(&ending->ending_arena, txn->branch);
+    ending->branch_owner = arena_copy(&ending->ending_arena, txn->branch_owner);
     ending->first_shard = txn->branch_shard;
     ending->has_written = true;
     ending_ask_all(ending);

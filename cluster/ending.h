@@ -61,6 +61,7 @@ struct ending {
     uint16_t first_shard;
     bool has_written;
     struct slice branch;             /* in ending_arena; empty: it is none */
+    struct slice branch_owner;       /* in ending_arena */
     uint64_t ask_at_us, ask_rest_us; /* HELD: when it asks again what became of it */
     struct ending_shard *shards;
     uint32_t shard_count;

@@ -29,6 +29,14 @@ bool fellow_is_any(const struct cluster *cluster) {
     return false;
 }
 
+uint32_t cluster_sql_daemon_count(const struct cluster *cluster) {
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    uint32_t count = 1;
+    for (uint32_t i = 0; configuration != NULL && i < configuration->node_count; i++)
+        count += is_fellow(cluster, &configuration->nodes[i]);
+    return count;
+}
+
 static bool sees_fellows(const struct cluster *cluster) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
     for (uint32_t i = 0; i < configuration->node_count; i++) {

@@ -9,6 +9,7 @@ cluster_sources = files(
     'dictionary/schema.c',
     'dictionary/shelf.c',
     'dictionary/statistics.c',
+    'dictionary/use.c',
     'ending.c',
     'entry.c',
     'fellow.c',

@@ -70,6 +70,12 @@ static struct name_claim *claim_find(const struct cluster *cluster, uint64_t own
     return claim;
 }
 
+uint64_t cluster_named_lock_depth(const struct cluster *cluster,
+                                  const struct named_lock_owner *owner, struct slice name) {
+    const struct name_claim *claim = claim_find(cluster, owner->id, name);
+    return claim == NULL ? 0 : claim->count;
+}
+
 /* Returns the owner's claim on the name, which is not being released. Returns NULL if there are too
  * many claims. */
 static struct name_claim *claim_keep(struct cluster *cluster, struct named_lock_owner *owner,

@@ -554,8 +554,10 @@ enum status txn_commit(struct txn *txn, uint64_t *session_floor_out) {
     return txn_finish(txn, FINISH_COMMIT, session_floor_out);
 }
 
-enum status txn_prepare(struct txn *txn, uint64_t *session_floor_out) {
+enum status txn_prepare(struct txn *txn, struct slice owner, uint64_t *session_floor_out) {
     CHECK(txn->branch.size > 0);
+    CHECK(owner.size <= BRANCH_OWNER_BYTES_MAX);
+    txn->branch_owner = arena_copy(&txn->txn_arena, owner);
     return txn_finish(txn, FINISH_PREPARE, session_floor_out);
 }
 

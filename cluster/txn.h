@@ -71,6 +71,7 @@ struct txn {
     struct txn_shard shards_inline[4];
     uint64_t read_count, read_bytes; /* requests of its scans, and rows in their answers */
     struct slice branch;             /* its name (X13), in txn_arena; empty: it is none */
+    struct slice branch_owner;       /* in txn_arena, from txn_prepare on */
     uint16_t branch_shard;           /* that decides for it */
     struct txn_error error;
     struct locals *locals;  /* tables of the session that it wrote; or NULL */

@@ -155,6 +155,10 @@ static void on_loaded(struct controller *controller, const struct store_done *do
         effects_stop(controller->out, "the configuration store holds what cannot be read");
         return;
     }
+    if (controller->options.forgets_owners) {
+        owner_ledger_close(&controller->state);
+        owner_ledger_open(&controller->state);
+    }
     machine_move(&controller->machine, LEADING);
     controller->is_decision_wanted = true;
     controller->placement_changed_us = controller->now_us;
@@ -509,6 +513,15 @@ static void on_status_ask(struct controller *controller, const struct message *m
     answer->status_tell = (struct status_tell){message->status_ask.nonce, buffer_slice(&json)};
 }
 
+static void on_dictionary_use(struct controller *controller, const struct message *message) {
+    struct message *answer = effects_answer(controller->out, message, MESSAGE_DICTIONARY_USED);
+    struct buffer list = buffer_of(controller->out->arena);
+    bool is_loaded = controller->machine.state == LEADING || controller->machine.state == DECIDING;
+    if (is_loaded) owner_list(&controller->state, &list);
+    answer->dictionary_used =
+        (struct dictionary_used){is_loaded ? STATUS_OK : STATUS_UNAVAILABLE, buffer_slice(&list)};
+}
+
 static void on_beat(struct controller *controller, const struct message *message) {
     if (message->beat.answer) {
         members_on_answer(controller, message);
@@ -529,6 +542,7 @@ static void on_message(struct controller *controller, const struct message *mess
     case MESSAGE_PROPOSE: inbox_add(controller, message); return;
     case MESSAGE_SUSPECT: members_on_suspect(controller, &message->suspect); return;
     case MESSAGE_DDL: dictionary_on_ddl(controller, message); return;
+    case MESSAGE_DICTIONARY_USE: on_dictionary_use(controller, message); return;
     case MESSAGE_LEARNED: on_learned(controller, message); return;
     case MESSAGE_DONE: dictionary_on_done(controller, message); return;
     case MESSAGE_BEAT: on_beat(controller, message); return;

@@ -204,11 +204,13 @@ static void rename_objects(const struct ddl_run *run) {
             decision_drop_object(run->decision,
                                  object_key(arena, rename.database, rename.object_name));
     reader = reader_of(run->ddl->definition);
-    while (unpack_rename(&reader, &rename))
-        if (rename.object.size > 0)
-            decision_put_object(run->decision,
-                                object_key(arena, rename.database, rename.new_object_name),
-                                rename.object);
+    while (unpack_rename(&reader, &rename)) {
+        if (rename.object.size == 0) continue;
+        struct slice key = object_key(arena, rename.database, rename.new_object_name);
+        decision_put_object(run->decision, key, rename.object);
+        owner_rename(run->decision, OWNER_OF_OBJECT,
+                     object_key(arena, rename.database, rename.object_name), key);
+    }
 }
 
 /* Names are the dictionary's alone: shards keep their definition and its version. */
@@ -230,6 +232,8 @@ static enum status ddl_rename_table(const struct ddl_run *run) {
     for (uint32_t i = 0; i < renames->count; i++) {
         const struct meta_table *table = renames->tables[i].table;
         decision_put_table(run->decision, table->id, table->next_index_id, bytes[i]);
+        owner_rename(run->decision, OWNER_OF_TABLE, table->key,
+                     object_key(arena, renames->tables[i].database, renames->tables[i].name));
     }
     rename_in_children(run, renames);
     rename_objects(run);
@@ -272,8 +276,8 @@ static bool kind_concerns_children(uint8_t kind) {
            kind == DDL_REBUILD_TABLE || kind == DDL_EXCHANGE_PARTITION;
 }
 
-enum status ddl_decide(struct decision *decision, const struct message *request,
-                       uint32_t *refused_out) {
+static enum status ddl_carry_out(struct decision *decision, const struct message *request,
+                                 uint32_t *refused_out) {
     const struct ddl_run run = {decision, &decision->state->dictionary, &request->ddl, refused_out};
     if (kind_concerns_children(run.ddl->ddl_kind) && references_are_newer(decision, run.ddl))
         return STATUS_OLD_SCHEMA;
@@ -294,4 +298,16 @@ enum status ddl_decide(struct decision *decision, const struct message *request,
     case DDL_UNFILLABLE: return STATUS_ABORTED; /* its change is over */
     }
     return STATUS_INVALID;
+}
+
+enum status ddl_decide(struct decision *decision, const struct message *request,
+                       uint32_t *refused_out) {
+    enum ddl_excess excess = owner_check(decision, &request->ddl);
+    if (excess != DDL_EXCEEDS_NOTHING) {
+        *refused_out = excess;
+        return STATUS_DENIED;
+    }
+    enum status status = ddl_carry_out(decision, request, refused_out);
+    if (status == STATUS_OK) owner_charge(decision, &request->ddl);
+    return status;
 }

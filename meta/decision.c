@@ -222,6 +222,11 @@ void decision_drop_object(struct decision *decision, struct slice key) {
     decision->is_dictionary_changed = true;
 }
 
+void decision_put_owner(struct decision *decision, struct slice key, struct slice owner) {
+    decision_put(decision, key, owner);
+    decision->is_dictionary_changed = true;
+}
+
 void decision_put_job(struct decision *decision, struct slice job) {
     decision_put(decision, SLICE_LITERAL("job"), job);
     decision->is_dictionary_changed = true;

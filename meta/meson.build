@@ -11,6 +11,7 @@ meta_sources = files(
     'job_begin.c',
     'membership.c',
     'news.c',
+    'owner.c',
     'placement.c',
     'rebuild.c',
     'reference.c',

@@ -24,6 +24,7 @@ struct controller_options {
     uint16_t replica_count;      /* 1 to REPLICAS_MAX; divides storage_node_count */
     uint16_t shards_per_group;   /* 1 to SHARDS_MAX; the group's nodes take turns to lead them */
     enum durability durability;
+    bool forgets_owners; /* a planted fault of the simulator (meta/owner.h) */
     /* Failure decisions: a node that has neither a connection nor beats for this long is dead. 0:
      * default. */
     uint32_t failure_ms;

@@ -28,11 +28,23 @@ void state_open(struct meta_state *state, struct chunk_source *source) {
     arena_open(&dictionary->job_arena, source, 0);
     map_open(&dictionary->tables, source);
     map_open(&dictionary->drops, source);
+    owner_ledger_open(state);
+}
+
+static void database_give(struct meta_state *state, struct meta_database *database) {
+    size_t size = sizeof *database + database->name.size + database->bytes.size;
+    state->source->give(state->source, database, size);
+}
+
+static void object_give(struct meta_state *state, struct meta_object *object) {
+    size_t size = sizeof *object + object->key.size + object->bytes.size;
+    state->source->give(state->source, object, size);
 }
 
 void state_close(struct meta_state *state) {
     struct meta_dictionary *dictionary = &state->dictionary;
     uint64_t cursor = 0;
+    owner_ledger_close(state);
     for (struct meta_table *table; (table = map_next(&dictionary->tables, &cursor, NULL)) != NULL;)
         state->source->give(state->source, table, table->size);
     map_close(&dictionary->tables);
@@ -42,6 +54,12 @@ void state_close(struct meta_state *state) {
         state->source->give(state->source, drop, sizeof *drop);
     map_close(&dictionary->drops);
     arena_close(&dictionary->job_arena);
+    uint32_t at = 0;
+    for (void *database; (database = slice_map_next(&dictionary->databases, &at, NULL)) != NULL;)
+        database_give(state, database);
+    at = 0;
+    for (void *object; (object = slice_map_next(&dictionary->objects, &at, NULL)) != NULL;)
+        object_give(state, object);
     slice_map_close(&dictionary->databases);
     slice_map_close(&dictionary->objects);
     arena_close(&state->state_arena);
@@ -160,32 +178,51 @@ static enum status apply_ended(struct meta_state *state, struct reader *reader) 
     return read_end(reader);
 }
 
+/* Databases and objects are allocated like tables, in one piece with their key and bytes. In the
+ * state's arena, an account that creates and drops one routine in a loop would fill the memory. */
+static void *entry_take(struct meta_state *state, size_t head_size, struct slice *key,
+                        struct slice *bytes) {
+    uint8_t *entry = state->source->take(state->source, head_size + key->size + bytes->size);
+    uint8_t *at = entry + head_size;
+    if (key->size > 0) memcpy(at, key->data, key->size);
+    if (bytes->size > 0) memcpy(at + key->size, bytes->data, bytes->size);
+    *key = slice_of(at, key->size);
+    *bytes = slice_of(at + key->size, bytes->size);
+    return entry;
+}
+
 static enum status apply_database(struct meta_state *state, struct slice name,
                                   struct reader *reader) {
     struct slice_map *databases = &state->dictionary.databases;
+    struct meta_database *old;
     if (reader_left(reader) == 0) {
-        slice_map_remove(databases, name);
-        return STATUS_OK;
+        old = slice_map_remove(databases, name);
+    } else {
+        uint32_t version = reader_u32(reader);
+        struct slice bytes = reader_take(reader, reader_left(reader));
+        struct meta_database *database = entry_take(state, sizeof *database, &name, &bytes);
+        *database = (struct meta_database){.name = name, .bytes = bytes, .version = version};
+        old = slice_map_put(databases, name, database);
     }
-    struct meta_database *database = arena_new(&state->state_arena, struct meta_database);
-    database->version = reader_u32(reader);
-    database->bytes = arena_copy(&state->state_arena, reader_take(reader, reader_left(reader)));
-    database->name = arena_copy(&state->state_arena, name);
-    slice_map_put(databases, database->name, database);
+    if (old != NULL) database_give(state, old);
+    owner_recount(state, OWNER_OF_DATABASE, name);
     return read_end(reader);
 }
 
 static enum status apply_object(struct meta_state *state, struct slice key, struct reader *reader) {
     struct slice_map *objects = &state->dictionary.objects;
+    struct meta_object *old;
     if (reader_left(reader) == 0) {
-        slice_map_remove(objects, key);
-        return STATUS_OK;
+        old = slice_map_remove(objects, key);
+    } else {
+        uint32_t version = reader_u32(reader);
+        struct slice bytes = reader_take(reader, reader_left(reader));
+        struct meta_object *object = entry_take(state, sizeof *object, &key, &bytes);
+        *object = (struct meta_object){.key = key, .bytes = bytes, .version = version};
+        old = slice_map_put(objects, key, object);
     }
-    struct meta_object *object = arena_new(&state->state_arena, struct meta_object);
-    object->version = reader_u32(reader);
-    object->bytes = arena_copy(&state->state_arena, reader_take(reader, reader_left(reader)));
-    object->key = arena_copy(&state->state_arena, key);
-    slice_map_put(objects, object->key, object);
+    if (old != NULL) object_give(state, old);
+    owner_recount(state, OWNER_OF_OBJECT, key);
     return read_end(reader);
 }
 
@@ -218,6 +255,7 @@ static void table_forget(struct meta_state *state, uint64_t id) {
     /* its name may belong to another one already: a truncated table's */
     if (slice_map_find(&dictionary->by_name, old->key) == old)
         slice_map_remove(&dictionary->by_name, old->key);
+    owner_recount(state, OWNER_OF_TABLE, old->key);
     state->source->give(state->source, old, old->size);
 }
 
@@ -237,6 +275,7 @@ static enum status apply_table(struct meta_state *state, uint64_t id, struct rea
     table_forget(state, id);
     map_put(&state->dictionary.tables, id, table);
     slice_map_put(&state->dictionary.by_name, table->key, table);
+    owner_recount(state, OWNER_OF_TABLE, table->key);
     return read_end(reader);
 }
 
@@ -308,6 +347,7 @@ enum status state_apply(struct meta_state *state, const struct store_pair *pair)
     if (key_after(pair->key, "database/", &rest)) return apply_database(state, rest, &reader);
     if (key_after(pair->key, "table/", &rest)) return apply_table(state, key_number(rest), &reader);
     if (key_after(pair->key, "object/", &rest)) return apply_object(state, rest, &reader);
+    if (key_after(pair->key, "owner/", &rest)) return owner_apply(state, rest, pair->value);
     if (key_after(pair->key, "drop/", &rest)) return apply_drop(state, key_number(rest), &reader);
     return STATUS_OK; /* of a later version */
 }

@@ -13,6 +13,7 @@
  *   database/NAME       u32 version, bytes
  *   table/0000000017    u32 version, u32 next index id, definition (row/table.h)
  *   object/DB\0NAME     u32 version, bytes
+ *   owner/KIND KEY      the account that pays for that entry (meta/owner.h)
  *   job                 the schema change under way (meta/job.c)
  *   drop/0000000017     u32 version from which on nobody sees the table; u32 its hidden tables ..
  *   done                the last changes that ended: u64 nonce, u8 status, u32 version, u32 table
@@ -29,6 +30,7 @@
 #include "base/map.h"
 #include "base/slice_map.h"
 #include "meta/meta.h"
+#include "meta/owner.h"
 #include "row/table.h"
 #include "wire/pack.h"
 
@@ -110,6 +112,7 @@ struct meta_state {
     struct arena state_arena; /* dies when everything is read again */
     struct placement placement;
     struct meta_dictionary dictionary;
+    struct owner_ledger ledger;
     uint64_t cluster_revision, dictionary_revision; /* of the keys that are compared (STATE-1) */
 };
 
@@ -154,6 +157,8 @@ void decision_forget_table(struct decision *decision, uint32_t id);
 void decision_drop_table(struct decision *decision, const struct meta_table *table);
 void decision_put_object(struct decision *decision, struct slice key, struct slice bytes);
 void decision_drop_object(struct decision *decision, struct slice key);
+/* `key` is the store's whole key. An empty `owner` deletes the pair. */
+void decision_put_owner(struct decision *decision, struct slice key, struct slice owner);
 void decision_put_job(struct decision *decision, struct slice job);
 /* A table, and the hidden ones with it, to be dropped once nobody uses a version below this one. */
 void decision_put_drop(struct decision *decision, uint32_t table_id, const uint32_t *hidden,

@@ -9,6 +9,7 @@ server_sources = files(
     'driver/peer_auth.c',
     'driver/peers.c',
     'driver/store_ops.c',
+    'front/admission.c',
     'front/command.c',
     'front/connection.c',
     'front/credential.c',

@@ -49,6 +49,7 @@ enum fate {
     F(TABLE_LOCK, "table lock")   /* DDL or LOCK TABLES has overtaken a transaction */             \
     F(DEADLOCK, "deadlock")       /* among transactions that lock in key order */                  \
     F(SHARED_LOCK, "shared lock") /* a row has changed under one */                                \
+    F(OWNER, "owner")             /* an account is not charged for what it holds */                \
     F(REFUSAL, "refusal")         /* an error that can never be right */                           \
     F(TERM, "term")               /* CHECKER-1 */                                                  \
     F(LEADER, "leader")           /* CHECKER-2 */                                                  \

@@ -45,6 +45,8 @@ static const struct {
     [FAULT_KEEP_PLEDGE] = {"keep-pledge", FOUND_STALE, WORLD_NARROW},
     [FAULT_OLD_FLOOR] = {"old-floor", FOUND_FUTURE, WORLD_NARROW},
     [FAULT_UNPROVEN_PROMISE] = {"unproven-promise", FOUND_SNAPSHOT, WORLD_XA},
+    [FAULT_FORGET_BRANCH_OWNER] = {"forget-branch-owner", FOUND_OWNER, WORLD_XA},
+    [FAULT_FORGET_ENTRY_OWNERS] = {"forget-entry-owners", FOUND_OWNER, WORLD_XA},
     [FAULT_FORGET_NAMED_LOCKS] = {"forget-named-locks", FOUND_TWICE, WORLD_NAMED_LOCKS},
     [FAULT_UNFENCED_HOLDER] = {"unfenced-holder", FOUND_TWICE, WORLD_NAMED_LOCKS},
     [FAULT_WAIT_IN_BATCH] = {"wait-in-batch", FOUND_DEADLOCK, WORLD_LOCK_ORDER},

@@ -75,7 +75,9 @@ static void *meta_open(void *context, struct chunk_source *source, uint64_t now_
                                          .storage_node_count = town->store_count,
                                          .replica_count = town->replica_count,
                                          .shards_per_group = town->shards_per_group,
-                                         .durability = town->durability};
+                                         .durability = town->durability,
+                                         .forgets_owners =
+                                             town->fault == FAULT_FORGET_ENTRY_OWNERS};
     return controller_open(&options, now_us, out);
 }
 

@@ -6,6 +6,8 @@
 #define LINGER_US_MAX 1500000
 #define LINGERING_MAX 12
 #define RECENT_COUNT  24
+/* The database and its two tables cost at least 512 bytes each. */
+#define OWNED_BYTES_MIN 1536
 
 static struct xa_client *xa_client_of(struct talker *talker) {
     return CONTAINER_OF(talker, struct xa_client, talker);
@@ -229,6 +231,30 @@ static void check_branches_in_decision(struct xa_client *client) {
     }
 }
 
+/* XA-CLIENT-5 */
+static void check_branch_owners(struct xa_client *client) {
+    struct answer answer = answer_to(&client->talker);
+    if (say(&answer, "SELECT COUNT(*) FROM information_schema.PREPARED_XA_BRANCHES "
+                     "WHERE NOT USER <=> 'root'") &&
+        answer.numbers[0] != 0)
+        history_violation(verdict_of(client), FOUND_OWNER, "xa: %ld branches have lost their owner",
+                          (long)answer.numbers[0]);
+}
+
+/* XA-CLIENT-5 */
+static void check_entry_owners(struct xa_client *client) {
+    struct answer answer = answer_to(&client->talker);
+    /* The view has no row both if meta is silent and if it has forgotten everything. The new table
+     * tells the two apart. */
+    if (!say(&answer, "CREATE TABLE IF NOT EXISTS scratch (id INT PRIMARY KEY)")) return;
+    if (say(&answer, "SELECT CURRENT_USE FROM information_schema.ACCOUNT_RESOURCE_USAGE "
+                     "WHERE RESOURCE = 'dictionary_bytes'") &&
+        answer.row_count > 0 && answer.numbers[0] < OWNED_BYTES_MIN)
+        history_violation(verdict_of(client), FOUND_OWNER,
+                          "xa: root is charged only %ld bytes of the dictionary",
+                          (long)answer.numbers[0]);
+}
+
 /* ---- the client ---- */
 
 static void make_tables(struct xa_client *client) {
@@ -263,6 +289,7 @@ static void audit(struct xa_client *client) {
                       client->is_listed[number]);
     }
     check_snapshot(client);
+    check_entry_owners(client);
     history->is_audited = true;
 }
 
@@ -281,6 +308,8 @@ static void xa_turn(struct talker *talker) {
         prepare_branch(client);
     else if (client->role == XA_WATCHER)
         check_branches_in_decision(client);
+    else if (random_chance(&talker->random, 0.1))
+        check_branch_owners(client);
     else if (random_chance(&talker->random, 0.5))
         check_snapshot(client);
     else

@@ -11,6 +11,8 @@
  *   (XA-CLIENT-3) When XA COMMIT or XA ROLLBACK has returned OK, the branch's rows are unlocked.
  *   (XA-CLIENT-4) XA RECOVER lists every prepared branch. A branch that it has omitted, or that XA
  *       COMMIT did not find, has ended and is never listed again.
+ *   (XA-CLIENT-5) Prepared branches and the entries of the dictionary keep their owner through
+ *       fail-overs and restarts.
  */
 #ifndef SIM_XA_CLIENT_H
 #define SIM_XA_CLIENT_H

@@ -32,6 +32,7 @@ struct sql_server_options {
     uint64_t seed;
     uint64_t statement_bytes_max; /* memory budget of one statement; 0: default */
     uint64_t memory_bytes;        /* of all statements: no budget is raised beyond it; 0: any */
+    uint64_t connections_max;     /* that the process has descriptors for; 0: any number */
     /* Variables that server/ knows: port, socket, datadir, hostname, ssl, ... as name and text
      * pairs. */
     const struct slice *variable_names, *variable_values;
@@ -81,12 +82,16 @@ struct sql_counters *sql_server_counters(struct sql_server *server);
 
 /* What server/ itself has to keep to, as SET GLOBAL left it. */
 struct sql_limits {
-    uint64_t connections_max;   /* max_connections: one more gets error 1040 */
+    uint64_t connections_max;   /* that may be logged in, with the administrators' reserve */
+    uint64_t uncontended_max;   /* up to this many, session_admit refuses no account */
     uint64_t connect_timeout_s; /* until the login is over */
 };
 struct sql_limits sql_server_limits(const struct sql_server *server);
 
 /* ---- events ---- */
+
+/* At most this many runs are under way in a daemon. */
+#define SQL_EVENT_RUNS_MAX 64
 
 /* A run of an event that this daemon has taken: no other runs it. */
 struct sql_event;
@@ -206,6 +211,10 @@ struct session_options {
     struct slice attributes;              /* name and value pairs, length-encoded as they came */
 };
 struct session *session_open(struct sql_server *server, const struct session_options *options);
+/* (fiber) Counts a client's new session as a connection of its account. `connection_count` is the
+ * number of clients that are logged in at the same listener, including this one. Returns false and
+ * the error if a limit is exceeded; the caller must then close the session. */
+bool session_admit(struct session *session, uint64_t connection_count, struct sql_refusal *refusal);
 /* (fiber, or after its fiber is gone) Rolls back, drops locks and temporary state. */
 void session_close(struct session *session);
 /* (fiber) USE; checks existence and privilege. The error is in session_error_*. */

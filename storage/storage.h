@@ -22,27 +22,29 @@ struct store;
  * real run. */
 enum planted_fault {
     FAULT_NONE = 0,
-    FAULT_SKIP_SYNC,          /* confirm before the sync is done */
-    FAULT_SKIP_TERM_CHECK,    /* accept messages of an older term */
-    FAULT_ANSWER_EARLY,       /* answer a commit before every replica confirmed */
-    FAULT_SERVE_UNCONFIRMED,  /* newest reads without proof of still being primary */
-    FAULT_FORGET_OUTCOME,     /* forget outcomes before the mark passed */
-    FAULT_RAISE_TO_COMMIT,    /* raise M to a commit timestamp (T3) */
-    FAULT_KEEP_PLAN,          /* a SQL daemon runs old plans in its next incarnation (V5) */
-    FAULT_IGNORE_USERS,       /* a table lock does not wait for open transactions (V4) */
-    FAULT_OPEN_RANGES,        /* lock rows only, not what lies between them (X12) */
-    FAULT_HIDE_HOSTS,         /* nodes do not tell meta which host they are on (R8) */
-    FAULT_FALSE_WITNESS,      /* a backup vouches for a term that it knows to be over (T10) */
-    FAULT_READ_UNCOVERED,     /* a backup reads what it has, without asking its primary (T11) */
-    FAULT_PASS_PREPARES,      /* a backup reads past undecided prepares (T11) */
-    FAULT_KEEP_PLEDGE,        /* a backup that takes over leaves its pledge standing (T10) */
-    FAULT_OLD_FLOOR,          /* a commit takes no new value of the counter as its floor (T4) */
-    FAULT_UNPROVEN_PROMISE,   /* a deposed primary lets readers pass an XA branch (X13) */
-    FAULT_FORGET_NAMED_LOCKS, /* a new system primary starts without named locks (X14) */
-    FAULT_UNFENCED_HOLDER,    /* a dead daemon's named locks are freed while it can write (X14) */
-    FAULT_WAIT_IN_BATCH,      /* a join waits for a lock instead of restarting (X16) */
-    FAULT_KEEP_TENTATIVE,     /* a shard keeps the locks of a round that is taken back (X15) */
-    FAULT_FORGET_ESCALATION,  /* a prepared range stops covering its rows at a fail-over (X12) */
+    FAULT_SKIP_SYNC,           /* confirm before the sync is done */
+    FAULT_SKIP_TERM_CHECK,     /* accept messages of an older term */
+    FAULT_ANSWER_EARLY,        /* answer a commit before every replica confirmed */
+    FAULT_SERVE_UNCONFIRMED,   /* newest reads without proof of still being primary */
+    FAULT_FORGET_OUTCOME,      /* forget outcomes before the mark passed */
+    FAULT_RAISE_TO_COMMIT,     /* raise M to a commit timestamp (T3) */
+    FAULT_KEEP_PLAN,           /* a SQL daemon runs old plans in its next incarnation (V5) */
+    FAULT_IGNORE_USERS,        /* a table lock does not wait for open transactions (V4) */
+    FAULT_OPEN_RANGES,         /* lock rows only, not what lies between them (X12) */
+    FAULT_HIDE_HOSTS,          /* nodes do not tell meta which host they are on (R8) */
+    FAULT_FALSE_WITNESS,       /* a backup vouches for a term that it knows to be over (T10) */
+    FAULT_READ_UNCOVERED,      /* a backup reads what it has, without asking its primary (T11) */
+    FAULT_PASS_PREPARES,       /* a backup reads past undecided prepares (T11) */
+    FAULT_KEEP_PLEDGE,         /* a backup that takes over leaves its pledge standing (T10) */
+    FAULT_OLD_FLOOR,           /* a commit takes no new value of the counter as its floor (T4) */
+    FAULT_UNPROVEN_PROMISE,    /* a deposed primary lets readers pass an XA branch (X13) */
+    FAULT_FORGET_BRANCH_OWNER, /* a backup does not keep the owner of an XA branch (X13) */
+    FAULT_FORGET_ENTRY_OWNERS, /* a controller starts without the dictionary's owners */
+    FAULT_FORGET_NAMED_LOCKS,  /* a new system primary starts without named locks (X14) */
+    FAULT_UNFENCED_HOLDER,     /* a dead daemon's named locks are freed while it can write (X14) */
+    FAULT_WAIT_IN_BATCH,       /* a join waits for a lock instead of restarting (X16) */
+    FAULT_KEEP_TENTATIVE,      /* a shard keeps the locks of a round that is taken back (X15) */
+    FAULT_FORGET_ESCALATION,   /* a prepared range stops covering its rows at a fail-over (X12) */
     FAULT_COUNT
 };
 

@@ -88,6 +88,8 @@
     M(91, CONSULTED, consulted, CONSULTED_FIELDS)                                                  \
     M(100, DDL, ddl, DDL_FIELDS)                                                                   \
     M(101, DDL_DONE, ddl_done, DDL_DONE_FIELDS)                                                    \
+    M(107, DICTIONARY_USE, dictionary_use, DICTIONARY_USE_FIELDS)                                  \
+    M(108, DICTIONARY_USED, dictionary_used, DICTIONARY_USED_FIELDS)                               \
     M(102, SCHEMA, put_schema, SCHEMA_FIELDS)                                                      \
     M(103, DICTIONARY, dictionary, DICTIONARY_FIELDS)                                              \
     M(104, LEARNED, learned, LEARNED_FIELDS)                                                       \

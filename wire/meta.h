@@ -43,14 +43,26 @@ enum ddl_kind {
  * changes and transactions; 0: without an end. table_id of a refused RENAME: which one it is.
  * holds_lock: the requester keeps other sessions away from the table. It is answered LOCK_NOWAIT
  * instead of queueing for long, because the change before it may wait for those sessions.
- * revision: of the configuration, which names the SQL daemons that were live for the answer. */
+ * revision: of the configuration, which names the SQL daemons that were live for the answer.
+ * owner: the account that pays for the entry (meta/owner.h), or empty. If the change would take the
+ * owner beyond owner_bytes_max, or all owners beyond all_bytes_max, the answer is DENIED with an
+ * enum ddl_excess in table_id. */
+enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TOTAL = 2 };
 #define DDL_FIELDS(F)                                                                              \
     F(u8, ddl_kind)                                                                                \
     F(u64, nonce)                                                                                  \
     F(u32, based_on)                                                                               \
-    F(bytes, database) F(bytes, name) F(bytes, definition) F(u32, wait_s) F(u8, holds_lock)
+    F(bytes, database)                                                                             \
+    F(bytes, name) F(bytes, definition) F(u32, wait_s) F(u8, holds_lock) F(bytes, owner)           \
+        F(u64, owner_bytes_max) F(u64, all_bytes_max)
 #define DDL_DONE_FIELDS(F)                                                                         \
     F(u8, status) F(u64, nonce) F(u32, version) F(u32, table_id) F(u64, revision)
+
+/* DICTIONARY_USE: SQL daemon -> meta. The answer, DICTIONARY_USED, lists for each owner the u64
+ * bytes that it has in the dictionary, then the u16 size and the bytes of its name. Its status is
+ * UNAVAILABLE while the controller has not read the store. */
+#define DICTIONARY_USE_FIELDS(F)  F(u16, node)
+#define DICTIONARY_USED_FIELDS(F) F(u8, status) F(bytes, list)
 
 /* SCHEMA: meta -> shard primary: a schema version enters through the shard's log (V3). Answer:
  * DONE. */
@@ -97,6 +109,8 @@ enum dictionary_entry {
 
 MESSAGE_STRUCT(ddl, DDL_FIELDS)
 MESSAGE_STRUCT(ddl_done, DDL_DONE_FIELDS)
+MESSAGE_STRUCT(dictionary_use, DICTIONARY_USE_FIELDS)
+MESSAGE_STRUCT(dictionary_used, DICTIONARY_USED_FIELDS)
 MESSAGE_STRUCT(put_schema, SCHEMA_FIELDS) /* cluster.h has a struct schema */
 MESSAGE_STRUCT(dictionary, DICTIONARY_FIELDS)
 MESSAGE_STRUCT(learned, LEARNED_FIELDS)

@@ -216,12 +216,13 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
 /* PREPARE: part of a commit over several shards (X3). first_shard decides where the participants
  * are listed; participants (u16 shard ids, packed little endian, rising) is filled for the first
  * shard only. branch: its name, when the transaction waits for its manager from now on (X13); else
- * empty. Answer: PREPARED, once the record survives. */
+ * empty. branch_owner: the account that prepared the branch; the shard only stores and lists it.
+ * Answer: PREPARED, once the record survives. */
 #define PREPARE_FIELDS(F)                                                                          \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
     F(u32, request_count)                                                                          \
-    F(u16, first_shard) F(bytes, participants) F(bytes, branch)
+    F(u16, first_shard) F(bytes, participants) F(bytes, branch) F(bytes, branch_owner)
 #define PREPARED_FIELDS(F) F(u8, status) F(u64, txn_number) F(u64, timestamp)
 
 /* COMPLETE: the outcome for a prepared participant. timestamp 0: aborted. Answer: DONE, from a
@@ -253,7 +254,8 @@ enum outcome_state {
 
 /* BRANCH: the transaction is the branch of this name (X13): a counted request to the shard that
  * decides for it. Answer: DONE: OK, LOCK_NOWAIT: another one is. */
-#define BRANCH_NAME_BYTES_MAX 255
+#define BRANCH_NAME_BYTES_MAX  255
+#define BRANCH_OWNER_BYTES_MAX 2048
 #define BRANCH_FIELDS(F)                                                                           \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number) F(u32, request_number) F(u32, statement_number) F(bytes, name)
@@ -264,7 +266,8 @@ enum outcome_state {
 #define BRANCH_TABLES_FIELDS(F) F(u64, revision)
 /* BRANCHES: lists the prepared branches that this shard decides for, or only the one called `name`
  * if that is not empty. The answer is BRANCH_LIST, which has for each branch: u32 incarnation, u64
- * txn_number, u8 size and bytes of its name, u16 size and bytes of its participants (u16 each). */
+ * txn_number, u8 size and bytes of its name, u16 size and bytes of its participants (u16 each),
+ * u16 size and bytes of its owner. */
 #define BRANCHES_FIELDS(F)    F(bytes, name)
 #define BRANCH_LIST_FIELDS(F) F(u8, status) F(bytes, list)
 /* DECIDE: commits or rolls back a prepared branch, in the same shard. The answer is DONE, once the

@@ -43,6 +43,7 @@ static void ddl_send(struct cluster *cluster, struct ask *ask, const struct ddl 
     message->ddl = *ddl;
     message->ddl.database = arena_copy(arena, ddl->database);
     message->ddl.name = arena_copy(arena, ddl->name);
+    message->ddl.owner = arena_copy(arena, ddl->owner);
     message->ddl.definition = arena_copy(arena, ddl->definition);
 }
 
@@ -171,12 +172,17 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
         .definition = ddl_definition(change, arena),
         .wait_s = change->wait_s,
         .holds_lock = change->holds_lock,
+        .owner = arena_copy(arena, change->quota.owner),
+        .owner_bytes_max = change->quota.owner_bytes_max,
+        .all_bytes_max = change->quota.all_bytes_max,
     };
     if (change->held != NULL) schema_release(cluster, change->held);
     bool is_too_large = call.ddl.definition.size > DEFINITION_BYTES_MAX;
     enum status status = is_too_large ? STATUS_TOO_LARGE : ddl_run(&call);
     call_arena_give(cluster, memory);
     if (change->refused_out != NULL) *change->refused_out = call.done.table_id;
+    if (status == STATUS_DENIED && change->excess_out != NULL)
+        *change->excess_out = (enum ddl_excess)call.done.table_id;
     if (status == STATUS_BUSY)
         *change->copying =
             (struct ddl_copying){call.done.nonce, call.done.table_id, call.incarnation};

@@ -202,6 +202,7 @@ static void connection_free(struct connection *connection) {
     if (connection->tls != NULL) tls_close(connection->tls);
     list_remove(&connection->link);
     if (list_holds(&connection->dirty)) list_remove(&connection->dirty);
+    admission_on_end(connection);
     front->connection_count--;
     if (front->door != NULL) door_on_client_gone(front->door, connection->door_second);
     front->counters->threads_connected = front->connection_count;
@@ -346,6 +347,11 @@ void connection_on_deadline(struct connection *connection, uint64_t now_us) {
     connection_leave(connection, CANCEL_CONNECTION);
 }
 
+void connection_displace(struct connection *connection) {
+    connection->front->counters->aborted_connects++;
+    connection_leave(connection, CANCEL_CONNECTION);
+}
+
 void connection_on_parked_wake(struct waiter *waiter) {
     struct connection *connection = CONTAINER_OF(waiter, struct connection, waiter);
     if (waiter->cancel >= CANCEL_CONNECTION && connection->machine.state == CALM)
@@ -383,6 +389,7 @@ void connection_open(struct front *front, int fd, const struct socket_peer *peer
     result_open(&connection->result, connection);
     loop_watch_open(&connection->watch, front->options.loop, fd, connection_on_ready);
     list_push_last(&front->connections, &connection->link);
+    admission_on_connect(connection);
     front->connection_count++;
     if (front->door != NULL) door_on_client(front->door, front->now_us);
     front->counters->connections++;

@@ -12,6 +12,9 @@ struct connection {
     struct machine machine; /* enum of connection.c */
     struct front *front;
     struct list_link link, dirty;
+    struct admission_queue *admission_queue; /* until the login; then NULL */
+    struct list_link admission_link;
+    bool is_logged_in; /* it counts towards max_connections */
     struct loop_watch watch;
     struct protocol *protocol;
     struct tls *tls; /* NULL: in clear */
@@ -35,6 +38,8 @@ struct connection {
 void connection_open(struct front *front, int fd, const struct socket_peer *peer);
 /* Forgets it as a crash would; the session is closed without waiting. */
 void connection_close(struct connection *connection);
+/* Closes a connection that has not logged in, because a newer one needs the socket. */
+void connection_displace(struct connection *connection);
 /* Sends what it can; closes the connection when the client is gone. */
 void connection_flush(struct connection *connection);
 /* (fiber) Until little is unsent: CANCELLED when the client is gone or too slow. */

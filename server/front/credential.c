@@ -340,6 +340,19 @@ static bool login_use(struct connection *connection, struct slice database) {
     return status == STATUS_OK;
 }
 
+/* Applies max_connections and the account's share of it. The session has to exist by now, because
+ * its roles decide whether the client is an administrator. */
+static bool login_is_admitted(struct connection *connection) {
+    struct sql_refusal refusal;
+    if (session_admit(connection->session, admission_on_login(connection), &refusal)) return true;
+    login_close_session(connection);
+    admission_on_end(connection);
+    connection->front->counters->aborted_connects++;
+    protocol_refuse(connection->protocol, (enum mysql_error)refusal.error,
+                    slice_of_text(refusal.text));
+    return false;
+}
+
 /* Limits of the account. */
 static bool login_is_limited(struct connection *connection, const struct login *login) {
     struct login_names names;
@@ -379,7 +392,7 @@ void credential_log_in(struct connection *connection, const struct login *login)
     if (login_is_limited(connection, login)) return;
     if (login->cache_digest.size > 0) cache_put(connection, login->cache_digest);
     login_open_session(connection, login);
-    if (!login_use(connection, login->database)) return;
+    if (!login_is_admitted(connection) || !login_use(connection, login->database)) return;
     protocol_accept(connection->protocol,
                     &(struct reply_ok){.status = session_status_flags(connection->session)});
 }

@@ -43,6 +43,7 @@ enum { COUNT_BITS = 20 };
 
 struct door_page {
     _Atomic uint64_t words[SQL_NODES_MAX]; /* 0: nobody was ever there */
+    _Atomic uint32_t logged_in_counts[SQL_NODES_MAX];
 };
 
 /* (DOOR-2) How often a daemon with this word did not come. */
@@ -154,16 +155,20 @@ static bool door_is_alive(const struct door *door, uint32_t place) {
     return fcntl(door->page_fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
-bool door_is_full(const struct door *door, uint64_t clients_max) {
-    uint64_t all = door->count, living = door->count;
+void door_set_logged_in_count(struct door *door, uint32_t count) {
+    atomic_store(&door->page->logged_in_counts[door->options.place], count);
+}
+
+uint64_t door_logged_in_count(const struct door *door, uint64_t harmless_max) {
+    uint64_t all = 0, living = 0;
     for (uint32_t i = 0; i < SQL_NODES_MAX; i++)
-        if (i != door->options.place) all += door_word(door, i) & COUNT_MAX;
-    if (all < clients_max) return false;
+        all += atomic_load(&door->page->logged_in_counts[i]);
+    if (all <= harmless_max) return all;
     for (uint32_t i = 0; i < SQL_NODES_MAX; i++) {
-        uint64_t count = door_word(door, i) & COUNT_MAX;
-        if (i != door->options.place && count > 0 && door_is_alive(door, i)) living += count;
+        uint32_t count = atomic_load(&door->page->logged_in_counts[i]);
+        if (count > 0 && (i == door->options.place || door_is_alive(door, i))) living += count;
     }
-    return living >= clients_max;
+    return living;
 }
 
 /* ---- the sockets ---- */
@@ -233,6 +238,7 @@ struct door *door_open(const struct door_options *options) {
     enum status status = file_lock_wait(path, LOCK_TIMEOUT_MS, &lock);
     if (status != STATUS_OK) die("cannot lock %s: %s", path, status_text(status));
     door_map(door);
+    door_set_logged_in_count(door, 0);
     if (!door_take(door, TAKE_TIMEOUT_MS) && !door_take(door, LATE_TIMEOUT_MS)) door_make(door);
     if (options->port_fd >= 0) close(options->port_fd);
     door_begin_giving(door);

@@ -33,8 +33,11 @@ void door_on_client(struct door *door, uint64_t now_us);
 void door_on_client_gone(struct door *door, uint64_t second);
 void door_on_work(struct door *door, uint64_t now_us, uint64_t *second);
 
-/* Have the host's daemons so many clients together, or more? */
-bool door_is_full(const struct door *door, uint64_t clients_max);
+/* Tells the other daemons how many clients are logged in at this one. */
+void door_set_logged_in_count(struct door *door, uint32_t count);
+/* Returns how many clients are logged in at all of the host's daemons. Up to `harmless_max` the
+ * result may include the clients of a daemon that has died, which saves the system calls. */
+uint64_t door_logged_in_count(const struct door *door, uint64_t harmless_max);
 
 /* A client waits at the door. True: take it. False: somebody else has less to do; look again after
  * DOOR_PATIENCE_US, and then take who still waits (door_wait_was_vain). */

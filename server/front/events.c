@@ -9,7 +9,8 @@
 
 #include <stdlib.h>
 
-enum { EVENTS_AT_ONCE_MAX = 64 };
+/* One place more than there are runs keeps the scheduler awake, so that it can kill runs. */
+enum { EVENTS_AT_ONCE_MAX = SQL_EVENT_RUNS_MAX + 1 };
 
 struct event_place {
     struct front_events *events;

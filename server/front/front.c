@@ -113,18 +113,9 @@ static void client_refuse(int fd, enum mysql_error error, const char *message) {
     socket_close(fd);
 }
 
-static bool front_is_full(const struct front *front) {
-    uint64_t most = sql_server_limits(front->server).connections_max;
-    return front->connection_count >= most ||
-           (front->door != NULL && door_is_full(front->door, most));
-}
-
 static void front_accept(struct front *front, int fd, const struct socket_peer *peer) {
     char message[MYSQL_ERROR_TEXT_MAX];
-    if (front_is_full(front)) {
-        front->counters->aborted_connects++;
-        client_refuse(fd, ER_CON_COUNT_ERROR, mysql_error_format(ER_CON_COUNT_ERROR));
-    } else if (!peer->is_local && sql_server_is_open_to_all(front->server)) { /* FRONT-2 */
+    if (!peer->is_local && sql_server_is_open_to_all(front->server)) { /* FRONT-2 */
         front->counters->aborted_connects++;
         mysql_error_print(ER_HOST_NOT_PRIVILEGED, message, sizeof message, peer->host);
         client_refuse(fd, ER_HOST_NOT_PRIVILEGED, message);
@@ -258,6 +249,7 @@ static struct sql_server *front_open_server(struct front *front) {
         .version_comment = SLICE_LITERAL("Tessera"),
         .seed = entropy_u64(),
         .memory_bytes = options->memory_bytes,
+        .connections_max = admission_connections_max(&front->admission),
         .variable_names = names,
         .variable_values = values,
         .variable_count = options->variable_count,
@@ -299,6 +291,7 @@ struct front *front_open(const struct front_options *options) {
     list_open(&front->listeners);
     list_open(&front->connections);
     list_open(&front->dirty);
+    admission_open(&front->admission);
     front->compressor = compressor_open(options->source);
     if (options->data_directory != NULL)
         front->spill_files = spill_files_open(options->data_directory);

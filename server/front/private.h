@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "base/slice_map.h"
 #include "protocol/protocol.h"
+#include "server/front/admission.h"
 #include "server/front/front.h"
 #include "server/front/task.h"
 
@@ -36,6 +37,7 @@ struct front {
     uint32_t connection_serial;     /* of the last one: front_next_connection_id */
     uint64_t now_us;
     uint32_t connection_count;
+    struct admission admission;
     bool is_ready;
     uint8_t *scratch; /* FRONT_SCRATCH_BYTES */
 };

@@ -6,6 +6,7 @@
 #include "sql/catalog/catalog.h"
 
 #include "row/text/collation.h"
+#include "sql/catalog/quota.h"
 
 #define DATABASE_FORMAT 1
 
@@ -45,9 +46,17 @@ enum status dictionary_change(struct session *session, struct ddl_change *change
     change->held = session->schema;
     change->wait_s = session->settings->table_lock_wait_s;
     change->ignores_kill = session->frame->answer->has_changed_dictionary;
+    enum ddl_excess excess = DDL_EXCEEDS_NOTHING;
+    if (!change->is_for_server) change->quota = quota_of_dictionary(session);
+    change->excess_out = &excess;
     session->schema = NULL;
     enum status status = cluster_ddl(session_cluster(session), session->waiter, change);
     session->schema = schema_hold(session_cluster(session));
+    change->excess_out = NULL;
+    if (excess != DDL_EXCEEDS_NOTHING)
+        return quota_refuse(session, QUOTA_DICTIONARY_BYTES,
+                            excess == DDL_EXCEEDS_SHARE ? QUOTA_EXCEEDS_SHARE
+                                                        : QUOTA_EXCEEDS_TOTAL);
     return note_outcome(session, status);
 }
 

@@ -69,6 +69,7 @@ enum status event_run_make_table(struct session *session) {
                                 .database = definition->database,
                                 .name = definition->name,
                                 .definition = definition};
+    change.is_for_server = 1;
     enum status status = dictionary_change(session, &change);
     return status == STATUS_DUPLICATE ? STATUS_OK : status;
 }

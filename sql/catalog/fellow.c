@@ -167,6 +167,8 @@ static void answer(struct sql_server *server, struct consultation *question) {
         status = table_use_answer(server, &reader, &arena);
     } else if (question->topic == FELLOW_QUOTA_USE) {
         quota_use_answer(server, &text);
+    } else if (question->topic == FELLOW_QUOTA_CONNECTIONS) {
+        quota_connections_answer(server, question->text, &text);
     } else if (question->topic == FELLOW_FORGET_USE) {
         limit_forget_all(server);
     } else {

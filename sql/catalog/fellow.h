@@ -18,6 +18,7 @@ enum fellow_topic {
     FELLOW_FORGET_USE,      /* limit.c: nothing -> nothing: FLUSH USER_RESOURCES */
     FELLOW_TABLE_USES,      /* session/table_use.c: table locks -> BUSY if a use is in their way */
     FELLOW_QUOTA_USE,       /* info_quota.c: nothing -> the use of resources by each account */
+    FELLOW_QUOTA_CONNECTIONS, /* quota.c: an account's key -> the number of its connections */
 };
 
 /* (fiber) Asks all others; who does not answer soon is left out. In the statement's arena. */

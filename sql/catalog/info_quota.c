@@ -1,7 +1,10 @@
-/* info_quota.c: information_schema.ACCOUNT_RESOURCE_USAGE, the use of shared resources by account.
+/* info_quota.c: the views of the use of shared resources by account, ACCOUNT_RESOURCE_USAGE and
+ * PREPARED_XA_BRANCHES in information_schema.
  *
- * Each SQL daemon reports the counters of its own sessions, and the reading daemon adds them up. A
- * daemon that does not answer in time is left out, as in the process list.
+ * Each SQL daemon reports the counters of its own sessions, and the reading daemon adds them up.
+ * The shards list the prepared branches, and meta reports the dictionary. A daemon that does not
+ * answer in time is left out, as in the process list, because an administrator needs the view most
+ * when the cluster is in trouble.
  */
 #include "row/text/collation.h"
 #include "sql/catalog/fellow.h"
@@ -74,6 +77,27 @@ static enum status add_daemons(struct usage_table *table, struct session *sessio
     return status;
 }
 
+static void add_owned(struct usage_table *table, struct slice owner, enum quota_resource resource,
+                      uint64_t amount) {
+    const struct account_name name = quota_account_name(owner);
+    if (owner.size > 0) usage_of(table, &name)->sum[resource] += amount;
+}
+
+static enum status add_cluster(struct usage_table *table, struct session *session) {
+    struct cluster *cluster = session_cluster(session);
+    struct prepared_branches branches;
+    struct dictionary_uses uses = {0};
+    enum status status =
+        cluster_branches_at_once(cluster, session->waiter, table->arena, &branches);
+    if (status != STATUS_OK) return status;
+    for (uint32_t i = 0; i < branches.count; i++)
+        add_owned(table, branches.items[i].owner, QUOTA_XA_BRANCHES, 1);
+    status = cluster_dictionary_use(cluster, session->waiter, table->arena, &uses);
+    for (uint32_t i = 0; i < uses.count; i++)
+        add_owned(table, uses.items[i].owner, QUOTA_DICTIONARY_BYTES, uses.items[i].bytes);
+    return status == STATUS_UNAVAILABLE ? STATUS_OK : status;
+}
+
 static enum status emit_usage(struct info_row *row, const struct usage *usage) {
     const struct sql_server *server = row->session->server;
     const struct holders holders = role_holders_of_definer(
@@ -83,7 +107,8 @@ static enum status emit_usage(struct info_row *row, const struct usage *usage) {
     for (enum quota_resource resource = 0; resource < QUOTA_RESOURCE_COUNT && status == STATUS_OK;
          resource++) {
         if (usage->sum[resource] == 0) continue;
-        bool is_per_daemon = resource < QUOTA_DAEMON_RESOURCE_COUNT;
+        bool is_per_daemon =
+            resource < QUOTA_DAEMON_RESOURCE_COUNT && resource != QUOTA_CONNECTIONS;
         info_text(row, usage->name.user);
         info_text(row, usage->name.host);
         info_literal(row, quota_resource_name(resource));
@@ -110,10 +135,51 @@ enum status info_account_resource_usage(struct info_row *row) {
     slice_map_open(&table.by_account, session->server->source, session->server->options.seed);
     const struct usage *own = usage_of(&table, &session->quota.account->name), *usage;
     enum status status = add_daemons(&table, session);
+    if (status == STATUS_OK) status = add_cluster(&table, session);
     uint32_t cursor = 0;
     while (status == STATUS_OK &&
            (usage = slice_map_next(&table.by_account, &cursor, NULL)) != NULL)
         if (sees_all || usage == own) status = emit_usage(row, usage);
     slice_map_close(&table.by_account);
+    return status;
+}
+
+/* Returns the branch's name as the XA statements take it. The layout is that of BRANCH_NAME_MAX. */
+static struct slice xid_text(struct slice name, struct arena *arena) {
+    struct reader reader = reader_of(name);
+    uint64_t format = reader_u64(&reader);
+    uint8_t gtrid_size = reader_u8(&reader);
+    struct slice parts[2] = {reader_take(&reader, gtrid_size)};
+    parts[1] = reader_take(&reader, reader_left(&reader));
+    struct buffer text = buffer_of(arena);
+    for (size_t part = 0; part < ARRAY_COUNT(parts); part++) {
+        buffer_append(&text, SLICE_LITERAL("X'"));
+        for (size_t i = 0; i < parts[part].size; i++)
+            buffer_printf(&text, "%02X", parts[part].data[i]);
+        buffer_append(&text, SLICE_LITERAL("',"));
+    }
+    buffer_printf(&text, "%llu", (unsigned long long)format);
+    return buffer_slice(&text);
+}
+
+enum status info_prepared_xa_branches(struct info_row *row) {
+    struct session *session = row->session;
+    struct prepared_branches list;
+    bool sees_all = (privilege_global(session) & PRIVILEGE(XA_RECOVER_ADMIN)) != 0;
+    enum status status =
+        cluster_branches(session_cluster(session), session->waiter, SLICE_EMPTY, row->arena, &list);
+    for (uint32_t i = 0; status == STATUS_OK && i < list.count; i++) {
+        const struct prepared_branch *branch = &list.items[i];
+        if (!sees_all && !slice_equal(branch->owner, session->quota.account->key)) continue;
+        const struct account_name owner = quota_account_name(branch->owner);
+        if (branch->owner.size == 0) {
+            info_nulls(row, 2);
+        } else {
+            info_text(row, owner.user);
+            info_text(row, owner.host);
+        }
+        info_text(row, xid_text(branch->name, row->arena));
+        status = info_emit(row);
+    }
     return status;
 }

@@ -1,11 +1,134 @@
-/* quota.c: the exemption of administrators from shares. */
+/* quota.c: the shares of connections, prepared XA branches and dictionary bytes, which hold across
+ * SQL daemons. */
 #include "sql/catalog/quota.h"
 
 #include "sql/catalog/account.h"
+#include "sql/catalog/fellow.h"
 #include "sql/catalog/privilege.h"
+
+#define LOGIN_TIMEOUT_MS 500
+
+/* Counting branches asks every shard, so a daemon counts once for this many XA PREPAREs. */
+#define BRANCH_CREDIT_MAX 63
+/* The credits of all daemons together are at most this fraction of the room that is left. */
+#define BRANCH_CREDIT_DIVISOR 8
+
+/* A statement may exceed the limits by this much after its first change, so that it is not cut off
+ * halfway. CREATE PROCEDURE, for example, grants privileges on the routine in a second change. */
+#define FOLLOW_UP_BYTES (64 * KIB)
 
 bool quota_is_administrator(const struct holders *holders) {
     uint64_t held = 0;
     for (uint32_t i = 0; i < holders->count; i++) held |= holders->items[i]->global;
     return (held & (PRIVILEGE(CONNECTION_ADMIN) | PRIVILEGE(SUPER))) != 0;
+}
+
+/* ---- connections ---- */
+
+void quota_connections_answer(const struct sql_server *server, struct slice key,
+                              struct buffer *out) {
+    const struct quota_account *account = slice_map_find(&server->quotas.accounts, key);
+    const struct value count =
+        value_of_uint(account == NULL ? 0 : account->used[QUOTA_CONNECTIONS]);
+    value_encode(&count, out);
+}
+
+/* (fiber) A daemon that does not answer counts as having none. */
+static uint64_t connections_elsewhere(struct session *session) {
+    struct consult_answers answers;
+    struct arena arena;
+    uint64_t count = 0;
+    const struct consult_spec spec = {.topic = FELLOW_QUOTA_CONNECTIONS,
+                                      .text = session->quota.account->key,
+                                      .timeout_ms = LOGIN_TIMEOUT_MS};
+    arena_open(&arena, session->server->source, 0);
+    enum status status =
+        cluster_consult(session_cluster(session), session->waiter, &spec, &arena, &answers);
+    for (uint32_t i = 0; status == STATUS_OK && i < answers.count; i++) {
+        struct reader reader = reader_of(answers.items[i].text);
+        const struct value said = value_decode(&reader, &arena);
+        if (!reader.failed && said.kind == VALUE_UINT) count += said.u;
+    }
+    arena_close(&arena);
+    return count;
+}
+
+/* An account cannot have more than its share of this listener's connections while all accounts
+ * together have less, so the usual login sends no message. */
+bool session_admit(struct session *session, uint64_t connection_count,
+                   struct sql_refusal *refusal) {
+    struct quota_holder *holder = &session->quota;
+    const struct quota_limits limits = session->server->quotas.limits[QUOTA_CONNECTIONS];
+    struct quota_demand demand = {.of_all = connection_count,
+                                  .is_administrator = holder->is_administrator};
+    if (quota_judge(&limits, demand) != QUOTA_FITS) {
+        refusal->error = ER_CON_COUNT_ERROR;
+        mysql_error_print(ER_CON_COUNT_ERROR, refusal->text, sizeof refusal->text);
+        return false;
+    }
+    /* The session counts from here on, so that logins that wait at the same time see each other. */
+    quota_charge(holder, QUOTA_CONNECTIONS, 1);
+    demand.of_account = holder->account->used[QUOTA_CONNECTIONS];
+    if (quota_judge(&limits, demand) == QUOTA_FITS && !holder->is_administrator &&
+        connection_count > limits.share)
+        demand.of_account += connections_elsewhere(session);
+    if (quota_judge(&limits, demand) == QUOTA_FITS) return true;
+    refusal->error = ER_USER_LIMIT_REACHED;
+    mysql_error_print(ER_USER_LIMIT_REACHED, refusal->text, sizeof refusal->text,
+                      arena_text(&session->arena, holder->account->name.user),
+                      quota_share_name(QUOTA_CONNECTIONS), (long)limits.share);
+    return false;
+}
+
+/* ---- prepared XA branches ---- */
+
+/* (fiber) Counts the cluster's branches. If one more fits, it gives the account credit for a part
+ * of the room that is left. The credit shrinks to one branch near the limit, so the limit is exact
+ * unless another daemon still has credit from the time when there was more room. */
+static enum status branches_count(struct session *session) {
+    struct quota_account *account = session->quota.account;
+    struct cluster *cluster = session_cluster(session);
+    uint64_t ended_before = account->branches_ended;
+    struct prepared_branches list;
+    struct arena arena;
+    arena_open(&arena, session->server->source, 0);
+    enum status status = cluster_branches_at_once(cluster, session->waiter, &arena, &list);
+    /* The list may lack the branches that this daemon was preparing meanwhile. */
+    uint64_t unlisted = account->branches_begun - ended_before + 1;
+    struct quota_demand demand = {.of_account = unlisted, .of_all = unlisted + list.count};
+    for (uint32_t i = 0; i < list.count; i++)
+        demand.of_account += slice_equal(list.items[i].owner, account->key);
+    arena_close(&arena);
+    if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
+    const struct quota_limits *limits = &session->server->quotas.limits[QUOTA_XA_BRANCHES];
+    enum quota_verdict verdict = quota_judge(limits, demand);
+    if (verdict != QUOTA_FITS) return quota_refuse(session, QUOTA_XA_BRANCHES, verdict);
+    uint64_t room = MIN(limits->share - demand.of_account, limits->ordinary_max - demand.of_all);
+    room /= BRANCH_CREDIT_DIVISOR * cluster_sql_daemon_count(cluster);
+    account->branch_credit = 1 + (uint32_t)MIN(room, (uint64_t)BRANCH_CREDIT_MAX);
+    return STATUS_OK;
+}
+
+enum status quota_branch_begin(struct session *session) {
+    struct quota_account *account = session->quota.account;
+    if (!session->quota.is_administrator) {
+        enum status status = account->branch_credit > 0 ? STATUS_OK : branches_count(session);
+        if (status != STATUS_OK) return status;
+        account->branch_credit--;
+    }
+    account->branches_begun++;
+    return STATUS_OK;
+}
+
+void quota_branch_end(struct session *session) { session->quota.account->branches_ended++; }
+
+/* ---- the dictionary ---- */
+
+struct ddl_quota quota_of_dictionary(const struct session *session) {
+    const struct quota_limits *limits = &session->server->quotas.limits[QUOTA_DICTIONARY_BYTES];
+    struct slice owner = session->quota.account->key;
+    if (session->quota.is_administrator)
+        return (struct ddl_quota){owner, limits->total, limits->total};
+    uint64_t grace = session->frame->answer->has_changed_dictionary ? FOLLOW_UP_BYTES : 0;
+    return (struct ddl_quota){owner, limits->share + grace, limits->ordinary_max + grace};
 }

@@ -1,5 +1,9 @@
 /* sql/catalog/quota.h: the quotas of sql/session/quota.h, as far as they need accounts, the
- * dictionary or other daemons. */
+ * dictionary or other daemons.
+ *
+ * Prepared XA branches and entries of the dictionary outlive sessions and restarts. Each is
+ * therefore stored with the key of its account (quota_account_key), in its shard or in meta.
+ */
 #ifndef SQL_CATALOG_QUOTA_H
 #define SQL_CATALOG_QUOTA_H
 
@@ -7,7 +11,19 @@
 
 /* Tells whether an account with these roles is exempt from shares (QUOTA-2). */
 bool quota_is_administrator(const struct holders *holders);
+
+/* (fiber) Admits one more prepared XA branch of the session's account, or puts an error into the
+ * diagnostics. After OK the caller prepares the branch and then calls quota_branch_end. */
+MUST_USE enum status quota_branch_begin(struct session *session);
+void quota_branch_end(struct session *session);
+
+/* Returns the owner and the limits with which the session changes the dictionary. */
+struct ddl_quota quota_of_dictionary(const struct session *session);
+
 /* Answers FELLOW_QUOTA_USE with the use of each account at this daemon. */
 void quota_use_answer(const struct sql_server *server, struct buffer *out);
+/* Answers FELLOW_QUOTA_CONNECTIONS for the account with this key. */
+void quota_connections_answer(const struct sql_server *server, struct slice key,
+                              struct buffer *out);
 
 #endif

@@ -457,7 +457,7 @@ enum status transaction_prepare(struct session *session) {
     CHECK(transaction->txn != NULL && transaction->branch_phase == BRANCH_IS_IDLE);
     enum status status = table_lock_pass_commit(session);
     if (status != STATUS_OK) return status; /* it stays as it is */
-    status = txn_prepare(transaction->txn, &transaction->floor);
+    status = txn_prepare(transaction->txn, session->quota.account->key, &transaction->floor);
     session->counts.transactions.prepares++;
     transaction->branch_phase = BRANCH_IS_NONE;
     transaction_forget(session);

@@ -77,6 +77,26 @@ static enum status lock_name(struct session *session, const struct value *arg,
     return STATUS_OK;
 }
 
+/* A lock counts once, however often its holder takes it. The system shard's table of locks is
+ * divided evenly among the SQL daemons, so that each can count by itself. */
+static enum status lock_take(struct session *session, struct slice name, uint32_t wait_ms) {
+    struct cluster *cluster = session_cluster(session);
+    struct sql_server *server = session->server;
+    bool is_new = cluster_named_lock_depth(cluster, &session->lock_owner, name) == 0;
+    uint64_t total = NAMED_LOCKS_MAX / cluster_sql_daemon_count(cluster);
+    if (total != server->quotas.totals[QUOTA_NAMED_LOCKS])
+        quota_set_total(server, QUOTA_NAMED_LOCKS, total);
+    enum status status = is_new ? quota_take(session, QUOTA_NAMED_LOCKS, 1) : STATUS_OK;
+    if (status != STATUS_OK) return status;
+    status = cluster_named_lock_get(cluster, &session->lock_owner, name, wait_ms);
+    if (status != STATUS_OK && is_new) quota_give(&session->quota, QUOTA_NAMED_LOCKS, 1);
+    return status;
+}
+
+static void uncharge_all(struct session *session) {
+    quota_give(&session->quota, QUOTA_NAMED_LOCKS, session->quota.held[QUOTA_NAMED_LOCKS]);
+}
+
 static enum status call_get_lock(struct session *session, const struct waiting_call *call,
                                  struct slice name, struct value *out) {
     double seconds = 0;
@@ -84,8 +104,7 @@ static enum status call_get_lock(struct session *session, const struct waiting_c
         seconds = 0;
     bool is_forever = seconds < 0 || seconds * 1000 > FOREVER_MS;
     uint32_t wait_ms = is_forever ? FOREVER_MS : (uint32_t)(seconds * 1000);
-    enum status status =
-        cluster_named_lock_get(session_cluster(session), &session->lock_owner, name, wait_ms);
+    enum status status = lock_take(session, name, wait_ms);
     *out = value_of_int(status == STATUS_OK);
     if (status == STATUS_OK || status == STATUS_LOCK_TIMEOUT) return STATUS_OK;
     if (status == STATUS_DEADLOCK)
@@ -94,6 +113,10 @@ static enum status call_get_lock(struct session *session, const struct waiting_c
 }
 
 static enum status call_release(struct session *session, struct slice name, struct value *out) {
+    bool is_last =
+        cluster_named_lock_depth(session_cluster(session), &session->lock_owner, name) == 1;
+    if (is_last && session->quota.held[QUOTA_NAMED_LOCKS] > 0)
+        quota_give(&session->quota, QUOTA_NAMED_LOCKS, 1);
     enum status status =
         cluster_named_lock_release(session_cluster(session), &session->lock_owner, name);
     *out = value_of_int(status == STATUS_OK);
@@ -125,6 +148,7 @@ static enum status call_release_all(struct session *session, struct value *out) 
     uint64_t count;
     enum status status =
         cluster_named_lock_release_all(session_cluster(session), &session->lock_owner, &count);
+    uncharge_all(session);
     *out = value_of_uint(count);
     return status == STATUS_OK ? STATUS_OK
                                : diagnostics_status(session->frame->diagnostics, status);
@@ -152,4 +176,5 @@ enum status named_lock_call(void *context, const struct waiting_call *call, stru
 
 void named_lock_release_all(struct session *session) {
     cluster_named_lock_forget(session_cluster(session), &session->lock_owner);
+    uncharge_all(session);
 }

@@ -16,6 +16,10 @@
 /* A total up to this count is too small to divide, so it behaves as in MySQL. */
 #define UNDIVIDED_MAX 16
 
+/* A prepared branch keeps a transaction slot in its shards. Even if all of these branches are in
+ * one shard, it has a slot left for each connection (TXN_COUNT_MAX, CONNECTIONS_MAX). */
+#define ORDINARY_BRANCHES_MAX 16384
+
 #define SHARE_PREFIX "tessera_account_max_"
 
 static const enum variable share_variables[QUOTA_RESOURCE_COUNT] = {
@@ -30,23 +34,54 @@ static const enum variable share_variables[QUOTA_RESOURCE_COUNT] = {
     [QUOTA_DICTIONARY_BYTES] = VARIABLE_tessera_account_max_dictionary_bytes,
 };
 
+const char *quota_share_name(enum quota_resource resource) {
+    return variable_info(share_variables[resource])->name;
+}
+
 const char *quota_resource_name(enum quota_resource resource) {
-    return variable_info(share_variables[resource])->name + strlen(SHARE_PREFIX);
+    return quota_share_name(resource) + strlen(SHARE_PREFIX);
 }
 
 /* ---- limits ---- */
 
+static struct quota_limits with_reserve(uint64_t total) {
+    uint64_t reserve = total > UNDIVIDED_MAX ? total / RESERVE_DIVISOR : 0;
+    return (struct quota_limits){.ordinary_max = total - reserve, .total = total};
+}
+
+/* For a resource that the cluster bounds by itself, far above `ordinary_max`. */
+static struct quota_limits with_open_reserve(uint64_t ordinary_max) {
+    return (struct quota_limits){.ordinary_max = ordinary_max, .total = QUOTA_UNLIMITED};
+}
+
+/* Returns the limits without the share. */
+static struct quota_limits totals_of(const struct sql_server *server,
+                                     enum quota_resource resource) {
+    uint64_t given = server->quotas.totals[resource];
+    switch (resource) {
+    case QUOTA_CONNECTIONS: {
+        uint64_t total = settings_global(server, VARIABLE_max_connections).u + RESERVED_CONNECTIONS;
+        total = MAX(MIN(total, given), (uint64_t)RESERVED_CONNECTIONS + 1);
+        return (struct quota_limits){.ordinary_max = total - RESERVED_CONNECTIONS, .total = total};
+    }
+    case QUOTA_MEMORY_BYTES:
+    case QUOTA_TEMPORARY_BYTES:
+    case QUOTA_SPILL_BYTES: return with_reserve(given);
+    case QUOTA_PREPARED_STATEMENTS:
+        return with_reserve(settings_global(server, VARIABLE_max_prepared_stmt_count).u);
+    case QUOTA_NAMED_LOCKS: return with_open_reserve(with_reserve(given).ordinary_max);
+    case QUOTA_RUNNING_EVENTS: return with_reserve(SQL_EVENT_RUNS_MAX);
+    case QUOTA_XA_BRANCHES: return with_open_reserve(ORDINARY_BRANCHES_MAX);
+    case QUOTA_DICTIONARY_BYTES:
+        return with_open_reserve(settings_global(server, VARIABLE_tessera_max_dictionary_bytes).u);
+    case QUOTA_RESOURCE_COUNT: break;
+    }
+    UNREACHABLE();
+}
+
 static struct quota_limits limits_of(const struct sql_server *server,
                                      enum quota_resource resource) {
-    struct quota_limits limits = {.total = server->quotas.totals[resource]};
-    if (resource == QUOTA_PREPARED_STATEMENTS)
-        limits.total = settings_global(server, VARIABLE_max_prepared_stmt_count).u;
-    limits.ordinary_max = limits.total;
-    if (limits.total > UNDIVIDED_MAX) limits.ordinary_max -= limits.total / RESERVE_DIVISOR;
-    if (resource == QUOTA_CONNECTIONS) {
-        limits.ordinary_max = settings_global(server, VARIABLE_max_connections).u;
-        limits.total = limits.ordinary_max + RESERVED_CONNECTIONS;
-    }
+    struct quota_limits limits = totals_of(server, resource);
     limits.share = settings_global(server, share_variables[resource]).u;
     if (limits.share == 0)
         limits.share = MAX(limits.ordinary_max - limits.ordinary_max / 4,
@@ -55,8 +90,15 @@ static struct quota_limits limits_of(const struct sql_server *server,
 }
 
 void quotas_renew(struct sql_server *server) {
+    struct quotas *quotas = &server->quotas;
+    uint64_t branch_share = quotas->limits[QUOTA_XA_BRANCHES].share;
     for (enum quota_resource resource = 0; resource < QUOTA_RESOURCE_COUNT; resource++)
-        server->quotas.limits[resource] = limits_of(server, resource);
+        quotas->limits[resource] = limits_of(server, resource);
+    if (quotas->limits[QUOTA_XA_BRANCHES].share == branch_share) return;
+    struct quota_account *account;
+    uint32_t cursor = 0;
+    while ((account = slice_map_next(&quotas->accounts, &cursor, NULL)) != NULL)
+        account->branch_credit = 0;
 }
 
 void quota_set_total(struct sql_server *server, enum quota_resource resource, uint64_t total) {
@@ -82,8 +124,19 @@ struct slice quota_account_key(const struct account_name *name, struct arena *ar
     struct buffer key = buffer_of(arena);
     buffer_append(&key, name->user);
     buffer_append_byte(&key, 0);
-    buffer_append(&key, name->host);
+    for (size_t i = 0; i < name->host.size; i++) {
+        uint8_t byte = name->host.data[i];
+        buffer_append_byte(&key, byte >= 'A' && byte <= 'Z' ? (uint8_t)(byte - 'A' + 'a') : byte);
+    }
     return buffer_slice(&key);
+}
+
+struct account_name quota_account_name(struct slice key) {
+    size_t host_at = key.size;
+    while (host_at > 0 && key.data[host_at - 1] != 0) host_at--;
+    if (host_at == 0) return (struct account_name){key, SLICE_EMPTY};
+    return (struct account_name){slice_part(key, 0, host_at - 1),
+                                 slice_part(key, host_at, key.size)};
 }
 
 static struct quota_account *account_find_or_add(struct quotas *quotas,
@@ -99,8 +152,7 @@ static struct quota_account *account_find_or_add(struct quotas *quotas,
     account = arena_new(&arena, struct quota_account);
     account->arena = arena;
     account->key = key;
-    account->name = (struct account_name){slice_part(key, 0, name->user.size),
-                                          slice_part(key, name->user.size + 1, key.size)};
+    account->name = quota_account_name(key);
     slice_map_put(&quotas->accounts, key, account);
     return account;
 }
@@ -127,7 +179,7 @@ enum status quota_refuse(struct session *session, enum quota_resource resource,
                          enum quota_verdict verdict) {
     const struct quota_limits *limits = &session->server->quotas.limits[resource];
     struct arena *arena = session->frame->arena;
-    const char *name = variable_info(share_variables[resource])->name;
+    const char *name = quota_share_name(resource);
     uint64_t limit = limits->share;
     if (verdict == QUOTA_EXCEEDS_TOTAL) {
         name = arena_printf(arena, "%s of all accounts", quota_resource_name(resource));

@@ -53,6 +53,9 @@ struct quota_account {
     struct account_name name;
     uint64_t used[QUOTA_DAEMON_RESOURCE_COUNT];
     uint32_t holder_count;
+    /* Of XA PREPAREs, for catalog/quota.c. */
+    uint32_t branch_credit; /* how many may begin before the cluster's branches are counted again */
+    uint64_t branches_begun, branches_ended;
 };
 
 struct quotas {
@@ -72,18 +75,21 @@ struct quota_holder {
 
 /* ---- the daemon ---- */
 
-/* The server's global variables must be open. Every total starts as QUOTA_UNLIMITED, except those
- * that a variable or a constant gives. */
+/* The server's global variables must be open. Every total starts as QUOTA_UNLIMITED. */
 void quotas_open(struct sql_server *server);
 void quotas_close(struct quotas *quotas);
-/* Sets how much of a resource exists, including the reserve. */
+/* Sets how much of a resource exists. quota.c derives the reserve and the default share. */
 void quota_set_total(struct sql_server *server, enum quota_resource resource, uint64_t total);
 /* Computes the limits again after a global variable has changed. */
 void quotas_renew(struct sql_server *server);
 /* Returns the resource's name, such as "named_locks". */
 const char *quota_resource_name(enum quota_resource resource);
-/* Returns a byte string that identifies the account, in the arena. */
+/* Returns the name of the variable that sets the resource's share. */
+const char *quota_share_name(enum quota_resource resource);
+/* Returns | user | 0 | host in lower case | in the arena. Shards and meta store these keys. */
 struct slice quota_account_key(const struct account_name *name, struct arena *arena);
+/* Returns the account of a key. The name borrows the key's bytes. */
+struct account_name quota_account_name(struct slice key);
 
 /* ---- holders ---- */
 

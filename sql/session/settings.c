@@ -39,8 +39,10 @@ struct value settings_global(const struct sql_server *server, enum variable vari
 }
 
 struct sql_limits sql_server_limits(const struct sql_server *server) {
+    const struct quota_limits *connections = &server->quotas.limits[QUOTA_CONNECTIONS];
     return (struct sql_limits){
-        .connections_max = settings_global(server, VARIABLE_max_connections).u,
+        .connections_max = connections->total,
+        .uncontended_max = MIN(connections->share, connections->ordinary_max),
         .connect_timeout_s = settings_global(server, VARIABLE_connect_timeout).u,
     };
 }

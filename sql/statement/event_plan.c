@@ -16,17 +16,25 @@
  *       lies behind now. One that runs longer than its interval runs several times at once.
  *   (EVENT-PLAN-3) An event that is over is dropped by the daemon that ran it last, behind the run.
  *       If that daemon's life ends before, any other drops it.
+ *   (EVENT-PLAN-SHARE) A daemon takes no run beyond the definer's share of running events. The run
+ *       stays due, so another daemon may take it, or else it is late.
+ *   (EVENT-PLAN-DEFINER) A run is killed when its definer is dropped. As in MySQL, a run outlasts
+ *       DROP EVENT, because events drop themselves and a deployment replaces them while they run.
  */
 #include "base/deadline.h"
 #include "row/text/collation.h"
+#include "sql/catalog/account.h"
 #include "sql/catalog/event.h"
 #include "sql/catalog/persisted.h"
+#include "sql/catalog/quota.h"
 #include "sql/session/settings.h"
 #include "sql/statement/statement.h"
 
-#define SLEEP_US_MAX  60000000 /* so a clock that is set is noticed */
-#define RETRY_US      1000000
-#define LOG_LINES_MAX 16
+#define SLEEP_US_MAX    60000000 /* so a clock that is set is noticed */
+#define RETRY_US        1000000
+#define SHARE_RETRY_US  250000
+#define SHARE_SPREAD_US 200 /* for each planned event */
+#define LOG_LINES_MAX   16
 
 /* ---- the plan ---- */
 
@@ -34,6 +42,7 @@ struct planned {
     struct deadline deadline; /* by the wall clock */
     struct list_link link;    /* in `over` */
     struct slice database, name;
+    struct account_name definer;
     struct stored_schedule schedule;
     const struct time_zone *zone;
     uint64_t altered_us;
@@ -44,14 +53,15 @@ struct planned {
 
 struct event_scheduler {
     struct sql_server *server;
-    struct arena arena;       /* of the plan */
-    struct arena asking;      /* of a question to the table of runs */
-    struct map by_id;         /* struct planned */
-    struct deadline_heap due; /* by the wall clock, too */
-    struct list over;         /* to be dropped, once nobody runs them */
-    struct list taken;        /* struct sql_event */
-    uint32_t version;         /* of the dictionary that the plan was made of; 0: there is none */
-    int64_t since_s;          /* when it was turned on: what was missed before is not done */
+    struct arena arena;        /* of the plan */
+    struct arena asking;       /* of a question to the table of runs */
+    struct map by_id;          /* struct planned */
+    struct deadline_heap due;  /* by the wall clock, too */
+    struct list over;          /* to be dropped, once nobody runs them */
+    struct list taken;         /* struct sql_event */
+    uint32_t version;          /* of the dictionary that the plan was made of; 0: there is none */
+    uint32_t definers_version; /* of the dictionary in which the runs' definers were looked up */
+    int64_t since_s;           /* when it was turned on: what was missed before is not done */
 };
 
 struct sql_event {
@@ -62,7 +72,8 @@ struct sql_event {
     uint64_t id, altered_us;
     uint8_t runs; /* or is only dropped */
     uint8_t is_dropped_after;
-    struct session *session; /* while it runs */
+    struct session *session;   /* while it runs */
+    struct quota_holder quota; /* of its definer, if it runs */
 };
 
 struct event_scheduler *event_scheduler_open(struct sql_server *server) {
@@ -119,6 +130,8 @@ static void plan_event(struct event_scheduler *scheduler, const struct stored_ro
                                 .name = arena_copy(arena, event->name),
                                 .schedule = event->schedule,
                                 .altered_us = event->altered_us};
+    planned->definer = (struct account_name){arena_copy(arena, event->definer.user),
+                                             arena_copy(arena, event->definer.host)};
     planned->schedule.zone = SLICE_EMPTY;
     bool has_zone =
         event_needs_zone(&event->schedule) &&
@@ -179,12 +192,30 @@ static void plan_renew_on(struct event_scheduler *scheduler, const struct schema
     scheduler->version = schema_version(schema);
 }
 
+/* EVENT-PLAN-DEFINER */
+static void kill_runs_without_definer(struct event_scheduler *scheduler,
+                                      const struct schema *schema) {
+    struct account_list *accounts = scheduler->server->accounts;
+    LIST_EACH(link, &scheduler->taken) {
+        struct session *session = CONTAINER_OF(link, struct sql_event, link)->session;
+        if (session == NULL || session->must_close) continue;
+        const struct account_name *definer = &session->identity->account;
+        account_list_renew(accounts, schema);
+        if (account_list_find(accounts, definer->user, definer->host) != NULL) continue;
+        session->must_close = 1;
+        waiter_cancel(session->waiter, CANCEL_CONNECTION);
+    }
+}
+
 /* EVENT-PLAN-1 */
 static void plan_renew(struct event_scheduler *scheduler) {
     struct sql_server *server = scheduler->server;
     struct schema *schema = schema_hold(server->options.cluster);
     persisted_renew(server, schema); /* event_scheduler, too */
     plan_renew_on(scheduler, schema);
+    if (scheduler->definers_version != schema_version(schema))
+        kill_runs_without_definer(scheduler, schema);
+    scheduler->definers_version = schema_version(schema);
     schema_release(server->options.cluster, schema);
 }
 
@@ -207,6 +238,7 @@ static struct sql_event *event_make(struct event_scheduler *scheduler,
 
 void sql_event_close(struct sql_event *event) {
     if (event->session != NULL) session_close(event->session);
+    if (event->quota.account != NULL) quota_holder_close(&event->quota);
     list_remove(&event->link);
     struct arena arena = event->arena; /* the event is in it */
     arena_close(&arena);
@@ -254,6 +286,37 @@ static struct sql_event *take(struct event_scheduler *scheduler, struct waiter *
         event->is_dropped_after = 1;
         list_remove(&planned->link);
     }
+    return event;
+}
+
+/* EVENT-PLAN-SHARE. No session exists yet, so only the definer's own privileges exempt it from the
+ * share, and not those of its roles. */
+static struct sql_event *take_within_share(struct event_scheduler *scheduler, struct waiter *waiter,
+                                           struct planned *planned) {
+    struct sql_server *server = scheduler->server;
+    struct schema *schema = schema_hold(server->options.cluster);
+    account_list_renew(server->accounts, schema);
+    schema_release(server->options.cluster, schema);
+    const struct account *account =
+        account_list_find(server->accounts, planned->definer.user, planned->definer.host);
+    struct quota_holder holder;
+    quota_holder_open(&holder, &server->quotas, &planned->definer);
+    holder.is_administrator =
+        quota_is_administrator(&(struct holders){.items = &account, .count = account != NULL});
+    bool fits = quota_check(&holder, QUOTA_RUNNING_EVENTS, 1) == QUOTA_FITS;
+    quota_holder_close(&holder); /* the fiber may be abandoned while it waits */
+    if (!fits) {
+        /* The retries of many events are spread out, so that they take little of the thread. */
+        uint64_t spread_us =
+            random_below(&server->random, SHARE_SPREAD_US * scheduler->by_id.count);
+        deadline_arm(&scheduler->due, &planned->deadline,
+                     server->wall_us + SHARE_RETRY_US + spread_us);
+        return NULL;
+    }
+    struct sql_event *event = take(scheduler, waiter, planned);
+    if (event == NULL) return NULL;
+    quota_holder_open(&event->quota, &server->quotas, &planned->definer);
+    quota_charge(&event->quota, QUOTA_RUNNING_EVENTS, 1);
     return event;
 }
 
@@ -314,7 +377,8 @@ struct sql_event *sql_event_next(struct sql_server *server, struct waiter *waite
         plan_renew(scheduler);
         struct deadline *deadline = deadline_pop(&scheduler->due, server->wall_us);
         if (deadline != NULL)
-            event = take(scheduler, waiter, CONTAINER_OF(deadline, struct planned, deadline));
+            event = take_within_share(scheduler, waiter,
+                                      CONTAINER_OF(deadline, struct planned, deadline));
         else
             event = take_left_over(scheduler, waiter);
         if (event == NULL && deadline == NULL && sleep_until_due(scheduler, waiter) != STATUS_OK)

@@ -6,10 +6,13 @@
  *
  *   (XA-1) What the session has open is ended as such; every other name is looked for among those
  *       that are prepared, which only a session without a transaction may do.
+ *   (XA-2) Only the account that prepared a branch, or one with XA_RECOVER_ADMIN, can decide it.
+ *       Otherwise an account could roll back the work of another by guessing its XID.
  *   - A client that is gone, or killed, while it waits for a decision: the decision is made.
  */
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
+#include "sql/catalog/quota.h"
 #include "sql/query/answer.h"
 #include "sql/query/query.h"
 #include "sql/query/table_lock.h"
@@ -67,7 +70,11 @@ static enum status prepare_run_of(struct session *session, struct slice name) {
     if (session->transaction->branch_phase != BRANCH_IS_IDLE)
         return transaction_refuse_phase(session);
     if (!slice_equal(transaction_branch(session), name)) return refuse(session, ER_XAER_NOTA);
-    return transaction_prepare(session);
+    enum status status = quota_branch_begin(session);
+    if (status != STATUS_OK) return status; /* the branch stays IDLE */
+    status = transaction_prepare(session);
+    quota_branch_end(session);
+    return status;
 }
 
 static enum status end_own(struct session *session, const struct ast_xa *xa) {
@@ -91,6 +98,12 @@ static enum status list_branches(struct session *session, struct slice name,
                                : diagnostics_status(session->frame->diagnostics, status);
 }
 
+/* XA-2. A branch that a release without owners has prepared stays open to every account. */
+static bool may_decide(struct session *session, const struct prepared_branch *branch) {
+    return branch->owner.size == 0 || slice_equal(branch->owner, session->quota.account->key) ||
+           (privilege_global(session) & PRIVILEGE(XA_RECOVER_ADMIN)) != 0;
+}
+
 static enum status end_prepared(struct session *session, const struct ast_xa *xa,
                                 struct slice name) {
     struct prepared_branches list;
@@ -99,7 +112,8 @@ static enum status end_prepared(struct session *session, const struct ast_xa *xa
     enum status status = table_lock_pass_decision(session);
     if (status == STATUS_OK) status = list_branches(session, name, &list);
     if (status != STATUS_OK) return status;
-    if (list.count == 0) return refuse(session, ER_XAER_NOTA);
+    if (list.count == 0 || !may_decide(session, &list.items[0]))
+        return refuse(session, ER_XAER_NOTA);
     enum branch_decision decision = xa->kind == AST_XA_COMMIT ? BRANCH_COMMIT : BRANCH_ROLL_BACK;
     status =
         cluster_branch_decide(session_cluster(session), session->waiter, &list.items[0], decision);

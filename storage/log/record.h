@@ -192,7 +192,8 @@ enum record_op_kind {
     /* The same: it has locked a range of an index (X12). key: | u32 index id | u8 side of its begin
      * | u8 side of its end (enum ordered_side) | key of its begin |; row: key of its end. */
     RECORD_OP_RANGE = 5,
-    /* The first of a PREPARE's own: it is the branch of this name (X13). table 0; row is empty. */
+    /* The first of a PREPARE's own: it is the branch of this name (X13). table 0; row is
+     * its owner, or empty. */
     RECORD_OP_BRANCH = 6,
     /* As RECORD_OP_RANGE, and the range also stands for shared locks on the rows in it. */
     RECORD_OP_SHARED_RANGE = 7,

@@ -22,10 +22,12 @@ void branch_take_name(struct transaction *txn, struct slice ops) {
     struct record_op op;
     if (!record_op_next(&reader, &op) || op.kind != RECORD_OP_BRANCH) return;
     txn->branch = arena_copy(&txn->transaction_arena, op.key);
+    txn->branch_owner = arena_copy(&txn->transaction_arena, op.row);
 }
 
 struct slice branch_ops(const struct transaction *txn, struct slice ops, struct arena *arena) {
-    const struct record_op op = {.kind = RECORD_OP_BRANCH, .key = txn->branch};
+    const struct record_op op = {
+        .kind = RECORD_OP_BRANCH, .key = txn->branch, .row = txn->branch_owner};
     struct buffer all = buffer_of(arena);
     record_op_append(&all, &op);
     buffer_append(&all, ops);
@@ -83,6 +85,8 @@ void branch_on_list(struct shard *shard, const struct message *message, struct e
         buffer_append(&list, txn->branch);
         pack_u16(&list, (uint16_t)txn->participant_list.size);
         buffer_append(&list, txn->participant_list);
+        pack_u16(&list, (uint16_t)txn->branch_owner.size);
+        buffer_append(&list, txn->branch_owner);
     }
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_BRANCH_LIST, &answer);

@@ -102,11 +102,12 @@ struct transaction {
     struct proof_waiter proof;       /* PROVING */
     struct deadline finish_deadline; /* PREPARED: when the coordinator asks (X4, T8) */
     uint64_t prepared_us;
-    struct slice branch;   /* PREPARED: the name of the branch that it is; in its arena. Or empty */
-    uint8_t branch_state;  /* enum branch_state */
-    bool is_daemon_gone;   /* closed connection or ended incarnation (X4) */
-    bool is_awaited;       /* it was open when the last round of SCHEMA_AWAIT began */
-    struct orphan *orphan; /* the coordinator's work on it */
+    struct slice branch; /* PREPARED: the name of the branch that it is; in its arena. Or empty */
+    struct slice branch_owner; /* the account that prepared the branch; in its arena */
+    uint8_t branch_state;      /* enum branch_state */
+    bool is_daemon_gone;       /* closed connection or ended incarnation (X4) */
+    bool is_awaited;           /* it was open when the last round of SCHEMA_AWAIT began */
+    struct orphan *orphan;     /* the coordinator's work on it */
     struct arena transaction_arena;
 };
 

@@ -396,7 +396,8 @@ struct run_end participant_on_prepare(struct run *run) {
         return run_done();
     }
     if (txn->machine.state != TXN_ACTIVE || txn->request_count != prepare->request_count ||
-        prepare->participants.size % 2 != 0 || prepare->branch.size > BRANCH_NAME_BYTES_MAX) {
+        prepare->participants.size % 2 != 0 || prepare->branch.size > BRANCH_NAME_BYTES_MAX ||
+        prepare->branch_owner.size > BRANCH_OWNER_BYTES_MAX) {
         answer_prepared(run, STATUS_WRONG_ORDER, 0);
         return run_done();
     }
@@ -406,6 +407,8 @@ struct run_end participant_on_prepare(struct run *run) {
     txn->first_shard = prepare->first_shard;
     txn->participant_list = arena_copy(&txn->transaction_arena, prepare->participants);
     txn->branch = arena_copy(&txn->transaction_arena, prepare->branch);
+    if (transaction_is_branch(txn))
+        txn->branch_owner = arena_copy(&txn->transaction_arena, prepare->branch_owner);
     txn_log_with_floor(run->shard, txn, run->out);
     return run_done();
 }

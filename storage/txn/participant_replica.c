@@ -53,6 +53,7 @@ enum status participant_apply_prepare(struct shard *shard, const struct record *
     txn->chain = chain_claim(shard->chains, record->position);
     txn->participant_list = arena_copy(&txn->transaction_arena, prepare->participants);
     branch_take_name(txn, prepare->ops);
+    if (store_has_fault(shard->store, FAULT_FORGET_BRANCH_OWNER)) txn->branch_owner = SLICE_EMPTY;
     machine_move(&txn->machine, TXN_PREPARED);
     return STATUS_OK;
 }

@@ -16,6 +16,7 @@ from live import Cases, Cluster, expect  # noqa: E402
 import pymysql  # noqa: E402
 
 DAEMONS = 4
+RESERVED_CONNECTIONS = 8  # for administrators, beyond max_connections
 
 
 def connect(c, **options):
@@ -169,7 +170,7 @@ def limits_all(c):
     owner = connect(c)
     count = int(ask(owner, "SHOW GLOBAL STATUS LIKE 'Threads_connected'")[0][1])
     ask(owner, f"SET GLOBAL max_connections = {count + 4}")
-    them = [connect(c) for _ in range(4)]
+    them = [connect(c) for _ in range(4 + RESERVED_CONNECTIONS)]
     is_refused(1040, c)
     ask(owner, "SET GLOBAL max_connections = DEFAULT")
     for client in them:

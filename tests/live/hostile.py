@@ -15,6 +15,7 @@ import time
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 TOOL = os.path.join(ROOT, os.environ.get("BUILD", "build"), "server", "tessera")
 IDLE_CONNECTIONS = 5000
+RESERVED_CONNECTIONS = 8  # for administrators, beyond max_connections
 passed = failed = 0
 
 
@@ -178,7 +179,7 @@ def nonsense(port, client, pid):
 
 def logged_in_crowd(port, client, pid):
     subprocess.run(["mariadb", "--no-defaults", "-h", "127.0.0.1", "-P", str(port), "-u", "root", "-e",
-                    f"SET GLOBAL max_connections = {IDLE_CONNECTIONS}"], check=True, timeout=20)
+                    f"SET GLOBAL max_connections = {IDLE_CONNECTIONS - RESERVED_CONNECTIONS}"], check=True, timeout=20)
     before = resident_kb(pid)
     idle = []
     for _ in range(IDLE_CONNECTIONS):
@@ -203,7 +204,7 @@ def logged_in_crowd(port, client, pid):
 
 def connection_error(client):
     with connect(client) as sock:
-        return answer_of(sock)[1]
+        return login(sock)[1]
 
 
 def crowds(port, client, pid):

@@ -126,6 +126,12 @@ bool sql_account_refuses(struct sql_server *server, const struct sql_account *ac
     return sql_account_denies(server, account, login, refusal);
 }
 
+bool session_admit(struct session *session, uint64_t connection_count,
+                   struct sql_refusal *refusal) {
+    *refusal = (struct sql_refusal){ER_CON_COUNT_ERROR, "Too many connections"};
+    return connection_count <= session->server->limits.connections_max;
+}
+
 bool sql_server_is_open_to_all(const struct sql_server *server) {
     (void)server;
     return false;

@@ -61,7 +61,7 @@ static size_t list_size(struct world *world) {
 Test(branch, is_finished_by_nobody_but_its_manager) {
     struct world *world = world_with_branch(2);
     world_run_for(world, 5000000);
-    cr_assert_eq(list_size(world), 4 + 8 + 1 + NAME.size + 2 + 4);
+    cr_assert_eq(list_size(world), 4 + 8 + 1 + NAME.size + 2 + 4 + 2);
     uint64_t before = world_snapshot(world);
     cr_assert_eq(world_read(world, 2, 2, before), 20); /* BRANCH-3 */
     struct done done = decide(world, 5, 1);

@@ -1,0 +1,235 @@
+/* owner.c: the ledger of the dictionary's owners. The rules are in owner.h. */
+#include "meta/state.h"
+
+/* An entry costs more than its own bytes: it has index nodes in each daemon and pairs in the store.
+ * This amount also bounds the number of an account's entries, which one DROP DATABASE must be able
+ * to remove in a single decision. */
+#define ENTRY_OVERHEAD_BYTES 512
+/* A request makes fewer records vacant than this, except DROP DATABASE. */
+#define SWEEP_COUNT_MAX 4096
+
+struct owner {
+    struct slice name; /* follows the struct */
+    uint64_t bytes, record_count;
+};
+
+struct owner_record {
+    struct list_link link; /* in `vacant` while its cost is 0 */
+    struct owner *owner;
+    struct slice key; /* follows the struct */
+    enum owner_kind kind;
+    uint64_t cost;
+};
+
+static uint32_t kind_index(enum owner_kind kind) {
+    return kind == OWNER_OF_DATABASE ? 0 : kind == OWNER_OF_TABLE ? 1 : 2;
+}
+
+static struct owner_record *record_find(const struct meta_state *state, enum owner_kind kind,
+                                        struct slice key) {
+    return slice_map_find(&state->ledger.records[kind_index(kind)], key);
+}
+
+/* The key is stored twice, with the entry and with its owner. */
+static uint64_t cost_of(struct slice key, struct slice bytes) {
+    return ENTRY_OVERHEAD_BYTES + 2 * key.size + bytes.size;
+}
+
+/* Returns 0 if there is no such entry. */
+static uint64_t entry_cost(const struct meta_state *state, enum owner_kind kind, struct slice key) {
+    const struct meta_dictionary *dictionary = &state->dictionary;
+    if (kind == OWNER_OF_DATABASE) {
+        const struct meta_database *database = slice_map_find(&dictionary->databases, key);
+        return database == NULL ? 0 : cost_of(key, database->bytes);
+    }
+    if (kind == OWNER_OF_TABLE) {
+        const struct meta_table *table = slice_map_find(&dictionary->by_name, key);
+        return table == NULL ? 0 : cost_of(key, table->definition_bytes);
+    }
+    const struct meta_object *object = slice_map_find(&dictionary->objects, key);
+    return object == NULL ? 0 : cost_of(key, object->bytes);
+}
+
+/* ---- the state ---- */
+
+static void record_set_cost(struct owner_ledger *ledger, struct owner_record *record,
+                            uint64_t cost) {
+    record->owner->bytes = record->owner->bytes - record->cost + cost;
+    ledger->bytes = ledger->bytes - record->cost + cost;
+    record->cost = cost;
+    if (list_holds(&record->link)) list_remove(&record->link);
+    if (cost == 0) list_push_last(&ledger->vacant, &record->link);
+}
+
+void owner_recount(struct meta_state *state, enum owner_kind kind, struct slice key) {
+    struct owner_record *record = record_find(state, kind, key);
+    if (record != NULL) record_set_cost(&state->ledger, record, entry_cost(state, kind, key));
+}
+
+static void record_remove(struct meta_state *state, struct owner_record *record) {
+    struct owner_ledger *ledger = &state->ledger;
+    struct owner *owner = record->owner;
+    record_set_cost(ledger, record, 0);
+    list_remove(&record->link);
+    slice_map_remove(&ledger->records[kind_index(record->kind)], record->key);
+    state->source->give(state->source, record, sizeof *record + record->key.size);
+    if (--owner->record_count > 0) return;
+    slice_map_remove(&ledger->owners, owner->name);
+    state->source->give(state->source, owner, sizeof *owner + owner->name.size);
+}
+
+static struct owner *owner_find_or_add(struct meta_state *state, struct slice name) {
+    struct owner *owner = slice_map_find(&state->ledger.owners, name);
+    if (owner != NULL) return owner;
+    owner = state->source->take(state->source, sizeof *owner + name.size);
+    *owner = (struct owner){.name = slice_of(memcpy(owner + 1, name.data, name.size), name.size)};
+    slice_map_put(&state->ledger.owners, owner->name, owner);
+    return owner;
+}
+
+enum status owner_apply(struct meta_state *state, struct slice stored_key, struct slice owner) {
+    if (stored_key.size < 2) return STATUS_CORRUPT;
+    enum owner_kind kind = stored_key.data[0];
+    if (kind != OWNER_OF_DATABASE && kind != OWNER_OF_TABLE && kind != OWNER_OF_OBJECT)
+        return STATUS_CORRUPT;
+    struct slice key = slice_part(stored_key, 1, stored_key.size);
+    struct owner_record *record = record_find(state, kind, key);
+    if (record != NULL) record_remove(state, record);
+    if (owner.size == 0) return STATUS_OK;
+    record = state->source->take(state->source, sizeof *record + key.size);
+    *record =
+        (struct owner_record){.owner = owner_find_or_add(state, owner),
+                              .key = slice_of(memcpy(record + 1, key.data, key.size), key.size),
+                              .kind = kind};
+    record->owner->record_count++;
+    slice_map_put(&state->ledger.records[kind_index(kind)], record->key, record);
+    owner_recount(state, kind, key);
+    return STATUS_OK;
+}
+
+void owner_ledger_open(struct meta_state *state) {
+    struct owner_ledger *ledger = &state->ledger;
+    for (size_t i = 0; i < ARRAY_COUNT(ledger->records); i++)
+        slice_map_open(&ledger->records[i], state->source, 0);
+    slice_map_open(&ledger->owners, state->source, 0);
+    list_open(&ledger->vacant);
+}
+
+void owner_ledger_close(struct meta_state *state) {
+    struct owner_ledger *ledger = &state->ledger;
+    for (size_t i = 0; i < ARRAY_COUNT(ledger->records); i++) {
+        struct owner_record *record;
+        uint32_t cursor = 0;
+        while ((record = slice_map_next(&ledger->records[i], &cursor, NULL)) != NULL)
+            record_remove(state, record);
+        slice_map_close(&ledger->records[i]);
+    }
+    slice_map_close(&ledger->owners);
+}
+
+void owner_list(const struct meta_state *state, struct buffer *list) {
+    const struct owner *owner;
+    uint32_t cursor = 0;
+    while ((owner = slice_map_next(&state->ledger.owners, &cursor, NULL)) != NULL) {
+        if (owner->bytes == 0 || list->size >= MESSAGE_BYTES_MAX / 2) continue;
+        pack_u64(list, owner->bytes);
+        pack_u16(list, (uint16_t)owner->name.size);
+        buffer_append(list, owner->name);
+    }
+}
+
+/* ---- requests ---- */
+
+/* An entry that a request creates or enlarges. */
+struct growth {
+    enum owner_kind kind;
+    struct slice key;
+    uint64_t cost; /* afterwards */
+};
+
+/* Returns false if the request has no owner or enlarges nothing (OWNER-1). */
+static bool growth_of(const struct decision *decision, const struct ddl *ddl,
+                      struct growth *growth_out) {
+    switch ((enum ddl_kind)ddl->ddl_kind) {
+    case DDL_CREATE_DATABASE: growth_out->kind = OWNER_OF_DATABASE; break;
+    case DDL_CREATE_TABLE:
+    case DDL_ALTER_TABLE:
+    case DDL_REBUILD_TABLE: growth_out->kind = OWNER_OF_TABLE; break;
+    case DDL_ADD_OBJECT:
+    case DDL_PUT_OBJECT:
+        growth_out->kind = ddl->name.size == 0 ? OWNER_OF_DATABASE : OWNER_OF_OBJECT;
+        break;
+    case DDL_DROP_DATABASE:
+    case DDL_DROP_TABLE:
+    case DDL_DROP_OBJECT:
+    case DDL_RENAME_TABLE:
+    case DDL_TRUNCATE_TABLE:
+    case DDL_EXCHANGE_PARTITION:
+    case DDL_FILLED:
+    case DDL_UNFILLABLE: return false;
+    }
+    if (ddl->owner.size == 0 || growth_out->kind == 0) return false;
+    growth_out->key = growth_out->kind == OWNER_OF_DATABASE
+                          ? ddl->database
+                          : object_key(decision->arena, ddl->database, ddl->name);
+    growth_out->cost = cost_of(growth_out->key, ddl->definition);
+    return growth_out->cost > entry_cost(decision->state, growth_out->kind, growth_out->key);
+}
+
+enum ddl_excess owner_check(const struct decision *decision, const struct ddl *ddl) {
+    const struct owner_ledger *ledger = &decision->state->ledger;
+    struct growth growth = {0};
+    if (!growth_of(decision, ddl, &growth)) return DDL_EXCEEDS_NOTHING;
+    const struct owner *owner = slice_map_find(&ledger->owners, ddl->owner);
+    const struct owner_record *record = record_find(decision->state, growth.kind, growth.key);
+    uint64_t own_bytes = (owner == NULL ? 0 : owner->bytes) + growth.cost;
+    uint64_t all_bytes = ledger->bytes + growth.cost;
+    if (record != NULL) all_bytes -= record->cost;
+    if (record != NULL && record->owner == owner) own_bytes -= record->cost;
+    if (all_bytes > ddl->all_bytes_max) return DDL_EXCEEDS_TOTAL;
+    return own_bytes > ddl->owner_bytes_max ? DDL_EXCEEDS_SHARE : DDL_EXCEEDS_NOTHING;
+}
+
+static struct slice stored_key(struct decision *decision, enum owner_kind kind, struct slice key) {
+    struct buffer stored = buffer_of(decision->arena);
+    buffer_append(&stored, SLICE_LITERAL("owner/"));
+    buffer_append_byte(&stored, (uint8_t)kind);
+    buffer_append(&stored, key);
+    return buffer_slice(&stored);
+}
+
+/* An empty `owner` deletes the record. */
+static void record_put(struct decision *decision, enum owner_kind kind, struct slice key,
+                       struct slice owner) {
+    decision_put_owner(decision, stored_key(decision, kind, key),
+                       arena_copy(decision->arena, owner));
+}
+
+/* OWNER-3 */
+static void sweep_vacant(struct decision *decision) {
+    uint32_t count = 0;
+    if (decision->state->dictionary.job.size > 0) return;
+    LIST_EACH(link, &decision->state->ledger.vacant) {
+        const struct owner_record *record = CONTAINER_OF(link, struct owner_record, link);
+        struct slice key = stored_key(decision, record->kind, record->key);
+        bool is_rewritten = slice_map_find(&decision->by_key, key) != NULL;
+        if (!is_rewritten) decision_put_owner(decision, key, SLICE_EMPTY);
+        if (++count == SWEEP_COUNT_MAX) return;
+    }
+}
+
+void owner_charge(struct decision *decision, const struct ddl *ddl) {
+    struct growth growth = {0};
+    if (growth_of(decision, ddl, &growth))
+        record_put(decision, growth.kind, growth.key, ddl->owner);
+    sweep_vacant(decision);
+}
+
+void owner_rename(struct decision *decision, enum owner_kind kind, struct slice from,
+                  struct slice to) {
+    const struct owner_record *record = record_find(decision->state, kind, from);
+    if (record != NULL)
+        record_put(decision, kind, to, record->owner->name);
+    else if (record_find(decision->state, kind, to) != NULL)
+        record_put(decision, kind, to, SLICE_EMPTY);
+}

@@ -1,0 +1,338 @@
+#!/usr/bin/python3
+"""quotas.py: one account exhausts its share of each shared resource, on a cluster with two SQL daemons.
+
+Each case checks that the account gets a clear error, that another account is still served quickly and can use the same
+resource, and that root can log in, see the use and end it (docs/resource-limits.md).
+"""
+import contextlib
+import os
+import socket
+import statistics
+import sys
+import time
+
+import pymysql
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
+from live import Cases, Cluster, expect, wait_until  # noqa: E402
+from queries import error_of, run  # noqa: E402
+
+CON_COUNT_ERROR, USER_LIMIT_REACHED, XAER_NOTA = 1040, 1226, 1397
+RESERVED_CONNECTIONS = 8
+LATENCY_S_MAX = 0.1
+
+
+class World:
+    """The cluster with the accounts `greedy` and `modest`, each of which has a database of its own."""
+
+    def __init__(self, cluster):
+        self.cluster, self.open = cluster, []
+        self.ports = cluster.sql_ports()
+        self.root = self.log_in("root")
+        for name in ("greedy", "modest"):
+            for sql in ("CREATE DATABASE {0}", "CREATE USER {0}", "GRANT ALL ON {0}.* TO {0}",
+                        "CREATE TABLE {0}.t (id INT PRIMARY KEY, n INT)", "INSERT INTO {0}.t VALUES (1, 0)"):
+                run(self.root, sql.format(name))
+
+    def log_in(self, user, daemon=0):
+        """Daemons may share a port, so this tries until the wanted one answers."""
+        for _ in range(100):
+            connection = pymysql.connect(host="127.0.0.1", port=self.ports[daemon], user=user, autocommit=True,
+                                         database=None if user == "root" else user, read_timeout=60)
+            if connection.thread_id() >> 24 == daemon:
+                return connection
+            connection.close()
+        raise AssertionError(f"daemon {daemon} takes no client")
+
+    def connect(self, user, daemon=0):
+        """The connection is closed at the end of the case."""
+        self.open.append(self.log_in(user, daemon))
+        return self.open[-1]
+
+    def close_all(self):
+        while self.open:
+            with contextlib.suppress(pymysql.Error):
+                self.open.pop().close()
+        wait_until(lambda: len(run(self.root, "SHOW PROCESSLIST")) == 1, 10)
+
+    def restart(self):
+        self.cluster.restart()
+        self.root = self.log_in("root")
+
+    def use(self, resource, user="greedy", viewer=None):
+        rows = run(viewer or self.root, "SELECT CURRENT_USE FROM information_schema.ACCOUNT_RESOURCE_USAGE "
+                                        f"WHERE USER = '{user}' AND RESOURCE = '{resource}'")
+        return rows[0][0] if rows else 0
+
+    def expect_use(self, resource, wanted, viewer=None):
+        expect(wait_until(lambda: self.use(resource, viewer=viewer) == wanted, 20),
+               f"greedy uses {self.use(resource, viewer=viewer)} {resource}, not {wanted}")
+
+    @contextlib.contextmanager
+    def variable(self, name, value):
+        run(self.root, f"SET PERSIST {name} = {value}")
+        try:
+            yield
+        finally:
+            run(self.root, f"RESET PERSIST {name}")
+            run(self.root, f"SET GLOBAL {name} = DEFAULT")
+            self.close_all()
+
+    def share(self, resource, value):
+        return self.variable(f"tessera_account_max_{resource}", value)
+
+    def kill_greedy(self, resource):
+        """A new session of root, at the other daemon, sees the use and ends it."""
+        root = self.connect("root", 1)
+        expect(self.use(resource, viewer=root) > 0, f"root sees no use of {resource}")
+        for (number,) in run(root, "SELECT ID FROM information_schema.PROCESSLIST WHERE USER = 'greedy'"):
+            error_of(root, f"KILL {number}")
+        self.expect_use(resource, 0, root)
+
+
+def expect_refusal(resource, action, *arguments):
+    try:
+        action(*arguments)
+    except pymysql.Error as error:
+        expect(error.args[0] == USER_LIMIT_REACHED and resource in error.args[1], f"the refusal is {error}")
+        return
+    raise AssertionError(f"{resource} was not refused")
+
+
+def repeat(connection, template, count):
+    for number in range(count):
+        run(connection, template.format(number))
+
+
+def expect_service(world):
+    """A busy machine delays single statements, so this takes the median, and the best of several rounds."""
+    def median_s(connection):
+        times = []
+        for _ in range(5):
+            start = time.monotonic()
+            run(connection, "UPDATE t SET n = n + 1 WHERE id = 1")
+            times.append(time.monotonic() - start)
+        return statistics.median(times)
+
+    for daemon in (0, 1):
+        with world.log_in("modest", daemon) as modest:
+            expect(any(median_s(modest) < LATENCY_S_MAX for _ in range(10)), "modest has to wait")
+
+
+def connection_share(world):
+    with world.share("connections", 6):
+        for number in range(6):
+            world.connect("greedy", number % 2)
+        for daemon in (0, 1):
+            expect_refusal("connections", world.connect, "greedy", daemon)
+        world.expect_use("connections", 6)
+        expect(world.use("connections", viewer=world.connect("modest")) == 0, "modest sees the use of greedy")
+        expect_service(world)
+        world.kill_greedy("connections")
+        world.connect("greedy")
+
+
+def login_error(world, user):
+    try:
+        world.open.append(pymysql.connect(host="127.0.0.1", port=world.ports[0], user=user, read_timeout=60))
+    except pymysql.Error as error:
+        return error.args[0]
+    return None
+
+
+def connection_reserve(world):
+    """The default share follows max_connections."""
+    with world.variable("max_connections", 40):
+        errors = [login_error(world, "greedy") for _ in range(31)]
+        expect(errors == [None] * 30 + [USER_LIMIT_REACHED], f"greedy is told {errors}")
+        errors = [login_error(world, "modest") for _ in range(10)]
+        expect(errors == [None] * 9 + [CON_COUNT_ERROR], f"modest is told {errors}")
+        errors = [login_error(world, "root") for _ in range(RESERVED_CONNECTIONS + 1)]
+        expect(errors == [None] * RESERVED_CONNECTIONS + [CON_COUNT_ERROR], f"root is told {errors}")
+
+
+def administrator_by_role(world):
+    for sql in ("CREATE ROLE operators", "GRANT CONNECTION_ADMIN ON *.* TO operators", "CREATE USER oncall",
+                "GRANT operators TO oncall", "SET DEFAULT ROLE ALL TO oncall"):
+        run(world.root, sql)
+    with world.variable("max_connections", 1):
+        expect(login_error(world, "modest") == CON_COUNT_ERROR, "modest has taken a reserved connection")
+        expect(login_error(world, "oncall") is None, "the role does not open the reserve")
+
+
+def unfinished_logins(world):
+    """The flood comes from another address, whose connections are the only ones that are displaced."""
+    def greeted(source):
+        sock = socket.create_connection(("127.0.0.1", world.ports[0]), 60, (source, 0))
+        expect(sock.recv(4096)[4:5] == b"\x0a", "a client is refused before it can say who it is")
+        return sock
+
+    def is_closed(sock):
+        sock.setblocking(False)
+        with contextlib.suppress(BlockingIOError):
+            return sock.recv(4096) == b""
+        return False
+
+    with world.variable("max_connections", 10), world.variable("connect_timeout", 600), contextlib.ExitStack() as stack:
+        slow = [stack.enter_context(greeted(f"127.0.0.{host}")) for host in (3, 4, 5, 6)]
+        flood = [stack.enter_context(greeted("127.0.0.2")) for _ in range(700)]
+        expect(wait_until(lambda: sum(map(is_closed, flood)) >= 100), "unfinished logins have no bound")
+        expect(not all(map(is_closed, slow)), "the flood has displaced other hosts")  # a few may share its hash
+        expect_service(world)
+        run(world.connect("root"), "SELECT 1")
+
+
+def prepared_statements(world):
+    with world.share("prepared_statements", 10):
+        repeat(world.connect("greedy"), "PREPARE s{} FROM 'SELECT 1'", 10)
+        expect_refusal("prepared_statements", run, world.connect("greedy"), "PREPARE more FROM 'SELECT 1'")
+        repeat(world.connect("modest"), "PREPARE s{} FROM 'SELECT 1'", 10)
+        repeat(world.connect("root"), "PREPARE s{} FROM 'SELECT 1'", 11)
+        expect_service(world)
+        world.kill_greedy("prepared_statements")
+
+
+def named_locks(world):
+    with world.share("named_locks", 10):
+        greedy, modest = world.connect("greedy"), world.connect("modest")
+        run(modest, "DO GET_LOCK('taken', 0)")
+        expect(run(greedy, "SELECT GET_LOCK('taken', 0), RELEASE_LOCK('taken')") == ((0, 0),), "the lock is free")
+        repeat(greedy, "DO GET_LOCK('g{}', 0)", 10)
+        expect_refusal("named_locks", run, world.connect("greedy"), "SELECT GET_LOCK('more', 0)")
+        expect(run(greedy, "SELECT GET_LOCK('g0', 0), RELEASE_LOCK('g0')") == ((1, 1),), "a holder cannot take its lock again")
+        world.expect_use("named_locks", 10)
+        run(greedy, "DO RELEASE_LOCK('g0'), GET_LOCK('more', 0), RELEASE_ALL_LOCKS()")
+        world.expect_use("named_locks", 0)
+        repeat(greedy, "DO GET_LOCK('g{}', 0)", 10)
+        expect_service(world)
+        world.kill_greedy("named_locks")
+
+
+def running_events(world):
+    """With the default share. Each event starts a run every second, and no run ends."""
+    def has_ticked(modest):
+        before = run(modest, "SELECT n FROM t WHERE id = 2")
+        return wait_until(lambda: run(modest, "SELECT n FROM t WHERE id = 2") != before)
+
+    share = run(world.root, "SELECT @@tessera_account_max_running_events")[0][0]
+    for sql in ("CREATE USER planner", "CREATE DATABASE planner", "GRANT ALL ON planner.* TO planner"):
+        run(world.root, sql)
+    with world.log_in("planner") as planner:
+        repeat(planner, "CREATE EVENT e{} ON SCHEDULE EVERY 1 SECOND DO DO SLEEP(10000)", 40)
+    expect(wait_until(lambda: world.use("running_events", "planner") == 2 * share), "the events do not take their share")
+    modest = world.connect("modest")
+    run(modest, "INSERT INTO t VALUES (2, 0)")
+    run(modest, "CREATE EVENT tick ON SCHEDULE EVERY 1 SECOND DO UPDATE t SET n = n + 1 WHERE id = 2")
+    expect(has_ticked(modest), "the event of another account does not run")
+    run(modest, "DROP EVENT tick")
+    expect(world.use("running_events", "planner") == 2 * share, "the events exceed their share")
+    expect_service(world)
+    runs = "SELECT ID FROM information_schema.PROCESSLIST WHERE USER = 'planner'"
+    victim = run(world.root, runs)[0]
+    run(world.root, f"KILL {victim[0]}")
+    expect(wait_until(lambda: victim not in run(world.root, runs)), "a run cannot be killed")
+    run(world.root, "DROP USER planner")
+    expect(wait_until(lambda: not run(world.root, runs)), "runs outlive their definer")
+    run(world.root, "DROP DATABASE planner")
+    world.close_all()
+
+
+def prepare_branch(connection, name):
+    run(connection, f"XA START '{name}'")
+    run(connection, f"XA END '{name}'")
+    try:
+        run(connection, f"XA PREPARE '{name}'")
+    except pymysql.Error:
+        run(connection, f"XA ROLLBACK '{name}'")
+        raise
+
+
+def create_procedure(connection, name):
+    run(connection, f"CREATE PROCEDURE {name}() SELECT '{'x' * 30000}'")
+
+
+def fill_lasting_shares(world):
+    """Branches and the dictionary are counted for the whole cluster."""
+    run(world.root, "SET PERSIST tessera_account_max_xa_branches = 10, PERSIST tessera_account_max_dictionary_bytes = 100000")
+    greedy = [world.connect("greedy", daemon) for daemon in (0, 1)]
+    for number in range(10):
+        prepare_branch(greedy[number % 2], f"g{number}")
+    for number in range(3):
+        create_procedure(greedy[number % 2], f"p{number}")
+    run(greedy[0], "CREATE TABLE small (id INT PRIMARY KEY)")
+    run(greedy[1], "CREATE TRIGGER fill BEFORE INSERT ON small FOR EACH ROW SET NEW.id = 1")
+    run(greedy[0], "CREATE VIEW v AS SELECT 1")
+    expect_lasting_shares_are_full(world)
+
+
+def expect_lasting_shares_are_full(world):
+    text, wide = "x" * 30000, ", ".join(f"c{i} INT COMMENT '{'x' * 1000}'" for i in range(30))
+    for daemon in (0, 1):
+        greedy = world.connect("greedy", daemon)
+        expect_refusal("xa_branches", prepare_branch, greedy, "more")
+        expect_refusal("dictionary_bytes", create_procedure, greedy, "more")
+    for sql in (f"CREATE TABLE more ({wide})", f"ALTER TABLE small ADD ({wide})", f"CREATE VIEW more AS SELECT '{text}' AS a",
+                f"CREATE TABLE more ({wide}) SELECT 1 AS a", f"CREATE FUNCTION more() RETURNS TEXT NO SQL RETURN '{text}'",
+                f"CREATE TRIGGER more BEFORE UPDATE ON small FOR EACH ROW SET @a = '{text}'",
+                f"CREATE EVENT more ON SCHEDULE EVERY 1 DAY DO SET @a = '{text}'", f"ALTER VIEW v AS SELECT '{text}' AS a",
+                f"ALTER TABLE small ADD ({wide}), ALGORITHM = COPY"):
+        expect_refusal("dictionary_bytes", run, greedy, sql)
+    world.expect_use("xa_branches", 10)
+    expect(90000 < world.use("dictionary_bytes") <= 100000, f"greedy has {world.use('dictionary_bytes')} bytes")
+    expect_service(world)
+
+
+def lasting_shares_survive_a_restart(world):
+    before = world.use("dictionary_bytes")
+    world.restart()
+    world.expect_use("dictionary_bytes", before)
+    expect_lasting_shares_are_full(world)
+
+
+def branches_belong_to_their_account(world):
+    greedy, modest = world.connect("greedy", 1), world.connect("modest")
+    listing = "SELECT USER, XID FROM information_schema.PREPARED_XA_BRANCHES"
+    prepare_branch(modest, "m")
+    expect(run(modest, listing) == (("modest", "X'6D',X'',1"),), f"modest sees {run(modest, listing)}")
+    expect(error_of(greedy, "XA ROLLBACK 'm'") == XAER_NOTA, "an account has decided the branch of another")
+    run(world.connect("modest", 1), "XA COMMIT 'm'")
+    run(greedy, "XA COMMIT 'g0'")
+    prepare_branch(greedy, "again")
+    for _, xid in run(world.root, listing + " WHERE USER = 'greedy'"):
+        run(world.root, f"XA ROLLBACK {xid}")
+    world.expect_use("xa_branches", 0)
+
+
+def dropping_always_works(world):
+    greedy, before = world.connect("greedy"), world.use("dictionary_bytes")
+    create_procedure(world.connect("modest"), "p")
+    run(world.root, "SET GLOBAL tessera_account_max_dictionary_bytes = 1")
+    expect_refusal("dictionary_bytes", run, greedy, "CREATE TABLE more (id INT)")
+    for sql in ("RENAME TABLE small TO a, v TO b, a TO other, b TO w", "TRUNCATE TABLE other"):
+        run(greedy, sql)
+        expect(abs(world.use("dictionary_bytes") - before) < 100, f"the charge is lost by {sql}")
+    for sql in ("DROP TRIGGER fill", "DROP TABLE other", "DROP VIEW w", "DROP PROCEDURE p0"):
+        run(greedy, sql)
+        before, last = world.use("dictionary_bytes"), before
+        expect(before < last, f"{sql} frees nothing")
+    run(world.root, "SET GLOBAL tessera_account_max_dictionary_bytes = DEFAULT, GLOBAL tessera_max_dictionary_bytes = 1")
+    expect_refusal("dictionary_bytes of all accounts", run, greedy, "CREATE TABLE more (id INT)")
+    run(world.root, "CREATE TABLE greedy.by_root (id INT)")
+    run(world.root, "DROP DATABASE greedy")
+    run(world.root, "DROP USER greedy")
+    world.expect_use("dictionary_bytes", 0)
+
+
+def main():
+    cases = Cases()
+    with Cluster("--sql", "2") as cluster:
+        world = World(cluster)
+        for case in (connection_share, connection_reserve, administrator_by_role, unfinished_logins, prepared_statements,
+                     named_locks, running_events, fill_lasting_shares, lasting_shares_survive_a_restart,
+                     branches_belong_to_their_account, dropping_always_works):
+            cases.run(case.__name__.replace("_", " "), case, world)
+    cases.end()
+
+
+if __name__ == "__main__":
+    main()
