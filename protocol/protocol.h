@@ -35,7 +35,7 @@ struct protocol;
 #define PROTOCOL_NONCE_BYTES ((size_t)20)
 #define PROTOCOL_FLUSH_BYTES                                                                       \
     ((size_t)64 * 1024) /* more unsent than this: send before the next row */
-#define PROTOCOL_PASSWORD_BYTES_MAX ((size_t)255)
+#define PROTOCOL_PASSWORD_BYTES_MAX ((size_t)256)
 
 /* Capability bits of the handshake. */
 enum capability {

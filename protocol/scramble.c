@@ -144,7 +144,7 @@ static void repeat(const uint8_t *digest, uint8_t *to, size_t size) {
 
 static void crypt_first(struct crypt *crypt) {
     uint8_t other[CRYPT_BYTES];
-    struct slice parts[2 + PROTOCOL_PASSWORD_BYTES_MAX / CRYPT_BYTES + 1 + 8] = {
+    struct slice parts[2 + PROTOCOL_PASSWORD_BYTES_MAX / CRYPT_BYTES + 1 + 9] = {
         crypt->password, crypt->salt, crypt->password};
     digest_sha256(parts, 3, other);
     size_t count = 2;

@@ -402,6 +402,7 @@ void credential_log_in(struct connection *connection, const struct login *login)
 enum status credential_make_password(void *context, struct slice plugin, struct slice password,
                                      struct arena *arena, struct slice *stored_out) {
     (void)context;
+    if (password.size > PROTOCOL_PASSWORD_BYTES_MAX) return STATUS_TOO_LARGE;
     uint8_t salt[SCRAMBLE_SALT_BYTES], *memory = arena_alloc(arena, SCRAMBLE_STORED_BYTES_MAX);
     entropy_fill(salt, sizeof salt);
     bool is_native = slice_equal(plugin, SLICE_LITERAL("mysql_native_password"));

@@ -118,6 +118,17 @@ void bind_need_whole(struct binder *binder, const struct bound_table *table, uin
     if (access != NULL) access->whole |= privileges;
 }
 
+void bind_need_unknown(struct binder *binder, const struct ast_expr *column) {
+    const struct scope *scope = binder->scope;
+    for (uint32_t i = 0; i < scope->table_count && binder->security == NULL; i++) {
+        const struct bound_table *table = scope->tables[i];
+        if (column->column.table.size > 0 && !slice_equal(column->column.table, table->alias))
+            continue;
+        struct bound_access *access = column_access(binder, table, 0);
+        if (access != NULL) access->unknown_column = bind_copy(binder, column->column.column);
+    }
+}
+
 /* A plan that was made with another number than the usual one is not kept. */
 uint32_t bind_quotient_places(const struct binder *binder) {
     if (binder->input->quotient_places_more != 0) binder->statement->is_deterministic = 0;

@@ -28,6 +28,13 @@ struct bind_routine {
 
 /* Where names are looked up; sql/session implements it over the dictionary, tests over a list. */
 struct bind_catalog {
+    /* These two are called for each table and stored function that the statement itself names,
+     * before the name is looked up. A refusal leaves its error in the diagnostics. They are NULL
+     * if the caller has no privileges to check. `privileges` is a set of enum bound_privilege. */
+    enum status (*authorize_table)(const struct bind_catalog *catalog, const struct ast_name *name,
+                                   uint32_t privileges);
+    enum status (*authorize_function)(const struct bind_catalog *catalog,
+                                      const struct ast_name *name);
     /* One of the two is set on OK. NOT_FOUND. */
     enum status (*find_table)(const struct bind_catalog *catalog, struct slice schema,
                               struct slice name, const struct table **base_out,

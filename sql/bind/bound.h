@@ -441,6 +441,7 @@ struct bound_access {
     uint32_t whole;                  /* those for which columns were meant as a whole, as by * */
     uint8_t *columns;                /* those that each column needs; NULL: none was named */
     const struct bound_table *named; /* whose columns they are */
+    struct slice unknown_column;     /* Binding failed because the table lacks this column. */
 };
 enum bound_privilege {
     NEED_SELECT = 1,

@@ -305,6 +305,10 @@ static enum status bind_stored(struct binder *binder, const struct ast_expr *ast
     if (binder->is_stored_text)
         return diagnostics_unsupported(binder->diagnostics,
                                        "a stored function in a table's definition");
+    if (catalog->authorize_function != NULL && binder->view_depth == 0 && schema.size > 0) {
+        enum status status = catalog->authorize_function(catalog, &name);
+        if (status != STATUS_OK) return status;
+    }
     bool is_there = catalog->find_function != NULL &&
                     catalog->find_function(catalog, &name, binder->arena, &routine) == STATUS_OK;
     if (is_there && has_named_args(ast))

@@ -232,6 +232,18 @@ static enum status bind_partitions(struct binder *binder, const struct ast_table
     return STATUS_OK;
 }
 
+/* Runs before the lookup, so that a refusal does not depend on whether the table exists. The tables
+ * inside a view are checked after binding, as the view's definer. */
+static enum status authorize(struct binder *binder, const struct ast_name *written) {
+    const struct bind_catalog *catalog = binder->input->catalog;
+    const struct ast_name name = {.schema = schema_of(binder, written), .object = written->object};
+    if (catalog->authorize_table == NULL || binder->view_depth > 0 || name.schema.size == 0 ||
+        written->table_id != 0 || bind_temporary(binder, written) != NULL)
+        return STATUS_OK;
+    return catalog->authorize_table(
+        catalog, &name, binder->names_a_target ? binder->target_privileges : NEED_SELECT);
+}
+
 static enum status bind_named(struct binder *binder, const struct ast_table_ref *ref,
                               struct bound_table **out) {
     const struct bind_catalog *catalog = binder->input->catalog;
@@ -242,12 +254,14 @@ static enum status bind_named(struct binder *binder, const struct ast_table_ref 
         return diagnostics_unsupported(binder->diagnostics, "a query in a table's definition");
     if (cte != NULL && ref->partitions.count > 0) return bind_partitions(binder, ref, NULL);
     if (cte != NULL) return bind_cte_table(binder, ref, cte, out);
+    enum status status = authorize(binder, &ref->name);
+    if (status != STATUS_OK) return status;
     bool is_view = schema.size > 0 && catalog->find_view != NULL && ref->name.table_id == 0 &&
                    bind_temporary(binder, &ref->name) == NULL &&
                    catalog->find_view(catalog, schema, ref->name.object, &view) == STATUS_OK;
     if (is_view && ref->partitions.count > 0) return bind_partitions(binder, ref, NULL);
     if (is_view) return bind_named_view(binder, ref, &view, out);
-    enum status status = bind_named_table(binder, &ref->name, ref->alias, out);
+    status = bind_named_table(binder, &ref->name, ref->alias, out);
     if (status == STATUS_OK && ref->partitions.count > 0)
         status = bind_partitions(binder, ref, *out);
     if (status != STATUS_OK) return status;

@@ -77,11 +77,18 @@ struct modify_parts {
     const char *what;
 };
 
+static bool is_multi_table(const struct ast_table_refs *tables) {
+    return tables->count > 1 || tables->items[0]->kind != AST_TABLE_NAMED;
+}
+
 static enum status bind_modify_from(struct binder *binder, const struct modify_parts *parts,
                                     struct bound_modify *modify) {
     struct bound_select *source = modify->source;
     binder->names_a_target =
         parts->tables->count == 1; /* which tables are read shows by their columns */
+    binder->target_privileges = modify->is_delete ? NEED_DELETE : NEED_UPDATE;
+    /* The targets among several tables are not known yet, so any privilege lets binding go on. */
+    if (is_multi_table(parts->tables)) binder->target_privileges = 0;
     enum status status = bind_from(binder, parts->tables, &source->from);
     binder->names_a_target = 0;
     bind_take_tables(binder, source);

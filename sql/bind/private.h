@@ -130,6 +130,7 @@ struct binder {
     const struct bound_security *security; /* of the view that is being bound */
     uint32_t select_depth;                 /* blocks that are being bound */
     uint8_t names_a_target;    /* what is named is written, not read: no SELECT privilege */
+    uint8_t target_privileges; /* needed on a table that is named while names_a_target is set */
     uint8_t is_stored_text;    /* of a table: may call internal functions, but no stored ones */
     struct bound_table *named; /* that the last column's name meant: a view's is of its tables */
     uint32_t named_column;
@@ -167,6 +168,8 @@ void bind_need(struct binder *binder, const struct bound_table *table, uint32_t 
 void bind_need_column(struct binder *binder, const struct bound_table *table, uint32_t column,
                       uint32_t privileges);
 /* Its columns were not named one by one, but meant as a whole: errors are about the table. */
+/* Notes that the tables in scope were searched in vain for a column that was to be read. */
+void bind_need_unknown(struct binder *binder, const struct ast_expr *column);
 void bind_need_whole(struct binder *binder, const struct bound_table *table, uint32_t privileges);
 /* Places that a quotient has more than what is divided: div_precision_increment. */
 uint32_t bind_quotient_places(const struct binder *binder);

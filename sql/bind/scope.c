@@ -606,5 +606,6 @@ enum status bind_column(struct binder *binder, const struct ast_expr *ast, struc
     if (is_plain && is_forward_reference(own->outer, lookup.column))
         return diagnostics_error(binder->diagnostics, ER_ILLEGAL_REFERENCE,
                                  bind_column_text(binder, ast), "forward reference in item list");
+    if (!binder->names_a_target) bind_need_unknown(binder, ast);
     return bind_tell_unknown(binder, ast);
 }

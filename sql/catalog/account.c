@@ -15,6 +15,7 @@
 
 #include "base/hash.h"
 #include "row/text/collation.h"
+#include "sql/catalog/privilege.h"
 
 #define ACCOUNT_FORMAT 1
 #define ACCOUNT_PREFIX SLICE_LITERAL("account/")
@@ -68,6 +69,14 @@ static void put_role(struct buffer *out, const struct account_role *role) {
     buffer_append_byte(out, role->flags);
 }
 
+/* ALLOW_NONEXISTENT_DEFINER is stored as its difference from SET_ANY_DEFINER. An entry from before
+ * the split of SET_USER_ID into these two therefore holds both or neither, as after an upgrade of
+ * MySQL. The function is its own inverse. */
+static uint64_t recode_global(uint64_t privileges) {
+    bool sets_definers = (privileges & PRIVILEGE(SET_ANY_DEFINER)) != 0;
+    return sets_definers ? privileges ^ PRIVILEGE(ALLOW_NONEXISTENT_DEFINER) : privileges;
+}
+
 void account_encode(const struct account *account, struct buffer *out) {
     const struct slice texts[] = {account->user,   account->host,    account->plugin,
                                   account->stored, account->comment, account->attribute};
@@ -77,7 +86,7 @@ void account_encode(const struct account *account, struct buffer *out) {
     buffer_append_byte(out, account->is_expired);
     buffer_append_byte(out, account->is_role);
     buffer_append_byte(out, account->tls);
-    put_u64(out, account->global);
+    put_u64(out, recode_global(account->global));
     put_u64(out, account->database_count);
     for (uint32_t i = 0; i < account->database_count; i++) {
         put_slice(out, account->databases[i].pattern);
@@ -179,7 +188,7 @@ enum status account_decode(struct slice bytes, struct arena *arena, struct accou
     out->is_expired = reader_u8(&reader);
     out->is_role = reader_u8(&reader);
     out->tls = reader_u8(&reader);
-    out->global = reader_u64(&reader);
+    out->global = recode_global(reader_u64(&reader));
     out->database_count = take_count(&reader, 12);
     out->databases = arena_array(arena, struct account_database, out->database_count);
     for (uint32_t i = 0; i < out->database_count; i++) {

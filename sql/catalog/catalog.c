@@ -9,6 +9,7 @@
  */
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
+#include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
 #include "sql/parse/body_scan.h"
 #include "sql/session/user_variable.h"
@@ -183,6 +184,24 @@ void catalog_open(struct catalog *catalog, struct session *session) {
                                          .find_function = find_function,
                                          .user_variable = user_variable},
                                 .session = session};
+}
+
+static enum status authorize_table(const struct bind_catalog *base, const struct ast_name *name,
+                                   uint32_t privileges) {
+    struct session *session = catalog_of(base)->session;
+    if (privileges == 0) return privilege_check_any(session, name->schema, name->object);
+    return privilege_check_columns(session, privileges, name, NULL, 0);
+}
+
+static enum status authorize_function(const struct bind_catalog *base,
+                                      const struct ast_name *name) {
+    return privilege_check_routine(catalog_of(base)->session, PRIVILEGE(EXECUTE), AST_FUNCTION,
+                                   name);
+}
+
+void catalog_require_privileges(struct catalog *catalog) {
+    catalog->base.authorize_table = authorize_table;
+    catalog->base.authorize_function = authorize_function;
 }
 
 struct bind_input catalog_bind_input(const struct catalog *catalog, struct arena *arena) {

@@ -39,6 +39,8 @@ struct slice view_show_create(struct session *session, const struct view *view, 
 const struct table_definition *view_definition(struct session *session, struct slice database,
                                                struct slice name);
 void catalog_open(struct catalog *catalog, struct session *session);
+/* Makes the binder refuse each name on which the principal lacks privileges, before its lookup. */
+void catalog_require_privileges(struct catalog *catalog);
 /* The database that a name means, or 1046. */
 MUST_USE enum status catalog_database(struct session *session, struct slice schema,
                                       struct slice *database_out);

@@ -52,24 +52,12 @@ static enum status check_view(struct session *session, const struct bound_securi
     const struct account_name definer = {view->user, view->host};
     if (exists(session, &definer) || (privilege_global(session) & PRIVILEGE(SUPER)) != 0)
         return definer_check_exists(session, &definer);
-    const struct account_name *reader = &session_principal(session)->account;
-    const struct account *account =
-        account_list_find(session->server->accounts, reader->user, reader->host);
-    return diagnostics_error(session->frame->diagnostics, ER_ACCESS_DENIED_ERROR,
-                             arena_text(session->frame->arena, reader->user),
-                             arena_text(session->frame->arena, reader->host),
-                             account != NULL && account->stored.size > 0 ? "YES" : "NO");
+    return privilege_refuse_account(session);
 }
 
 static enum status check_execute(struct session *session, const struct bound_call *call) {
     const struct ast_name name = {.schema = call->schema, .object = call->name};
-    struct stored_routine stored;
-    uint64_t held = privilege_routine(session, call->schema, AST_FUNCTION, call->name);
-    if ((held & PRIVILEGE(EXECUTE)) != 0) return STATUS_OK;
-    if (!routine_find(session, AST_FUNCTION, &name, &stored, NULL))
-        return diagnostics_error(session->frame->diagnostics, ER_SP_DOES_NOT_EXIST, "FUNCTION",
-                                 arena_text(session->frame->arena, call->name));
-    return routine_check(session, PRIVILEGE(EXECUTE), call->schema, &stored);
+    return privilege_check_routine(session, PRIVILEGE(EXECUTE), AST_FUNCTION, &name);
 }
 
 static enum status check_call(struct session *session, const struct bound_call *call) {
@@ -88,4 +76,55 @@ enum status definer_check_statement(struct session *session, const struct bound_
     for (uint32_t i = 0; i < bound->call_count && status == STATUS_OK; i++)
         status = check_call(session, &bound->calls[i]);
     return status;
+}
+
+static bool has_prefix(struct slice key, struct slice prefix) {
+    return key.size > prefix.size && slice_equal(slice_part(key, 0, prefix.size), prefix);
+}
+
+/* Returns the kind of the dictionary entry if `definer` is its definer, or NULL. */
+static const char *defined_object(struct session *session, const struct account_name *definer,
+                                  const struct ast_name *entry, struct slice bytes) {
+    struct arena *arena = session->frame->arena;
+    struct slice key = entry->object;
+    struct view view;
+    if (has_prefix(key, VIEW_PREFIX) &&
+        view_find(session, entry->schema, slice_part(key, VIEW_PREFIX.size, key.size), &view)) {
+        struct account_name name;
+        view_definer(&view, arena, &name.user, &name.host);
+        return account_name_equal(&name, definer) ? "a view" : NULL;
+    }
+    if (has_prefix(key, routine_key(arena, AST_TRIGGER, SLICE_EMPTY))) {
+        struct stored_triggers triggers;
+        triggers_decode(bytes, arena, &triggers);
+        for (uint32_t i = 0; i < triggers.count; i++)
+            if (account_name_equal(&triggers.items[i].definer, definer)) return "a trigger";
+        return NULL;
+    }
+    bool is_event = has_prefix(key, routine_key(arena, AST_EVENT, SLICE_EMPTY));
+    bool is_routine = has_prefix(key, routine_key(arena, AST_PROCEDURE, SLICE_EMPTY)) ||
+                      has_prefix(key, routine_key(arena, AST_FUNCTION, SLICE_EMPTY));
+    struct reader reader = reader_of(bytes);
+    struct stored_routine stored;
+    if ((!is_event && !is_routine) || !routine_decode(&reader, arena, &stored) ||
+        !account_name_equal(&stored.definer, definer))
+        return NULL;
+    return is_event ? "an event" : "a stored routine";
+}
+
+const char *definer_find_object(struct session *session, const struct account_name *definer) {
+    struct schema_cursor databases = {0};
+    struct ast_name entry = {0};
+    const char *found = NULL;
+    frame_push(session);
+    frame_take_arena(session); /* A statement may name many accounts, and each costs a search. */
+    while (found == NULL && schema_next_database(session->schema, &databases, &entry.schema)) {
+        struct schema_cursor objects = {0};
+        struct slice bytes;
+        while (found == NULL &&
+               schema_next_object(session->schema, entry.schema, &objects, &entry.object, &bytes))
+            found = defined_object(session, definer, &entry, bytes);
+    }
+    frame_pop(session);
+    return found;
 }

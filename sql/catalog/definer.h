@@ -23,5 +23,7 @@ MUST_USE enum status definer_hide_error(struct session *session, const struct bo
  * executed by the principal that calls it. The check does not wait for a row to make the call. */
 MUST_USE enum status definer_check_statement(struct session *session,
                                              const struct bound_statement *bound);
+/* Returns "a view", "a trigger" or the like if the account is the definer of one, or NULL. */
+const char *definer_find_object(struct session *session, const struct account_name *definer);
 
 #endif

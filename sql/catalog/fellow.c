@@ -8,8 +8,10 @@
 #include "sql/catalog/fellow.h"
 
 #include "row/text/collation.h"
+#include "sql/catalog/account.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/persisted.h"
+#include "sql/catalog/privilege.h"
 #include "sql/catalog/quota.h"
 
 #define ANSWER_TIMEOUT_MS 1000
@@ -29,7 +31,7 @@ static void order_encode(const struct kill_order *order, struct buffer *out) {
     const struct value values[] = {value_of_uint(order->connection_id), value_of_uint(order->kind),
                                    value_of_string(order->by.user, COLLATION_BINARY),
                                    value_of_string(order->by.host, COLLATION_BINARY),
-                                   value_of_uint(order->is_admin)};
+                                   value_of_uint(order->is_admin ? 1u + order->is_system : 0)};
     for (size_t i = 0; i < ARRAY_COUNT(values); i++) value_encode(&values[i], out);
 }
 
@@ -44,7 +46,23 @@ static struct kill_order order_decode(struct reader *reader, struct arena *arena
     return (struct kill_order){.connection_id = values[0].u,
                                .kind = values[1].u == KILL_QUERY ? KILL_QUERY : KILL_CONNECTION,
                                .by = {fellow_text(&values[2]), fellow_text(&values[3])},
-                               .is_admin = values[4].u != 0};
+                               .is_admin = values[4].u != 0,
+                               .is_system = values[4].u == 2};
+}
+
+/* A session that has activated any role counts with all the roles of its account, because only the
+ * session's own fiber may resolve its active roles. */
+static bool is_system_session(struct sql_server *server, const struct session *session) {
+    const struct account_name *name = &session->identity->account;
+    const struct account *account = account_list_find(server->accounts, name->user, name->host);
+    if (account == NULL) return false;
+    if (value_slice(&session->client.roles.value).size == 0)
+        return (account->global & PRIVILEGE(SYSTEM_USER)) != 0;
+    struct arena arena;
+    arena_open(&arena, server->source, 0);
+    bool is_system = privilege_reaches_system_user(server->accounts, account, &arena);
+    arena_close(&arena);
+    return is_system;
 }
 
 static enum status kill_here(struct sql_server *server, const struct kill_order *order) {
@@ -53,7 +71,8 @@ static enum status kill_here(struct sql_server *server, const struct kill_order 
     const struct account_name *account = &victim->identity->account;
     bool is_own =
         slice_equal(account->user, order->by.user) && slice_equal(account->host, order->by.host);
-    if (!is_own && !order->is_admin) return STATUS_DENIED;
+    if (!is_own && (!order->is_admin || (!order->is_system && is_system_session(server, victim))))
+        return STATUS_DENIED;
     if (order->kind == KILL_CONNECTION) {
         victim->must_close = 1;
         waiter_cancel(victim->waiter, CANCEL_CONNECTION);

@@ -9,24 +9,39 @@
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/privilege.h"
+#include "sql/catalog/role.h"
 
-enum status info_each_account(struct info_row *row, info_on_account *visit) {
+enum account_audience { SEES_OWN, SEES_REGULAR, SEES_ALL };
+
+static enum status each_account(struct info_row *row, enum account_audience audience,
+                                info_on_account *visit) {
     struct session *session = row->session;
-    const struct account_list *list = session->server->accounts;
+    struct account_list *list = session->server->accounts;
     uint32_t count = 0;
-    bool sees_all =
-        (privilege_table(session, SYSTEM_DATABASE, SLICE_LITERAL("user")) & PRIVILEGE(SELECT)) != 0;
+    account_list_renew(list, session->schema);
     while (account_list_at(list, count) != NULL) count++;
     struct account **accounts = arena_array(row->arena, struct account *, count);
-    for (uint32_t i = 0; i < count; i++)
-        accounts[i] = account_copy(account_list_at(list, i), row->arena);
-    enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
-        const struct account_name name = {accounts[i]->user, accounts[i]->host};
-        bool is_own = principal_is_account(session_principal(session), &name);
-        if (sees_all || is_own) status = visit(row, accounts[i]);
+    count = 0;
+    const struct account *account, *own = role_own_account(session);
+    for (uint32_t i = 0; (account = account_list_at(list, i)) != NULL; i++) {
+        bool is_regular = (account->global & PRIVILEGE(SYSTEM_USER)) == 0;
+        if (audience == SEES_ALL || (audience == SEES_REGULAR && is_regular) || account == own)
+            accounts[count++] = account_copy(account, row->arena);
     }
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) status = visit(row, accounts[i]);
     return status;
+}
+
+/* The tables of `mysql` are guarded by privileges like any table, so they show all rows. */
+enum status info_each_account(struct info_row *row, info_on_account *visit) {
+    return each_account(row, SEES_ALL, visit);
+}
+
+/* Any account can read information_schema, so its tables filter their rows. */
+static enum status each_grantee(struct info_row *row, info_on_account *visit) {
+    bool sees_all = (privilege_database(row->session, SYSTEM_DATABASE) & PRIVILEGE(SELECT)) != 0;
+    return each_account(row, sees_all ? SEES_ALL : SEES_OWN, visit);
 }
 
 /* `set`: not 0 when it is. */
@@ -93,7 +108,12 @@ static enum status row_of_user(struct info_row *row, const struct account *accou
 }
 
 enum status info_user_attributes(struct info_row *row) {
-    return info_each_account(row, row_of_attribute);
+    uint64_t held = privilege_table(row->session, SYSTEM_DATABASE, SLICE_LITERAL("user"));
+    enum account_audience audience = SEES_OWN;
+    if ((held & PRIVILEGE(CREATE_USER)) != 0)
+        audience = (held & PRIVILEGE(SYSTEM_USER)) != 0 ? SEES_ALL : SEES_REGULAR;
+    if ((held & (PRIVILEGE(SELECT) | PRIVILEGE(UPDATE))) != 0) audience = SEES_ALL;
+    return each_account(row, audience, row_of_attribute);
 }
 
 enum status info_mysql_user(struct info_row *row) { return info_each_account(row, row_of_user); }
@@ -227,9 +247,7 @@ static enum status rows_of_user(struct info_row *row, const struct account *acco
     return rows_of_place(row, &place);
 }
 
-enum status info_user_privileges(struct info_row *row) {
-    return info_each_account(row, rows_of_user);
-}
+enum status info_user_privileges(struct info_row *row) { return each_grantee(row, rows_of_user); }
 
 static enum status rows_of_schemas(struct info_row *row, const struct account *account) {
     enum status status = STATUS_OK;
@@ -246,7 +264,7 @@ static enum status rows_of_schemas(struct info_row *row, const struct account *a
 }
 
 enum status info_schema_privileges(struct info_row *row) {
-    return info_each_account(row, rows_of_schemas);
+    return each_grantee(row, rows_of_schemas);
 }
 
 static enum status rows_of_table_grants(struct info_row *row, const struct account *account) {
@@ -265,7 +283,7 @@ static enum status rows_of_table_grants(struct info_row *row, const struct accou
 }
 
 enum status info_table_privileges(struct info_row *row) {
-    return info_each_account(row, rows_of_table_grants);
+    return each_grantee(row, rows_of_table_grants);
 }
 
 static enum status rows_of_column_grants(struct info_row *row, const struct account *account) {
@@ -286,5 +304,5 @@ static enum status rows_of_column_grants(struct info_row *row, const struct acco
 }
 
 enum status info_column_privileges(struct info_row *row) {
-    return info_each_account(row, rows_of_column_grants);
+    return each_grantee(row, rows_of_column_grants);
 }

@@ -6,7 +6,7 @@
 #include "sql/catalog/info_schema.h"
 
 typedef enum status info_on_account(struct info_row *row, const struct account *account);
-/* All of them for who may read mysql.user, else one's own. */
+/* Visits every account. It is meant for the tables of `mysql`, which need SELECT to be read. */
 MUST_USE enum status info_each_account(struct info_row *row, info_on_account *visit);
 
 #endif

@@ -5,6 +5,7 @@
  * (KEY_COLUMN_USAGE).
  */
 #include "sql/catalog/info_schema.h"
+#include "sql/catalog/privilege.h"
 #include "sql/common/reference.h"
 #include "sql/session/session.h"
 
@@ -35,6 +36,7 @@ static enum status usage_of_reference(struct info_row *row,
                                       const struct reference_definition *reference) {
     enum status status = STATUS_OK;
     for (uint16_t i = 0; i < reference->part_count && status == STATUS_OK; i++) {
+        if (!privilege_sees_column(row->session, definition, reference->columns[i])) continue;
         put_usage(row, definition, reference->name, reference->columns[i]);
         info_uint(row, i + 1u);
         info_uint(row, i + 1u);
@@ -57,6 +59,7 @@ static enum status rows_of_usage(struct info_row *row, const struct table_defini
             bool is_named =
                 (definition->columns[index->parts[p].column].options & COLUMN_HIDDEN) == 0;
             if (!is_named) continue; /* an expression */
+            if (!privilege_sees_column(row->session, definition, index->parts[p].column)) continue;
             put_usage(row, definition, index->name, index->parts[p].column);
             info_uint(row, p + 1);
             info_nulls(row, 4);

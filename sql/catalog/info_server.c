@@ -6,6 +6,7 @@
 #include "sql/catalog/fellow.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
+#include "sql/common/redact.h"
 #include "sql/expr/full_text.h"
 #include "sql/parse/keyword.h"
 
@@ -91,8 +92,10 @@ enum status info_stop_words(struct info_row *row) {
 
 /* ---- connections, of all SQL daemons ---- */
 
-#define INFO_BYTES_MAX  (64 * KIB) /* of what another daemon's client runs */
-#define TEXTS_BYTES_MAX (16 * MIB) /* behind that connections come without what they run */
+/* The length of the column INFO. It also bounds the search for passwords. */
+#define OWN_INFO_BYTES_MAX 65535
+#define INFO_BYTES_MAX     (64 * KIB) /* of what another daemon's client runs */
+#define TEXTS_BYTES_MAX    (16 * MIB) /* behind that connections come without what they run */
 
 enum { CONNECTION_VALUES = 8 };
 
@@ -125,6 +128,7 @@ static void connection_encode(const struct session *session, const char *state,
                               size_t info_bytes_max, struct buffer *out) {
     uint64_t since_us = session->command->since_wall_us;
     struct slice info = session->command->text;
+    info = redact_passwords(slice_part(info, 0, info_bytes_max), out->arena);
     const struct value values[CONNECTION_VALUES] = {
         value_of_uint(session->id),
         value_of_string(session->identity->user, COLLATION_UTF8MB3_GENERAL_CI),
@@ -133,7 +137,7 @@ static void connection_encode(const struct session *session, const char *state,
         text_or_null(slice_of_text(command_name(session))),
         value_of_int((int64_t)(session->server->wall_us - since_us) / 1000000),
         value_of_string(slice_of_text(state), COLLATION_UTF8MB3_GENERAL_CI),
-        text_or_null(slice_part(info, 0, MIN(info.size, info_bytes_max)))};
+        text_or_null(info)};
     for (size_t i = 0; i < CONNECTION_VALUES; i++) value_encode(&values[i], out);
 }
 
@@ -195,7 +199,7 @@ enum status info_processlist(struct info_row *row) {
     enum status status =
         cluster_lock_waits(session_cluster(self), self->waiter, row->arena, &lock_waits);
     if (status != STATUS_OK) return status;
-    connections_encode(self->server, &viewer, lock_waits, SIZE_MAX, &own);
+    connections_encode(self->server, &viewer, lock_waits, OWN_INFO_BYTES_MAX, &own);
     viewer_encode(&viewer, &question);
     buffer_append(&question, lock_waits);
     status = fellows_ask(self, FELLOW_CONNECTIONS, buffer_slice(&question), &answers);

@@ -25,7 +25,7 @@ static enum status each_database(struct info_row *row, on_database *visit) {
     enum status status = visit(row, SLICE_LITERAL("information_schema"));
     while (status == STATUS_OK && schema_next_database(session->schema, &cursor, &name)) {
         bool is_asked = info_wants(row, name, SLICE_EMPTY);
-        if (is_asked && privilege_any_in_database(session, name)) status = visit(row, name);
+        if (is_asked && privilege_sees_database(session, name)) status = visit(row, name);
     }
     return status;
 }
@@ -202,6 +202,15 @@ enum status info_tables(struct info_row *row) { return info_each_table(row, row_
 
 /* ---- VIEWS ---- */
 
+static bool sees_text(struct session *session, const struct table_definition *definition,
+                      const struct view *view) {
+    const uint64_t needed = PRIVILEGE(SELECT) | PRIVILEGE(SHOW_VIEW);
+    struct account_name definer;
+    view_definer(view, session->frame->arena, &definer.user, &definer.host);
+    return principal_is_account(session_principal(session), &definer) ||
+           (privilege_table(session, definition->database, definition->name) & needed) == needed;
+}
+
 static enum status row_of_views(struct info_row *row, const struct table_definition *definition,
                                 const struct table *base) {
     static const char *const check_options[] = {[VIEW_CHECK_NONE] = "NONE",
@@ -214,7 +223,7 @@ static enum status row_of_views(struct info_row *row, const struct table_definit
     info_literal(row, CATALOG);
     info_text(row, definition->database);
     info_text(row, definition->name);
-    info_text(row, view.text);
+    info_text(row, sees_text(row->session, definition, &view) ? view.text : SLICE_EMPTY);
     info_literal(row, check_options[view.check]);
     info_literal(row, view.is_updatable ? "YES" : "NO");
     struct slice user, host;
@@ -329,25 +338,14 @@ static enum status row_of_column(struct info_row *row, const struct table_defini
     return info_emit(row);
 }
 
-/* All columns of a table on which the session holds anything, else those on which it does. */
-static bool may_see_columns(struct session *session, const struct table_definition *definition) {
-    return catalog_is_virtual(definition->database) ||
-           (definition->options & TABLE_TEMPORARY) != 0 ||
-           privilege_table(session, definition->database, definition->name) != 0;
-}
-
 static enum status rows_of_columns(struct info_row *row, const struct table_definition *definition,
                                    const struct table *base) {
     uint32_t count =
         base == NULL ? definition->column_count : table_visible_column_count(definition);
-    bool sees_all = may_see_columns(row->session, definition);
     enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
-        bool sees =
-            sees_all || privilege_column(row->session, definition->database, definition->name,
-                                         definition->columns[i].name) != 0;
-        if (sees) status = row_of_column(row, definition, i);
-    }
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
+        if (privilege_sees_column(row->session, definition, i))
+            status = row_of_column(row, definition, i);
     return status;
 }
 

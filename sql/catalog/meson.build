@@ -2,6 +2,7 @@ sources = files(
     'account.c',
     'catalog.c',
     'column.c',
+    'database_pattern.c',
     'definer.c',
     'dictionary.c',
     'event.c',

@@ -9,6 +9,7 @@
 
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/database_pattern.h"
 #include "sql/catalog/role.h"
 
 #define P(name, text, levels) {text, levels},
@@ -60,18 +61,42 @@ uint64_t privilege_global(struct session *session) {
     return held;
 }
 
-static uint64_t database_privileges(const struct holders *holders, struct slice database) {
-    uint64_t held = 0;
-    for (uint32_t h = 0; h < holders->count; h++) {
-        const struct account *account = holders->items[h];
-        held |= account->global;
-        for (uint32_t i = 0; i < account->database_count; i++) {
-            const struct account_database *entry = &account->databases[i];
-            if (collation_like(COLLATION_UTF8MB4_BIN, database, entry->pattern, '\\'))
-                held |= entry->privileges;
-        }
+typedef bool database_matcher(struct slice pattern, struct slice name);
+
+/* As in MySQL, the grants of one account on several matching patterns do not add up. Only the most
+ * specific one counts, so that a narrow grant can make an exception from a wide one. */
+static uint64_t best_grant(const struct account *account, struct slice name,
+                           database_matcher *matches) {
+    const struct account_database *best = NULL;
+    for (uint32_t i = 0; i < account->database_count; i++) {
+        const struct account_database *entry = &account->databases[i];
+        if (!matches(entry->pattern, name)) continue;
+        if (best == NULL ||
+            database_pattern_rank(entry->pattern) > database_pattern_rank(best->pattern))
+            best = entry;
     }
+    return best != NULL ? best->privileges : 0;
+}
+
+static uint64_t matching_privileges(const struct holders *holders, struct slice name,
+                                    database_matcher *matches) {
+    uint64_t held = 0;
+    for (uint32_t i = 0; i < holders->count; i++)
+        held |= holders->items[i]->global | best_grant(holders->items[i], name, matches);
     return held;
+}
+
+static bool matches_name(struct slice pattern, struct slice database) {
+    return collation_like(COLLATION_UTF8MB4_BIN, database, pattern, '\\');
+}
+
+static uint64_t database_privileges(const struct holders *holders, struct slice database) {
+    return matching_privileges(holders, database, matches_name);
+}
+
+uint64_t privilege_pattern(struct session *session, struct slice pattern) {
+    const struct holders holders = holders_of(session);
+    return matching_privileges(&holders, pattern, database_pattern_covers);
 }
 
 uint64_t privilege_database(struct session *session, struct slice database) {
@@ -124,8 +149,25 @@ uint64_t privilege_column(struct session *session, struct slice database, struct
            column_privileges_of(&holders, database, table, column);
 }
 
+/* GRANT OPTION alone allows no operation, so it reveals nothing. */
+static uint64_t operations_of(enum privilege_level level) {
+    return privilege_of_level(level) & ~PRIVILEGE(GRANT);
+}
+
 bool privilege_any_on_table(struct session *session, struct slice database, struct slice table) {
-    return privilege_column(session, database, table, SLICE_EMPTY) != 0;
+    uint64_t held = privilege_column(session, database, table, SLICE_EMPTY);
+    return (held & operations_of(PRIVILEGE_TABLE)) != 0;
+}
+
+bool privilege_sees_definition(struct session *session, struct slice database, struct slice table) {
+    return (privilege_table(session, database, table) & operations_of(PRIVILEGE_TABLE)) != 0;
+}
+
+bool privilege_sees_column(struct session *session, const struct table_definition *table,
+                           uint32_t column) {
+    if (catalog_is_virtual(table->database) || (table->options & TABLE_TEMPORARY) != 0) return true;
+    return (privilege_column(session, table->database, table->name, table->columns[column].name) &
+            PRIVILEGES_OF_COLUMNS) != 0;
 }
 
 uint64_t privilege_routine(struct session *session, struct slice database, uint8_t kind,
@@ -157,15 +199,22 @@ static bool names_database(const struct account *account, struct slice database)
     return false;
 }
 
-bool privilege_any_in_database(struct session *session, struct slice database) {
-    const uint64_t of_databases = privilege_of_level(PRIVILEGE_DATABASE);
+static bool holds_in_database(struct session *session, struct slice database, uint64_t enough) {
     if (catalog_is_virtual(database)) return true;
     const struct holders holders = holders_of(session);
-    uint64_t held = database_privileges(&holders, database);
-    if ((held & (of_databases | PRIVILEGE(SHOW_DATABASES))) != 0) return true;
+    if ((database_privileges(&holders, database) & enough) != 0) return true;
     for (uint32_t i = 0; i < holders.count; i++)
         if (names_database(holders.items[i], database)) return true;
     return false;
+}
+
+bool privilege_any_in_database(struct session *session, struct slice database) {
+    return holds_in_database(session, database, operations_of(PRIVILEGE_DATABASE));
+}
+
+bool privilege_sees_database(struct session *session, struct slice database) {
+    return holds_in_database(session, database,
+                             privilege_of_level(PRIVILEGE_DATABASE) | PRIVILEGE(SHOW_DATABASES));
 }
 
 /* ---- checks ---- */
@@ -176,6 +225,21 @@ static const char *text_of(struct session *session, struct slice text) {
 
 static const char *first_name(uint64_t privileges) {
     return infos[__builtin_ctzll(privileges)].text;
+}
+
+enum status privilege_refuse_table(struct session *session, const char *command,
+                                   struct slice table) {
+    return diagnostics_error(session->frame->diagnostics, ER_TABLEACCESS_DENIED_ERROR, command,
+                             text_of(session, name_of(session)->user),
+                             text_of(session, name_of(session)->host), text_of(session, table));
+}
+
+enum status privilege_refuse_account(struct session *session) {
+    const struct account *own = role_own_account(session);
+    return diagnostics_error(session->frame->diagnostics, ER_ACCESS_DENIED_ERROR,
+                             text_of(session, name_of(session)->user),
+                             text_of(session, name_of(session)->host),
+                             own != NULL && own->stored.size > 0 ? "YES" : "NO");
 }
 
 enum status privilege_check_table(struct session *session, uint64_t needed, struct slice database,
@@ -191,10 +255,48 @@ enum status privilege_check_table(struct session *session, uint64_t needed, stru
     uint64_t held = privilege_global(session);
     if ((needed & ~held) == 0) return STATUS_OK;
     uint64_t missing = needed & ~privilege_table(session, database, table);
-    if (missing == 0) return STATUS_OK;
-    return diagnostics_error(session->frame->diagnostics, ER_TABLEACCESS_DENIED_ERROR,
-                             first_name(missing), text_of(session, name_of(session)->user),
-                             text_of(session, name_of(session)->host), text_of(session, table));
+    return missing == 0 ? STATUS_OK : privilege_refuse_table(session, first_name(missing), table);
+}
+
+enum status privilege_check_any(struct session *session, struct slice database,
+                                struct slice table) {
+    if (privilege_any_on_table(session, database, table)) return STATUS_OK;
+    return privilege_check_table(session, PRIVILEGE(SELECT), database, table);
+}
+
+enum status privilege_check_use(struct session *session, struct slice database) {
+    if (privilege_any_in_database(session, database)) return STATUS_OK;
+    return privilege_check_database(session, PRIVILEGES_ALL, database);
+}
+
+enum status privilege_check_routine(struct session *session, uint64_t needed, uint8_t kind,
+                                    const struct ast_name *name) {
+    if ((privilege_routine(session, name->schema, kind, name->object) & needed) != 0)
+        return STATUS_OK;
+    return diagnostics_error(
+        session->frame->diagnostics, ER_PROCACCESS_DENIED_ERROR,
+        needed == PRIVILEGE(EXECUTE) ? "execute" : "alter routine",
+        text_of(session, name_of(session)->user), text_of(session, name_of(session)->host),
+        arena_printf(session->frame->arena, "%s.%s", text_of(session, name->schema),
+                     text_of(session, name->object)));
+}
+
+enum status privilege_check_system_user(struct session *session, struct slice user,
+                                        struct slice host) {
+    if ((privilege_global(session) & PRIVILEGE(SYSTEM_USER)) != 0) return STATUS_OK;
+    const struct account *account = account_list_find(session->server->accounts, user, host);
+    if (account == NULL || (account->global & PRIVILEGE(SYSTEM_USER)) == 0) return STATUS_OK;
+    return privilege_check_global(session, PRIVILEGE(SYSTEM_USER));
+}
+
+bool privilege_reaches_system_user(struct account_list *list, const struct account *account,
+                                   struct arena *arena) {
+    const struct account *first[] = {account};
+    struct holders reached = {.items = first, .count = 1, .capacity = 1};
+    role_add_inner(list, arena, &reached, 0);
+    for (uint32_t i = 0; i < reached.count; i++)
+        if ((reached.items[i]->global & PRIVILEGE(SYSTEM_USER)) != 0) return true;
+    return false;
 }
 
 /* ---- tables and columns ---- */
@@ -205,14 +307,26 @@ struct lack {
     struct slice column; /* empty: it lacks them on the table */
 };
 
+/* An access that needs UPDATE but writes no column is a SELECT .. FOR UPDATE. */
+static bool only_locks(const struct bound_access *access) {
+    for (uint32_t c = 0; access->columns != NULL && c < access->named->column_count; c++)
+        if ((access->columns[c] & NEED_UPDATE) != 0) return false;
+    return true;
+}
+
 /* Something on a column is enough for the table, when no column was named: SELECT COUNT(*). */
 static struct lack lack_of(const struct holders *holders, const struct bound_access *access) {
-    uint64_t missing =
-        access->privileges & ~table_privileges(holders, access->schema, access->table);
+    uint64_t held = table_privileges(holders, access->schema, access->table);
+    uint64_t missing = access->privileges & ~held;
     if (missing == 0) return (struct lack){0};
+    if ((held & (PRIVILEGE(DELETE) | PRIVILEGE(LOCK_TABLES))) != 0 && only_locks(access))
+        missing &= ~PRIVILEGE(UPDATE);
     uint64_t of_table =
         missing & ~column_privileges_of(holders, access->schema, access->table, SLICE_EMPTY);
-    if (of_table != 0) return (struct lack){.privileges = of_table};
+    /* MySQL names the column when a statement reads a column of the table that it changes. */
+    bool is_target = (access->privileges & ~missing & ~PRIVILEGE(SELECT)) != 0;
+    if (of_table != 0 && !(of_table == PRIVILEGE(SELECT) && is_target))
+        return (struct lack){.privileges = of_table};
     for (uint32_t c = 0; access->columns != NULL && c < access->named->column_count; c++) {
         uint64_t needed = access->columns[c] & missing;
         if (needed == 0) continue;
@@ -222,15 +336,13 @@ static struct lack lack_of(const struct holders *holders, const struct bound_acc
         if ((access->whole & needed) != 0) name = SLICE_EMPTY;
         return (struct lack){.privileges = needed, .column = name};
     }
-    return (struct lack){0};
+    return (struct lack){.privileges = of_table};
 }
 
 static enum status refuse(struct session *session, const struct lack *lack, struct slice table) {
     const struct account_name *who = name_of(session);
     if (lack->column.size == 0)
-        return diagnostics_error(session->frame->diagnostics, ER_TABLEACCESS_DENIED_ERROR,
-                                 first_name(lack->privileges), text_of(session, who->user),
-                                 text_of(session, who->host), text_of(session, table));
+        return privilege_refuse_table(session, first_name(lack->privileges), table);
     return diagnostics_error(session->frame->diagnostics, ER_COLUMNACCESS_DENIED_ERROR,
                              first_name(lack->privileges), text_of(session, who->user),
                              text_of(session, who->host), text_of(session, lack->column),
@@ -272,9 +384,39 @@ enum status privilege_check_accesses(struct session *session, const struct bound
     return STATUS_OK;
 }
 
+enum status privilege_check_unknown_columns(struct session *session,
+                                            const struct bound_statement *bound) {
+    for (uint32_t i = 0; i < bound->access_count; i++) {
+        const struct bound_access *access = &bound->accesses[i];
+        if (access->unknown_column.size == 0 || catalog_is_virtual(access->schema) ||
+            catalog_is_own(session, access->schema) ||
+            (privilege_table(session, access->schema, access->table) & PRIVILEGE(SELECT)) != 0)
+            continue;
+        return refuse(session, &(struct lack){PRIVILEGE(SELECT), access->unknown_column},
+                      access->table);
+    }
+    return STATUS_OK;
+}
+
+enum status privilege_check_explain(struct session *session, const struct bound_statement *bound) {
+    for (uint32_t i = 0; i < bound->access_count; i++) {
+        const struct bound_access *access = &bound->accesses[i];
+        struct slice view;
+        if (catalog_is_virtual(access->schema)) continue;
+        uint64_t needed = access->security != NULL ? PRIVILEGE(SELECT) : 0;
+        if (catalog_view(session, access->schema, access->table, &view))
+            needed |= PRIVILEGE(SHOW_VIEW);
+        if ((needed & ~privilege_table(session, access->schema, access->table)) != 0)
+            return diagnostics_error(session->frame->diagnostics, ER_VIEW_NO_EXPLAIN);
+    }
+    return STATUS_OK;
+}
+
 enum status privilege_check_columns(struct session *session, uint64_t needed,
                                     const struct ast_name *table, const struct slice *columns,
                                     uint32_t column_count) {
+    if (catalog_is_virtual(table->schema))
+        return privilege_check_table(session, needed, table->schema, table->object);
     uint64_t missing = needed & ~privilege_table(session, table->schema, table->object);
     if (missing == 0 || catalog_is_own(session, table->schema)) return STATUS_OK;
     const struct holders holders = holders_of(session);

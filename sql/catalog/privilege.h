@@ -10,6 +10,8 @@
 #include "base/status.h"
 #include "sql/bind/bound.h"
 
+struct account;
+struct account_list;
 struct session;
 
 #define P(name, text, levels) PRIVILEGE_PLACE_##name,
@@ -20,8 +22,10 @@ enum privilege_place {
 #undef P
 static_assert(PRIVILEGE_COUNT <= 64, "a set of privileges is a uint64_t");
 
-#define PRIVILEGE(name)        ((uint64_t)1 << PRIVILEGE_PLACE_##name)
-#define PRIVILEGES_ALL         (((uint64_t)1 << PRIVILEGE_COUNT) - 1)
+#define PRIVILEGE(name) ((uint64_t)1 << PRIVILEGE_PLACE_##name)
+#define PRIVILEGES_ALL  (((uint64_t)1 << PRIVILEGE_COUNT) - 1)
+#define PRIVILEGES_OF_COLUMNS                                                                      \
+    (PRIVILEGE(SELECT) | PRIVILEGE(INSERT) | PRIVILEGE(UPDATE) | PRIVILEGE(REFERENCES))
 #define PRIVILEGE_STATIC_COUNT ((uint32_t)PRIVILEGE_PLACE_DROP_ROLE + 1)
 
 /* Where a privilege may be granted: bits of `levels`. */
@@ -51,8 +55,14 @@ uint64_t privilege_table(struct session *session, struct slice database, struct 
 /* The same, with what it holds on the column. */
 uint64_t privilege_column(struct session *session, struct slice database, struct slice table,
                           struct slice column);
-/* Anything at all on the table or one of its columns. */
+/* The privileges held on every database that the pattern of a GRANT matches. */
+uint64_t privilege_pattern(struct session *session, struct slice pattern);
+/* Whether some operation is allowed on the table or one of its columns, which makes it visible. */
 bool privilege_any_on_table(struct session *session, struct slice database, struct slice table);
+/* Whether some operation is allowed on the table as a whole, which reveals its definition. */
+bool privilege_sees_definition(struct session *session, struct slice database, struct slice table);
+bool privilege_sees_column(struct session *session, const struct table_definition *table,
+                           uint32_t column);
 /* `kind`: enum ast_routine_kind. */
 uint64_t privilege_routine(struct session *session, struct slice database, uint8_t kind,
                            struct slice name);
@@ -60,6 +70,11 @@ uint64_t privilege_routine(struct session *session, struct slice database, uint8
 bool privilege_gives_role(struct session *session, struct slice user, struct slice host);
 /* Anything at all in the database: what USE and SHOW TABLES ask. */
 bool privilege_any_in_database(struct session *session, struct slice database);
+/* Whether SHOW DATABASES lists it. */
+bool privilege_sees_database(struct session *session, struct slice database);
+/* Whether the account, or a role that was granted to it at any depth, holds SYSTEM_USER. */
+bool privilege_reaches_system_user(struct account_list *list, const struct account *account,
+                                   struct arena *arena);
 
 /* OK, or 1142, 1044, 1227 in the diagnostics. */
 MUST_USE enum status privilege_check_accesses(struct session *session,
@@ -72,6 +87,28 @@ MUST_USE enum status privilege_check_columns(struct session *session, uint64_t n
                                              const struct slice *columns, uint32_t column_count);
 MUST_USE enum status privilege_check_database(struct session *session, uint64_t needed,
                                               struct slice database);
+/* The checks that go with privilege_any_on_table and privilege_any_in_database. */
+MUST_USE enum status privilege_check_any(struct session *session, struct slice database,
+                                         struct slice table);
+MUST_USE enum status privilege_check_use(struct session *session, struct slice database);
+/* ER_PROCACCESS_DENIED_ERROR (1370). `needed` is EXECUTE or ALTER ROUTINE. */
+MUST_USE enum status privilege_check_routine(struct session *session, uint64_t needed, uint8_t kind,
+                                             const struct ast_name *name);
+/* Requires SYSTEM_USER if the named account holds it. */
+MUST_USE enum status privilege_check_system_user(struct session *session, struct slice user,
+                                                 struct slice host);
+/* After binding failed on an unknown column: an account that may read only some columns gets
+ * ER_COLUMNACCESS_DENIED_ERROR (1143), so that it cannot probe for the names of the others. */
+MUST_USE enum status privilege_check_unknown_columns(struct session *session,
+                                                     const struct bound_statement *bound);
+/* A plan reveals the contents of views. ER_VIEW_NO_EXPLAIN (1345) unless the principal holds SHOW
+ * VIEW on them and SELECT on their tables. */
+MUST_USE enum status privilege_check_explain(struct session *session,
+                                             const struct bound_statement *bound);
+/* These raise ER_TABLEACCESS_DENIED_ERROR (1142) and ER_ACCESS_DENIED_ERROR (1045). */
+MUST_USE enum status privilege_refuse_table(struct session *session, const char *command,
+                                            struct slice table);
+MUST_USE enum status privilege_refuse_account(struct session *session);
 /* One of `needed` is enough. */
 MUST_USE enum status privilege_check_global(struct session *session, uint64_t needed);
 

@@ -292,15 +292,6 @@ struct slice routine_show_create(const struct stored_routine *routine, struct ar
 
 enum status routine_check(struct session *session, uint64_t privilege, struct slice database,
                           const struct stored_routine *routine) {
-    const struct account_name *account = &session_principal(session)->account;
-    struct arena *arena = session->frame->arena;
-    bool is_definer = principal_is_account(session_principal(session), &routine->definer);
-    uint64_t held = privilege_routine(session, database, routine->kind, routine->name);
-    if (is_definer || (held & privilege) != 0) return STATUS_OK;
-    const char *name =
-        arena_printf(arena, "%s.%s", arena_text(arena, database), arena_text(arena, routine->name));
-    const char *what = privilege == PRIVILEGE(EXECUTE) ? "execute" : "alter routine";
-    return diagnostics_error(session->frame->diagnostics, ER_PROCACCESS_DENIED_ERROR, what,
-                             arena_text(arena, account->user), arena_text(arena, account->host),
-                             name);
+    const struct ast_name name = {.schema = database, .object = routine->name};
+    return privilege_check_routine(session, privilege, routine->kind, &name);
 }

@@ -83,7 +83,7 @@ bool trigger_find(struct session *session, struct slice database, struct slice n
 void routine_put_creator(const struct stored_routine *routine, struct buffer *out);
 /* "CREATE DEFINER=`a`@`b` PROCEDURE `c`() .." */
 struct slice routine_show_create(const struct stored_routine *routine, struct arena *arena);
-/* May the session run it, or change it? The definer may always. 1370. */
+/* May the session run it, or change it? 1370. */
 MUST_USE enum status routine_check(struct session *session, uint64_t privilege,
                                    struct slice database, const struct stored_routine *routine);
 

@@ -2,5 +2,6 @@ sources = files(
     'error.c',
     'primary_key.c',
     'quote.c',
+    'redact.c',
     'reference.c',
 )

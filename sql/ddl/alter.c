@@ -250,15 +250,10 @@ static enum status check_copy(const struct ddl_alter *alter, const struct alter_
 }
 
 static enum status alter_open(struct ddl_alter *alter, struct session *session,
-                              const struct ast_name *name, uint64_t privileges) {
-    struct slice database;
+                              const struct ast_name *name) {
     const struct table *old;
     *alter = (struct ddl_alter){0};
-    enum status status = catalog_database(session, name->schema, &database);
-    if (status != STATUS_OK) return status;
-    if (temporary_find(session, database, name->object) == NULL)
-        status = ddl_name(session, name, privileges, &database);
-    if (status == STATUS_OK) status = catalog_table(session, name, &old);
+    enum status status = catalog_table(session, name, &old);
     if (status != STATUS_OK) return status;
     struct buffer bytes = buffer_of(session->frame->arena);
     struct table_definition *copy;
@@ -539,7 +534,7 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
     struct ddl_alter alter;
     struct alter_wish wish = {0};
     enum status status = wish_of(session, ast->algorithm, ast->lock, &wish);
-    if (status == STATUS_OK) status = alter_open(&alter, session, &ast->table, PRIVILEGE(ALTER));
+    if (status == STATUS_OK) status = alter_open(&alter, session, &ast->table);
     if (status != STATUS_OK) return status;
     if (ast->actions.count == 1 && ast->actions.items[0].kind == AST_ALTER_EXCHANGE_PARTITION) {
         status = check_copy(&alter, &wish);

@@ -1,6 +1,5 @@
 /* ddl/database.c: CREATE, ALTER and DROP DATABASE.
  */
-#include "sql/catalog/privilege.h"
 #include "sql/ddl/ddl.h"
 
 static enum status option_charset(struct session *session, struct slice name,
@@ -173,11 +172,7 @@ enum status ddl_database_run(struct session *session, const struct ast_statement
     struct slice name;
     enum status status = catalog_database(session, ast->name, &name);
     if (status != STATUS_OK) return status;
-    uint64_t needed = statement->kind == AST_CREATE_DATABASE  ? PRIVILEGE(CREATE)
-                      : statement->kind == AST_ALTER_DATABASE ? PRIVILEGE(ALTER)
-                                                              : PRIVILEGE(DROP);
-    status = privilege_check_database(session, needed, name);
-    if (status == STATUS_OK) status = check_options(session, &ast->options);
+    status = check_options(session, &ast->options);
     if (status != STATUS_OK) return status;
     if (statement->kind == AST_CREATE_DATABASE) return create(session, ast);
     if (statement->kind == AST_DROP_DATABASE) {

@@ -302,6 +302,13 @@ struct ddl_moved ddl_view_move(struct session *session, const struct ddl_rename 
 /* Nobody holds anything of a procedure or function that is gone: grant.c. */
 MUST_USE enum status grant_forget_routine(struct session *session, struct slice database,
                                           uint8_t kind, struct slice name);
+/* Grants EXECUTE and ALTER ROUTINE on a new routine to the principal, unless it holds both
+ * (automatic_sp_privileges). They can be revoked like any other grant. */
+MUST_USE enum status grant_routine_to_creator(struct session *session, struct slice database,
+                                              uint8_t kind, struct slice name);
+/* The grantor of a GRANT or REVOKE must hold the privileges, with GRANT OPTION. */
+MUST_USE enum status grant_check_grantor(struct session *session,
+                                         const struct ast_statement *statement);
 MUST_USE enum status ddl_check_definer(struct session *session, const struct ast_account *definer);
 
 /* SHOW GRANTS and SHOW CREATE USER (grant.c). */

@@ -6,6 +6,7 @@
  * Who grants must hold what is granted, with GRANT OPTION, on that level or above.
  */
 #include "row/text/collation.h"
+#include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
 #include "sql/common/quote.h"
@@ -87,7 +88,7 @@ static enum status privileges_of(struct grant *grant) {
 static uint64_t held_by_grantor(const struct grant *grant) {
     struct session *session = grant->session;
     if (grant->level == PRIVILEGE_GLOBAL) return privilege_global(session);
-    if (grant->level == PRIVILEGE_DATABASE) return privilege_database(session, grant->database);
+    if (grant->level == PRIVILEGE_DATABASE) return privilege_pattern(session, grant->database);
     if (grant->level == PRIVILEGE_ROUTINE)
         return privilege_routine(session, grant->database, grant->kind, grant->table);
     return privilege_table(session, grant->database, grant->table);
@@ -103,14 +104,15 @@ static enum status check_grantor(const struct grant *grant) {
     struct session *session = grant->session;
     struct arena *arena = session->frame->arena;
     uint64_t held = held_by_grantor(grant), needed = grant->privileges | PRIVILEGE(GRANT);
-    bool may_all =
-        (privilege_global(session) & PRIVILEGE(CREATE_USER)) != 0 && grant->ast->everything;
-    if ((needed & ~held) == 0 || may_all) return STATUS_OK;
+    if ((needed & ~held) == 0) return STATUS_OK;
     const char *user = arena_text(arena, session_principal(session)->account.user);
     const char *host = arena_text(arena, session_principal(session)->account.host);
-    if (grant->level == PRIVILEGE_GLOBAL)
-        return diagnostics_error(session->frame->diagnostics, ER_ACCESS_DENIED_ERROR, user, host,
-                                 "YES");
+    const uint64_t dynamic = privilege_of_level(PRIVILEGE_DYNAMIC);
+    if ((grant->privileges & ~dynamic & ~PRIVILEGE(GRANT)) == 0 &&
+        (grant->privileges & dynamic) != 0)
+        return diagnostics_error(session->frame->diagnostics, ER_SPECIFIC_ACCESS_DENIED_ERROR,
+                                 "GRANT OPTION");
+    if (grant->level == PRIVILEGE_GLOBAL) return privilege_refuse_account(session);
     if (grant->level == PRIVILEGE_DATABASE)
         return diagnostics_error(session->frame->diagnostics, ER_DBACCESS_DENIED_ERROR, user, host,
                                  arena_text(arena, grant->database));
@@ -119,31 +121,55 @@ static enum status check_grantor(const struct grant *grant) {
                                  denied_command(needed & ~held), user, host,
                                  arena_printf(arena, "%s.%s", arena_text(arena, grant->database),
                                               arena_text(arena, grant->table)));
-    return diagnostics_error(session->frame->diagnostics, ER_TABLEACCESS_DENIED_ERROR, "GRANT",
-                             user, host, arena_text(arena, grant->table));
+    return privilege_refuse_table(session, "GRANT", grant->table);
 }
 
 /* Columns are granted by who holds it on the table, or on them. */
-static enum status check_columns(const struct grant *grant) {
-    struct session *session = grant->session;
-    struct arena *arena = session->frame->arena;
-    const struct table *table = schema_table(session->schema, grant->database, grant->table);
+static enum status check_column_grantor(const struct grant *grant) {
     const struct ast_name name = {.schema = grant->database, .object = grant->table};
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < grant->ast->privileges.count && status == STATUS_OK; i++) {
         const struct ast_privilege *privilege = &grant->ast->privileges.items[i];
-        const struct ast_identifiers *columns = &privilege->columns;
-        for (uint32_t c = 0; c < columns->count && table != NULL && !grant->revokes; c++)
-            if (table_find_column(table->definition, columns->items[c]) < 0)
-                return diagnostics_error(session->frame->diagnostics, ER_BAD_FIELD_ERROR,
-                                         arena_text(arena, columns->items[c]),
-                                         arena_text(arena, grant->table));
-        if (columns->count > 0)
-            status =
-                privilege_check_columns(session, (uint64_t)1 << privilege_find(privilege->name),
-                                        &name, columns->items, columns->count);
+        if (privilege->columns.count == 0) continue;
+        status =
+            privilege_check_columns(grant->session, (uint64_t)1 << privilege_find(privilege->name),
+                                    &name, privilege->columns.items, privilege->columns.count);
     }
     return status;
+}
+
+static const struct table_definition *definition_of(const struct grant *grant) {
+    struct session *session = grant->session;
+    const struct table *table = schema_table(session->schema, grant->database, grant->table);
+    const struct virtual_table *system =
+        info_schema_find(session->server->info, grant->database, grant->table);
+    struct slice view;
+    if (table != NULL) return table->definition;
+    if (system != NULL) return system->definition;
+    if (!catalog_view(session, grant->database, grant->table, &view)) return NULL;
+    return view_definition(session, grant->database, grant->table);
+}
+
+static enum status refuse_missing_table(const struct grant *grant) {
+    struct arena *arena = grant->session->frame->arena;
+    return diagnostics_error(grant->session->frame->diagnostics, ER_NO_SUCH_TABLE,
+                             arena_text(arena, grant->database), arena_text(arena, grant->table));
+}
+
+static enum status check_columns(const struct grant *grant) {
+    struct arena *arena = grant->session->frame->arena;
+    if (grant->level != PRIVILEGE_TABLE || grant->revokes) return STATUS_OK;
+    const struct table_definition *table = definition_of(grant);
+    for (uint32_t i = 0; i < grant->ast->privileges.count; i++) {
+        const struct ast_identifiers *columns = &grant->ast->privileges.items[i].columns;
+        if (columns->count > 0 && table == NULL) return refuse_missing_table(grant);
+        for (uint32_t c = 0; c < columns->count; c++)
+            if (table_find_column(table, columns->items[c]) < 0)
+                return diagnostics_error(grant->session->frame->diagnostics, ER_BAD_FIELD_ERROR,
+                                         arena_text(arena, columns->items[c]),
+                                         arena_text(arena, grant->table));
+    }
+    return STATUS_OK;
 }
 
 /* A table that is not there may be granted only with CREATE. */
@@ -155,10 +181,7 @@ static enum status check_table(const struct grant *grant) {
                     catalog_view(session, grant->database, grant->table, &view) ||
                     slice_equal(grant->database, SYSTEM_DATABASE) ||
                     (grant->privileges & PRIVILEGE(CREATE)) != 0;
-    if (is_there) return STATUS_OK;
-    struct arena *arena = session->frame->arena;
-    return diagnostics_error(session->frame->diagnostics, ER_NO_SUCH_TABLE,
-                             arena_text(arena, grant->database), arena_text(arena, grant->table));
+    return is_there ? STATUS_OK : refuse_missing_table(grant);
 }
 
 static enum status check_routine(const struct grant *grant) {
@@ -186,6 +209,9 @@ static void change(uint64_t *held, uint64_t privileges, enum grant_direction dir
 
 static void change_columns(const struct grant *grant, struct account_table *table) {
     struct arena *arena = grant->session->frame->arena;
+    /* A privilege that is revoked on a table is revoked on its columns too. */
+    for (uint32_t c = 0; c < table->column_count && grant->revokes; c++)
+        table->columns[c].privileges &= ~grant->privileges;
     for (uint32_t i = 0; i < grant->ast->privileges.count; i++) {
         const struct ast_privilege *privilege = &grant->ast->privileges.items[i];
         uint64_t bit = (uint64_t)1 << privilege_find(privilege->name);
@@ -223,48 +249,80 @@ static void apply(const struct grant *grant, struct account *account) {
     }
 }
 
-static bool holds_any(const struct grant *grant, const struct account *account) {
+/* Returns whether each privilege that is named on a column is held on that column. */
+static bool holds_columns(const struct grant *grant, struct account_table *table) {
+    struct arena *arena = grant->session->frame->arena;
+    for (uint32_t i = 0; i < grant->ast->privileges.count; i++) {
+        const struct ast_privilege *privilege = &grant->ast->privileges.items[i];
+        for (uint32_t c = 0; c < privilege->columns.count; c++) {
+            uint64_t held =
+                account_column_of(table, privilege->columns.items[c], arena)->privileges;
+            if ((held >> privilege_find(privilege->name) & 1) == 0) return false;
+        }
+    }
+    return true;
+}
+
+/* Returns whether the account has the grants that a REVOKE names, on exactly that level. The
+ * account must be a copy, because looking an entry up adds it. */
+static bool holds_revoked(const struct grant *grant, struct account *account) {
+    struct arena *arena = grant->session->frame->arena;
+    uint64_t held;
     if (grant->level == PRIVILEGE_GLOBAL || grant->ast->everything) return true;
-    if (grant->level == PRIVILEGE_ROUTINE)
-        return account_routine_find(account, grant->database, grant->kind, grant->table) != NULL;
-    for (uint32_t i = 0; i < account->database_count; i++)
-        if (grant->level == PRIVILEGE_DATABASE &&
-            slice_equal(account->databases[i].pattern, grant->database))
-            return true;
-    for (uint32_t i = 0; i < account->table_count; i++)
-        if (grant->level == PRIVILEGE_TABLE &&
-            slice_equal(account->tables[i].database, grant->database) &&
-            slice_equal(account->tables[i].table, grant->table))
-            return true;
-    return false;
+    if (grant->level == PRIVILEGE_DATABASE) {
+        held = account_database_of(account, grant->database, arena)->privileges;
+    } else if (grant->level == PRIVILEGE_ROUTINE) {
+        held = account_routine_of(account, grant->database, grant->kind, grant->table, arena)
+                   ->privileges;
+    } else {
+        struct account_table *table =
+            account_table_of(account, grant->database, grant->table, arena);
+        if (!holds_columns(grant, table)) return false;
+        held = table->privileges;
+        for (uint32_t c = 0; c < table->column_count; c++) held |= table->columns[c].privileges;
+    }
+    return held != 0 && (grant->ast->is_all || (grant->privileges & ~held) == 0);
+}
+
+/* With IF EXISTS or IGNORE UNKNOWN USER, a missing grant or account is only a warning. */
+static enum status check_grantee(const struct grant *grant, const struct ast_account *ast) {
+    struct session *session = grant->session;
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    struct arena *arena = session->frame->arena;
+    struct slice user_slice, host_slice;
+    user_name(session, ast, &user_slice, &host_slice);
+    const char *user = arena_text(arena, user_slice), *host = arena_text(arena, host_slice);
+    const struct account *found = user_find(session, ast);
+    if (found == NULL && grant->ast->ignore_unknown_user) {
+        diagnostics_warn(diagnostics, CONDITION_WARNING, ER_USER_DOES_NOT_EXIST, user);
+        return STATUS_OK;
+    }
+    if (!grant->revokes) {
+        if (found == NULL) return diagnostics_error(diagnostics, ER_CANT_CREATE_USER_WITH_GRANT);
+        if ((grant->privileges & PRIVILEGE(SYSTEM_USER)) == 0 || !role_is_mandatory(session, found))
+            return STATUS_OK;
+        return diagnostics_error(diagnostics, ER_CANNOT_GRANT_SYSTEM_PRIV_TO_MANDATORY_ROLE, user,
+                                 host, "SYSTEM_USER");
+    }
+    if (found == NULL && grant->ast->everything)
+        return diagnostics_error(diagnostics, ER_REVOKE_GRANTS);
+    if (found != NULL && holds_revoked(grant, account_copy(found, arena))) return STATUS_OK;
+    enum mysql_error error = grant->level == PRIVILEGE_TABLE     ? ER_NONEXISTING_TABLE_GRANT
+                             : grant->level == PRIVILEGE_ROUTINE ? ER_NONEXISTING_PROC_GRANT
+                                                                 : ER_NONEXISTING_GRANT;
+    const char *object = arena_text(arena, grant->table);
+    if (found == NULL || !grant->ast->if_exists)
+        return diagnostics_error(diagnostics, error, user, host, object);
+    diagnostics_warn(diagnostics, CONDITION_WARNING, error, user, host, object);
+    return STATUS_OK;
 }
 
 static enum status change_once(const struct grant *grant, const struct ast_account *ast) {
-    struct session *session = grant->session;
-    struct arena *arena = session->frame->arena;
-    struct slice user, host;
-    const struct account *found = user_find(session, ast);
-    user_name(session, ast, &user, &host);
-    if (found == NULL && grant->ast->ignore_unknown_user) return STATUS_OK;
-    if (found == NULL && grant->revokes)
-        return diagnostics_error(session->frame->diagnostics, ER_NONEXISTING_GRANT,
-                                 arena_text(arena, user), arena_text(arena, host));
-    if (found == NULL)
-        return diagnostics_error(session->frame->diagnostics, ER_CANT_CREATE_USER_WITH_GRANT);
-    if (grant->revokes && !holds_any(grant, found)) {
-        if (grant->ast->if_exists) return STATUS_OK;
-        if (grant->level == PRIVILEGE_TABLE || grant->level == PRIVILEGE_ROUTINE)
-            return diagnostics_error(session->frame->diagnostics,
-                                     grant->level == PRIVILEGE_TABLE ? ER_NONEXISTING_TABLE_GRANT
-                                                                     : ER_NONEXISTING_PROC_GRANT,
-                                     arena_text(arena, user), arena_text(arena, host),
-                                     arena_text(arena, grant->table));
-        return diagnostics_error(session->frame->diagnostics, ER_NONEXISTING_GRANT,
-                                 arena_text(arena, user), arena_text(arena, host));
-    }
-    struct account *account = account_copy(found, arena);
+    const struct account *found = user_find(grant->session, ast);
+    if (found == NULL) return STATUS_OK; /* It is ignored, or was dropped after the check. */
+    struct account *account = account_copy(found, grant->session->frame->arena);
     apply(grant, account);
-    return user_store(session, account, USER_IS_CHANGED);
+    return user_store(grant->session, account, USER_IS_CHANGED);
 }
 
 static enum status change_account(const struct grant *grant, const struct ast_account *ast) {
@@ -274,19 +332,58 @@ static enum status change_account(const struct grant *grant, const struct ast_ac
     return status;
 }
 
+static enum status grant_of(struct session *session, const struct ast_statement *statement,
+                            struct grant *grant) {
+    *grant = (struct grant){
+        .session = session, .ast = statement->grant, .revokes = statement->kind == AST_REVOKE};
+    enum status status = level_of(grant);
+    if (status == STATUS_OK) status = ddl_name_fits(session, grant->database);
+    if (status == STATUS_OK) status = ddl_name_fits(session, grant->table);
+    grant->database = arena_copy(session->frame->arena, grant->database);
+    return status == STATUS_OK ? privileges_of(grant) : status;
+}
+
+enum status grant_check_grantor(struct session *session, const struct ast_statement *statement) {
+    struct grant grant;
+    enum status status = grant_of(session, statement, &grant);
+    if (status == STATUS_OK &&
+        slice_equal_nocase(grant.database, SLICE_LITERAL("information_schema")))
+        return privilege_check_database(session, PRIVILEGES_ALL, grant.database);
+    if (status == STATUS_OK) status = check_grantor(&grant);
+    return status == STATUS_OK ? check_column_grantor(&grant) : status;
+}
+
+/* All accounts are checked before the first is changed. */
 enum status grant_run(struct session *session, const struct ast_statement *statement) {
     if (statement->grant->level == AST_GRANT_ROLE) return role_grant_run(session, statement);
-    struct grant grant = {
-        .session = session, .ast = statement->grant, .revokes = statement->kind == AST_REVOKE};
-    enum status status = level_of(&grant);
-    if (status == STATUS_OK) status = privileges_of(&grant);
-    if (status == STATUS_OK) status = check_grantor(&grant);
+    const struct ast_accounts *accounts = &statement->grant->accounts;
+    struct grant grant;
+    enum status status = grant_of(session, statement, &grant);
     if (status == STATUS_OK) status = check_table(&grant);
     if (status == STATUS_OK) status = check_columns(&grant);
     if (status == STATUS_OK) status = check_routine(&grant);
-    for (uint32_t i = 0; i < statement->grant->accounts.count && status == STATUS_OK; i++)
-        status = change_account(&grant, &statement->grant->accounts.items[i]);
+    for (uint32_t i = 0; i < accounts->count && status == STATUS_OK; i++) {
+        status = user_check_lengths(session, &accounts->items[i]);
+        if (status == STATUS_OK) status = check_grantee(&grant, &accounts->items[i]);
+    }
+    for (uint32_t i = 0; i < accounts->count && status == STATUS_OK; i++)
+        status = change_account(&grant, &accounts->items[i]);
     return status;
+}
+
+enum status grant_routine_to_creator(struct session *session, struct slice database, uint8_t kind,
+                                     struct slice name) {
+    static const struct ast_grant plain;
+    static const struct ast_account self = {.is_current = true};
+    const struct grant grant = {.session = session,
+                                .ast = &plain,
+                                .level = PRIVILEGE_ROUTINE,
+                                .database = database,
+                                .table = name,
+                                .kind = kind,
+                                .privileges = PRIVILEGE(EXECUTE) | PRIVILEGE(ALTER_ROUTINE)};
+    if ((grant.privileges & ~held_by_grantor(&grant)) == 0) return STATUS_OK;
+    return change_account(&grant, &self);
 }
 
 static const struct account *holder_of(struct session *session, struct slice database, uint8_t kind,
@@ -361,6 +458,15 @@ static enum status send_line(struct session *session, struct buffer *out,
     return answer_row(session, &row, 1);
 }
 
+static enum privilege_place first_by_name(uint64_t privileges) {
+    enum privilege_place first = (enum privilege_place)__builtin_ctzll(privileges);
+    for (enum privilege_place place = first; place < PRIVILEGE_COUNT; place++)
+        if ((privileges >> place & 1) != 0 &&
+            strcmp(privilege_info(place)->text, privilege_info(first)->text) < 0)
+            first = place;
+    return first;
+}
+
 static enum status send_global(struct session *session, const struct account *account) {
     const uint64_t fixed = ((uint64_t)1 << PRIVILEGE_STATIC_COUNT) - 1;
     struct buffer line = buffer_of(session->frame->arena);
@@ -373,10 +479,10 @@ static enum status send_global(struct session *session, const struct account *ac
     if (dynamic == 0 || status != STATUS_OK) return status;
     line = buffer_of(session->frame->arena);
     buffer_append(&line, SLICE_LITERAL("GRANT "));
-    for (uint32_t i = PRIVILEGE_STATIC_COUNT, n = 0; i < PRIVILEGE_COUNT; i++) {
-        if ((dynamic >> i & 1) == 0) continue;
-        if (n++ > 0) buffer_append_byte(&line, ',');
-        buffer_append(&line, slice_of_text(privilege_info((enum privilege_place)i)->text));
+    while (dynamic != 0) {
+        enum privilege_place place = first_by_name(dynamic);
+        dynamic &= ~((uint64_t)1 << place);
+        buffer_printf(&line, "%s%s", privilege_info(place)->text, dynamic != 0 ? "," : "");
     }
     buffer_append(&line, SLICE_LITERAL(" ON *.*"));
     return send_line(session, &line, account, account->global);
@@ -441,10 +547,6 @@ static enum status find_shown(struct session *session, const struct ast_show *sh
     static const struct ast_account self = {.is_current = true};
     const struct ast_account *who = show->has_account ? &show->account : &self;
     const struct account *found = user_find(session, who);
-    bool is_own = found != NULL && found == user_find(session, &self);
-    if (!is_own &&
-        (privilege_table(session, SYSTEM_DATABASE, SLICE_LITERAL("user")) & PRIVILEGE(SELECT)) == 0)
-        return privilege_check_database(session, PRIVILEGE(SELECT), SYSTEM_DATABASE);
     *account_out = found;
     if (found != NULL) return STATUS_OK;
     struct slice user, host;
@@ -571,7 +673,10 @@ enum status grant_show_create_user(struct session *session, const struct ast_sho
     buffer_append_byte(&out, '\'');
     if (account->stored.size > 0) {
         buffer_append(&out, SLICE_LITERAL(" AS "));
-        put_text(&out, account->stored);
+        /* The hash would let a hijacked session guess its own password offline. */
+        uint64_t held = privilege_table(session, SYSTEM_DATABASE, SLICE_LITERAL("user"));
+        put_text(&out,
+                 (held & PRIVILEGE(SELECT)) != 0 ? account->stored : SLICE_LITERAL("<secret>"));
     }
     put_default_roles(&out, account);
     buffer_printf(&out, " REQUIRE %s", account->tls == ACCOUNT_TLS_ANY ? "SSL" : "NONE");

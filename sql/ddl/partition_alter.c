@@ -8,7 +8,6 @@
  * A partition whose table_id is 0 is a new one to meta: so TRUNCATE is a DROP and an ADD at once.
  * Subpartitions come and go with their partition; TRUNCATE and REBUILD may name single ones.
  */
-#include "sql/catalog/privilege.h"
 #include "sql/ddl/ddl.h"
 
 static enum status refuse(const struct ddl_alter *alter, enum mysql_error error) {
@@ -202,12 +201,6 @@ enum status ddl_partitions_alter(struct ddl_alter *alter, const struct ast_alter
     }
     if (alter->table.partitioning == NULL)
         return refuse(alter, ER_PARTITION_MGMT_ON_NONPARTITIONED);
-    if (action->kind == AST_ALTER_DROP_PARTITIONS ||
-        action->kind == AST_ALTER_TRUNCATE_PARTITIONS) {
-        enum status status = privilege_check_table(alter->table.session, PRIVILEGE(DROP),
-                                                   alter->old->database, alter->old->name);
-        if (status != STATUS_OK) return status;
-    }
     switch ((int)action->kind) {
     case AST_ALTER_REMOVE_PARTITIONING:
         alter->table.partitioning = NULL;

@@ -48,7 +48,8 @@ static enum status check_replaced(struct session *session, const struct account 
     bool is_required = is_own && account->stored.size > 0 &&
                        policy_of(session, account, ACCOUNT_REQUIRES_CURRENT,
                                  VARIABLE_password_require_current) != 0;
-    bool may_all = (privilege_global(session) & PRIVILEGE(CREATE_USER)) != 0;
+    const uint64_t enough = PRIVILEGE(CREATE_USER) | PRIVILEGE(UPDATE);
+    bool may_all = (privilege_database(session, SYSTEM_DATABASE) & enough) != 0;
     return is_required && !may_all ? diagnostics_error(diagnostics, ER_MISSING_CURRENT_PASSWORD)
                                    : STATUS_OK;
 }
@@ -136,8 +137,21 @@ static enum status make(struct session *session, struct account *account, struct
         return diagnostics_unsupported(session->frame->diagnostics, "passwords here");
     enum status status = options->password_make(options->password_context, account->plugin,
                                                 password, session->frame->arena, &account->stored);
-    return status == STATUS_OK ? STATUS_OK
-                               : diagnostics_status(session->frame->diagnostics, status);
+    if (status == STATUS_OK || status == STATUS_TOO_LARGE) return status;
+    return diagnostics_status(session->frame->diagnostics, status);
+}
+
+/* caching_sha2_password stores "$A$", the rounds, a salt and a digest in 70 bytes.
+ * mysql_native_password stores "*" and a SHA-1 digest in hexadecimal. */
+static bool is_hash_of(struct slice plugin, struct slice hash) {
+    if (hash.size == 0) return true;
+    if (slice_equal(plugin, PLUGIN_SHA2))
+        return hash.size == 70 && slice_equal(slice_part(hash, 0, 3), SLICE_LITERAL("$A$"));
+    if (hash.size != 41 || hash.data[0] != '*') return false;
+    for (size_t i = 1; i < hash.size; i++)
+        if (hash.data[i] == 0 || strchr("0123456789ABCDEFabcdef", hash.data[i]) == NULL)
+            return false;
+    return true;
 }
 
 static enum status put_plugin(struct session *session, struct account *account,
@@ -158,9 +172,6 @@ enum status password_put(struct session *session, struct account *account,
     bool is_new = spec->password_kind != AST_PASSWORD_NONE;
     bool is_replaced = is_new || spec->plugin.size > 0; /* another plugin empties it */
     enum status status = is_replaced ? check_replaced(session, account, spec, owner) : STATUS_OK;
-    if (status == STATUS_OK && (spec->retain_current || spec->discard_old))
-        status = privilege_check_global(session, PRIVILEGE(CREATE_USER) |
-                                                     PRIVILEGE(APPLICATION_PASSWORD_ADMIN));
     if (status == STATUS_OK) status = retain(session, account, spec);
     struct slice second = account->second;
     if (status == STATUS_OK && spec->plugin.size > 0)
@@ -173,8 +184,10 @@ enum status password_put(struct session *session, struct account *account,
         status = check_history(session, account, spec->password);
         if (status == STATUS_OK) status = make(session, account, spec->password);
         if (status != STATUS_OK) return status;
-    } else {
+    } else if (is_hash_of(account->plugin, spec->password)) {
         account->stored = spec->password;
+    } else {
+        return diagnostics_error(session->frame->diagnostics, ER_PASSWORD_FORMAT);
     }
     account->is_expired = 0;
     account->numbers[ACCOUNT_PASSWORD_US] = session->server->wall_us;

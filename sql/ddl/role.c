@@ -8,7 +8,6 @@
  *       the name.
  */
 #include "sql/catalog/role.h"
-#include "sql/catalog/privilege.h"
 #include "sql/ddl/user.h"
 
 static const char *name_text(struct session *session, struct slice user, struct slice host) {
@@ -50,19 +49,6 @@ enum status role_refuse_not_granted(struct session *session, const struct ast_ac
 }
 
 /* ---- GRANT, REVOKE ---- */
-
-static enum status check_giver(struct session *session, const struct ast_grant *grant) {
-    if ((privilege_global(session) & (PRIVILEGE(ROLE_ADMIN) | PRIVILEGE(SUPER))) != 0)
-        return STATUS_OK;
-    for (uint32_t i = 0; i < grant->privileges.count; i++) {
-        struct slice user, host;
-        user_name(session, &grant->privileges.items[i].role, &user, &host);
-        if (!privilege_gives_role(session, user, host))
-            return diagnostics_error(session->frame->diagnostics, ER_SPECIFIC_ACCESS_DENIED_ERROR,
-                                     "WITH ADMIN, ROLE_ADMIN, SUPER");
-    }
-    return STATUS_OK;
-}
 
 /* Does the role reach the account? */
 static bool makes_loop(struct session *session, const struct account *account,
@@ -147,7 +133,7 @@ static enum status change_account(struct session *session, const struct ast_stat
 
 enum status role_grant_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_accounts *accounts = &statement->grant->accounts;
-    enum status status = check_giver(session, statement->grant);
+    enum status status = STATUS_OK;
     for (uint32_t i = 0; i < accounts->count && status == STATUS_OK; i++)
         status = check_account(session, statement, &accounts->items[i]);
     for (uint32_t i = 0; i < accounts->count && status == STATUS_OK; i++)
@@ -237,7 +223,7 @@ enum status role_put_first(struct session *session, const struct ast_accounts *r
         const struct account *role = user_find(session, &roles->items[i]);
         if (role == NULL) return refuse_unknown(session, &roles->items[i]);
         account_role_of(account, role->user, role->host, session->frame->arena)->flags |=
-            ACCOUNT_ROLE_DEFAULT;
+            ACCOUNT_ROLE_GRANTED | ACCOUNT_ROLE_DEFAULT;
     }
     return STATUS_OK;
 }
@@ -261,11 +247,7 @@ static enum status put_default_of(struct session *session, const struct ast_set_
 
 enum status set_default_role_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_set_role *ast = statement->set_role;
-    const struct ast_account self = {.is_current = true};
     enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < ast->accounts.count && status == STATUS_OK; i++)
-        if (user_find(session, &ast->accounts.items[i]) != user_find(session, &self))
-            status = privilege_check_global(session, PRIVILEGE(CREATE_USER));
     for (uint32_t i = 0; i < ast->accounts.count && status == STATUS_OK; i++)
         status = put_default_of(session, ast, &ast->accounts.items[i]);
     return status;

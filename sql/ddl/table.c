@@ -361,10 +361,6 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
     struct slice database = table->definition.database, name = table->definition.name;
     enum status status = catalog_table(table->session, &create->like, &like);
     if (status != STATUS_OK) return status;
-    if ((like->definition->options & TABLE_TEMPORARY) == 0)
-        status = privilege_check_table(table->session, PRIVILEGE(SELECT),
-                                       like->definition->database, like->definition->name);
-    if (status != STATUS_OK) return status;
     const struct table_definition shown = table_without_coming(like->definition, table->arena);
     ddl_table_of(table, table->session, &shown);
     table->definition.database = database;
@@ -431,16 +427,7 @@ enum status ddl_create_table_run(struct session *session, const struct ast_state
     struct ddl_table table;
     struct table_definition *definition;
     struct slice database, ignored;
-    uint64_t privileges = PRIVILEGE(CREATE) | (create->query != NULL ? PRIVILEGE(INSERT) : 0);
-    enum status status;
-    if (create->is_temporary) {
-        status = catalog_database(session, create->table.schema, &database);
-        if (status == STATUS_OK)
-            status =
-                privilege_check_database(session, PRIVILEGE(CREATE_TEMPORARY_TABLES), database);
-    } else {
-        status = ddl_name(session, &create->table, privileges, &database);
-    }
+    enum status status = catalog_database(session, create->table.schema, &database);
     if (status == STATUS_OK) status = ddl_check_table_name(session, create->table.object);
     if (status != STATUS_OK) return status;
     if (!schema_has_database(session->schema, database))

@@ -7,7 +7,6 @@
 #include "sql/ddl/user.h"
 #include "row/text/collation.h"
 #include "sql/catalog/account.h"
-#include "sql/catalog/privilege.h"
 #include "sql/catalog/role.h"
 
 void user_name(const struct session *session, const struct ast_account *ast, struct slice *user_out,
@@ -172,6 +171,13 @@ static enum status apply_option(struct session *session, struct account *account
     return diagnostics_unsupported(session->frame->diagnostics, "this requirement of an account");
 }
 
+static enum status refuse_long_password(struct session *session, const char *operation,
+                                        const struct account *account) {
+    const struct ast_account name = {.user = account->user, .host = account->host};
+    return diagnostics_error(session->frame->diagnostics, ER_CANNOT_USER, operation,
+                             user_text(session, &name));
+}
+
 /* A policy counts for the password that comes with it. */
 static enum status apply(struct session *session, struct account *account,
                          const struct ast_user *ast, const struct ast_user_spec *spec) {
@@ -184,6 +190,10 @@ static enum status apply(struct session *session, struct account *account,
     if (status == STATUS_OK)
         status =
             password_put(session, account, spec, is_own ? PASSWORD_IS_OWN : PASSWORD_IS_OTHERS);
+    if (status == STATUS_TOO_LARGE) {
+        bool is_new = user_find(session, &spec->account) == NULL;
+        return refuse_long_password(session, is_new ? "CREATE USER" : "ALTER USER", account);
+    }
     for (uint32_t i = 0; i < ast->options.count && status == STATUS_OK; i++)
         if (ast->options.items[i].kind == AST_USER_PASSWORD_EXPIRE) account->is_expired = 1;
     return status;
@@ -202,7 +212,7 @@ static void append_name(struct buffer *names, const char *name) {
     buffer_append(names, slice_of_text(name));
 }
 
-static enum status check_lengths(struct session *session, const struct ast_account *ast) {
+enum status user_check_lengths(struct session *session, const struct ast_account *ast) {
     struct slice user, host;
     user_name(session, ast, &user, &host);
     const char *text = arena_text(session->frame->arena, user);
@@ -225,7 +235,7 @@ static enum status check_all(struct session *session, const struct ast_user *ast
     struct buffer names = buffer_of(session->frame->arena);
     for (uint32_t i = 0; i < ast->users.count; i++) {
         const struct ast_account *account = &ast->users.items[i].account;
-        enum status status = check_lengths(session, account);
+        enum status status = user_check_lengths(session, account);
         if (status != STATUS_OK) return status;
         bool is_there = user_find(session, account) != NULL;
         if (is_there != (wanted == USER_THERE)) append_name(&names, user_text(session, account));
@@ -245,6 +255,14 @@ static enum status apply_roles(struct session *session, const struct ast_user *a
                          : role_put_default(session, found, &choice, account);
 }
 
+/* Host names are stored in lower case, as in MySQL. */
+static void name_account(struct session *session, const struct ast_account *ast,
+                         struct account *account) {
+    user_name(session, ast, &account->user, &account->host);
+    account->host = collation_change_case(COLLATION_UTF8MB4_GENERAL_CI, account->host, LETTER_LOWER,
+                                          session->frame->arena);
+}
+
 static enum status create_once(struct session *session, const struct ast_user *ast,
                                const struct ast_user_spec *spec, enum user_kind kind) {
     bool is_role = kind == USER_IS_ROLE;
@@ -253,7 +271,7 @@ static enum status create_once(struct session *session, const struct ast_user *a
                               .is_locked = is_role,
                               .is_expired = is_role};
     account.numbers[ACCOUNT_ID] = random_u64(&session->server->random);
-    user_name(session, &spec->account, &account.user, &account.host);
+    name_account(session, &spec->account, &account);
     if (user_find(session, &spec->account) != NULL) {
         diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_USER_ALREADY_EXISTS,
                          user_text(session, &spec->account));
@@ -310,12 +328,14 @@ static enum status alter_one(struct session *session, const struct ast_user *ast
 }
 
 static enum status drop_one(struct session *session, const struct ast_user_spec *spec) {
-    struct slice user, host;
-    user_name(session, &spec->account, &user, &host);
-    if (user_find(session, &spec->account) == NULL) {
+    const struct account *found = user_find(session, &spec->account);
+    if (found == NULL) {
         note_absent(session, &spec->account);
         return STATUS_OK;
     }
+    /* The entry is stored under the account's own spelling of its host. */
+    struct slice user = arena_copy(session->frame->arena, found->user);
+    struct slice host = arena_copy(session->frame->arena, found->host);
     enum status status = role_forget(session, user, host);
     return status == STATUS_OK ? user_remove(session, user, host) : status;
 }
@@ -332,27 +352,12 @@ static enum status check_mandatory(struct session *session, const struct ast_use
     return STATUS_OK;
 }
 
-/* One's own password and default roles need no privilege. */
-static enum status check_privilege(struct session *session, const struct ast_statement *statement) {
-    const struct ast_user *ast = statement->user;
-    bool is_own = statement->kind == AST_ALTER_USER && ast->users.count == 1 &&
-                  ast->options.count == 0 && role_own_account(session) != NULL &&
-                  user_find(session, &ast->users.items[0].account) == role_own_account(session);
-    uint64_t needed = PRIVILEGE(CREATE_USER);
-    if (is_own) return STATUS_OK;
-    if (statement->kind == AST_CREATE_ROLE) needed |= PRIVILEGE(CREATE_ROLE);
-    if (statement->kind == AST_DROP_ROLE) needed |= PRIVILEGE(DROP_ROLE);
-    return privilege_check_global(session, needed);
-}
-
 enum status user_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_user *ast = statement->user;
     const char *operation = ast_statement_name(statement);
     bool creates = statement->kind == AST_CREATE_USER || statement->kind == AST_CREATE_ROLE;
     bool drops = statement->kind == AST_DROP_USER || statement->kind == AST_DROP_ROLE;
-    enum status status = check_privilege(session, statement);
-    if (status == STATUS_OK)
-        status = check_all(session, ast, creates ? USER_ABSENT : USER_THERE, operation);
+    enum status status = check_all(session, ast, creates ? USER_ABSENT : USER_THERE, operation);
     if (status == STATUS_OK && drops) status = check_mandatory(session, ast);
     for (uint32_t i = 0; i < ast->users.count && status == STATUS_OK; i++) {
         const struct ast_user_spec *spec = &ast->users.items[i];
@@ -368,9 +373,10 @@ enum status user_run(struct session *session, const struct ast_statement *statem
 enum status rename_user_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_rename_user *rename = statement->rename_user;
     struct buffer names = buffer_of(session->frame->arena);
-    enum status status = privilege_check_global(session, PRIVILEGE(CREATE_USER));
-    if (status != STATUS_OK) return status;
+    enum status status = STATUS_OK;
     for (uint32_t i = 0; i < rename->from.count; i++) {
+        status = user_check_lengths(session, &rename->to.items[i]);
+        if (status != STATUS_OK) return status;
         const struct account *account = user_find(session, &rename->from.items[i]);
         bool may = account != NULL && user_find(session, &rename->to.items[i]) == NULL;
         if (account != NULL && role_is_granted(session, account))
@@ -383,7 +389,7 @@ enum status rename_user_run(struct session *session, const struct ast_statement 
         if (found == NULL) continue; /* another daemon was faster */
         struct account *account = account_copy(found, session->frame->arena);
         struct slice user = account->user, host = account->host;
-        user_name(session, &rename->to.items[i], &account->user, &account->host);
+        name_account(session, &rename->to.items[i], account);
         status = user_store(session, account, USER_IS_MADE);
         if (status == STATUS_OLD_SCHEMA) { /* another session has made it meanwhile */
             append_name(&names, user_text(session, &rename->from.items[i]));
@@ -408,12 +414,11 @@ static enum status set_password_once(struct session *session, const struct ast_s
     const struct account *found =
         set->has_account ? user_find(session, &set->account) : role_client_account(session);
     bool is_own = found == user_find(session, &self);
-    enum status status =
-        is_own ? STATUS_OK : privilege_check_global(session, PRIVILEGE(CREATE_USER));
-    if (status != STATUS_OK) return status;
     if (found == NULL) return diagnostics_error(session->frame->diagnostics, ER_PASSWORD_NO_MATCH);
     struct account *account = account_copy(found, session->frame->arena);
-    status = password_put(session, account, &spec, is_own ? PASSWORD_IS_OWN : PASSWORD_IS_OTHERS);
+    enum status status =
+        password_put(session, account, &spec, is_own ? PASSWORD_IS_OWN : PASSWORD_IS_OTHERS);
+    if (status == STATUS_TOO_LARGE) return refuse_long_password(session, "SET PASSWORD", account);
     if (status == STATUS_OK) status = user_store(session, account, USER_IS_CHANGED);
     if (status == STATUS_OK && is_own) session->must_change_password = 0;
     return status;

@@ -11,6 +11,8 @@ void user_name(const struct session *session, const struct ast_account *ast, str
                struct slice *host_out);
 /* 'user'@'host' in the statement's arena. */
 const char *user_text(struct session *session, const struct ast_account *ast);
+/* Fails with ER_WRONG_STRING_LENGTH (1470) if the user or the host name is too long. */
+MUST_USE enum status user_check_lengths(struct session *session, const struct ast_account *ast);
 /* Borrowed until the list is renewed; NULL when there is none. */
 const struct account *user_find(struct session *session, const struct ast_account *ast);
 /* Returns when every SQL daemon knows it. OLD_SCHEMA, without an error: another session has changed
@@ -22,7 +24,8 @@ MUST_USE enum status user_store(struct session *session, struct account *account
 /* ---- password.c ---- */
 
 enum password_owner { PASSWORD_IS_OWN, PASSWORD_IS_OTHERS };
-/* IDENTIFIED .. of CREATE and ALTER USER, SET PASSWORD. */
+/* IDENTIFIED .. of CREATE and ALTER USER, SET PASSWORD. Returns TOO_LARGE without an error if the
+ * password is longer than a login can carry. */
 MUST_USE enum status password_put(struct session *session, struct account *account,
                                   const struct ast_user_spec *spec, enum password_owner owner);
 

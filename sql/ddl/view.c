@@ -9,6 +9,7 @@
 #include "sql/catalog/privilege.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
+#include "sql/ddl/user.h"
 #include "sql/parse/ast_print.h"
 
 static struct slice view_key(struct session *session, struct slice name) {
@@ -38,17 +39,25 @@ static void append_account(struct buffer *out, const struct ast_create_view *ast
 
 /* ---- CREATE and ALTER ---- */
 
-/* Another account than one's own may be named by who may be anybody; it need not be there yet. */
+static enum status check_other_definer(struct session *session, struct slice user,
+                                       struct slice host) {
+    if (principal_is_account(session_principal(session), &(struct account_name){user, host}))
+        return STATUS_OK;
+    enum status status =
+        privilege_check_global(session, PRIVILEGE(SUPER) | PRIVILEGE(SET_ANY_DEFINER));
+    return status == STATUS_OK ? privilege_check_system_user(session, user, host) : status;
+}
+
+/* Naming another account as the definer lends its privileges to the object. */
 enum status ddl_check_definer(struct session *session, const struct ast_account *definer) {
-    const struct account_name *own = &session_principal(session)->account;
-    struct slice user = definer->user, host = definer->host;
-    if (host.size == 0) host = SLICE_LITERAL("%");
-    bool is_own = definer->is_current ||
-                  (slice_equal(user, own->user) && slice_equal_nocase(host, own->host));
-    if (is_own) return STATUS_OK;
-    enum status status = privilege_check_global(session, PRIVILEGE(SUPER) | PRIVILEGE(SET_USER_ID));
-    bool is_there = account_list_find(session->server->accounts, user, host) != NULL;
-    if (status == STATUS_OK && !is_there)
+    struct slice user, host;
+    user_name(session, definer, &user, &host);
+    enum status status = user_check_lengths(session, definer);
+    if (status == STATUS_OK) status = check_other_definer(session, user, host);
+    if (status != STATUS_OK || user_find(session, definer) != NULL) return status;
+    status =
+        privilege_check_global(session, PRIVILEGE(SUPER) | PRIVILEGE(ALLOW_NONEXISTENT_DEFINER));
+    if (status == STATUS_OK)
         diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_NO_SUCH_USER,
                          arena_text(session->frame->arena, user),
                          arena_text(session->frame->arena, host));
@@ -152,6 +161,11 @@ static enum status check_name(struct session *session, const struct ast_statemen
     if (is_alter && !is_view)
         return diagnostics_error(session->frame->diagnostics, ER_NO_SUCH_TABLE,
                                  arena_text(arena, database), arena_text(arena, ast->name.object));
+    if (is_alter) {
+        struct slice user, host;
+        view_definer(&old, arena, &user, &host);
+        return check_other_definer(session, user, host);
+    }
     if (schema_has_database(session->schema, database)) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                              arena_text(arena, database));
@@ -161,9 +175,8 @@ static enum status create_view(struct session *session, const struct ast_stateme
     const struct ast_create_view *ast = statement->create_view;
     struct arena *arena = session->frame->arena;
     bool replaces = ast->or_replace || statement->kind == AST_ALTER_VIEW;
-    uint64_t privileges = PRIVILEGE(CREATE_VIEW) | (replaces ? PRIVILEGE(DROP) : 0);
     struct slice database;
-    enum status status = ddl_name(session, &ast->name, privileges, &database);
+    enum status status = catalog_database(session, ast->name.schema, &database);
     if (status == STATUS_OK && ast->has_definer) status = ddl_check_definer(session, &ast->definer);
     if (status == STATUS_OK) status = check_name(session, statement, database);
     if (status != STATUS_OK) return status;
@@ -207,11 +220,15 @@ static enum status check_dropped(struct session *session, const struct ast_name 
                                  struct buffer *missing) {
     struct slice database;
     struct view view;
-    enum status status = ddl_name(session, name, PRIVILEGE(DROP), &database);
+    enum status status = catalog_database(session, name->schema, &database);
     if (status != STATUS_OK) return status;
     if (schema_table(session->schema, database, name->object) != NULL)
         return not_a_view(session, database, name->object);
-    if (view_find(session, database, name->object, &view)) return STATUS_OK;
+    if (view_find(session, database, name->object, &view)) {
+        struct slice user, host;
+        view_definer(&view, session->frame->arena, &user, &host);
+        return privilege_check_system_user(session, user, host);
+    }
     if (missing->size > 0) buffer_append_byte(missing, ',');
     buffer_append(missing, database);
     buffer_append_byte(missing, '.');

@@ -10,6 +10,9 @@
  *       the classes of their sizes are part of the key, too (plan/range.c).
  *   (QUERY-ENTRY-2) A plan into which a variable's value went (SELECT @@x) is not kept, nor one
  *       that was made before anything was known of its tables' sizes.
+ *   (QUERY-ENTRY-3) Privileges are checked on each name before its lookup, on the columns and the
+ *       contents of views before planning, and again at each execution, because accounts share
+ *       plans.
  */
 #include "sql/query/private.h"
 
@@ -17,6 +20,7 @@
 #include "sql/catalog/definer.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
+#include "sql/common/redact.h"
 #include "sql/parse/normalise.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
@@ -129,8 +133,13 @@ static struct slice key_of(const struct session *session, const struct query *qu
 enum status query_parse_error(struct session *session, enum status status,
                               const struct parse_error *error) {
     if (status == STATUS_CANCELLED) return diagnostics_status(session->frame->diagnostics, status);
+    /* A syntax error quotes the statement, and clients write errors to their logs. */
+    struct arena *arena = session->frame->arena;
+    struct slice text = slice_of_text(error->text), shown = redact_passwords(text, arena);
+    const char *line = shown.data != text.data ? strrchr(error->text, '\'') : NULL;
+    if (line == NULL || strncmp(line, "' at line ", 10) != 0) line = "";
     return diagnostics_error_text(session->frame->diagnostics, (enum mysql_error)error->number,
-                                  "%s", error->text);
+                                  "%s%s", arena_text(arena, shown), line);
 }
 
 static enum status entry_parse(struct session *session, const struct query *query,
@@ -230,6 +239,48 @@ static void note_triggers(struct session *session, struct bound_statement *bound
     }
 }
 
+static enum status check_privileges(struct session *session, const struct bound_statement *bound) {
+    if (bound->definer_view_count + bound->call_count == 0)
+        return privilege_check_accesses(session, bound->accesses, bound->access_count);
+    /* An account that may not read a view must not learn anything about its definer. */
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < bound->access_count && status == STATUS_OK; i++)
+        if (bound->accesses[i].security == NULL)
+            status = privilege_check_accesses(session, &bound->accesses[i], 1);
+    if (status == STATUS_OK) status = definer_check_statement(session, bound);
+    for (uint32_t i = 0; i < bound->access_count && status == STATUS_OK; i++)
+        if (bound->accesses[i].security != NULL)
+            status = privilege_check_accesses(session, &bound->accesses[i], 1);
+    return status;
+}
+
+/* QUERY-ENTRY-3. The binder may have stopped halfway, with an error about a column or a view's
+ * table that the principal may not see. A refusal therefore replaces all that binding reported. */
+static enum status check_bound(struct session *session, const struct bound_statement *bound,
+                               enum status bind_status) {
+    struct diagnostics *reported = session->frame->diagnostics, refusal;
+    diagnostics_open(&refusal, session->frame->arena, 1);
+    session->frame->diagnostics = &refusal;
+    enum status status = check_privileges(session, bound);
+    if (status == STATUS_OK && reported->error.number == ER_BAD_FIELD_ERROR)
+        status = privilege_check_unknown_columns(session, bound);
+    session->frame->diagnostics = reported;
+    if (status == STATUS_OK) return bind_status;
+    diagnostics_clear(reported);
+    diagnostics_raise(reported, &refusal.error);
+    return status;
+}
+
+static enum status entry_bind(struct session *session, const struct query *query,
+                              struct catalog *catalog, struct plan_entry *entry) {
+    bool is_checked = !principal_is_system(session_principal(session)); /* PRINCIPAL-2 */
+    if (is_checked) catalog_require_privileges(catalog);
+    const struct bind_input input = query_bind_input(query, &entry->arena, catalog);
+    enum status status = bind_statement(&input, entry->ast, &entry->bound);
+    if (!is_checked || (status != STATUS_OK && status != STATUS_INVALID)) return status;
+    return check_bound(session, entry->bound, status);
+}
+
 /* *is_lasting_out: the same text may be answered by this plan. */
 static enum status entry_compile(struct session *session, const struct query *query,
                                  struct plan_entry *entry, bool *is_lasting_out) {
@@ -237,9 +288,8 @@ static enum status entry_compile(struct session *session, const struct query *qu
     catalog_open(&catalog, session);
     enum status status = entry_parse(session, query, entry);
     if (status != STATUS_OK) return status;
-    struct bind_input input = query_bind_input(query, &entry->arena, &catalog);
     uint32_t warnings = session->frame->diagnostics->warning_count;
-    status = bind_statement(&input, entry->ast, &entry->bound);
+    status = entry_bind(session, query, &catalog, entry);
     bool warns = session->frame->diagnostics->warning_count != warnings; /* it will each time */
     if (status == STATUS_OK && entry->bound->kind == BOUND_QUERY)
         status = into_check(session, entry->bound->query);
@@ -318,21 +368,6 @@ static enum status entry_take(struct session *session, const struct query *query
     return STATUS_OK;
 }
 
-static enum status check_privileges(struct session *session, const struct bound_statement *bound) {
-    if (bound->definer_view_count + bound->call_count == 0)
-        return privilege_check_accesses(session, bound->accesses, bound->access_count);
-    /* An account that may not read a view must not learn anything about its definer. */
-    enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < bound->access_count && status == STATUS_OK; i++)
-        if (bound->accesses[i].security == NULL)
-            status = privilege_check_accesses(session, &bound->accesses[i], 1);
-    if (status == STATUS_OK) status = definer_check_statement(session, bound);
-    for (uint32_t i = 0; i < bound->access_count && status == STATUS_OK; i++)
-        if (bound->accesses[i].security != NULL)
-            status = privilege_check_accesses(session, &bound->accesses[i], 1);
-    return status;
-}
-
 /* May the session, and may it now? */
 static enum status entry_check(struct session *session, const struct query *query,
                                const struct plan_entry *entry) {
@@ -340,6 +375,8 @@ static enum status entry_check(struct session *session, const struct query *quer
     enum status status = STATUS_OK;
     if (principal_is_system(session_principal(session))) return STATUS_OK; /* PRINCIPAL-2 */
     status = check_privileges(session, bound);
+    if (status == STATUS_OK && (query->is_explained | query->is_analyzed))
+        status = privilege_check_explain(session, bound);
     if (status != STATUS_OK || query->is_explained) return status;
     if (bound->temporary_count > 0 && session->transaction->branch_phase != BRANCH_IS_NONE)
         return diagnostics_error(session->frame->diagnostics, ER_XA_TEMP_TABLE);
@@ -372,7 +409,7 @@ static enum status entry_look(struct session *session, const struct query *query
         return diagnostics_error(
             session->frame->diagnostics, ER_VIEW_SELECT_TMPTABLE,
             arena_text(session->frame->arena, bound->temporaries[0]->definition->name));
-    return check_privileges(session, bound);
+    return STATUS_OK;
 }
 
 static const struct bound_security *security_copy(const struct bound_security *security,

@@ -5,6 +5,7 @@
  * and DUMPFILE would write files of this host, which is refused as MySQL refuses it where
  * secure_file_priv is NULL.
  */
+#include "sql/catalog/privilege.h"
 #include "sql/query/query.h"
 #include "sql/session/user_variable.h"
 
@@ -16,8 +17,11 @@ enum status into_check(struct session *session, const struct bound_query *query)
     const struct ast_into *into = query->into;
     struct diagnostics *diagnostics = session->frame->diagnostics;
     if (into == NULL) return STATUS_OK;
-    if (into->kind != AST_INTO_VARIABLES)
+    if (into->kind != AST_INTO_VARIABLES) {
+        enum status status = privilege_check_global(session, PRIVILEGE(FILE));
+        if (status != STATUS_OK) return status;
         return diagnostics_error(diagnostics, ER_OPTION_PREVENTS_STATEMENT, "--secure-file-priv");
+    }
     if (into->variables.count != query->column_count)
         return diagnostics_error(diagnostics, ER_WRONG_NUMBER_OF_COLUMNS_IN_SELECT);
     for (uint32_t i = 0; i < into->variables.count; i++) {

@@ -52,7 +52,7 @@ static bool is_ignore(const struct bound_statement *bound) {
 
 static bool may_see(void *session, const struct table_definition *table) {
     return principal_is_system(session_principal(session)) ||
-           privilege_any_on_table(session, table->database, table->name);
+           privilege_sees_definition(session, table->database, table->name);
 }
 
 static void exec_context_fill(const struct attempt *attempt, struct eval_context *eval,

@@ -19,6 +19,7 @@
  */
 #include "sql/query/transaction.h"
 
+#include "sql/catalog/fellow.h"
 #include "sql/exec/exec.h"
 #include "sql/query/query.h"
 #include "sql/query/table_lock.h"
@@ -543,6 +544,13 @@ enum status savepoint_run(struct session *session, const struct ast_statement *s
     return diagnostics_status(session->frame->diagnostics, status);
 }
 
+static enum status put_characteristic(struct session *session, enum ast_scope scope,
+                                      enum variable variable, const struct value *value) {
+    if (scope != AST_SCOPE_GLOBAL) return settings_put(session, variable, value);
+    enum status status = settings_put_global(session, variable, value);
+    return status == STATUS_OK ? fellows_set(session, variable) : status;
+}
+
 enum status set_transaction_run(struct session *session, const struct ast_statement *statement) {
     static const char *const levels[] = {[AST_READ_UNCOMMITTED] = "READ-UNCOMMITTED",
                                          [AST_READ_COMMITTED] = "READ-COMMITTED",
@@ -559,17 +567,14 @@ enum status set_transaction_run(struct session *session, const struct ast_statem
         if (set->access != AST_ACCESS_UNSET) transaction->next_access = (uint8_t)set->access;
         return STATUS_OK;
     }
-    bool is_global = set->scope == AST_SCOPE_GLOBAL;
     enum status status = STATUS_OK;
     if (set->isolation != AST_ISOLATION_UNSET) {
         struct value value = value_of_string(slice_of_text(levels[set->isolation]), 255);
-        status = is_global ? settings_put_global(session, VARIABLE_transaction_isolation, &value)
-                           : settings_put(session, VARIABLE_transaction_isolation, &value);
+        status = put_characteristic(session, set->scope, VARIABLE_transaction_isolation, &value);
     }
     if (status == STATUS_OK && set->access != AST_ACCESS_UNSET) {
         struct value value = value_of_int(set->access == AST_READ_ONLY);
-        status = is_global ? settings_put_global(session, VARIABLE_transaction_read_only, &value)
-                           : settings_put(session, VARIABLE_transaction_read_only, &value);
+        status = put_characteristic(session, set->scope, VARIABLE_transaction_read_only, &value);
     }
     return status;
 }

@@ -191,8 +191,7 @@ enum status routine_call_run(struct session *session, const struct ast_statement
     if (status != STATUS_OK) return status;
     if (!routine_find(session, AST_PROCEDURE, &ast->name, &stored, &bytes))
         return report_missing(session, database, ast->name.object);
-    status = routine_check(session, PRIVILEGE(EXECUTE), database, &stored);
-    if (status == STATUS_OK) status = routine_check_depth(session, &stored, database);
+    status = routine_check_depth(session, &stored, database);
     if (status == STATUS_OK)
         status = evaluate_args(&call, &stored, full_name(session, database, stored.name));
     if (status != STATUS_OK) return status;

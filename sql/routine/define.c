@@ -141,8 +141,6 @@ static enum status create_once(struct session *session, const struct ast_routine
     if (status == STATUS_OK && !schema_has_database(session->schema, database))
         status = diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                                    text_of(session, database));
-    if (status == STATUS_OK)
-        status = privilege_check_database(session, PRIVILEGE(CREATE_ROUTINE), database);
     if (status == STATUS_OK) status = ddl_name_fits(session, ast->name.object);
     if (status == STATUS_OK && ast->has_definer) status = ddl_check_definer(session, &ast->definer);
     if (status != STATUS_OK || is_there(session, ast, &status)) return status;
@@ -150,7 +148,10 @@ static enum status create_once(struct session *session, const struct ast_routine
     struct stored_routine stored = define_stored(session, ast, collation);
     status = define_check_body(session, ast);
     if (status == STATUS_OK) status = put_parameters(session, ast, collation, &stored);
-    return status == STATUS_OK ? define_put(session, DDL_ADD_OBJECT, database, &stored) : status;
+    database = arena_copy(session->frame->arena, database);
+    if (status == STATUS_OK) status = define_put(session, DDL_ADD_OBJECT, database, &stored);
+    if (status != STATUS_OK) return status;
+    return grant_routine_to_creator(session, database, (uint8_t)ast->kind, ast->name.object);
 }
 
 static enum status create_routine(struct session *session, const struct ast_routine *ast) {
@@ -168,7 +169,8 @@ static enum status find_own(struct session *session, const struct ast_routine *a
     enum status status = catalog_database(session, ast->name.schema, database_out);
     if (status != STATUS_OK) return status;
     if (routine_find(session, ast->kind, &ast->name, stored_out, NULL))
-        return routine_check(session, PRIVILEGE(ALTER_ROUTINE), *database_out, stored_out);
+        return privilege_check_system_user(session, stored_out->definer.user,
+                                           stored_out->definer.host);
     const char *kind = routine_kind_name(ast->kind);
     const char *name = full_name(session, *database_out, ast->name.object);
     if (!ast->if_exists)

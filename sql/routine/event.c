@@ -131,7 +131,7 @@ static enum status find_database(struct session *session, const struct ast_name 
     if (!schema_has_database(session->schema, *database_out))
         return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                                  text_of(session, *database_out));
-    return privilege_check_database(session, PRIVILEGE(EVENT), *database_out);
+    return STATUS_OK;
 }
 
 static enum status exists_already(struct session *session, struct slice name) {
@@ -210,7 +210,8 @@ enum status event_drop(struct session *session, const struct ast_routine *ast) {
                          text_of(session, ast->name.object));
         return STATUS_OK;
     }
-    status = drop_object(session, database, ast->name.object);
+    status = privilege_check_system_user(session, stored.definer.user, stored.definer.host);
+    if (status == STATUS_OK) status = drop_object(session, database, ast->name.object);
     const struct event_runs runs = runs_of(session);
     if (status != STATUS_OK || runs.table == NULL) return status;
     status = event_run_forget(&runs, stored.schedule.id);
@@ -283,7 +284,8 @@ enum status event_alter(struct session *session, const struct ast_routine *ast) 
     if (status != STATUS_OK) return status;
     if (!routine_find(session, AST_EVENT, &ast->name, &stored, NULL))
         return unknown(session, ast->name.object);
-    status = change(session, ast, database, &stored);
+    status = privilege_check_system_user(session, stored.definer.user, stored.definer.host);
+    if (status == STATUS_OK) status = change(session, ast, database, &stored);
     if (status != STATUS_OK) return status;
     const struct ast_name *new_name = &ast->schedule.new_name;
     if (new_name->object.size > 0) return rename_event(session, new_name, database, &stored);

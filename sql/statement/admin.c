@@ -7,12 +7,12 @@
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/persisted.h"
-#include "sql/catalog/privilege.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/session/plan_cache.h"
+#include "sql/statement/authorize.h"
 #include "sql/statement/statement.h"
 
 /* ---- FLUSH, RESET ---- */
@@ -31,24 +31,15 @@ static enum status flush_word(struct session *session, struct slice word) {
 /* FLUSH TABLES a, b WITH READ LOCK: nothing of a table is kept apart from its shards, so this is
  * the lock. */
 static enum status flush_locked(struct session *session, const struct ast_names *tables) {
-    struct arena *arena = session->frame->arena;
-    struct ast_lock_tables locks = {
-        .items = arena_array(arena, struct ast_table_lock, tables->count), .count = tables->count};
-    const struct ast_statement statement = {.kind = AST_LOCK_TABLES, .lock_tables = &locks};
+    const struct ast_statement statement = flush_as_lock_tables(session, tables);
     if (table_lock_is_held(session))
         return diagnostics_error(session->frame->diagnostics, ER_LOCK_OR_ACTIVE_TRANSACTION);
-    for (uint32_t i = 0; i < tables->count; i++)
-        locks.items[i] = (struct ast_table_lock){.table = tables->items[i]};
     return lock_tables_run(session, &statement);
 }
 
 enum status flush_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_flush *flush = statement->flush;
-    enum status status = privilege_check_global(
-        session, PRIVILEGE(RELOAD) | PRIVILEGE(FLUSH_TABLES) | PRIVILEGE(FLUSH_PRIVILEGES) |
-                     PRIVILEGE(FLUSH_STATUS) | PRIVILEGE(FLUSH_OPTIMIZER_COSTS) |
-                     PRIVILEGE(FLUSH_USER_RESOURCES));
-    if (status != STATUS_OK) return status;
+    enum status status = STATUS_OK;
     if (flush->for_export)
         return diagnostics_unsupported(session->frame->diagnostics, "FLUSH TABLES .. FOR EXPORT");
     if (flush->with_read_lock && flush->tables.count > 0)
@@ -74,9 +65,7 @@ enum status reset_run(struct session *session, const struct ast_statement *state
         reset->what.count == 1 && slice_equal(reset->what.items[0], SLICE_LITERAL("PERSIST"));
     if (!is_persist || routine_is_inner(session))
         return diagnostics_unsupported(diagnostics, "this RESET");
-    enum status status =
-        privilege_check_global(session, PRIVILEGE(SUPER) | PRIVILEGE(SYSTEM_VARIABLES_ADMIN));
-    if (status != STATUS_OK) return status;
+    enum status status = STATUS_OK;
     bool is_there = reset->channel.size == 0 || persisted_has(session, reset->channel);
     if (is_there) status = persisted_forget(session, reset->channel);
     if (is_there) return status == STATUS_OK ? STATUS_OK : ddl_refused(session, status);
@@ -249,15 +238,6 @@ enum status maintain_run(struct session *session, const struct ast_statement *st
     if (maintain->update_histogram || maintain->drop_histogram)
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
     enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < maintain->tables.count && status == STATUS_OK; i++) {
-        struct slice database;
-        const struct ast_name *name = &maintain->tables.items[i];
-        status = catalog_database(session, name->schema, &database);
-        if (status == STATUS_OK)
-            status = privilege_check_table(session, PRIVILEGE(SELECT) | PRIVILEGE(INSERT), database,
-                                           name->object);
-    }
-    if (status != STATUS_OK) return status;
     maintain_columns(session);
     for (uint32_t i = 0; i < maintain->tables.count && status == STATUS_OK; i++)
         status = maintain_row(session, &what, &maintain->tables.items[i]);
@@ -317,12 +297,8 @@ enum status checksum_run(struct session *session, const struct ast_statement *st
     struct arena *arena = session->frame->arena;
     struct slice *databases = arena_array(arena, struct slice, tables->count);
     enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < tables->count && status == STATUS_OK; i++) {
+    for (uint32_t i = 0; i < tables->count && status == STATUS_OK; i++)
         status = catalog_database(session, tables->items[i].schema, &databases[i]);
-        if (status == STATUS_OK)
-            status = privilege_check_table(session, PRIVILEGE(SELECT), databases[i],
-                                           tables->items[i].object);
-    }
     if (status != STATUS_OK) return status;
     struct result_column *columns = arena_array(arena, struct result_column, 2);
     columns[0] =

@@ -44,6 +44,15 @@ static bool may_see(struct session *session, const struct session *other) {
            principal_is_account(session_principal(session), &other->identity->account);
 }
 
+/* A session of the same account may be inside a routine, which reads its definer's tables. */
+static enum status check_plan(struct session *session, const struct session *other,
+                              const struct bound_statement *bound) {
+    enum status status = STATUS_OK;
+    if (session_principal(other)->kind != PRINCIPAL_CLIENT)
+        status = privilege_check_global(session, PRIVILEGE(PROCESS));
+    return status == STATUS_OK ? privilege_check_explain(session, bound) : status;
+}
+
 /* The other statement's plan stays as long as it is looked at, even when that one ends. */
 static enum status explain_connection(struct session *session, const struct ast_explain *explain,
                                       enum explain_format format) {
@@ -57,6 +66,8 @@ static enum status explain_connection(struct session *session, const struct ast_
     struct plan_entry *entry = other->frame->entry;
     if (entry == NULL || entry->plan == NULL)
         return diagnostics_error(diagnostics, ER_EXPLAIN_NOT_SUPPORTED);
+    enum status status = check_plan(session, other, entry->bound);
+    if (status != STATUS_OK) return status;
     entry->use_count++;
     struct eval_context eval;
     struct exec_result result;
@@ -66,7 +77,7 @@ static enum status explain_connection(struct session *session, const struct ast_
                                    .arena = session->frame->arena,
                                    .sink = session->frame->sink,
                                    .eval = &eval};
-    enum status status = explain_plan(&context, format, &result);
+    status = explain_plan(&context, format, &result);
     session->frame->answer->has_rows = result.has_rows;
     plan_cache_give(session->server->plans, entry);
     return status;

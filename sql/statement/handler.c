@@ -13,7 +13,6 @@
  */
 #include "base/grow.h"
 #include "sql/catalog/catalog.h"
-#include "sql/catalog/privilege.h"
 #include "sql/common/quote.h"
 #include "sql/parse/ast_print.h"
 #include "sql/query/table_lock.h"
@@ -74,9 +73,6 @@ static enum status open_run(struct session *session, const struct ast_table_hand
         return diagnostics_error(diagnostics, ER_NONUNIQ_TABLE,
                                  arena_text(session->frame->arena, alias.object));
     enum status status = catalog_table(session, &ast->table, &table);
-    if (status == STATUS_OK)
-        status = privilege_check_table(session, PRIVILEGE(SELECT), table->definition->database,
-                                       table->definition->name);
     if (status != STATUS_OK) return status;
     if (session->open_tables->count == HANDLERS_MAX)
         return diagnostics_unsupported(diagnostics, "so many HANDLERs at once");

@@ -12,6 +12,7 @@
 #include "sql/catalog/fellow.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/role.h"
+#include "sql/common/redact.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/session/named_lock.h"
@@ -191,7 +192,8 @@ static uint32_t line_of(struct slice text, size_t offset) {
 
 static enum status refuse_more(struct session *session, struct slice text, size_t offset) {
     while (offset < text.size && text.data[offset] == ' ') offset++;
-    struct slice rest = slice_part(text, offset, text.size);
+    struct slice rest = slice_part(text, offset, KIB);
+    rest = redact_passwords(rest, session->frame->arena);
     return diagnostics_error(
         session->frame->diagnostics, ER_PARSE_ERROR,
         "You have an error in your SQL syntax; check the manual that corresponds to your MySQL "
@@ -259,11 +261,13 @@ enum status session_kill(struct session *killer, uint64_t connection_id, enum ki
     bool holds = killer->schema == NULL;
     if (holds) killer->schema = schema_hold(session_cluster(killer));
     uint64_t enough = PRIVILEGE(SUPER) | PRIVILEGE(CONNECTION_ADMIN);
-    bool is_admin = (privilege_global(killer) & enough) != 0;
+    uint64_t held = privilege_global(killer);
+    bool is_self = connection_id == killer->id;
     const struct kill_order order = {.connection_id = connection_id,
                                      .kind = kind,
                                      .by = principal_owner(session_principal(killer)),
-                                     .is_admin = is_admin || connection_id == killer->id};
+                                     .is_admin = (held & enough) != 0 || is_self,
+                                     .is_system = (held & PRIVILEGE(SYSTEM_USER)) != 0 || is_self};
     if (holds) {
         schema_release(session_cluster(killer), killer->schema);
         killer->schema = NULL;

@@ -1,5 +1,8 @@
 sources = files(
     'admin.c',
+    'authorize.c',
+    'authorize_account.c',
+    'authorize_server.c',
     'event_plan.c',
     'explain.c',
     'handler.c',

@@ -171,6 +171,10 @@ static enum status check_settings(struct session *session,
 /* MySQL resolves the names in these statements when it prepares them, so errors come early. */
 static enum status check_names(struct session *session, const struct prepared_statement *prepared) {
     const struct ast_statement *ast = prepared->ast;
+    if (ast->kind == AST_CALL || ast->kind == AST_CREATE_TABLE || ast->kind == AST_SHOW) {
+        enum status status = statement_authorize(session, ast);
+        if (status != STATUS_OK) return status;
+    }
     if (ast->kind == AST_SET) return check_settings(session, prepared);
     if (ast->kind == AST_EXPLAIN && ast->explain->statement != NULL &&
         ast->explain->schema.size == 0)
@@ -189,12 +193,13 @@ static enum status check_names(struct session *session, const struct prepared_st
 static enum status prepared_describe(struct session *session, struct prepared_statement *prepared,
                                      struct prepared_describe *describe) {
     describe->parameter_count = prepared->ast->parameter_count;
+    enum status status = statement_check_password(session, prepared->ast->kind);
+    if (status != STATUS_OK) return status;
     if (!statement_is_query(prepared->ast->kind)) return check_names(session, prepared);
     const struct query query = {.text = prepared->text,
                                 .ast = prepared->ast,
                                 .parameter_count = prepared->ast->parameter_count};
-    enum status status =
-        query_describe(session, &query, &describe->columns, &describe->column_count);
+    status = query_describe(session, &query, &describe->columns, &describe->column_count);
     if (status == STATUS_OK)
         describe->columns = charset_sink_describe(session, describe->columns,
                                                   describe->column_count, session->frame->arena);

@@ -33,11 +33,17 @@ static bool scope_is_kept(enum ast_scope scope) {
     return scope == AST_SCOPE_PERSIST || scope == AST_SCOPE_PERSIST_ONLY;
 }
 
+/* These limits are the administrator's. A session keeps the values with which it began. */
+static bool is_fixed_in_session(enum variable variable) {
+    return variable == VARIABLE_max_allowed_packet || variable == VARIABLE_max_user_connections ||
+           variable == VARIABLE_net_buffer_length;
+}
+
 static enum status check_scope(struct session *session, const struct ast_setting *setting,
-                               const struct variable_info *info) {
+                               enum variable variable) {
+    const struct variable_info *info = variable_info(variable);
     struct diagnostics *diagnostics = session->frame->diagnostics;
     bool is_global = scope_is_global(setting->scope);
-    const uint64_t both = PRIVILEGE(SYSTEM_VARIABLES_ADMIN) | PRIVILEGE(PERSIST_RO_VARIABLES_ADMIN);
     bool is_for_start = setting->scope == AST_SCOPE_PERSIST_ONLY;
     if (info->change == VARIABLE_FIXED)
         return diagnostics_error(diagnostics, ER_INCORRECT_GLOBAL_LOCAL_VAR, info->name,
@@ -46,14 +52,11 @@ static enum status check_scope(struct session *session, const struct ast_setting
         return diagnostics_error(diagnostics, ER_LOCAL_VARIABLE, info->name);
     if (!is_global && (info->scope & VARIABLE_SESSION) == 0)
         return diagnostics_error(diagnostics, ER_GLOBAL_VARIABLE, info->name);
-    if (is_for_start && (both & ~privilege_global(session)) != 0)
-        return diagnostics_error(diagnostics, ER_PERSIST_ONLY_ACCESS_DENIED_ERROR,
-                                 "SYSTEM_VARIABLES_ADMIN and PERSIST_RO_VARIABLES_ADMIN");
+    if (!is_global && is_fixed_in_session(variable))
+        return diagnostics_error(diagnostics, ER_VARIABLE_IS_READONLY, "SESSION", info->name,
+                                 "SET GLOBAL");
     if (scope_is_kept(setting->scope) && routine_is_inner(session))
         return diagnostics_unsupported(diagnostics, "SET PERSIST in a function or trigger");
-    if (is_global)
-        return privilege_check_global(session,
-                                      PRIVILEGE(SUPER) | PRIVILEGE(SYSTEM_VARIABLES_ADMIN));
     return STATUS_OK;
 }
 
@@ -66,10 +69,15 @@ static enum status check_mandatory_roles(struct session *session, const struct v
         return diagnostics_error(
             session->frame->diagnostics, ER_SPECIFIC_ACCESS_DENIED_ERROR,
             "SYSTEM_VARIABLES_ADMIN or SUPER privileges, as well as the ROLE_ADMIN");
-    while (role_list_next(&rest, arena, &name))
-        if (name.user.size == 0)
+    while (role_list_next(&rest, arena, &name)) {
+        struct account_list *list = session->server->accounts;
+        const struct account *role = account_list_find(list, name.user, name.host);
+        /* A mandatory role with SYSTEM_USER would make every account a system account. */
+        if (name.user.size == 0 ||
+            (role != NULL && privilege_reaches_system_user(list, role, arena)))
             return diagnostics_error(session->frame->diagnostics, ER_WRONG_VALUE_FOR_VAR,
                                      "mandatory_roles", arena_text(arena, text));
+    }
     return STATUS_OK;
 }
 
@@ -80,7 +88,7 @@ static enum status compute_system(struct session *session, const struct ast_sett
                                  arena_text(session->frame->arena, setting->base));
     out->variable = variable_find(setting->name);
     if (out->variable == VARIABLE_COUNT) return unknown_variable(session, setting->name);
-    enum status status = check_scope(session, setting, variable_info(out->variable));
+    enum status status = check_scope(session, setting, out->variable);
     if (status != STATUS_OK) return status;
     if (setting->value != NULL)
         status = query_eval(session, setting->value, &out->value);

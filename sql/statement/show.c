@@ -344,13 +344,9 @@ static enum status check_table(const struct show *show) {
                     catalog_find(session, database, name) != NULL ||
                     view_find(session, database, name, &view);
     struct arena *arena = session->frame->arena;
-    if (!is_there)
-        return diagnostics_error(session->frame->diagnostics, ER_NO_SUCH_TABLE,
-                                 arena_text(arena, database), arena_text(arena, name));
-    if (temporary_find(session, database, name) != NULL) return STATUS_OK;
-    if (catalog_is_virtual(database) || privilege_any_on_table(session, database, name))
-        return STATUS_OK;
-    return privilege_check_table(session, PRIVILEGE(SELECT), database, name);
+    if (is_there) return STATUS_OK;
+    return diagnostics_error(session->frame->diagnostics, ER_NO_SUCH_TABLE,
+                             arena_text(arena, database), arena_text(arena, name));
 }
 
 static enum status find_place(struct show *show) {
@@ -364,10 +360,7 @@ static enum status find_place(struct show *show) {
         !schema_has_database(session->schema, show->database))
         return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                                  arena_text(session->frame->arena, show->database));
-    if ((flags & SHOW_IN_TABLE) == 0) {
-        if (privilege_any_in_database(session, show->database)) return STATUS_OK;
-        return privilege_check_database(session, PRIVILEGES_ALL, show->database);
-    }
+    if ((flags & SHOW_IN_TABLE) == 0) return STATUS_OK;
     show->table = show->ast->name.object;
     return check_table(show);
 }
@@ -401,16 +394,18 @@ void session_field_list(struct session *session, struct slice table, struct slic
         info_schema_find(session->server->info, session_database(session), table);
     const struct table_definition *definition =
         virtual_table != NULL ? virtual_table->definition : NULL;
-    enum status status = STATUS_OK;
+    struct ast_describe describe = {.table = name};
+    const struct ast_statement statement = {.kind = AST_DESCRIBE, .describe = &describe};
+    enum status status = statement_check_password(session, statement.kind);
+    if (status == STATUS_OK) status = statement_authorize(session, &statement);
     struct view view;
-    if (definition == NULL && view_find(session, session_database(session), table, &view))
+    if (status == STATUS_OK && definition == NULL &&
+        view_find(session, session_database(session), table, &view))
         definition = view_definition(session, session_database(session), table);
-    if (definition == NULL) {
+    if (status == STATUS_OK && definition == NULL) {
         status = catalog_table(session, &name, &base);
         if (status == STATUS_OK) definition = base->definition;
     }
-    if (status == STATUS_OK)
-        status = privilege_check_table(session, PRIVILEGE(SELECT), definition->database, table);
     if (status == STATUS_OK) {
         uint32_t all = definition->index_count > 0 ? table_visible_column_count(definition)
                                                    : definition->column_count;
@@ -421,7 +416,8 @@ void session_field_list(struct session *session, struct slice table, struct slic
             struct slice column = definition->columns[i].name;
             bool is_wanted = wildcard.size == 0 ||
                              collation_like(COLLATION_UTF8MB3_GENERAL_CI, column, wildcard, '\\');
-            if (is_wanted) columns[count++] = show_result_column(definition, i);
+            if (is_wanted && privilege_sees_column(session, definition, i))
+                columns[count++] = show_result_column(definition, i);
         }
         answer_columns(session, columns, count);
     }

@@ -111,9 +111,6 @@ static enum status show_view(struct session *session, const struct ast_show *sho
     struct slice database, name = show->name.object;
     struct view view;
     enum status status = catalog_database(session, show->name.schema, &database);
-    if (status == STATUS_OK)
-        status = privilege_check_table(session, PRIVILEGE(SELECT) | PRIVILEGE(SHOW_VIEW), database,
-                                       name);
     if (status != STATUS_OK) return status;
     if (!view_find(session, database, name, &view)) {
         const struct table *table;
@@ -123,6 +120,9 @@ static enum status show_view(struct session *session, const struct ast_show *sho
                                  arena_text(session->frame->arena, database),
                                  arena_text(session->frame->arena, name), "VIEW");
     }
+    status =
+        privilege_check_table(session, PRIVILEGE(SELECT) | PRIVILEGE(SHOW_VIEW), database, name);
+    if (status != STATUS_OK) return status;
     struct value row[] = {text_value(name), text_value(view_show_create(session, &view, name)),
                           text_value(SLICE_LITERAL("utf8mb4")),
                           text_value(slice_of_text(collation_find(view.collation)->name))};
@@ -145,9 +145,6 @@ static enum status show_table(struct session *session, const struct ast_show *sh
         info_schema_find(session->server->info, database, show->name.object);
     if (virtual_table == NULL) {
         status = catalog_table(session, &show->name, &table);
-        if (status == STATUS_OK && own == NULL &&
-            privilege_table(session, database, show->name.object) == 0)
-            status = privilege_check_table(session, PRIVILEGE(SELECT), database, show->name.object);
         if (status != STATUS_OK) return status;
     }
     struct table_definition definition =
@@ -165,8 +162,6 @@ static enum status show_database(struct session *session, const struct ast_show 
     if (!catalog_is_virtual(name) && !schema_has_database(session->schema, name))
         return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                                  arena_text(session->frame->arena, name));
-    if (!privilege_any_in_database(session, name))
-        return privilege_check_database(session, PRIVILEGES_ALL, name);
     struct value row[] = {
         text_value(name),
         text_value(show_create_database(session, name,
@@ -178,10 +173,9 @@ static enum status show_database(struct session *session, const struct ast_show 
 /* ---- what there is none of ---- */
 
 static enum status show_nothing(struct session *session, const struct text_column *columns,
-                                uint32_t count, uint64_t privileges) {
-    enum status status = privilege_check_global(session, privileges);
-    if (status == STATUS_OK) send_columns(session, columns, count);
-    return status;
+                                uint32_t count) {
+    send_columns(session, columns, count);
+    return STATUS_OK;
 }
 
 static enum status show_log_status(struct session *session) {
@@ -190,8 +184,7 @@ static enum status show_log_status(struct session *session) {
                                                  {"Binlog_Do_DB", COLUMN_VARCHAR, 255},
                                                  {"Binlog_Ignore_DB", COLUMN_VARCHAR, 255},
                                                  {"Executed_Gtid_Set", COLUMN_VARCHAR, 255}};
-    return show_nothing(session, columns, ARRAY_COUNT(columns),
-                        PRIVILEGE(REPLICATION_CLIENT) | PRIVILEGE(SUPER));
+    return show_nothing(session, columns, ARRAY_COUNT(columns));
 }
 
 /* Only the default channel exists. Its name is empty. */
@@ -267,8 +260,7 @@ static const struct text_column replica_status_columns[] = {
 static enum status show_replica_status(struct session *session, const struct ast_show *show) {
     enum status status = check_channel(session, show);
     if (status != STATUS_OK) return status;
-    return show_nothing(session, replica_status_columns, ARRAY_COUNT(replica_status_columns),
-                        PRIVILEGE(REPLICATION_CLIENT) | PRIVILEGE(SUPER));
+    return show_nothing(session, replica_status_columns, ARRAY_COUNT(replica_status_columns));
 }
 
 static enum status show_log_events(struct session *session, const struct ast_show *show) {
@@ -278,7 +270,7 @@ static enum status show_log_events(struct session *session, const struct ast_sho
         {"End_log_pos", COLUMN_BIGINT, 0},  {"Info", COLUMN_VARCHAR, 20}};
     enum status status = check_channel(session, show);
     if (status != STATUS_OK) return status;
-    return show_nothing(session, columns, ARRAY_COUNT(columns), PRIVILEGE(REPLICATION_SLAVE));
+    return show_nothing(session, columns, ARRAY_COUNT(columns));
 }
 
 static enum status show_replicas(struct session *session) {
@@ -287,7 +279,7 @@ static enum status show_replicas(struct session *session) {
                                                  {"Port", COLUMN_INT, 0},
                                                  {"Source_Id", COLUMN_INT, 0},
                                                  {"Replica_UUID", COLUMN_VARCHAR, 64}};
-    return show_nothing(session, columns, ARRAY_COUNT(columns), PRIVILEGE(REPLICATION_SLAVE));
+    return show_nothing(session, columns, ARRAY_COUNT(columns));
 }
 
 static enum status show_open_tables(struct session *session) {

@@ -1,6 +1,7 @@
 /* statement.c: which function runs which kind of statement, and what goes on around each.
  *
- *   begin: diagnostics, clock, dictionary version -- implicit commit -- handler -- reply -- end
+ *   begin: diagnostics, clock, dictionary version -- implicit commit -- privileges -- handler
+ *       -- reply -- end
  *
  *   (STATEMENT-1) Kinds without a handler answer 1235 with their name: the table below is the list
  *       of what is executed.
@@ -20,6 +21,7 @@
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/session/plan_cache.h"
+#include "sql/statement/authorize.h"
 
 #define DIAGNOSTICS_BYTES_MAX MIB
 
@@ -36,85 +38,105 @@ enum rule_flag {
 
 struct statement_rule {
     statement_handler *run;
+    statement_authorizer *needs; /* The kind is refused if this is NULL. */
     uint32_t flags;
 };
 
 static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
-    [AST_SELECT] = {NULL, RULE_QUERY},
-    [AST_INSERT] = {NULL, RULE_QUERY},
-    [AST_REPLACE] = {NULL, RULE_QUERY},
-    [AST_UPDATE] = {NULL, RULE_QUERY},
-    [AST_DELETE] = {NULL, RULE_QUERY},
-    [AST_CREATE_TABLE] = {ddl_create_table_run, RULE_DDL},
-    [AST_ALTER_TABLE] = {alter_table_run, RULE_DDL},
-    [AST_CREATE_INDEX] = {ddl_create_index_run, RULE_DDL},
-    [AST_DROP_INDEX] = {ddl_drop_index_run, RULE_DDL},
-    [AST_CREATE_VIEW] = {ddl_create_view_run, RULE_DDL},
-    [AST_ALTER_VIEW] = {ddl_create_view_run, RULE_DDL | RULE_NO_SQL_PREPARE},
-    [AST_DROP_VIEW] = {ddl_drop_view_run, RULE_DDL},
-    [AST_DROP_TABLE] = {ddl_drop_table_run, RULE_DDL},
-    [AST_RENAME_TABLE] = {ddl_rename_table_run, RULE_DDL},
-    [AST_TRUNCATE] = {ddl_truncate_run, RULE_DDL},
-    [AST_CREATE_DATABASE] = {ddl_database_run, RULE_DDL},
-    [AST_ALTER_DATABASE] = {ddl_database_run, RULE_DDL | RULE_NO_SQL_PREPARE},
-    [AST_DROP_DATABASE] = {ddl_database_run, RULE_DDL},
-    [AST_CREATE_USER] = {user_run, RULE_DDL},
-    [AST_ALTER_USER] = {user_run, RULE_DDL},
-    [AST_DROP_USER] = {user_run, RULE_DDL},
-    [AST_CREATE_ROLE] = {user_run, RULE_DDL},
-    [AST_DROP_ROLE] = {user_run, RULE_DDL},
-    [AST_RENAME_USER] = {rename_user_run, RULE_DDL},
-    [AST_SET_PASSWORD] = {set_password_run, RULE_DDL},
-    [AST_SET_ROLE] = {set_role_run, 0},
-    [AST_SET_DEFAULT_ROLE] = {set_default_role_run, RULE_DDL},
-    [AST_GRANT] = {grant_run, RULE_DDL},
-    [AST_REVOKE] = {grant_run, RULE_DDL},
-    [AST_LOAD] = {load_run, RULE_UNPREPARED},
-    [AST_SET] = {set_run, 0},
-    [AST_SET_TRANSACTION] = {set_transaction_run, 0},
-    [AST_SHOW] = {show_run, 0},
-    [AST_DESCRIBE] = {describe_run, 0},
-    [AST_USE] = {use_run, RULE_UNPREPARED},
-    [AST_EXPLAIN] = {explain_run, 0},
-    [AST_FLUSH] = {flush_run, RULE_COMMITS},
-    [AST_RESET] = {reset_run, 0},
-    [AST_HANDLER] = {handler_run, RULE_UNPREPARED},
-    [AST_HELP] = {help_run, RULE_UNPREPARED},
-    [AST_CHECKSUM_TABLE] = {checksum_run, 0},
-    [AST_ANALYZE_TABLE] = {maintain_run, RULE_COMMITS},
-    [AST_OPTIMIZE_TABLE] = {maintain_run, RULE_COMMITS},
-    [AST_REPAIR_TABLE] = {maintain_run, RULE_COMMITS},
-    [AST_CHECK_TABLE] = {maintain_run, RULE_COMMITS | RULE_NO_SQL_PREPARE},
-    [AST_KILL] = {kill_run, 0},
-    [AST_LOCK_TABLES] = {lock_tables_run, RULE_COMMITS | RULE_NO_SQL_PREPARE},
-    [AST_UNLOCK_TABLES] = {unlock_tables_run, RULE_NO_SQL_PREPARE},
-    [AST_BEGIN] = {begin_run, RULE_NO_SQL_PREPARE},
-    [AST_COMMIT] = {end_run, 0},
-    [AST_ROLLBACK] = {end_run, 0},
-    [AST_XA] = {xa_run, RULE_UNPREPARED},
-    [AST_SAVEPOINT] = {savepoint_run, RULE_NO_SQL_PREPARE},
-    [AST_RELEASE_SAVEPOINT] = {savepoint_run, RULE_NO_SQL_PREPARE},
-    [AST_ROLLBACK_TO] = {savepoint_run, RULE_NO_SQL_PREPARE},
-    [AST_PREPARE] = {prepare_run, RULE_UNPREPARED},
-    [AST_EXECUTE] = {execute_run, RULE_UNPREPARED},
-    [AST_DEALLOCATE] = {deallocate_run, RULE_UNPREPARED},
-    [AST_DO] = {do_run, 0},
-    [AST_CREATE_PROCEDURE] = {routine_define_run, RULE_DDL | RULE_UNPREPARED},
-    [AST_CREATE_FUNCTION] = {routine_define_run, RULE_DDL | RULE_UNPREPARED},
-    [AST_CREATE_TRIGGER] = {routine_define_run, RULE_DDL | RULE_UNPREPARED},
-    [AST_CREATE_EVENT] = {routine_define_run, RULE_DDL | RULE_UNPREPARED},
-    [AST_ALTER_EVENT] = {routine_define_run, RULE_DDL | RULE_UNPREPARED},
-    [AST_DROP_EVENT] = {routine_define_run, RULE_DDL | RULE_UNPREPARED},
-    [AST_ALTER_PROCEDURE] = {routine_define_run, RULE_DDL | RULE_UNPREPARED},
-    [AST_ALTER_FUNCTION] = {routine_define_run, RULE_DDL | RULE_UNPREPARED},
-    [AST_DROP_PROCEDURE] = {routine_define_run, RULE_DDL | RULE_UNPREPARED},
-    [AST_DROP_FUNCTION] = {routine_define_run, RULE_DDL | RULE_UNPREPARED},
-    [AST_DROP_TRIGGER] = {routine_define_run, RULE_DDL | RULE_UNPREPARED},
-    [AST_CALL] = {routine_call_run, 0},
-    [AST_SIGNAL] = {routine_alone_run, RULE_UNPREPARED},
-    [AST_RESIGNAL] = {routine_alone_run, RULE_UNPREPARED},
-    [AST_GET_DIAGNOSTICS] = {routine_alone_run, RULE_UNPREPARED},
+    [AST_SELECT] = {NULL, needs_what_it_binds, RULE_QUERY},
+    [AST_INSERT] = {NULL, needs_what_it_binds, RULE_QUERY},
+    [AST_REPLACE] = {NULL, needs_what_it_binds, RULE_QUERY},
+    [AST_UPDATE] = {NULL, needs_what_it_binds, RULE_QUERY},
+    [AST_DELETE] = {NULL, needs_what_it_binds, RULE_QUERY},
+    [AST_CREATE_TABLE] = {ddl_create_table_run, needs_for_create_table, RULE_DDL},
+    [AST_ALTER_TABLE] = {alter_table_run, needs_for_alter_table, RULE_DDL},
+    [AST_CREATE_INDEX] = {ddl_create_index_run, needs_for_index, RULE_DDL},
+    [AST_DROP_INDEX] = {ddl_drop_index_run, needs_for_index, RULE_DDL},
+    [AST_CREATE_VIEW] = {ddl_create_view_run, needs_for_view, RULE_DDL},
+    [AST_ALTER_VIEW] = {ddl_create_view_run, needs_for_view, RULE_DDL | RULE_NO_SQL_PREPARE},
+    [AST_DROP_VIEW] = {ddl_drop_view_run, needs_for_drop, RULE_DDL},
+    [AST_DROP_TABLE] = {ddl_drop_table_run, needs_for_drop, RULE_DDL},
+    [AST_RENAME_TABLE] = {ddl_rename_table_run, needs_for_rename_table, RULE_DDL},
+    [AST_TRUNCATE] = {ddl_truncate_run, needs_for_drop, RULE_DDL},
+    [AST_CREATE_DATABASE] = {ddl_database_run, needs_for_database, RULE_DDL},
+    [AST_ALTER_DATABASE] = {ddl_database_run, needs_for_database, RULE_DDL | RULE_NO_SQL_PREPARE},
+    [AST_DROP_DATABASE] = {ddl_database_run, needs_for_database, RULE_DDL},
+    [AST_CREATE_USER] = {user_run, needs_for_create_user, RULE_DDL},
+    [AST_ALTER_USER] = {user_run, needs_for_alter_user, RULE_DDL},
+    [AST_DROP_USER] = {user_run, needs_for_drop_user, RULE_DDL},
+    [AST_CREATE_ROLE] = {user_run, needs_for_create_user, RULE_DDL},
+    [AST_DROP_ROLE] = {user_run, needs_for_drop_user, RULE_DDL},
+    [AST_RENAME_USER] = {rename_user_run, needs_for_rename_user, RULE_DDL},
+    [AST_SET_PASSWORD] = {set_password_run, needs_for_set_password, RULE_DDL},
+    [AST_SET_ROLE] = {set_role_run, needs_nothing, 0},
+    [AST_SET_DEFAULT_ROLE] = {set_default_role_run, needs_for_default_role, RULE_DDL},
+    [AST_GRANT] = {grant_run, needs_for_grant, RULE_DDL},
+    [AST_REVOKE] = {grant_run, needs_for_grant, RULE_DDL},
+    [AST_LOAD] = {load_run, needs_for_load, RULE_UNPREPARED},
+    [AST_SET] = {set_run, needs_for_set, 0},
+    [AST_SET_TRANSACTION] = {set_transaction_run, needs_for_set_transaction, 0},
+    [AST_SHOW] = {show_run, needs_for_show, 0},
+    [AST_DESCRIBE] = {describe_run, needs_for_describe, 0},
+    [AST_USE] = {use_run, needs_for_use, RULE_UNPREPARED},
+    [AST_EXPLAIN] = {explain_run, needs_what_it_binds, 0},
+    [AST_FLUSH] = {flush_run, needs_for_flush, RULE_COMMITS},
+    [AST_RESET] = {reset_run, needs_for_reset, 0},
+    [AST_HANDLER] = {handler_run, needs_for_handler, RULE_UNPREPARED},
+    [AST_HELP] = {help_run, needs_nothing, RULE_UNPREPARED},
+    [AST_CHECKSUM_TABLE] = {checksum_run, needs_for_maintenance, 0},
+    [AST_ANALYZE_TABLE] = {maintain_run, needs_for_maintenance, RULE_COMMITS},
+    [AST_OPTIMIZE_TABLE] = {maintain_run, needs_for_maintenance, RULE_COMMITS},
+    [AST_REPAIR_TABLE] = {maintain_run, needs_for_maintenance, RULE_COMMITS},
+    [AST_CHECK_TABLE] = {maintain_run, needs_for_maintenance, RULE_COMMITS | RULE_NO_SQL_PREPARE},
+    [AST_KILL] = {kill_run, needs_to_own_connection, 0},
+    [AST_LOCK_TABLES] = {lock_tables_run, needs_for_lock_tables,
+                         RULE_COMMITS | RULE_NO_SQL_PREPARE},
+    [AST_UNLOCK_TABLES] = {unlock_tables_run, needs_nothing, RULE_NO_SQL_PREPARE},
+    [AST_BEGIN] = {begin_run, needs_nothing, RULE_NO_SQL_PREPARE},
+    [AST_COMMIT] = {end_run, needs_nothing, 0},
+    [AST_ROLLBACK] = {end_run, needs_nothing, 0},
+    [AST_XA] = {xa_run, needs_for_xa, RULE_UNPREPARED},
+    [AST_SAVEPOINT] = {savepoint_run, needs_nothing, RULE_NO_SQL_PREPARE},
+    [AST_RELEASE_SAVEPOINT] = {savepoint_run, needs_nothing, RULE_NO_SQL_PREPARE},
+    [AST_ROLLBACK_TO] = {savepoint_run, needs_nothing, RULE_NO_SQL_PREPARE},
+    [AST_PREPARE] = {prepare_run, needs_what_it_binds, RULE_UNPREPARED},
+    [AST_EXECUTE] = {execute_run, needs_what_it_binds, RULE_UNPREPARED},
+    [AST_DEALLOCATE] = {deallocate_run, needs_nothing, RULE_UNPREPARED},
+    [AST_DO] = {do_run, needs_what_it_binds, 0},
+    [AST_CREATE_PROCEDURE] = {routine_define_run, needs_for_create_routine,
+                              RULE_DDL | RULE_UNPREPARED},
+    [AST_CREATE_FUNCTION] = {routine_define_run, needs_for_create_routine,
+                             RULE_DDL | RULE_UNPREPARED},
+    [AST_CREATE_TRIGGER] = {routine_define_run, needs_for_create_trigger,
+                            RULE_DDL | RULE_UNPREPARED},
+    [AST_CREATE_EVENT] = {routine_define_run, needs_for_event, RULE_DDL | RULE_UNPREPARED},
+    [AST_ALTER_EVENT] = {routine_define_run, needs_for_event, RULE_DDL | RULE_UNPREPARED},
+    [AST_DROP_EVENT] = {routine_define_run, needs_for_event, RULE_DDL | RULE_UNPREPARED},
+    [AST_ALTER_PROCEDURE] = {routine_define_run, needs_for_change_routine,
+                             RULE_DDL | RULE_UNPREPARED},
+    [AST_ALTER_FUNCTION] = {routine_define_run, needs_for_change_routine,
+                            RULE_DDL | RULE_UNPREPARED},
+    [AST_DROP_PROCEDURE] = {routine_define_run, needs_for_change_routine,
+                            RULE_DDL | RULE_UNPREPARED},
+    [AST_DROP_FUNCTION] = {routine_define_run, needs_for_change_routine,
+                           RULE_DDL | RULE_UNPREPARED},
+    [AST_DROP_TRIGGER] = {routine_define_run, needs_for_drop_trigger, RULE_DDL | RULE_UNPREPARED},
+    [AST_CALL] = {routine_call_run, needs_for_call, 0},
+    [AST_SIGNAL] = {routine_alone_run, needs_nothing, RULE_UNPREPARED},
+    [AST_RESIGNAL] = {routine_alone_run, needs_nothing, RULE_UNPREPARED},
+    [AST_GET_DIAGNOSTICS] = {routine_alone_run, needs_nothing, RULE_UNPREPARED},
+    [AST_LOCK_INSTANCE] = {NULL, needs_for_backup_lock, 0},
+    [AST_UNLOCK_INSTANCE] = {NULL, needs_for_backup_lock, 0},
+    [AST_SHUTDOWN] = {NULL, needs_for_shutdown, 0},
+    [AST_RESTART] = {NULL, needs_for_shutdown, 0},
 };
+
+enum status statement_authorize(struct session *session, const struct ast_statement *statement) {
+    statement_authorizer *needs = rules[statement->kind].needs;
+    if (needs == NULL) /* AUTHORIZE-1 */
+        return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
+    return needs(session, statement);
+}
 
 bool statement_is_query(enum ast_kind kind) { return (rules[kind].flags & RULE_QUERY) != 0; }
 bool statement_is_preparable(enum ast_kind kind) {
@@ -345,18 +367,17 @@ enum status statement_dispatch(struct session *session, const struct ast_stateme
         enum status status = limit_count(session, LIMITED_UPDATES);
         if (status != STATUS_OK) return status;
     }
-    if (rule->flags & RULE_COMMITS) {
-        enum status status = STATUS_OK;
-        if (flags_of(rule, statement) & RULE_COMMITS)
-            status = transaction_commit_implicitly(session);
-        if (status == STATUS_OK) status = table_lock_pass_ddl(session, statement);
-        if (status != STATUS_OK) return status;
-    }
+    enum status status = STATUS_OK;
+    if (flags_of(rule, statement) & RULE_COMMITS) status = transaction_commit_implicitly(session);
+    if (status == STATUS_OK) status = statement_authorize(session, statement);
+    if (status == STATUS_OK && (rule->flags & RULE_COMMITS))
+        status = table_lock_pass_ddl(session, statement);
+    if (status != STATUS_OK) return status;
     if (rule->flags & RULE_QUERY) return query_run_tree(session, statement);
     if (rule->run == NULL) /* (STATEMENT-1) */
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
     if (statement->kind != AST_CALL && statement->kind != AST_DO) session_note_side_effect(session);
-    enum status status = rule->run(session, statement);
+    status = rule->run(session, statement);
     if (rule->flags & RULE_COMMITS) {
         table_lock_follow(session, statement);
         if (status != STATUS_OK && is_left_half_done(session)) session_doubt(session);
@@ -400,12 +421,12 @@ enum status do_run(struct session *session, const struct ast_statement *statemen
 }
 
 enum status use_check(struct session *session, struct slice name) {
-    bool is_there = catalog_is_virtual(name) || schema_has_database(session->schema, name);
-    if (!is_there)
-        return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
-                                 arena_text(session->frame->arena, name));
-    if (privilege_any_in_database(session, name)) return STATUS_OK;
-    return privilege_check_database(session, PRIVILEGES_ALL, name);
+    enum status status = privilege_check_use(session, name);
+    if (status != STATUS_OK || catalog_is_virtual(name) ||
+        schema_has_database(session->schema, name))
+        return status;
+    return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
+                             arena_text(session->frame->arena, name));
 }
 
 enum status use_run(struct session *session, const struct ast_statement *statement) {

@@ -15,6 +15,10 @@ void statement_close(struct session *session);
 void statement_forget(struct session *session);
 MUST_USE enum status statement_dispatch(struct session *session,
                                         const struct ast_statement *statement);
+/* Checks the privileges that the statement table declares for the statement. Dispatching does this;
+ * protocol commands that stand for a statement call it themselves. */
+MUST_USE enum status statement_authorize(struct session *session,
+                                         const struct ast_statement *statement);
 /* Does the kind run through query_run? */
 bool statement_is_query(enum ast_kind kind);
 bool statement_is_preparable(enum ast_kind kind);

@@ -148,10 +148,6 @@ static struct value data_value(struct session *session, const struct ast_xa *xa,
 
 static enum status recover_run(struct session *session, const struct ast_xa *xa) {
     struct prepared_branches list;
-    if (privilege_check_global(session, PRIVILEGE(XA_RECOVER_ADMIN)) != STATUS_OK) {
-        diagnostics_clear(session->frame->diagnostics);
-        return refuse(session, ER_XAER_RMERR);
-    }
     enum status status = list_branches(session, SLICE_EMPTY, &list);
     if (status != STATUS_OK) return status;
     recover_columns(session);

@@ -29,8 +29,9 @@ def ways_in(connection):
 
 def usual_budget(c):
     """Who has not raised it is told, where two copies are too much for him."""
+    c.mysql("SET GLOBAL max_allowed_packet = 67108864")
     connection = longs.connect(c.port)
-    run(connection, "SET max_allowed_packet = 67108864")
+    c.mysql("SET GLOBAL max_allowed_packet = 268435456")
     expect(error_of(connection, "UPDATE t SET text = '', id = 2, bytes = bytes, more = bytes, most = bytes") == 1038, "no 1038")
     answers(connection, "SELECT id, LENGTH(more) FROM t", (1, None))
 

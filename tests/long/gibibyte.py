@@ -80,7 +80,6 @@ def restarts(c):
 def too_much(c):
     """Of the rows' memory."""
     connection, errors = longs.connect(c.port), []
-    run(connection, "SET max_allowed_packet = 1073741824")
     while len(errors) < 8 and not any(errors):
         errors.append(error_of(connection, f"INSERT INTO t SELECT {len(errors) + 2}, n, bytes FROM t WHERE id = 1"))
     expect(errors[-1] == 1114, f"{errors}")

@@ -1,0 +1,11 @@
+/* sql/common/redact.h: removal of passwords from statement texts that are shown or logged. */
+#ifndef SQL_COMMON_REDACT_H
+#define SQL_COMMON_REDACT_H
+
+#include "base/arena.h"
+
+/* Returns `text` itself if it cannot hold a password. Otherwise returns a copy in the arena, in
+ * which "<secret>" replaces all that follows the keywords that introduce the password. */
+struct slice redact_passwords(struct slice text, struct arena *arena);
+
+#endif

@@ -1,0 +1,51 @@
+/* sql/statement/authorize.h: the privileges that each kind of statement needs.
+ *
+ * The statement table (statement.c) names one of these functions for each kind. It runs before the
+ * kind's handler and before any wait for a table lock.
+ *
+ *   (AUTHORIZE-1) A kind without such a function is refused. The subkinds of SHOW, SET and XA are
+ *       decided by switches without a default, so a new one does not compile until it is listed.
+ *   (AUTHORIZE-2) A check uses the names in the statement before it looks anything up. An account
+ *       without privileges thus gets the same answer whether the object exists or not.
+ *
+ * A handler checks only what depends on the object's definition, such as the parent of a foreign
+ * key or the definer of a routine, and the names that it resolves again after a wait.
+ */
+#ifndef SQL_STATEMENT_AUTHORIZE_H
+#define SQL_STATEMENT_AUTHORIZE_H
+
+#include "sql/session/session.h"
+
+/* Returns OK, or leaves an access error in the frame's diagnostics. It changes nothing. */
+typedef enum status statement_authorizer(struct session *session,
+                                         const struct ast_statement *statement);
+
+/* ---- authorize.c: databases and their objects ---- */
+
+/* The statement concerns only the session's own state. */
+statement_authorizer needs_nothing;
+/* The binder checks the statement's tables, columns and functions (QUERY-ENTRY-3). */
+statement_authorizer needs_what_it_binds;
+statement_authorizer needs_for_create_table, needs_for_alter_table, needs_for_index, needs_for_drop,
+    needs_for_rename_table, needs_for_view, needs_for_database, needs_for_use, needs_for_load,
+    needs_for_handler, needs_for_maintenance, needs_for_lock_tables, needs_for_create_routine,
+    needs_for_change_routine, needs_for_call, needs_for_create_trigger, needs_for_drop_trigger,
+    needs_for_event, needs_for_show, needs_for_describe;
+
+/* ---- authorize_server.c: variables and administration ---- */
+
+statement_authorizer needs_for_set, needs_for_set_transaction, needs_for_flush, needs_for_reset,
+    needs_for_xa, needs_for_backup_lock, needs_for_shutdown;
+/* The LOCK TABLES .. READ that FLUSH TABLES .. WITH READ LOCK amounts to. */
+struct ast_statement flush_as_lock_tables(struct session *session, const struct ast_names *tables);
+/* The daemon that serves the other connection decides, because only it knows the owner. */
+statement_authorizer needs_to_own_connection;
+
+/* ---- authorize_account.c: accounts, roles and grants ---- */
+
+statement_authorizer needs_for_create_user, needs_for_alter_user, needs_for_drop_user,
+    needs_for_rename_user, needs_for_set_password, needs_for_default_role, needs_for_grant;
+/* SHOW GRANTS and SHOW CREATE USER. */
+MUST_USE enum status needs_for_show_account(struct session *session, const struct ast_show *show);
+
+#endif
