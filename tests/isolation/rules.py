@@ -21,6 +21,7 @@ class Divergence:
     tessera: Trace
     at: int
     deadlocks_on_mysql: Callable  # plays another case there, and returns whether a transaction gets ER_LOCK_DEADLOCK
+    has_own_waits: bool = True  # whether `waits` includes those of the statement that the event has sent
 
     def __post_init__(self):
         self.expected, self.actual = self.mysql.events[self.at].outcomes, self.tessera.events[self.at].outcomes
@@ -35,7 +36,7 @@ class Divergence:
     @property
     def waits(self):
         """MySQL's waits of the statements that were running during the event."""
-        running = self.mysql.blocked_after(self.at) | {self.mysql.events[self.at].step}
+        running = self.mysql.blocked_after(self.at) | ({self.mysql.events[self.at].step} if self.has_own_waits else set())
         return [wait for event in self.mysql.events[:self.at + 1] for wait in event.waits if wait.step in running]
 
     @property
@@ -97,7 +98,7 @@ def reaches_past_range(case, step, wait):
     """InnoDB finds the end of a range by locking the first record outside it. Only an ascending scan of the primary key
     is spared that, if it takes gap locks and the table has no partitions."""
     spares_primary_key = case.locks_ranges and not (wait.table == "t" and "PARTITION" in case.schema[0])
-    if wait.table == "t" and "PARTITION" in case.schema[0] and " ORDER BY " in step.statement:
+    if wait.table == "t" and "PARTITION" in case.schema[0] and re.search(r" ORDER BY |^UPDATE|^DELETE", step.statement):
         return True  # to merge the partitions, it also reads one row ahead in each
     for column, operator, first, second in RANGE.findall(step.statement):
         if column not in COLUMNS.get(wait.table, ()):
@@ -254,9 +255,11 @@ def prepared_branch(divergence):
         divergence.case.steps[step].statement.startswith("UPDATE") for step in divergence.late)
 
 
-def instant_ddl(divergence):
-    """MySQL has rebuilt the table for a change that needs no rebuild here, so an older snapshot cannot read it there."""
-    has_ddl = any(step.is_ddl and "ADD COLUMN" in step.sql for step in divergence.sent_by_others)
+def ddl_snapshot(divergence):
+    """MySQL refuses every use of a rebuilt table to an older snapshot. Tessera refuses only what would read that snapshot."""
+    has_ddl = any(step.is_ddl for step in divergence.sent_by_others)
+    if any(divergence.case.steps[step].is_plain_read for step in divergence.steps) and divergence.case.level != "SERIALIZABLE":
+        has_ddl = any("ADD COLUMN" in step.sql or "ADD INDEX" in step.sql for step in divergence.sent_by_others)
     return has_ddl and all(divergence.expected.get(step) == "error 1412" for step in divergence.steps)
 
 
@@ -285,7 +288,7 @@ RULES = {
     "rejected-key-rows": rejected_key_rows,
     "ddl-queue": ddl_queue,
     "prepared-branch": prepared_branch,
-    "instant-ddl": instant_ddl,
+    "ddl-snapshot": ddl_snapshot,
     "wake-order": wake_order,
     "first-error": first_error,
     "dirty-batches": dirty_batches,
@@ -298,7 +301,7 @@ def is_deadlock_of_timing(divergence):
     deadlocks too when one of them arrives a moment later."""
     case, at = divergence.case, divergence.at
     for name in "ddl-queue", "no-gap-locks", "no-next-key-locks", "no-index-locks":
-        if RULES[name](divergence):
+        if RULES[name](dataclasses.replace(divergence, has_own_waits=False)):
             return name
     blocked = divergence.mysql.blocked_after(at)
     sent = [event.step for event in divergence.mysql.events[:at + 1]]

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """The recorded sample: cases with MySQL's traces in sample.txt, so that the default test run needs no MySQL.
 
-Run this file to record the sample anew, which is needed only to add what a changed generator makes.
+Run this file to record the sample anew, which is needed only to add what a changed generator makes. After fixing a
+difference, pass the saved output of run.py to --add, which records its cases in regressions.txt.
 """
 import argparse
 import contextlib
@@ -16,12 +17,17 @@ from player import play
 from servers import MySQL, Tessera
 
 PATH = os.path.join(os.path.dirname(os.path.abspath(__file__)), "sample.txt")
+REGRESSIONS_PATH = os.path.join(os.path.dirname(PATH), "regressions.txt")
 HEADER = "# Cases and the traces that MySQL 8.4.2 gave for them. sample.py wrote this file; case.py describes the format.\n"
 
 
-def load():
-    with open(PATH) as file:
+def cases_in(path):
+    with open(path) as file:
         return list(parse(file.read()))
+
+
+def load():
+    return cases_in(PATH) + cases_in(REGRESSIONS_PATH)
 
 
 def check(tessera, case, recorded):
@@ -42,30 +48,41 @@ def is_worth_keeping(verdict):
     return meets and verdict.rule != "wake-order"
 
 
-def record(mysql, servers, byte_count):
-    """A case on which Tessera fails is printed and left out: the live test reports it until it is fixed."""
-    text = HEADER
+def generated_cases():
     seeds = (seed for seed in itertools.count() if seed % SEEDS_PER_SCHEMA < SEEDS_PER_SCHEMA // 2)
-    while len(text) < byte_count:
-        for verdict in compare_all(mysql, servers[0], generate(next(seeds), has_large_tables=False)):
-            if not is_worth_keeping(verdict) or any(play(mysql, verdict.case) != verdict.mysql for _ in range(2)):
+    return (generate(seed, has_large_tables=False) for seed in seeds)
+
+
+def record(mysql, servers, cases, keeps):
+    """Yields the text of each case with its trace. A case on which Tessera fails is printed and left out: the live test
+    reports it until it is fixed."""
+    for case in cases:
+        for verdict in compare_all(mysql, servers[0], case):
+            if not keeps(verdict) or any(play(mysql, verdict.case) != verdict.mysql for _ in range(2)):
                 continue
             verdicts = [check_on_new_tables(server, verdict) for server in servers for _ in range(2)]
             if any(other.fault for other in verdicts):
                 print(f"left out {verdict.case.name}: {max(other.fault for other in verdicts)}", flush=True)
             else:
-                text += f"\n{verdict.case.text()}\n{verdict.mysql.text()}\n"
-    return text
+                yield f"\n{verdict.case.text()}\n{verdict.mysql.text()}\n"
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--kilobytes", type=int, default=300, help="size of the sample (300)")
+    parser.add_argument("--kilobytes", type=int, default=300, help="size of the generated part of the sample (300)")
+    parser.add_argument("--add", metavar="FILE", help="add the cases in this file to regressions.txt, and leave sample.txt alone")
     parser.add_argument("--mysql-port", type=int, help="a running MySQL 8.4 (a private one is started)")
     options = parser.parse_args()
     with contextlib.ExitStack() as stack:
         mysql = stack.enter_context(launch.mysql(MySQL, options.mysql_port))
-        text = record(mysql, [stack.enter_context(launch.tessera(Tessera, name)) for name in launch.DEPLOYMENTS], options.kilobytes * 1000)
+        servers = [stack.enter_context(launch.tessera(Tessera, name)) for name in launch.DEPLOYMENTS]
+        if options.add:
+            with open(REGRESSIONS_PATH, "a") as file:
+                file.writelines(record(mysql, servers, (case for case, _ in cases_in(options.add)), lambda verdict: not verdict.rule))
+            return
+        text, recorded = HEADER, record(mysql, servers, generated_cases(), is_worth_keeping)
+        while len(text) < options.kilobytes * 1000:
+            text += next(recorded)
     with open(PATH, "w") as file:
         file.write(text)
 
