@@ -108,10 +108,13 @@ static struct bound shards_of(const struct layout_wish *wish, const struct layou
     return (struct bound){layout->replicas, LAYOUT_CORES};
 }
 
-/* LAYOUT-7. A statement may take a gibibyte, so a SQL daemon has that much where it can. */
+/* LAYOUT-7. Connections get three tenths of the memory. A SQL daemon gets STATEMENT_BYTES_WANTED
+ * even in a smaller cluster, because a statement on a value of the default max_allowed_packet
+ * needs that much. */
 static void layout_share_memory(const struct topology *topology, struct layout *layout) {
     uint64_t statements = layout->memory_bytes / 10 * 3;
-    statements = MIN(MAX(statements, layout->sql * GIB), topology->memory_bytes / 4);
+    statements = MAX(statements, layout->sql * STATEMENT_BYTES_WANTED);
+    statements = MIN(statements, topology->memory_bytes / 4);
     layout->row_bytes = MAX(layout->memory_bytes / 10 * 7 / layout->storage, ROW_BYTES_MIN);
     layout->statement_bytes = MAX(statements / layout->sql, STATEMENT_BYTES_MIN);
 }

@@ -62,7 +62,7 @@ static void arguments_of_layout(const struct plan *plan, const struct plan_node 
     layout_make(&topology, &wish, &layout);
     if (node->role == ROLE_STORAGE || plan->is_embedded)
         argument_add(arguments, "--memory=%lu", (unsigned long)layout.row_bytes);
-    else
+    if (node->role != ROLE_STORAGE)
         argument_add(arguments, "--statement-memory=%lu", (unsigned long)layout.statement_bytes);
     if (layout.placement != LAYOUT_BOUND) return;
     uint16_t core = node->role == ROLE_STORAGE

@@ -121,7 +121,7 @@ static void print_layout(const struct topology *topology, const struct layout_wi
     print_bytes("rows", layout->row_bytes,
                 "in each storage daemon: seven tenths of that, in equal parts");
     print_bytes("statements", layout->statement_bytes,
-                "in each SQL daemon: the rest, or a GiB each where there is one");
+                "in each SQL daemon: three tenths, but 256 MiB at least");
     print_placement(layout);
     if (layout->placement != LAYOUT_BOUND) return;
     printf("\n");

@@ -148,7 +148,9 @@ Test(layout, what_is_asked_for_wins) {
     cr_assert_eq(layout.replicas, 1);
     cr_assert_eq(layout.memory_bytes, 10 * GIB);
     cr_assert_eq(layout.row_bytes, 10 * GIB / 10 * 7 / 3);
-    cr_assert_eq(layout.statement_bytes, GIB);
+    cr_assert_eq(layout.statement_bytes, 10 * GIB / 10 * 3 / layout.sql);
+    layout = layout_of(&topology, (struct layout_wish){.sql = 1, .memory_bytes = 256 * MIB});
+    cr_assert_eq(layout.statement_bytes, 256 * MIB);
     machine_make(&topology, 1, 1, GIB / 2);
     layout = layout_of(&topology, (struct layout_wish){.storage = 16, .sql = 32});
     cr_assert_eq(layout.row_bytes, 64 * MIB); /* less is refused by the daemons */
