@@ -47,10 +47,8 @@ static struct arena_chunk *arena_take_chunk(struct arena *arena, size_t size) {
     arena->used_bytes += size;
     if (arena->budget_bytes != 0 && arena->used_bytes > arena->budget_bytes)
         arena->over_budget = true;
-    if (arena->source->is_short) { /* ARENA-3 */
-        const struct meter *meter = meter_of(arena->source);
-        arena->over_budget |= meter != NULL && meter->is_exhausted;
-    }
+    if (arena->source->is_short && meter_is_exhausted(arena->source)) /* ARENA-3 */
+        arena->over_budget = true;
     return chunk;
 }
 

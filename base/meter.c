@@ -48,6 +48,11 @@ struct meter *meter_of(struct chunk_source *source) {
     return source->take == meter_take ? CONTAINER_OF(source, struct meter, source) : NULL;
 }
 
+bool meter_is_exhausted(struct chunk_source *source) {
+    const struct meter *meter = meter_of(source);
+    return meter != NULL && meter->is_exhausted;
+}
+
 bool meter_has_room(struct chunk_source *source, size_t size) {
     const struct meter *meter = meter_of(source);
     return meter == NULL || meter->owner == NULL || meter->owner->has_room(meter->owner, size);

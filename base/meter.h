@@ -44,6 +44,7 @@ struct meter *meter_of(struct chunk_source *source);
 
 /* The following accept any source. One that is no meter counts nothing and always has room. */
 
+bool meter_is_exhausted(struct chunk_source *source);
 bool meter_has_room(struct chunk_source *source, size_t size);
 /* Counts memory that was allocated elsewhere, for instance by a library. */
 void meter_charge(struct chunk_source *source, size_t size);

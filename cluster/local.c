@@ -1,18 +1,17 @@
 /* local.c: how are rows of a session's own tables written, and undone? The rules are LOCAL-1 to 3.
  *
- * All tables of a session share a budget, and so do all sessions of the handle; who wants more is
- * told FULL (1114), and what he wrote in that batch is undone. Who only deletes is not: he takes a
- * note for each row that is there, and makes room.
+ * All tables of a session share a budget, and their source may have a limit, too. A batch that
+ * needs more fails with FULL (ER_RECORD_FILE_FULL) and is undone. A batch that only deletes is
+ * exempt, because it makes room.
  */
 #include "cluster/local.h"
 
 #include "base/meter.h"
 #include "cluster/cluster_private.h"
 
-#define LOCAL_ID_FIRST         ((uint64_t)1 << 40) /* no table of the dictionary has such an id */
-#define ROWS_A_TURN            1024
-#define LOCAL_BYTES_MAX        (256 * MIB)
-#define LOCAL_BYTES_OF_ALL_MAX GIB
+#define LOCAL_ID_FIRST  ((uint64_t)1 << 40) /* no table of the dictionary has such an id */
+#define ROWS_A_TURN     1024
+#define LOCAL_BYTES_MAX (256 * MIB)
 
 /* ---- tables ---- */
 
@@ -27,7 +26,6 @@ struct locals *locals_open(struct cluster *cluster, struct chunk_source *source)
 static void table_close(struct local_table *table) {
     struct locals *locals = table->locals;
     locals->bytes -= table->counted_bytes;
-    locals->cluster->local_bytes -= table->counted_bytes;
     if (list_holds(&table->link)) list_remove(&table->link);
     local_heap_close(&table->heap);
     struct arena arena = table->table_arena; /* it lives in it */
@@ -100,9 +98,7 @@ static enum status count_bytes(struct local_table *table) {
     uint64_t more = bytes - table->counted_bytes;
     table->counted_bytes = table->statistics.bytes = bytes;
     locals->bytes += more;
-    locals->cluster->local_bytes += more;
     if (more == 0 && table->heap.live_bytes <= table->allowed_bytes) return STATUS_OK;
-    if (locals->cluster->local_bytes > LOCAL_BYTES_OF_ALL_MAX) return STATUS_FULL;
     if (locals->bytes > LOCAL_BYTES_MAX || !meter_has_room(locals->source, 0)) return STATUS_FULL;
     table->allowed_bytes = MAX(table->allowed_bytes, table->heap.live_bytes);
     return STATUS_OK;

@@ -148,6 +148,8 @@ enum status overflow_finish(struct scan_part *part, struct scan_row *row_io) {
     struct overflow overflow = {
         .part = part, .txn = scan->txn, .arena = &scan->row_arena, .row = row_io->bytes};
     arena_reset(overflow.arena);
+    /* The arena is closed with each scan, so it can draw from the source of the statement. */
+    if (scan->row_arena.used_bytes == 0) scan->row_arena.source = scan->arena->source;
     enum status status = scan_program_open(scan);
     if (status == STATUS_OK && is_stub) status = overflow_fetch(&overflow);
     if (status == STATUS_OK && scan->home.program != NULL) status = overflow_run(&overflow);

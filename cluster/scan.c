@@ -35,6 +35,7 @@
  */
 #include "cluster/scan.h"
 
+#include "base/meter.h"
 #include "cluster/absent.h"
 #include "cluster/cluster_private.h"
 #include "cluster/local.h"
@@ -111,7 +112,10 @@ void scans_close(struct cluster *cluster) {
     arena_close(&CONTAINER_OF(link, struct scan, link)->scan_arena);
     LIST_EACH(link, &cluster->open_scans) {
         struct scan *scan = CONTAINER_OF(link, struct scan, link);
+        scan->row_arena.source = cluster->options.source; /* The statement's meter is gone. */
         for (uint32_t i = 0; i < scan->part_count; i++) {
+            scan->parts[i]->part_arena.source = cluster->options.source;
+            scan->parts[i]->given_arena.source = cluster->options.source;
             arena_close(&scan->parts[i]->part_arena);
             arena_close(&scan->parts[i]->given_arena);
         }
@@ -427,6 +431,20 @@ static void scan_unlock_rejected(struct scan *scan) {
     }
 }
 
+static void part_move_arenas(struct scan_part *part, struct chunk_source *to) {
+    meter_move_arena(&part->part_arena, to);
+    meter_move_arena(&part->given_arena, to);
+    part->is_charged = to != part->scan->txn->cluster->options.source;
+}
+
+/* Charges a part's answers to the meter of its statement, until the scan is closed. Parts are
+ * pooled, so only those with long answers are worth the move. */
+static void part_charge(struct scan_part *part) {
+    struct meter *meter = meter_of(part->scan->arena->source);
+    if (meter != NULL && meter->parent == part->scan->txn->cluster->options.source)
+        part_move_arenas(part, &meter->source);
+}
+
 void scan_close(struct scan *scan) {
     struct cluster *cluster = scan->txn->cluster;
     scan_unlock_rejected(scan);
@@ -435,6 +453,7 @@ void scan_close(struct scan *scan) {
         part_forget_ask(part);
         arena_reset(&part->part_arena);
         if (part->given_arena.used_bytes > 0) arena_close(&part->given_arena);
+        if (part->is_charged) part_move_arenas(part, cluster->options.source);
         list_push_first(&cluster->free_parts, &part->link);
     }
     arena_reset(&scan->scan_arena);
@@ -526,6 +545,7 @@ static enum status part_absorb(struct scan_part *part) {
     bool is_blocked = rows->more == ROWS_MORE_LOCKED && scan->locking.round == ROUND_NONE;
     if (is_blocked && !scan->locks_unique_key) return part_meet_lock(part);
     if (is_blocked) scan->locking.blocked = part; /* SCAN-12 */
+    if (rows->rows.size > ARENA_CHUNK_BYTES) part_charge(part);
     part->rows = reader_of(rows->rows);
     part->row_count = rows->row_count;
     scan->txn->read_bytes += rows->rows.size;

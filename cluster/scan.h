@@ -19,6 +19,7 @@ struct scan_part {
     struct ask ask;
     struct arena part_arena;  /* what the last answer said; keeps a chunk over its lives */
     struct arena given_arena; /* (SCAN-11) the answer before */
+    bool is_charged;          /* Both arenas draw from the source of the statement. */
     enum part_state state;
     uint16_t shard;
     uint16_t partition; /* place from 1; 0: the table has none */

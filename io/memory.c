@@ -9,8 +9,6 @@
  *   (IO-MEMORY-3) Chunks that are free stay with malloc, until so many are that a burst must be
  *       over: then their pages go back to the system. Bursts that follow each other do not pay for
  *       that.
- *   (IO-MEMORY-5) Chunks may take a quarter of the machine's memory, or of the cgroup's; rows have
- *       most of it. Beyond that the heap is short, and large statements end (ARENA-3).
  *   (IO-MEMORY-4) A large chunk, which is one long value, is on huge pages: to touch it for the
  *       first time costs twenty times as much on small ones, and others wait for that.
  */
@@ -22,7 +20,6 @@
 
 #include "base/limits.h"
 #include "io/file.h"
-#include "io/topology.h"
 
 #define BURST_BYTES (64 * MIB)
 
@@ -40,7 +37,6 @@ static size_t large_size(size_t size) {
 static void heap_count_taken(struct heap *heap, size_t size) {
     heap->out_bytes += size;
     heap->peak_bytes = MAX(heap->peak_bytes, heap->out_bytes);
-    heap->source.is_short = heap->out_bytes > heap->short_bytes;
 }
 
 static void *heap_take(struct chunk_source *source, size_t size) {
@@ -68,7 +64,6 @@ static void heap_give(struct chunk_source *source, void *chunk, size_t size) {
     struct heap *heap = CONTAINER_OF(source, struct heap, source);
     CHECK(heap->out_bytes >= size);
     heap->out_bytes -= size;
-    source->is_short = heap->out_bytes > heap->short_bytes;
     if (is_large(size)) {
         memory_release(chunk, large_size(size));
         return;
@@ -94,8 +89,7 @@ static void *heap_widen(struct chunk_source *source, void *chunk, size_t size, s
 }
 
 void heap_open(struct heap *heap) {
-    *heap = (struct heap){.source = {.take = heap_take, .give = heap_give, .widen = heap_widen},
-                          .short_bytes = topology_memory_bytes() / 4};
+    *heap = (struct heap){.source = {.take = heap_take, .give = heap_give, .widen = heap_widen}};
 }
 
 void heap_close(struct heap *heap) {

@@ -75,6 +75,7 @@ static bool read_command(const struct protocol *protocol, struct reader *reader,
     case COMMAND_PING:
     case COMMAND_CHANGE_USER:
     case COMMAND_RESET_CONNECTION: return true;
+    case COMMAND_DROPPED: break;
     }
     return false;
 }
@@ -86,4 +87,11 @@ enum status command_decode(struct protocol *protocol, struct slice payload) {
     *command = (struct command){.kind = (enum command_kind)reader_u8(&reader)};
     if (!read_command(protocol, &reader, command)) return STATUS_UNSUPPORTED;
     return reader.failed ? STATUS_CORRUPT : STATUS_OK;
+}
+
+void command_note_dropped(struct protocol *protocol, struct slice beginning) {
+    struct reader reader = reader_of(beginning);
+    protocol->command = (struct command){.kind = COMMAND_DROPPED};
+    protocol->command.dropped.is_long_data = reader_u8(&reader) == COMMAND_STMT_SEND_LONG_DATA;
+    protocol->command.dropped.statement_id = reader_u32(&reader);
 }

@@ -9,7 +9,7 @@
  *                     |          |   CHANGE_USER      command_done                |
  *                     +----------+---------------+--------------------+-----------+--> CLOSED
  *
- * LOGIN has states of its own, in login.c.
+ * LOGIN has states of its own, in login.c. DROPPING lies on a second way from READY to EXECUTING.
  *
  *   (PROTOCOL-CONNECTION-1) One effect is said at a time (`due`), once. While an answer is awaited
  *       no packet is taken, so a client may send ahead: the next command waits in the input.
@@ -22,16 +22,24 @@
  *       ever taken for a packet.
  *   (PROTOCOL-CONNECTION-5) The OK of a login travels uncompressed; what follows it, either way, is
  *       compressed if that was agreed.
+ *   (PROTOCOL-CONNECTION-6) A long packet is kept only while the source has room (base/meter.h). A
+ *       command that does not fit is read to its end and reported as COMMAND_DROPPED, so that the
+ *       client gets an error and keeps its connection. A compressed stream or a file ends instead.
  */
 #include "protocol/connection.h"
 
-enum connection_state { GREETING, TLS, LOGIN, READY, EXECUTING, INFILE, CLOSED };
+#include "base/meter.h"
+
+#define SHORT_PACKET_BYTES (256 * KIB) /* PROTOCOL-CONNECTION-6 */
+
+enum connection_state { GREETING, TLS, LOGIN, READY, DROPPING, EXECUTING, INFILE, CLOSED };
 
 static const struct machine_state states[] = {
     [GREETING] = {"greeting", TO(TLS) | TO(LOGIN) | TO(CLOSED)},
     [TLS] = {"tls", TO(GREETING) | TO(CLOSED)},
     [LOGIN] = {"login", TO(READY) | TO(CLOSED)},
-    [READY] = {"ready", TO(EXECUTING) | TO(LOGIN) | TO(CLOSED)},
+    [READY] = {"ready", TO(EXECUTING) | TO(DROPPING) | TO(LOGIN) | TO(CLOSED)},
+    [DROPPING] = {"dropping", TO(EXECUTING) | TO(CLOSED)},
     [EXECUTING] = {"executing", TO(READY) | TO(INFILE) | TO(CLOSED)},
     [INFILE] = {"infile", TO(EXECUTING) | TO(CLOSED)},
     [CLOSED] = {"closed", 0},
@@ -114,18 +122,40 @@ void protocol_receive(struct protocol *protocol, struct slice bytes) {
     input_added(input, bytes.size);
 }
 
+static size_t received_size(const struct protocol *protocol) {
+    return input_size(&protocol->input) + input_size(&protocol->squeezed);
+}
+
 bool protocol_wants_bytes(const struct protocol *protocol) {
     switch ((enum connection_state)protocol->machine.state) {
     case GREETING:
     case LOGIN:
     case READY:
-    case INFILE: return true;
+    case DROPPING: return true;
     case TLS:
     case CLOSED: return false;
-    case EXECUTING:
-        return input_size(&protocol->input) + input_size(&protocol->squeezed) < AHEAD_BYTES_MAX;
+    case INFILE: return protocol->lacks_packet || received_size(protocol) < AHEAD_BYTES_MAX;
+    case EXECUTING: return received_size(protocol) < AHEAD_BYTES_MAX;
     }
     UNREACHABLE();
+}
+
+static void connection_drop_packet(struct protocol *protocol) {
+    if (packet_drop(&protocol->input, &protocol->sequence) != STATUS_OK) return;
+    machine_move(&protocol->machine, EXECUTING);
+    protocol->due = PROTOCOL_COMMAND;
+}
+
+/* PROTOCOL-CONNECTION-6 */
+static void connection_refuse_packet(struct protocol *protocol) {
+    if (protocol->machine.state != READY || protocol->compression != COMPRESSION_NONE) {
+        connection_fail(protocol, ER_DA_CONN_LIMIT,
+                        SLICE_LITERAL("Connection closed. The packet exceeds its memory limit."));
+        return;
+    }
+    command_note_dropped(protocol, packet_beginning(&protocol->input));
+    machine_move(&protocol->machine, DROPPING);
+    connection_drop_packet(protocol);
 }
 
 /* The next packet, or END; a broken stream ends the connection and gives END too. */
@@ -137,7 +167,12 @@ static enum status connection_packet(struct protocol *protocol, struct slice *pa
     enum status status;
     do {
         status = packet_take(&protocol->input, bytes_max, order, &protocol->sequence, payload_out);
-        if (status != STATUS_END || !is_squeezed) break;
+        if (status != STATUS_END) break;
+        if (received_size(protocol) > SHORT_PACKET_BYTES && !meter_has_room(protocol->source, 0)) {
+            connection_refuse_packet(protocol);
+            break;
+        }
+        if (!is_squeezed) break;
         status = squeeze_take(protocol);
     } while (status == STATUS_OK);
     if (status == STATUS_OK || status == STATUS_END) return status;
@@ -226,6 +261,7 @@ static bool connection_wants_packet(const struct protocol *protocol) {
     case INFILE: return true;
     case LOGIN: return login_wants_packet(protocol);
     case TLS:
+    case DROPPING:
     case EXECUTING:
     case CLOSED: return false;
     }
@@ -239,6 +275,7 @@ static void on_packet(struct protocol *protocol, struct slice payload) {
     case READY: on_command_packet(protocol, payload); return;
     case INFILE: on_infile_packet(protocol, payload); return;
     case TLS:
+    case DROPPING:
     case EXECUTING:
     case CLOSED: break;
     }
@@ -277,9 +314,11 @@ static void effect_fill(struct protocol *protocol, struct protocol_effect *effec
 
 void protocol_next(struct protocol *protocol, struct protocol_effect *effect_out) {
     struct slice payload;
+    if (protocol->machine.state == DROPPING) connection_drop_packet(protocol);
     while (protocol->due == PROTOCOL_NOTHING && connection_wants_packet(protocol)) {
         /* PROTOCOL-CONNECTION-1 */
-        if (connection_packet(protocol, &payload) != STATUS_OK) break;
+        protocol->lacks_packet = connection_packet(protocol, &payload) != STATUS_OK;
+        if (protocol->lacks_packet) break;
         on_packet(protocol, payload);
     }
     *effect_out = (struct protocol_effect){.kind = protocol->due};

@@ -52,6 +52,7 @@ struct protocol {
     uint8_t zstd_level;
     uint8_t transport; /* enum transport */
     uint8_t was_denied;
+    bool lacks_packet; /* The last attempt to take a packet found no whole one. */
     uint32_t capabilities, packet_bytes_max;
     struct protocol_options options;
     uint8_t nonce[PROTOCOL_NONCE_BYTES]; /* of the greeting */
@@ -93,6 +94,8 @@ bool login_is_proved(const struct protocol *protocol);
 
 /* command.c. OK: protocol->command is filled; CORRUPT: malformed; UNSUPPORTED: unknown. */
 MUST_USE enum status command_decode(struct protocol *protocol, struct slice payload);
+/* Fills protocol->command for a packet of which only the beginning is known. */
+void command_note_dropped(struct protocol *protocol, struct slice beginning);
 
 /* parameter.c: passes over `count` query attributes of a COM_QUERY; fails the reader when
  * malformed. */

@@ -151,6 +151,34 @@ enum status packet_take(struct input *input, size_t bytes_max, enum packet_order
     }
 }
 
+struct slice packet_beginning(const struct input *input) {
+    const struct slice bytes = slice_of(input->data + input->start, input_size(input));
+    return input->joined > 0 ? bytes : slice_part(bytes, PACKET_HEADER_BYTES, bytes.size);
+}
+
+enum status packet_drop(struct input *input, uint8_t *sequence) {
+    input->start += input->joined;
+    input->joined = 0;
+    for (;;) {
+        size_t size = MIN(input->drop_bytes, input_size(input));
+        input->start += size;
+        input->drop_bytes -= size;
+        if (input->drop_bytes == 0 && input->drops_last_piece) {
+            input->drops_last_piece = false;
+            return STATUS_OK;
+        }
+        if (input->drop_bytes > 0 || input_size(input) < PACKET_HEADER_BYTES) {
+            input_release(input);
+            return STATUS_END;
+        }
+        const uint8_t *header = input->data + input->start;
+        input->drop_bytes = load_le24(header);
+        input->drops_last_piece = input->drop_bytes < PACKET_PIECE_BYTES_MAX;
+        *sequence = (uint8_t)(header[3] + 1);
+        input->start += PACKET_HEADER_BYTES;
+    }
+}
+
 void output_open(struct output *output, struct chunk_source *source) {
     *output = (struct output){.source = source, .packet_at = PACKET_NONE};
 }

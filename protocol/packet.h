@@ -24,7 +24,9 @@ struct input {
     size_t joined;     /* of these, payload whose headers were taken out already */
     uint8_t *kept;     /* an earlier buffer, in which the held payload lies */
     size_t kept_capacity;
-    uint8_t is_held; /* somebody borrows a payload that was handed out */
+    uint8_t is_held;       /* somebody borrows a payload that was handed out */
+    bool drops_last_piece; /* With drop_bytes, the state of packet_drop. */
+    size_t drop_bytes;     /* of the current piece that have not come yet */
 };
 
 void input_open(struct input *input, struct chunk_source *source);
@@ -36,6 +38,12 @@ void input_added(struct input *input, size_t size);
 /* From here to input_release the payload handed out last stays where it is. */
 void input_hold(struct input *input);
 void input_release(struct input *input);
+
+/* Returns what has come of the next packet's first piece. Its header must be there. */
+struct slice packet_beginning(const struct input *input);
+/* Discards the next packet as it comes, without keeping it. Returns END if more bytes are needed,
+ * and OK when the whole packet is gone. */
+MUST_USE enum status packet_drop(struct input *input, uint8_t *sequence);
 
 /* Compressed packets carry a checked number of their own; within them clients number as they
  * like. */

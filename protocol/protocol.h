@@ -128,6 +128,7 @@ enum command_kind {
     COMMAND_SET_OPTION = 27,
     COMMAND_STMT_FETCH = 28,
     COMMAND_RESET_CONNECTION = 31,
+    COMMAND_DROPPED = 256, /* Not of the wire: a command that was discarded for lack of memory. */
 };
 
 /* ---- Life of a connection ---- */
@@ -240,6 +241,10 @@ struct command {
             uint16_t parameter_index;
             struct slice bytes;
         } long_data; /* has no reply, not even an error */
+        struct {
+            bool is_long_data;     /* Then the client expects no reply. */
+            uint32_t statement_id; /* of long data */
+        } dropped;
         struct {
             uint32_t statement_id, row_count;
         } fetch;

@@ -94,7 +94,7 @@ static void sqld_settings(struct sqld *sqld, struct setting *rows_out) {
          .least = 16 * MIB,
          .greatest = 1024 * 1024 * GIB,
          .what = "SIZE",
-         .help = "for all statements; beyond it large ones end (a quarter of the machine's)"},
+         .help = "for all connections together (default: a quarter of the machine's)"},
         {.name = "port-fd", .kind = SETTING_NUMBER, .value = &sqld->port_fd, .greatest = 65536},
     };
     memcpy(rows_out, rows, sizeof rows);
@@ -208,7 +208,8 @@ static void sqld_open_front(struct sqld *sqld, const int fds[2]) {
         {"event_scheduler", event_scheduler_states[sqld->event_scheduler]},
     };
     sqld->front = front_open(&(struct front_options){
-        .memory_bytes = sqld->daemon.heap.short_bytes,
+        .memory_bytes =
+            sqld->statement_bytes != 0 ? sqld->statement_bytes : topology_memory_bytes() / 4,
         .loop = sqld->daemon.loop,
         .driver = sqld->daemon.driver,
         .driven = driven,
@@ -242,7 +243,6 @@ static int sqld_serve(struct sqld *sqld) {
     int fds[2];
     tls_begin(); /* the front's worker may be making keys when we end */
     daemon_open(&sqld->daemon, &sqld->options, ROLE_SQL);
-    if (sqld->statement_bytes != 0) sqld->daemon.heap.short_bytes = sqld->statement_bytes;
     sqld_listen(sqld, fds);
     sqld_open_door(sqld);
     if (sqld->tls_directory == NULL) {

@@ -36,6 +36,7 @@ RULES = {
     "bool": "a bare bool parameter",
     "must-use": "a function that returns enum status and is declared without MUST_USE",
     "malloc": "malloc and its kin outside io/, server/, sim/ and tests/",
+    "charged": "a session allocates from its server's source, which no account is charged for: use session_source",
     "threads": "atomics or threads outside io/ and server/",
     "world": "a clock, socket, file, sleep or random call outside io/, server/, sim/ and tests/",
     "errno": "errno outside io/, server/, sim/ and tests/",
@@ -87,6 +88,7 @@ def calls_of(names):
 
 
 MALLOC_CALL = calls_of(MALLOC)
+UNCHARGED = re.compile(r"\bsession->server->(options\.)?source\b")
 WORLD_CALL = calls_of(f"{CLOCKS} {CALLS}")
 SLEEP_CALL = calls_of(SLEEPS)
 THREADS = re.compile(r"\b(atomic_\w+|_Atomic|_Thread_local|__thread|__atomic_\w+|__sync_\w+|"
@@ -352,6 +354,8 @@ def check_words(source):
         yield from found(source, "threads", THREAD_HEADER, source.text)
     if directory == "tests" and not live:
         yield from found(source, "sleep", SLEEP_CALL, source.bare)
+    if source.path != "sql/session/memory.c":
+        yield from found(source, "charged", UNCHARGED, source.bare)
     yield from found(source, "typedef", TYPEDEF, source.bare)
     yield from found(source, "later", LATER, source.text)
     for part, written in PARTS.items():

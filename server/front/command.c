@@ -4,23 +4,28 @@
  * sent once) and long data that came in pieces. It dies with the statement.
  */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "row/text/collation.h"
 #include "server/front/connection.h"
 
 struct long_data {
-    uint8_t *bytes;
+    uint8_t *bytes; /* a chunk of the connection's meter */
     size_t size, capacity;
 };
 
+/* Long data has no reply, so the next EXECUTE reports that some of it was not kept. */
+enum long_data_fault { LONG_DATA_WHOLE, LONG_DATA_TOO_LONG, LONG_DATA_NO_MEMORY };
+
+/* One chunk: | statement | long_data .. | binding.types .. | long_flags .. | */
 struct statement {
+    struct chunk_source *source;
     struct parameter_binding binding;
     struct long_data *long_data; /* of each parameter */
     uint8_t *long_flags;         /* binding.long_data */
     size_t long_bytes;           /* of all long data */
-    bool is_too_long;            /* some of it was not kept: EXECUTE is to fail */
+    enum long_data_fault fault;
     struct column_type *cursor_types;
+    size_t cursor_types_size;
 };
 
 static void reply_plain_ok(struct connection *connection) {
@@ -41,24 +46,36 @@ static void reply_unsupported(struct connection *connection, const char *what) {
 
 /* ---- prepared statements ---- */
 
+static void statement_give(const struct statement *statement, void *chunk, size_t size) {
+    if (chunk != NULL) statement->source->give(statement->source, chunk, size);
+}
+
 static void statement_drop_long_data(struct statement *statement) {
     for (uint32_t i = 0; i < statement->binding.count; i++) {
-        free(statement->long_data[i].bytes);
+        statement_give(statement, statement->long_data[i].bytes, statement->long_data[i].capacity);
         statement->long_data[i] = (struct long_data){0};
         statement->long_flags[i] = 0;
     }
     statement->long_bytes = 0;
-    statement->is_too_long = false;
+    statement->fault = LONG_DATA_WHOLE;
+}
+
+static void statement_lose_long_data(struct statement *statement, enum long_data_fault fault) {
+    statement_drop_long_data(statement);
+    statement->fault = fault;
+}
+
+static size_t statement_size(uint32_t parameter_count) {
+    const struct parameter_binding binding = {0};
+    return sizeof(struct statement) +
+           parameter_count * (sizeof(struct long_data) + sizeof *binding.types + 1);
 }
 
 static void statement_free(struct statement *statement) {
     if (statement == NULL) return;
     statement_drop_long_data(statement);
-    free(statement->binding.types);
-    free(statement->long_data);
-    free(statement->long_flags);
-    free(statement->cursor_types);
-    free(statement);
+    statement_give(statement, statement->cursor_types, statement->cursor_types_size);
+    statement_give(statement, statement, statement_size(statement->binding.count));
 }
 
 void command_forget_statements(struct connection *connection) {
@@ -69,16 +86,14 @@ void command_forget_statements(struct connection *connection) {
     map_close(&connection->statements);
 }
 
-static struct statement *statement_new(uint32_t parameter_count) {
-    struct statement *statement = calloc(1, sizeof *statement);
-    if (statement == NULL) die("no memory for a prepared statement");
+static struct statement *statement_new(struct chunk_source *source, uint32_t parameter_count) {
+    size_t size = statement_size(parameter_count);
+    struct statement *statement = memset(source->take(source, size), 0, size);
+    statement->source = source;
     statement->binding.count = parameter_count;
-    statement->binding.types = calloc(parameter_count + 1, sizeof *statement->binding.types);
-    statement->long_data = calloc(parameter_count + 1, sizeof *statement->long_data);
-    statement->long_flags = calloc(parameter_count + 1, 1);
-    if (statement->binding.types == NULL || statement->long_data == NULL ||
-        statement->long_flags == NULL)
-        die("no memory for a prepared statement");
+    statement->long_data = (void *)(statement + 1);
+    statement->binding.types = (void *)(statement->long_data + parameter_count);
+    statement->long_flags = (void *)(statement->binding.types + parameter_count);
     statement->binding.long_data = statement->long_flags;
     return statement;
 }
@@ -109,7 +124,8 @@ static void on_prepare(struct connection *connection, struct slice text) {
     struct prepared_describe describe = {0};
     struct result *result = &connection->result;
     if (session_prepare(connection->session, text, &result->sink, &describe) != STATUS_OK) return;
-    struct statement *statement = statement_new(describe.parameter_count);
+    struct statement *statement =
+        statement_new(&connection->meter.source, describe.parameter_count);
     statement_free(map_put(&connection->statements, describe.statement_id, statement));
     reply_description(connection, &describe);
 }
@@ -151,9 +167,9 @@ static struct value *execute_values(struct connection *connection, struct statem
 
 static void cursor_keep_types(struct statement *statement, const struct result *result) {
     size_t size = result->column_count * sizeof *result->types;
-    free(statement->cursor_types);
-    statement->cursor_types = malloc(size + 1);
-    if (statement->cursor_types == NULL) die("no memory for a cursor");
+    statement_give(statement, statement->cursor_types, statement->cursor_types_size);
+    statement->cursor_types_size = size + 1;
+    statement->cursor_types = statement->source->take(statement->source, size + 1);
     if (size > 0) memcpy(statement->cursor_types, result->types, size);
 }
 
@@ -175,9 +191,12 @@ static void on_execute(struct connection *connection, struct task *task,
         reply_unsupported(connection, "cursors that are scrollable or for update");
         return;
     }
-    if (statement->is_too_long) {
+    if (statement->fault != LONG_DATA_WHOLE) {
+        if (statement->fault == LONG_DATA_TOO_LONG)
+            reply_text_error(connection, ER_UNKNOWN_ERROR, too_long_text);
+        else
+            session_refuse_for_memory(connection->session, &result->sink);
         statement_drop_long_data(statement);
-        reply_text_error(connection, ER_UNKNOWN_ERROR, too_long_text);
         return;
     }
     struct value *values = execute_values(connection, statement, command, &task->arena);
@@ -210,6 +229,24 @@ static void on_fetch(struct connection *connection, struct task *task,
 
 #define LONG_VALUES_MAX 8 /* of the longest that one statement may have */
 
+/* Returns false if the connection's limits leave no room for `size` bytes. */
+static bool long_data_reserve(struct statement *statement, struct long_data *data, size_t size) {
+    struct chunk_source *source = statement->source;
+    if (size <= data->capacity) return true;
+    size_t capacity = MAX(data->capacity + data->capacity / 4, size);
+    if (!meter_has_room(source, capacity - data->capacity)) return false;
+    uint8_t *bytes =
+        data->bytes == NULL ? NULL : source->widen(source, data->bytes, data->capacity, capacity);
+    if (bytes == NULL) {
+        bytes = source->take(source, capacity);
+        if (data->size > 0) memcpy(bytes, data->bytes, data->size);
+        statement_give(statement, data->bytes, data->capacity);
+    }
+    data->bytes = bytes;
+    data->capacity = capacity;
+    return true;
+}
+
 static void on_long_data(struct connection *connection, const struct command *command) {
     struct statement *statement =
         map_find(&connection->statements, command->long_data.statement_id);
@@ -218,18 +255,29 @@ static void on_long_data(struct connection *connection, const struct command *co
     struct long_data *data = &statement->long_data[index];
     struct slice piece = command->long_data.bytes;
     uint64_t bytes_max = session_packet_bytes_max(connection->session);
-    statement->is_too_long |= data->size + piece.size > bytes_max ||
-                              statement->long_bytes + piece.size > LONG_VALUES_MAX * bytes_max;
-    if (statement->is_too_long) return;
-    if (data->capacity - data->size < piece.size) {
-        data->capacity = MAX(2 * data->capacity, data->size + piece.size);
-        data->bytes = realloc(data->bytes, data->capacity);
-        if (data->bytes == NULL) die("no memory for long data");
+    if (statement->fault != LONG_DATA_WHOLE) return;
+    if (data->size + piece.size > bytes_max ||
+        statement->long_bytes + piece.size > LONG_VALUES_MAX * bytes_max) {
+        statement_lose_long_data(statement, LONG_DATA_TOO_LONG);
+        return;
+    }
+    if (!long_data_reserve(statement, data, data->size + piece.size)) {
+        statement_lose_long_data(statement, LONG_DATA_NO_MEMORY);
+        return;
     }
     if (piece.size > 0) memcpy(data->bytes + data->size, piece.data, piece.size);
     data->size += piece.size;
     statement->long_bytes += piece.size;
     statement->long_flags[index] = 1;
+}
+
+static void on_dropped(struct connection *connection, const struct command *command) {
+    if (!command->dropped.is_long_data) {
+        session_refuse_for_memory(connection->session, &connection->result.sink);
+        return;
+    }
+    struct statement *statement = map_find(&connection->statements, command->dropped.statement_id);
+    if (statement != NULL) statement_lose_long_data(statement, LONG_DATA_NO_MEMORY);
 }
 
 static void on_statement_reset(struct connection *connection, uint32_t id) {
@@ -355,6 +403,7 @@ static void command_dispatch(struct connection *connection, struct task *task,
     case COMMAND_STMT_CLOSE: on_statement_close(connection, command->statement_id); return;
     case COMMAND_STMT_RESET: on_statement_reset(connection, command->statement_id); return;
     case COMMAND_STMT_FETCH: on_fetch(connection, task, command); return;
+    case COMMAND_DROPPED: on_dropped(connection, command); return;
     case COMMAND_SET_OPTION: on_set_option(connection, command->option); return;
     case COMMAND_RESET_CONNECTION: on_reset(connection); return;
     case COMMAND_SHUTDOWN: reply_unsupported(connection, "COM_SHUTDOWN"); return;
@@ -365,6 +414,13 @@ static void command_dispatch(struct connection *connection, struct task *task,
     UNREACHABLE();
 }
 
+/* A client may send commands without reading their replies, which then fill its memory. Returns
+ * false if the client does not read them in time. */
+static bool command_await_reader(struct connection *connection) {
+    if (connection->waiter.cancel == CANCEL_QUERY) waiter_clear_cancel(&connection->waiter);
+    return connection_drain(connection) == STATUS_OK;
+}
+
 void command_execute(struct connection *connection, struct task *task,
                      const struct command *command) {
     struct front *front = connection->front;
@@ -372,7 +428,8 @@ void command_execute(struct connection *connection, struct task *task,
     result_begin(&connection->result, RESULT_TEXT, &task->arena);
     command_dispatch(connection, task, command);
     front->counters->threads_running--;
-    if (session_must_close(connection->session))
+    if (session_must_close(connection->session) ||
+        (connection->meter.is_exhausted && !command_await_reader(connection)))
         protocol_end(connection->protocol, ER_NONE, SLICE_EMPTY);
     else
         protocol_command_done(connection->protocol);

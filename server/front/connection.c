@@ -27,6 +27,7 @@
 
 #define WRITE_TIMEOUT_US 60000000 /* net_write_timeout */
 #define FAREWELL_US      1000000  /* for the last bytes to a client that is being closed */
+#define TLS_PIECE_BYTES  ((size_t)128 * 1024)
 
 enum { CALM, WORKING, LEAVING };
 
@@ -60,12 +61,14 @@ static void connection_watch(struct connection *connection, unsigned write_inter
 
 /* ---- bytes out ---- */
 
-/* What the socket is to get next. With TLS everything unsent is encrypted first. */
+/* What the socket is to get next. With TLS a piece of the unsent bytes is encrypted first. The
+ * piece is small because the meter does not see the buffers of TLS. */
 static struct slice connection_unsent(struct connection *connection) {
     struct slice unsent = protocol_unsent(connection->protocol);
     if (connection->tls == NULL) return unsent;
     if (unsent.size > 0 && tls_is_established(connection->tls) &&
         tls_unsent(connection->tls).size == 0) {
+        unsent.size = MIN(unsent.size, TLS_PIECE_BYTES);
         tls_write(connection->tls, unsent);
         protocol_sent(connection->protocol, unsent.size);
     }
@@ -373,7 +376,7 @@ static struct protocol *connection_protocol(struct connection *connection) {
         .compressor = front->compressor,
     };
     entropy_fill(options.nonce_random, sizeof options.nonce_random);
-    return protocol_open(front->options.source, &options);
+    return protocol_open(&connection->meter.source, &options);
 }
 
 void connection_open(struct front *front, int fd, const struct socket_peer *peer) {
@@ -385,7 +388,8 @@ void connection_open(struct front *front, int fd, const struct socket_peer *peer
     connection->active_us = front->now_us;
     machine_open(&connection->machine, states, CALM);
     tasks_waiter_open(&front->tasks, &connection->waiter);
-    map_open(&connection->statements, front->options.source);
+    meter_open(&connection->meter, front->options.source);
+    map_open(&connection->statements, &connection->meter.source);
     result_open(&connection->result, connection);
     loop_watch_open(&connection->watch, front->options.loop, fd, connection_on_ready);
     list_push_last(&front->connections, &connection->link);

@@ -3,6 +3,7 @@
 #define SERVER_FRONT_CONNECTION_H
 
 #include "base/machine.h"
+#include "base/meter.h"
 #include "server/front/private.h"
 #include "server/front/result.h"
 
@@ -16,6 +17,7 @@ struct connection {
     struct list_link admission_link;
     bool is_logged_in; /* it counts towards max_connections */
     struct loop_watch watch;
+    struct meter meter; /* All memory of the connection and its session is drawn through it. */
     struct protocol *protocol;
     struct tls *tls; /* NULL: in clear */
     struct waiter waiter;

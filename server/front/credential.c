@@ -303,6 +303,7 @@ static void login_open_session(struct connection *connection, const struct login
     bool is_local_address = connection->peer.is_local;
     struct session_options options = {
         .waiter = &connection->waiter,
+        .meter = &connection->meter,
         .connection_id = connection->id,
         .user = login->user,
         .host = is_local_address ? SLICE_LITERAL("localhost") : connection_host(connection),
@@ -328,7 +329,7 @@ static bool login_use(struct connection *connection, struct slice database) {
     struct result *result = &connection->result;
     struct arena arena;
     if (database.size == 0) return true;
-    arena_open(&arena, connection->front->options.source, 0);
+    arena_open(&arena, &connection->meter.source, 0);
     result_begin(result, RESULT_KEPT, &arena);
     enum status status = session_use(connection->session, database, &result->sink);
     if (status != STATUS_OK) {

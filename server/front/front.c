@@ -294,7 +294,7 @@ struct front *front_open(const struct front_options *options) {
     admission_open(&front->admission);
     front->compressor = compressor_open(options->source);
     if (options->data_directory != NULL)
-        front->spill_files = spill_files_open(options->data_directory);
+        front->spill_files = spill_files_open(options->data_directory, options->loop);
     front->server = front_open_server(front);
     front->counters = sql_server_counters(front->server);
     front->counters->started_wall_us = clock_wall_us();

@@ -59,7 +59,11 @@ static void result_on_columns(struct result_sink *sink, const struct result_colu
                               uint32_t count) {
     struct result *result = result_of(sink);
     struct protocol *protocol = result->connection->protocol;
-    result->types = arena_array(result->arena, struct column_type, count);
+    /* A procedure may send result sets without end, so they use the same array where it fits. */
+    if (count > result->type_capacity) {
+        result->type_capacity = MAX(count, 2 * result->type_capacity);
+        result->types = arena_array(result->arena, struct column_type, result->type_capacity);
+    }
     result->column_count = count;
     for (uint32_t i = 0; i < count; i++) result->types[i] = columns[i].type;
     if (result->form == RESULT_FETCHED || result->form == RESULT_KEPT) return;
@@ -143,11 +147,13 @@ static void result_on_end(struct result_sink *sink, const struct result_end *end
         return;
     }
     result_end_columns(result);
+    const struct arena_mark mark = arena_mark(result->arena);
     reply_rows_end_tracked(
         protocol, &(struct reply_ok){.status = end->status,
                                      .warning_count = end->warning_count,
                                      .changes = changes_of(result, end->tracks, end->track_count),
                                      .change_count = end->track_count});
+    arena_release(result->arena, &mark);
 }
 
 static void result_on_ok(struct result_sink *sink, const struct result_ok *ok) {
@@ -223,7 +229,7 @@ void result_begin(struct result *result, enum result_form form, struct arena *ar
     result->form = form;
     result->arena = arena;
     result->types = NULL;
-    result->column_count = 0;
+    result->column_count = result->type_capacity = 0;
     result->has_open_columns = false;
     result->reply_count = 0;
     result->error_number = 0;

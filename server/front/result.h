@@ -21,7 +21,7 @@ struct result {
     enum result_form form;
     struct arena *arena; /* of the running command */
     struct column_type *types;
-    uint32_t column_count;
+    uint32_t column_count, type_capacity;
     bool has_open_columns; /* their end is not written yet */
     uint32_t reply_count;  /* ok, error, end: how many since result_begin */
     uint16_t error_number; /* RESULT_KEPT; 0: none */

@@ -132,7 +132,7 @@ enum status info_account_resource_usage(struct info_row *row) {
     uint64_t overseeing = PRIVILEGE(PROCESS) | PRIVILEGE(CONNECTION_ADMIN) | PRIVILEGE(SUPER);
     bool sees_all = (privilege_global(session) & overseeing) != 0;
     struct usage_table table = {.arena = row->arena};
-    slice_map_open(&table.by_account, session->server->source, session->server->options.seed);
+    slice_map_open(&table.by_account, session_source(session), session->server->options.seed);
     const struct usage *own = usage_of(&table, &session->quota.account->name), *usage;
     enum status status = add_daemons(&table, session);
     if (status == STATUS_OK) status = add_cluster(&table, session);

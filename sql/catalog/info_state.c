@@ -130,6 +130,7 @@ static uint32_t put_server(const struct sql_server *server, struct counter *out)
     uint64_t since_us = MIN(server->wall_us, server->counters.started_wall_us);
     uint64_t up_s = (server->wall_us - since_us) / 1000000;
     const struct counter list[] = {
+        {"Global_connection_memory", server->quotas.used[QUOTA_MEMORY_BYTES], COUNTER_ADDS},
         {"Tessera_plan_cache_bytes", plans.bytes, COUNTER_ADDS},
         {"Tessera_plan_cache_hits", plans.hits, COUNTER_ADDS},
         {"Tessera_plan_cache_misses", plans.misses, COUNTER_ADDS},

@@ -41,7 +41,7 @@ static uint64_t connections_elsewhere(struct session *session) {
     const struct consult_spec spec = {.topic = FELLOW_QUOTA_CONNECTIONS,
                                       .text = session->quota.account->key,
                                       .timeout_ms = LOGIN_TIMEOUT_MS};
-    arena_open(&arena, session->server->source, 0);
+    arena_open(&arena, session_source(session), 0);
     enum status status =
         cluster_consult(session_cluster(session), session->waiter, &spec, &arena, &answers);
     for (uint32_t i = 0; status == STATUS_OK && i < answers.count; i++) {
@@ -91,7 +91,7 @@ static enum status branches_count(struct session *session) {
     uint64_t ended_before = account->branches_ended;
     struct prepared_branches list;
     struct arena arena;
-    arena_open(&arena, session->server->source, 0);
+    arena_open(&arena, session_source(session), 0);
     enum status status = cluster_branches_at_once(cluster, session->waiter, &arena, &list);
     /* The list may lack the branches that this daemon was preparing meanwhile. */
     uint64_t unlisted = account->branches_begun - ended_before + 1;

@@ -23,7 +23,8 @@ const struct table *catalog_find(const struct session *session, struct slice dat
 enum status temporary_create(struct session *session, const struct table_definition *definition,
                              const struct table **table_out) {
     if (session->locals == NULL)
-        session->locals = locals_open(session_cluster(session), session->server->source);
+        session->locals =
+            locals_open(session_cluster(session), &session->memory.temporary_meter.source);
     session->locals_version++;
     *table_out = local_table_create(session->locals, definition);
     if (*table_out != NULL) return STATUS_OK;

@@ -48,7 +48,7 @@ enum status ddl_check_distinct(struct session *session, const struct ast_names *
     struct arena *arena = session->frame->arena;
     struct slice_map seen;
     enum status status = STATUS_OK;
-    slice_map_open(&seen, session->server->source, random_u64(&session->server->random));
+    slice_map_open(&seen, session_source(session), random_u64(&session->server->random));
     for (uint32_t i = 0; i < names->count && status == STATUS_OK; i++) {
         struct ast_name *name = &names->items[i];
         struct buffer key = buffer_of(arena);

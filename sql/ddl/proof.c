@@ -196,7 +196,7 @@ enum status ddl_proof_run(struct session *session, const struct table *table,
     if (table == NULL) return proof_refused(&proof, STATUS_ABORTED);
     enum status status = conditions_bind(&proof);
     if (status != STATUS_OK) return status;
-    arena_open(&proof.batch_arena, session->server->source, 0);
+    arena_open(&proof.batch_arena, session_source(session), 0);
     proof.txn = txn_open(session_cluster(session), session->waiter, &options);
     status = table_prove(&proof);
     txn_rollback(proof.txn, &floor);

@@ -10,7 +10,8 @@
  *       memory of its own.
  *   (EXEC-SPILL-3) Files are cut by nobody: a reader ends where its writer was at the flush.
  *   (EXEC-SPILL-4) Many operators, each with what it may keep, can have more than their statement's
- *       budget. When half of that is held they write files earlier.
+ *       budget. When half of that is held they write files earlier. So they do when the memory of
+ *       the connection is short (ARENA-3), since many statements may be sorting at once.
  */
 #include "sql/exec/spill.h"
 
@@ -19,8 +20,9 @@
 
 #include "sql/common/spill.h"
 
-#define BLOCK_BYTES ((size_t)64 * 1024)
-#define SHORT_SHARE 16 /* EXEC-SPILL-4: of the budget */
+#define BLOCK_BYTES      ((size_t)64 * 1024)
+#define SHORT_SHARE      16          /* EXEC-SPILL-4: of the budget */
+#define SHORT_KEEP_BYTES (512 * KIB) /* EXEC-SPILL-4 */
 static_assert(BLOCK_BYTES <= SPILL_PIECE_BYTES_MAX, "a block is one call");
 
 /* ---- packed rows ---- */
@@ -110,6 +112,7 @@ bool exec_is_full(const struct execution *execution, const struct arena *arena) 
     uint64_t budget_bytes = context->arena->budget_bytes, keep_bytes = context->keep_bytes;
     if (budget_bytes != 0 && context->held_bytes > budget_bytes / 2) /* EXEC-SPILL-4 */
         keep_bytes = MIN(keep_bytes, budget_bytes / SHORT_SHARE);
+    if (arena->source->is_short) keep_bytes = MIN(keep_bytes, SHORT_KEEP_BYTES);
     return context->spill_files != NULL && arena->used_bytes > keep_bytes;
 }
 

@@ -13,6 +13,7 @@
 #include <math.h>
 
 #include "base/lengthy.h"
+#include "base/meter.h"
 #include "row/temporal.h"
 #include "sql/expr/aggregate_private.h"
 #include "sql/expr/bits.h"
@@ -508,8 +509,11 @@ static enum status concat_result(const struct bound_aggregate *aggregate,
         const struct value *entry = sort.items[row];
         if (row++ > 0) buffer_append(&text, aggregate->separator);
         for (uint32_t i = 0; i < aggregate->arg_count; i++) {
+            if (text.size > concat_bytes_max(context)) break;
             buffer_append(&text, value_slice(&entry[i]));
         }
+        if (meter_is_exhausted(state->arena->source))
+            return diagnostics_over_budget(context->diagnostics);
         bool is_due = text.size - paused_at > CONCAT_BYTES_A_TURN || row % CONCAT_ROWS_A_TURN == 0;
         if (is_due) status = expr_pause(context);
         if (status != STATUS_OK) return status;

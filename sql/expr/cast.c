@@ -24,6 +24,7 @@
  *   - A comparison takes any date that a column may hold, zero parts included, whatever sql_mode
  *     says.
  */
+#include "base/lengthy.h"
 #include "row/json.h"
 #include "row/temporal.h"
 #include "sql/expr/coerce.h"
@@ -124,7 +125,8 @@ static struct slice fit_length(const struct expr *expr, struct eval_context *con
                          (unsigned)expr->ordinal);
         struct value whole = value_of_string(text, expr->type.collation);
         expr_tell_truncated(context, what, &whole);
-        return slice_part(text, 0, kept);
+        /* The copy charges the part, which an operator may otherwise copy unchecked. */
+        return lengthy_keep(context->waiter, context->arena, slice_part(text, 0, kept));
     }
     if (charset != CHARSET_BINARY || text.size >= expr->ordinal) return text;
     uint8_t *padded = arena_alloc_zeroed(context->arena, expr->ordinal);
@@ -429,6 +431,8 @@ enum status expr_eval_cast(const struct expr *expr, struct eval_context *context
                            struct value *out) {
     struct value value;
     enum status status = expr_eval(expr->args[0], context, &value);
+    if (status == STATUS_OK && arena_over_budget(context->arena)) /* Nested casts each copy. */
+        return diagnostics_over_budget(context->diagnostics);
     if (status != STATUS_OK) return status;
     if (value_is_null(&value)) {
         *out = value;

@@ -8,6 +8,7 @@
  *       well.
  */
 #include "base/effort.h"
+#include "base/meter.h"
 #include "sql/expr/bits.h"
 #include "sql/expr/in_set.h"
 #include "sql/expr/node.h"
@@ -22,6 +23,7 @@ static struct value value_of_truth(int truth) {
 }
 
 enum status expr_pause(struct eval_context *context) {
+    if (arena_over_budget(context->arena)) return diagnostics_over_budget(context->diagnostics);
     if (context->waiter == NULL || waiter_wait(context->waiter, WAIT_YIELD) == WAIT_WOKEN)
         return STATUS_OK;
     return diagnostics_status(context->diagnostics, STATUS_CANCELLED);
@@ -43,12 +45,18 @@ static int truth_flip(const struct expr *expr, int truth) {
     return truth < 0 || !is_negated(expr) ? truth : !truth;
 }
 
-/* Whoever asks for a long text is taken to read all of it (WAIT-7). */
+/* A function that asks for a long text is taken to read all of it (WAIT-7). It may copy the text,
+ * and an expression may have thousands of such functions, so the budget is checked here. */
+static enum status note_long_read(struct eval_context *context, size_t size) {
+    waiter_count(context->waiter, size);
+    bool is_over = arena_over_budget(context->arena) || meter_is_exhausted(context->arena->source);
+    return is_over ? diagnostics_over_budget(context->diagnostics) : STATUS_OK;
+}
+
 static inline enum status give(struct eval_context *context, const struct value *value,
                                struct value *out) {
     *out = *value;
-    if (out->size >= COLLATION_BYTES_SHORT) waiter_count(context->waiter, out->size);
-    return STATUS_OK;
+    return out->size >= COLLATION_BYTES_SHORT ? note_long_read(context, out->size) : STATUS_OK;
 }
 
 enum status expr_eval_constant(const struct expr *expr, struct eval_context *context,
@@ -468,7 +476,7 @@ enum status expr_eval_variable(const struct expr *expr, struct eval_context *con
     enum status status;
     if (expr->arg_count == 0) {
         status = context->get_variable(context->session, expr->name, out);
-        if (status == STATUS_OK) waiter_count(context->waiter, out->size);
+        if (status == STATUS_OK) status = note_long_read(context, out->size);
         return status == STATUS_OK ? variable_as(expr, context, out) : status;
     }
     status = expr_eval(expr->args[0], context, out);

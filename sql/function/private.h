@@ -63,4 +63,8 @@ bool function_format_moment(const struct expr *expr, struct eval_context *contex
 struct slice function_locale_name(const struct expr *expr, struct eval_context *context,
                                   enum locale_names names, uint32_t index);
 
+/* As function_text_result, for a part of an argument (strings.c). */
+struct value function_text_part(const struct expr *expr, struct eval_context *context,
+                                struct slice part);
+
 #endif

@@ -10,10 +10,14 @@
  *   (FUNCTION-REGEXPS-3) It does not while it compiles, which may take seconds: 10 ms for one set
  *       like [\p{Any}] without regard to case, and the square of the length for (a|b)*(a|b)*..
  *       So only small patterns are compiled here, and the others aside (base/wait.h).
+ *   (FUNCTION-REGEXPS-4) ICU allocates with malloc, partly on another thread, so its memory is
+ *       charged to the connection by estimate: the compiled pattern before it is compiled, and the
+ *       backtracking stack as the search takes steps.
  *   - A search has a bounded number of steps and a bounded stack (regexp_time_limit,
  *     regexp_stack_limit of MySQL): errors 3699 and 3698.
  */
 #include "base/lengthy.h"
+#include "base/meter.h"
 #include "base/wait.h"
 #include "sql/function/private.h"
 
@@ -27,6 +31,9 @@
 #define PATTERN_SETS_MAX    1024 /* wide ones */
 #define PATTERN_UNITS_SMALL 1024
 #define PATTERN_UNIT_EFFORT 256
+#define PATTERN_UNIT_BYTES  64 /* FUNCTION-REGEXPS-4 */
+#define PATTERN_SET_BYTES   16384
+#define STACK_STEP_BYTES    (REGEXP_STACK_BYTES / 8)
 #define MATCH_CHARS         8 /* are copied in the time that a match takes */
 
 /* UTF-16 in the arena. */
@@ -35,11 +42,18 @@ struct wide {
     int32_t size;
 };
 
+/* The memory that is charged for a compiled pattern (FUNCTION-REGEXPS-4). */
+struct charge {
+    struct chunk_source *source;
+    size_t pattern_bytes, stack_bytes;
+};
+
 struct search {
     const struct expr *expr;
     struct eval_context *context;
     struct wide text, pattern, replacement;
     URegularExpression *regex;
+    struct charge own_charge, *charge;      /* The charge of a kept pattern is in struct regexps. */
     int64_t place, occurrence, returns_end; /* of the args; place in units from 0 */
     uint32_t flags;
 };
@@ -180,7 +194,12 @@ typedef enum status search_function(struct search *search, struct value *out);
 /* After some thousand steps of a match; false ends it. */
 static UBool U_CALLCONV on_match_steps(const void *context, int32_t steps) {
     (void)steps;
-    struct waiter *waiter = ((const struct search *)context)->context->waiter;
+    const struct search *search = context;
+    struct waiter *waiter = search->context->waiter;
+    if (search->charge->stack_bytes < REGEXP_STACK_BYTES) {
+        search->charge->stack_bytes += STACK_STEP_BYTES;
+        meter_charge(search->charge->source, STACK_STEP_BYTES);
+    }
     return waiter == NULL || waiter_wait(waiter, WAIT_YIELD) == WAIT_WOKEN;
 }
 
@@ -238,8 +257,15 @@ static enum status compile(struct search *search) {
     struct waiter *waiter = search->context->waiter;
     uint32_t sets = pattern.size > PATTERN_UNITS_MAX ? UINT32_MAX : wide_set_count(pattern);
     if (sets > PATTERN_SETS_MAX) return tell(search, U_REGEX_PATTERN_TOO_BIG, NULL);
+    struct arena *arena = search->context->arena;
+    size_t estimate = (size_t)pattern.size * PATTERN_UNIT_BYTES + (size_t)sets * PATTERN_SET_BYTES;
+    if (!arena_has_room(arena, estimate))
+        return diagnostics_over_budget(search->context->diagnostics);
+    search->own_charge = (struct charge){.source = arena->source, .pattern_bytes = estimate};
+    search->charge = &search->own_charge;
+    meter_charge(arena->source, estimate);
     size_t bytes = (size_t)pattern.size * sizeof(UChar), size = sizeof(struct compilation) + bytes;
-    struct compilation *c = arena_alloc(search->context->arena, size);
+    struct compilation *c = arena_alloc(arena, size);
     *c = (struct compilation){.flags = search->flags, .size = pattern.size};
     memcpy(c->units, pattern.units, bytes);
     const struct side_work work = {c, size, compilation_run, compilation_drop};
@@ -251,6 +277,11 @@ static enum status compile(struct search *search) {
     }
     search->regex = c->regex;
     return U_FAILURE(c->code) ? tell(search, c->code, &c->where) : STATUS_OK;
+}
+
+static void close_regex(URegularExpression *regex, const struct charge *charge) {
+    if (regex != NULL) uregex_close(regex);
+    if (charge != NULL) meter_refund(charge->source, charge->pattern_bytes + charge->stack_bytes);
 }
 
 static enum status open_regex(struct search *search) {
@@ -272,6 +303,7 @@ struct regexps {
     struct {
         const struct expr *expr;
         URegularExpression *regex;
+        struct charge charge;
     } items[REGEXPS_KEPT_MAX];
     uint32_t count;
 };
@@ -281,7 +313,8 @@ struct regexps *regexps_open(struct arena *arena) {
 }
 
 void regexps_close(struct regexps *regexps) {
-    for (uint32_t i = 0; i < regexps->count; i++) uregex_close(regexps->items[i].regex);
+    for (uint32_t i = 0; i < regexps->count; i++)
+        close_regex(regexps->items[i].regex, &regexps->items[i].charge);
     regexps->count = 0;
 }
 
@@ -296,12 +329,13 @@ static bool is_constant(const struct expr *expr) {
 }
 
 static enum status take_kept(struct search *search, bool *is_kept_out) {
-    const struct regexps *regexps = search->context->regexps;
+    struct regexps *regexps = search->context->regexps;
     *is_kept_out = false;
     for (uint32_t i = 0; regexps != NULL && i < regexps->count; i++) {
         if (regexps->items[i].expr != search->expr) continue;
         UErrorCode code = U_ZERO_ERROR;
         search->regex = regexps->items[i].regex;
+        search->charge = &regexps->items[i].charge;
         *is_kept_out = true;
         take_turns(search);
         uregex_setText(search->regex, search->text.units, search->text.size, &code);
@@ -317,6 +351,7 @@ static bool keep_regex(struct search *search) {
         regexps != NULL && regexps->count < REGEXPS_KEPT_MAX && is_constant(search->expr);
     if (!may_keep) return false;
     regexps->items[regexps->count].expr = search->expr;
+    regexps->items[regexps->count].charge = search->own_charge;
     regexps->items[regexps->count++].regex = search->regex;
     return true;
 }
@@ -328,7 +363,7 @@ static enum status with_pattern(struct search *search, search_function *function
     enum status status = take_kept(search, &is_kept);
     if (status == STATUS_OK) status = function(search, out);
     if (status == STATUS_OK && !is_kept) is_kept = keep_regex(search);
-    if (search->regex != NULL && !is_kept) uregex_close(search->regex);
+    if (!is_kept) close_regex(search->regex, search->charge);
     return status;
 }
 
@@ -358,7 +393,7 @@ enum status function_regexp_finds(struct eval_context *context, struct slice pat
     if (status == STATUS_OK) status = to_wide(&search, pattern, &search.pattern);
     if (status == STATUS_OK) status = open_regex(&search);
     if (status == STATUS_OK) status = find(&search, finds_out);
-    if (search.regex != NULL) uregex_close(search.regex);
+    close_regex(search.regex, search.charge);
     return status;
 }
 

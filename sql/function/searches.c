@@ -204,7 +204,7 @@ static enum status eval_substring_index(const struct expr *expr, struct eval_con
     if (status != STATUS_OK || in.is_null) return status;
     int64_t count = MAX(in.args[2].i, -INT64_MAX);
     struct slice part = cut_at(context, in.args[0].text, in.args[1].text, count);
-    *out = function_text_result(expr, part);
+    *out = function_text_part(expr, context, part);
     return STATUS_OK;
 }
 

@@ -266,6 +266,17 @@ static enum status eval_elt(const struct expr *expr, struct eval_context *contex
 
 /* ---- parts ---- */
 
+#define SHARED_PART_BYTES_MAX 4096
+
+/* A long part is copied, so that it is charged now. Operators copy a row without asking for room,
+ * and thousands of different parts of one text would be free until then. */
+struct value function_text_part(const struct expr *expr, struct eval_context *context,
+                                struct slice part) {
+    if (part.size > SHARED_PART_BYTES_MAX)
+        part = lengthy_keep(context->waiter, context->arena, part);
+    return function_text_result(expr, part);
+}
+
 static enum status eval_left(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
     struct function_input in;
@@ -274,7 +285,7 @@ static enum status eval_left(const struct expr *expr, struct eval_context *conte
     struct slice text = in.args[0].text;
     uint64_t count = (uint64_t)MAX(in.args[1].i, INT64_C(0));
     text.size = function_offset(context, function_charset(expr), text, count);
-    *out = function_text_result(expr, text);
+    *out = function_text_part(expr, context, text);
     return STATUS_OK;
 }
 
@@ -287,7 +298,7 @@ static enum status eval_right(const struct expr *expr, struct eval_context *cont
     size_t chars = function_length(context, function_charset(expr), text);
     size_t kept = (size_t)MIN((uint64_t)MAX(in.args[1].i, INT64_C(0)), (uint64_t)chars);
     size_t from = function_offset(context, function_charset(expr), text, chars - kept);
-    *out = function_text_result(expr, slice_part(text, from, text.size));
+    *out = function_text_part(expr, context, slice_part(text, from, text.size));
     return STATUS_OK;
 }
 
@@ -313,7 +324,7 @@ static enum status eval_substr(const struct expr *expr, struct eval_context *con
     int64_t count = expr->arg_count == 3 ? in.args[2].i : INT64_MAX;
     struct slice part =
         substring(context, function_charset(expr), in.args[0].text, in.args[1].i, count);
-    *out = function_text_result(expr, part);
+    *out = function_text_part(expr, context, part);
     return STATUS_OK;
 }
 
@@ -379,7 +390,7 @@ static enum status trim(const struct expr *expr, struct eval_context *context, u
     if (status != STATUS_OK || in.is_null) return status;
     struct slice what = expr->arg_count == 2 ? in.args[1].text : SLICE_LITERAL(" ");
     struct slice text = trimmed(context, in.args[0].text, what, sides);
-    *out = function_text_result(expr, text);
+    *out = function_text_part(expr, context, text);
     return STATUS_OK;
 }
 
@@ -434,7 +445,7 @@ static enum status pad(const struct expr *expr, struct eval_context *context, en
     uint64_t wanted = (uint64_t)in.args[1].i, chars = function_length(context, charset, text);
     if (wanted <= chars) {
         text.size = function_offset(context, charset, text, wanted);
-        *out = function_text_result(expr, text);
+        *out = function_text_part(expr, context, text);
         return STATUS_OK;
     }
     if (filling.size == 0) {

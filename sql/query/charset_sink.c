@@ -138,6 +138,8 @@ static enum status sink_row(struct result_sink *sink, const struct value *values
     struct value *row = arena_array(&self->row_arena, struct value, count);
     for (uint32_t i = 0; i < count; i++) {
         row[i] = converted(self, &values[i], i);
+        if (arena_over_budget(&self->row_arena))
+            return diagnostics_over_budget(self->session->frame->diagnostics);
         bool is_text = values[i].kind == VALUE_STRING || values[i].kind == VALUE_JSON;
         if (is_text && values[i].size > 0 && row[i].size == 0) /* 4 GiB of utf32 */
             return diagnostics_error(self->session->frame->diagnostics, ER_TOO_LONG_STRING);
@@ -145,8 +147,14 @@ static enum status sink_row(struct result_sink *sink, const struct value *values
     return self->client->row(self->client, row, count);
 }
 
+/* An idle connection must not stay charged for its last row. */
+static void forget_long_row(struct charset_sink *self) {
+    if (self->row_arena.used_bytes > ARENA_CHUNK_BYTES) arena_reset(&self->row_arena);
+}
+
 static void sink_end(struct result_sink *sink, const struct result_end *end) {
     struct charset_sink *self = sink_of(sink);
+    forget_long_row(self);
     self->client->end(self->client, end);
 }
 
@@ -160,6 +168,7 @@ static void sink_error(struct result_sink *sink, uint16_t number, const char *sq
     struct charset_sink *self = sink_of(sink);
     struct arena *arena = self->session->frame->arena;
     message = text_for_client(self->session, CHARSET_UTF8MB4, message, arena);
+    forget_long_row(self);
     self->client->error(self->client, number, sqlstate, message);
 }
 
@@ -184,7 +193,7 @@ void charset_sink_open(struct session *session) {
                                            .infile_open = sink_infile_open,
                                            .infile_read = sink_infile_read},
                                   .session = session};
-    arena_open(&self->row_arena, session->server->source, 0);
+    arena_open(&self->row_arena, session_source(session), 0);
 }
 
 void charset_sink_close(struct session *session) { arena_close(&session->charset_sink->row_arena); }

@@ -351,7 +351,8 @@ static enum status entry_take(struct session *session, const struct query *query
             *entry_out = entry_for_values(session, query, *entry_out, &key);
         if (*entry_out != NULL) return STATUS_OK;
     }
-    struct plan_entry *entry = plan_entry_new(cache), *outer = session->frame->entry;
+    struct plan_entry *entry = plan_entry_new(session_source(session)),
+                      *outer = session->frame->entry;
     bool is_lasting = false;
     session->frame->entry =
         entry; /* goes with the session when the fiber is forgotten while it gives way */
@@ -425,7 +426,7 @@ static const struct bound_security *security_copy(const struct bound_security *s
 enum status query_accesses(struct session *session, const struct query *query,
                            const struct bound_access **out, uint32_t *count_out) {
     struct plan_cache *cache = session->server->plans;
-    struct plan_entry *entry = plan_entry_new(cache);
+    struct plan_entry *entry = plan_entry_new(session_source(session));
     struct arena *arena = session->frame->arena;
     enum status status = entry_look(session, query, entry);
     const struct bound_statement *bound = entry->bound;
@@ -446,7 +447,7 @@ enum status query_accesses(struct session *session, const struct query *query,
 enum status query_describe(struct session *session, const struct query *query,
                            const struct result_column **columns_out, uint32_t *count_out) {
     struct plan_cache *cache = session->server->plans;
-    struct plan_entry *entry = plan_entry_new(cache);
+    struct plan_entry *entry = plan_entry_new(session_source(session));
     enum status status = entry_look(session, query, entry);
     if (status == STATUS_OK) {
         const struct bound_statement *bound = entry->bound;

@@ -97,7 +97,7 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
                                  (session->frame->copy != NULL && session->frame->copy->keeps_zero),
         .insert_id = session->frame->recall->insert_id_next,
         .clock_ns = session->server->options.clock_ns,
-        .spill_files = session->server->options.spill_files,
+        .spill_files = session->memory.spill_files,
         .counts = &session->counts.executed,
         .keep_bytes = settings->keep_bytes,
     };

@@ -37,13 +37,21 @@ static struct transaction *transaction_of(struct session *session) {
 }
 
 void transaction_open_part(struct session *session) {
-    struct transaction *transaction = arena_new(&session->arena, struct transaction);
-    arena_open(&transaction->arena, session->server->source, 0);
-    session->transaction = transaction;
+    session->transaction = arena_new(&session->arena, struct transaction);
 }
 
-void transaction_close_part(struct session *session) {
-    arena_close(&transaction_of(session)->arena);
+/* Frees the savepoint at `at`, whose name follows it in the same chunk. */
+static void savepoint_remove(struct session *session, struct savepoint **at) {
+    struct chunk_source *source = session_source(session);
+    struct savepoint *savepoint = *at;
+    *at = savepoint->next;
+    source->give(source, savepoint, sizeof *savepoint + savepoint->name.size);
+}
+
+/* Frees the savepoints that are newer than `kept`, or all of them if it is NULL. */
+static void savepoints_remove_after(struct session *session, const struct savepoint *kept) {
+    struct transaction *transaction = transaction_of(session);
+    while (transaction->savepoints != kept) savepoint_remove(session, &transaction->savepoints);
 }
 
 static bool outcome_ends_it(enum status status) {
@@ -112,12 +120,11 @@ static void transaction_forget(struct session *session) {
     transaction->has_sent_rows = 0;
     transaction->is_read_only = 0;
     transaction->statement_count = 0;
-    transaction->savepoints = NULL;
+    savepoints_remove_after(session, NULL);
     transaction->id_memo = NULL;
     session->restartable_txn = NULL;
     transaction->next_isolation = AST_ISOLATION_UNSET;
     transaction->next_access = AST_ACCESS_UNSET;
-    if (transaction->arena.used_bytes > 0) arena_reset(&transaction->arena);
     table_lock_end_uses(session, 0);
 }
 
@@ -499,10 +506,12 @@ static struct savepoint **savepoint_find(struct transaction *transaction, struct
 static void savepoint_set(struct session *session, struct slice name) {
     struct transaction *transaction = transaction_of(session);
     struct savepoint **old = savepoint_find(transaction, name);
-    if (*old != NULL) *old = (*old)->next;
-    struct savepoint *savepoint = arena_new(&transaction->arena, struct savepoint);
+    if (*old != NULL) savepoint_remove(session, old);
+    struct chunk_source *source = session_source(session);
+    struct savepoint *savepoint = source->take(source, sizeof *savepoint + name.size);
+    if (name.size > 0) memcpy(savepoint + 1, name.data, name.size);
     *savepoint = (struct savepoint){.next = transaction->savepoints,
-                                    .name = arena_copy(&transaction->arena, name),
+                                    .name = slice_of(savepoint + 1, name.size),
                                     .number = txn_savepoint(transaction->txn),
                                     .use_count = session->table_uses.count,
                                     .is_at_start = session->table_uses.count == 0 &&
@@ -516,6 +525,8 @@ enum status savepoint_run(struct session *session, const struct ast_statement *s
     if (transaction->branch_phase > BRANCH_IS_ACTIVE) return transaction_refuse_phase(session);
     if (statement->kind == AST_SAVEPOINT) {
         if (transaction->txn == NULL && session->settings->is_autocommit) return STATUS_OK;
+        enum status room = memory_require(session, name.size);
+        if (room != STATUS_OK) return room;
         if (transaction->txn == NULL) transaction_open(session, TXN_EXPLICIT, AST_ACCESS_UNSET);
         transaction->is_explicit = 1;
         transaction->statement_count++; /* TRANSACTION-3 */
@@ -529,10 +540,10 @@ enum status savepoint_run(struct session *session, const struct ast_statement *s
                                  arena_text(session->frame->arena, name));
     }
     if (statement->kind == AST_RELEASE_SAVEPOINT) {
-        transaction->savepoints = found->next;
+        savepoints_remove_after(session, found->next);
         return STATUS_OK;
     }
-    transaction->savepoints = found;
+    savepoints_remove_after(session, found);
     session->counts.transactions.savepoint_rollbacks++;
     /* As in InnoDB, row locks outlive the savepoint unless it precedes the transaction's first use
      * of a table. The tables stay in use with their locks. */

@@ -24,7 +24,6 @@ enum branch_phase { BRANCH_IS_NONE, BRANCH_IS_ACTIVE, BRANCH_IS_IDLE, BRANCH_IS_
 /* Only transaction.c writes it. */
 struct transaction {
     struct txn *txn;
-    struct arena arena; /* of savepoints */
     struct savepoint *savepoints;
     uint64_t floor;
     uint64_t started_us;
@@ -48,7 +47,6 @@ struct transaction {
 };
 
 void transaction_open_part(struct session *session);
-void transaction_close_part(struct session *session);
 
 enum transaction_use { /* bits */
                        TRANSACTION_READS = 0,

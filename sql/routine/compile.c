@@ -7,6 +7,8 @@
  *       object has the same bytes goes on using it. Not so triggers, which know their table's
  *       columns.
  *   (ROUTINE-COMPILE-2) A program that runs stays whole: it is counted, and freed by the last one.
+ *   (ROUTINE-COMPILE-3) A program is memory of the session that compiled it, until the cache takes
+ *       it over. It then counts in the cache until it is freed, also after it was dropped.
  *
  * The sources of texts and trees are in the program's own arena. Plans of its statements are in the
  * cache of all plans, under their texts, and own what they need.
@@ -35,8 +37,9 @@ struct routine_cache *routine_cache_open(struct arena *arena, struct chunk_sourc
     return cache;
 }
 
-static void routine_free(struct compiled_routine *routine) {
-    struct arena arena = routine->arena; /* the routine is in it */
+static void routine_free(struct routine_cache *cache, struct compiled_routine *routine) {
+    cache->bytes -= routine->cached_bytes; /* ROUTINE-COMPILE-3 */
+    struct arena arena = routine->arena;   /* the routine is in it */
     arena_close(&arena);
 }
 
@@ -45,9 +48,8 @@ static void drop(struct routine_cache *cache, struct compiled_routine *routine) 
     void *dropped = slice_map_remove(&cache->by_key, routine->key);
     CHECK(dropped == routine);
     list_remove(&routine->link);
-    cache->bytes -= routine->arena.used_bytes;
     routine->is_kept = 0;
-    if (routine->use_count == 0) routine_free(routine);
+    if (routine->use_count == 0) routine_free(cache, routine);
 }
 
 void routine_cache_close(struct routine_cache *cache) {
@@ -60,16 +62,31 @@ void routine_cache_close(struct routine_cache *cache) {
     slice_map_close(&cache->by_key);
 }
 
+/* Evicts the least recently used programs that are not running. */
+static bool make_room(struct routine_cache *cache, uint64_t size) {
+    if (size > CACHE_BYTES_MAX / 2) return false;
+    for (uint32_t left = cache->by_key.count; cache->bytes + size > CACHE_BYTES_MAX; left--) {
+        if (left == 0) return false;
+        struct compiled_routine *last =
+            CONTAINER_OF(list_last(&cache->by_use), struct compiled_routine, link);
+        list_remove(&last->link);
+        list_push_first(&cache->by_use, &last->link);
+        if (last->use_count == 0) drop(cache, last);
+    }
+    return true;
+}
+
 static void keep(struct routine_cache *cache, struct compiled_routine *routine) {
     struct compiled_routine *old = slice_map_find(&cache->by_key, routine->key);
     if (old != NULL) drop(cache, old);
+    if (!make_room(cache, routine->arena.used_bytes)) return;
+    meter_move_arena(&routine->arena, cache->source); /* ROUTINE-COMPILE-3 */
     void *before = slice_map_put(&cache->by_key, routine->key, routine);
     CHECK(before == NULL);
     routine->is_kept = 1;
     list_push_first(&cache->by_use, &routine->link);
-    cache->bytes += routine->arena.used_bytes;
-    while (cache->bytes > CACHE_BYTES_MAX && list_last(&cache->by_use) != &routine->link)
-        drop(cache, CONTAINER_OF(list_last(&cache->by_use), struct compiled_routine, link));
+    routine->cached_bytes = routine->arena.used_bytes;
+    cache->bytes += routine->cached_bytes;
 }
 
 /* ROUTINE-COMPILE-1 */
@@ -96,9 +113,9 @@ struct compiled_routine *routine_take_current(struct session *session, struct sl
 }
 
 void routine_give(struct session *session, struct compiled_routine *routine) {
-    (void)session;
     CHECK(routine->use_count > 0);
-    if (--routine->use_count == 0 && !routine->is_kept) routine_free(routine);
+    if (--routine->use_count == 0 && !routine->is_kept)
+        routine_free(session->server->routines, routine);
 }
 
 /* ---- compiling ---- */
@@ -229,7 +246,7 @@ enum status routine_take(struct session *session, struct slice database,
     struct compiled_routine *routine = find(session, key, bytes);
     if (routine == NULL) {
         struct arena arena;
-        arena_open(&arena, session->server->source, session->server->statement_bytes_max);
+        arena_open(&arena, session_source(session), session->server->statement_bytes_max);
         routine = arena_new(&arena, struct compiled_routine);
         routine->arena = arena;
         routine->key = arena_copy(&routine->arena, key);
@@ -238,7 +255,7 @@ enum status routine_take(struct session *session, struct slice database,
         routine->schema_version = schema_version(session->schema);
         enum status status = compile(session, routine);
         if (status != STATUS_OK) {
-            routine_free(routine);
+            routine_free(session->server->routines, routine);
             return status;
         }
         keep(session->server->routines, routine);

@@ -14,6 +14,7 @@ struct compiled_routine {
     uint32_t schema_version; /* the last one in which the object was seen to be the same */
     uint32_t use_count;
     uint8_t is_kept;
+    uint64_t cached_bytes; /* It counts in the cache with these until it is freed. */
     struct stored_routine stored;
     struct slice database;
     const struct ast_routine *ast;

@@ -57,7 +57,7 @@ struct arena *frame_add_arena(struct session *session) {
         session->free_arenas = added->next;
     else
         added = arena_new(&session->arena, struct frame_arena);
-    arena_open(&added->arena, session->server->source, frame_budget_bytes(session));
+    arena_open(&added->arena, session_source(session), frame_budget_bytes(session));
     added->next = session->frame->arenas;
     session->frame->arenas = added;
     return &added->arena;

@@ -1,10 +1,12 @@
 sources = files(
     'frame.c',
+    'memory.c',
     'named_lock.c',
     'plan_cache.c',
     'quota.c',
     'session.c',
     'settings.c',
+    'spill_quota.c',
     'switch.c',
     'table_use.c',
     'tally.c',

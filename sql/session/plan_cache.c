@@ -3,7 +3,8 @@
  * Text and prepared statements share it: the key holds the normalised text, database, modes,
  * collation and the kinds of the parameters' values (query/query.c); the schema version is
  * compared. An entry lives while it is in the map or an execution uses it. The least recently used
- * go when the cache is above its bytes.
+ * go when a new entry needs room. An entry in use is not evicted, and one that was dropped counts
+ * until it is freed, so every plan is charged either to the cache or to a session.
  *
  *   map (kept) --- take ---> use_count > 0 --- give ---> back
  *        \--- evicted or of an old schema: out of the map, freed by the last give
@@ -11,9 +12,11 @@
 #include "sql/session/plan_cache.h"
 
 #include "base/list.h"
+#include "base/meter.h"
 #include "base/slice_map.h"
 
 #define PLAN_BYTES_MAX (16 * MIB)
+#define SKIPPED_MAX    64 /* entries in use that one search for room passes over */
 
 struct plan_cache {
     struct chunk_source *source;
@@ -36,7 +39,8 @@ struct plan_cache_counts plan_cache_counts(const struct plan_cache *cache) {
     return cache->counts;
 }
 
-static void entry_free(struct plan_entry *entry) {
+static void entry_free(struct plan_cache *cache, struct plan_entry *entry) {
+    cache->counts.bytes -= entry->cached_bytes;
     arena_close(&entry->sets);
     struct arena arena = entry->arena; /* the entry is in it */
     arena_close(&arena);
@@ -47,9 +51,8 @@ static void entry_drop(struct plan_cache *cache, struct plan_entry *entry) {
     void *dropped = slice_map_remove(&cache->entries, entry->key);
     CHECK(dropped == entry);
     list_remove(&entry->link);
-    cache->counts.bytes -= entry->arena.used_bytes;
     entry->is_kept = 0;
-    if (entry->use_count == 0) entry_free(entry);
+    if (entry->use_count == 0) entry_free(cache, entry);
 }
 
 void plan_cache_forget(struct plan_cache *cache) {
@@ -87,12 +90,12 @@ struct plan_entry *plan_cache_take(struct plan_cache *cache, struct slice key,
     return entry;
 }
 
-struct plan_entry *plan_entry_new(struct plan_cache *cache) {
+struct plan_entry *plan_entry_new(struct chunk_source *source) {
     struct arena arena;
-    arena_open(&arena, cache->source, 0);
+    arena_open(&arena, source, 0);
     struct plan_entry *entry = arena_new(&arena, struct plan_entry);
     entry->arena = arena;
-    arena_open(&entry->sets, cache->source, 0);
+    arena_open(&entry->sets, source, 0);
     entry->use_count = 1;
     return entry;
 }
@@ -107,25 +110,42 @@ static void drop_old(struct plan_cache *cache, uint32_t schema_version) {
     }
 }
 
+static bool make_room(struct plan_cache *cache, uint64_t size) {
+    uint32_t skipped = 0;
+    if (size > cache->bytes_max / 2) return false;
+    while (cache->counts.bytes + size > cache->bytes_max) {
+        if (list_is_empty(&cache->by_use) || skipped == SKIPPED_MAX) return false;
+        struct plan_entry *last = CONTAINER_OF(list_last(&cache->by_use), struct plan_entry, link);
+        if (last->use_count == 0) {
+            entry_drop(cache, last);
+            continue;
+        }
+        list_remove(&last->link);
+        list_push_first(&cache->by_use, &last->link);
+        skipped++;
+    }
+    return true;
+}
+
 void plan_cache_keep(struct plan_cache *cache, struct plan_entry *entry, struct slice key) {
     CHECK(!entry->is_kept && entry->use_count == 1);
     if (slice_map_find(&cache->entries, key) != NULL) return; /* another session was faster */
     entry->key = arena_copy(&entry->arena, key);
+    if (!make_room(cache, entry->arena.used_bytes)) return;
+    meter_move_arena(&entry->arena, cache->source);
+    meter_move_arena(&entry->sets, cache->source);
     void *before = slice_map_put(&cache->entries, entry->key, entry);
     CHECK(before == NULL);
     entry->is_kept = 1;
     list_push_first(&cache->by_use, &entry->link);
-    cache->counts.bytes += entry->arena.used_bytes;
+    entry->cached_bytes = entry->arena.used_bytes;
+    cache->counts.bytes += entry->cached_bytes;
     drop_old(cache, entry->schema_version);
-    while (cache->counts.bytes > cache->bytes_max && list_last(&cache->by_use) != &entry->link) {
-        entry_drop(cache, CONTAINER_OF(list_last(&cache->by_use), struct plan_entry, link));
-    }
 }
 
 void plan_cache_give(struct plan_cache *cache, struct plan_entry *entry) {
-    (void)cache;
     CHECK(entry->use_count > 0);
-    if (--entry->use_count == 0 && !entry->is_kept) entry_free(entry);
+    if (--entry->use_count == 0 && !entry->is_kept) entry_free(cache, entry);
 }
 
 void plan_cache_drop(struct plan_cache *cache, struct plan_entry *entry) {

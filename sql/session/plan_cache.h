@@ -13,7 +13,8 @@ struct plan_entry {
     uint32_t schema_version;
     uint32_t use_count; /* executions under way */
     uint8_t is_kept;
-    uint64_t sized_us; /* when its tables' sizes were last looked at */
+    uint64_t cached_bytes; /* It counts in the cache with these until it is freed. */
+    uint64_t sized_us;     /* when its tables' sizes were last looked at */
     const struct ast_statement *ast;
     struct bound_statement *bound;
     struct plan *plan;
@@ -30,7 +31,9 @@ struct plan_cache_counts plan_cache_counts(const struct plan_cache *cache);
 /* Taken for an execution, or NULL; one of another schema version is dropped. */
 struct plan_entry *plan_cache_take(struct plan_cache *cache, struct slice key,
                                    uint32_t schema_version);
-struct plan_entry *plan_entry_new(struct plan_cache *cache);
+/* The entry is memory of the session whose source this is, until the cache keeps it. */
+struct plan_entry *plan_entry_new(struct chunk_source *source);
+/* Keeps the entry if the cache has room for it. */
 void plan_cache_keep(struct plan_cache *cache, struct plan_entry *entry, struct slice key);
 /* All are made anew. */
 void plan_cache_forget(struct plan_cache *cache);

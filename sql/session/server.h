@@ -45,7 +45,7 @@ void work_counts_add(struct work_counts *sum, const struct work_counts *more);
 
 struct sql_server {
     struct sql_server_options options;
-    struct chunk_source *source;
+    struct chunk_source *source; /* Only for what sessions share: see session_source. */
     struct arena arena;
     uint64_t wall_us;
     struct sql_counters counters;
@@ -53,7 +53,8 @@ struct sql_server {
     struct list sessions; /* in the order of their opening */
     struct map sessions_by_id;
     uint64_t statement_bytes_max, memory_bytes;
-    struct work_counts handed_in; /* by sessions that have ended, or begun to count anew */
+    uint64_t connections_bytes_max; /* global_connection_memory_limit */
+    struct work_counts handed_in;   /* by sessions that have ended, or begun to count anew */
     struct quotas quotas;
 
     struct variable_store globals;    /* settings.c: what differs from the list's defaults */

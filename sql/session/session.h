@@ -20,6 +20,7 @@
 
 #include "base/random.h"
 #include "sql/session/frame.h"
+#include "sql/session/memory.h"
 #include "sql/session/server.h"
 #include "sql/session/settings.h"
 #include "sql/session/table_use.h"
@@ -64,8 +65,6 @@ struct holders {
     uint32_t count, capacity;
 };
 
-#define SESSION_STATE_BYTES_MAX GIB /* of state_arena; what may be long there asks first */
-
 struct session {
     struct sql_server *server;
     struct waiter *waiter;
@@ -95,9 +94,11 @@ struct session {
     uint32_t accounts_version;
     struct account_use *use; /* catalog/limit.c: NULL: its account has no limits */
     struct quota_holder quota;
+    struct session_memory memory; /* memory.c */
     uint8_t must_change_password;
     struct named_lock_owner lock_owner; /* named_lock.c */
     struct user_variables *user_variables;
+    bool has_retired_variables;      /* user_variable.c */
     struct locals *locals;           /* catalog/temporary.c: temporary tables; NULL: none so far */
     uint32_t locals_version;         /* of their names and definitions */
     struct prepared_list *prepared;  /* statement/prepared.c */
@@ -114,6 +115,10 @@ struct session {
 /* Returns the principal of the running statement, which is never NULL. */
 static inline const struct principal *session_principal(const struct session *session) {
     return session->frame->principal;
+}
+/* Returns the source of all memory that belongs to the session (sql/session/memory.h). */
+static inline struct chunk_source *session_source(const struct session *session) {
+    return &session->memory.meter->source;
 }
 static inline struct cluster *session_cluster(const struct session *session) {
     return session->server->options.cluster;

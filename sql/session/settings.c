@@ -160,6 +160,7 @@ static void settings_load(struct session *session) {
     load_transaction(session);
     load_rules(session);
     settings->keep_bytes = number_of(session, VARIABLE_tmp_table_size);
+    session->memory.bytes_max = number_of(session, VARIABLE_connection_memory_limit);
     settings->null_is_inserted_id = number_of(session, VARIABLE_sql_auto_is_null) != 0;
     settings->safe_updates = number_of(session, VARIABLE_sql_safe_updates) != 0;
     settings->checks_references = number_of(session, VARIABLE_foreign_key_checks) != 0;
@@ -557,6 +558,7 @@ void settings_take_global(struct sql_server *server, enum variable variable,
     keep_old_value(server, variable);
     variable_store_put(&server->globals, variable, value);
     quotas_renew(server);
+    if (variable == VARIABLE_global_connection_memory_limit) memory_set_totals(server);
     if (variable == VARIABLE_mandatory_roles) forget_holders(server);
     if (variable == VARIABLE_event_scheduler && server->events_waiter != NULL)
         waiter_wake(server->events_waiter);
@@ -579,7 +581,7 @@ void settings_open(struct session *session, uint16_t collation_id) {
     session->settings = &store->settings;
     variable_store_open(&store->variables, &session->state_arena);
     for (size_t i = 0; i < ARRAY_COUNT(store->zone_arenas); i++)
-        arena_open(&store->zone_arenas[i], session->server->source, 0);
+        arena_open(&store->zone_arenas[i], session_source(session), 0);
     const struct collation *collation = collation_find(collation_id);
     struct value zone = settings_global(session->server, VARIABLE_time_zone);
     if (settings_zone(session->server, value_slice(&zone), &store->zone_arenas[0],

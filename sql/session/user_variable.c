@@ -1,7 +1,11 @@
 /* user_variable.c: @x of a session: set by SET, := and SELECT .. INTO, read by any statement.
  *
  * Names compare without regard to ASCII case. A variable has the type of its last value; an unset
- * one is NULL. All of a session hold a limited number of bytes together, as its statements do.
+ * one is NULL. The variables count as memory of the connection, and have a limit of their own.
+ *
+ * A long value lies in an arena of its own, so that a shorter value gives the memory back. The
+ * statement that replaces it may still refer to it, as in SELECT @a, @a := 1. The arena is
+ * therefore retired, and closed when the client's statement has ended.
  */
 #include "sql/session/user_variable.h"
 
@@ -12,23 +16,52 @@
 #include "sql/session/session.h"
 
 #define USER_VARIABLE_NAME_MAX 64
+#define LONG_BYTES_MIN         ((size_t)4096)
+#define LONG_BYTES_OF_ALL_MAX  GIB
+
+struct long_value {
+    struct arena arena; /* It holds this struct, too. */
+    struct list_link link;
+};
 
 struct user_variable {
     struct slice name; /* lower case */
     struct kept_value kept;
+    struct long_value *long_value; /* NULL: kept.memory is in the state arena. */
+    struct kept_value short_kept;  /* Its memory in the state arena, while it has a long value. */
+    uint64_t shrunk_round;
 };
 
 struct user_variables {
-    struct slice_map by_name; /* struct user_variable */
+    struct slice_map by_name;         /* struct user_variable */
+    struct list long_values, retired; /* struct long_value */
+    uint64_t long_bytes;              /* of both lists */
+    uint64_t round; /* It begins at 1, and grows whenever the retired arenas are closed. */
 };
 
 void user_variables_open(struct session *session) {
     session->user_variables = arena_new(&session->state_arena, struct user_variables);
-    slice_map_open(&session->user_variables->by_name, session->server->source,
+    slice_map_open(&session->user_variables->by_name, session_source(session),
                    random_u64(&session->server->random));
+    list_open(&session->user_variables->long_values);
+    list_open(&session->user_variables->retired);
+    session->user_variables->round = 1;
+}
+
+void user_variables_free_retired(struct session *session) {
+    struct user_variables *variables = session->user_variables;
+    for (struct list_link *link; (link = list_pop_first(&variables->retired)) != NULL;) {
+        struct arena arena = CONTAINER_OF(link, struct long_value, link)->arena;
+        variables->long_bytes -= arena.used_bytes;
+        arena_close(&arena);
+    }
+    variables->round++;
+    session->has_retired_variables = false;
 }
 
 void user_variables_close(struct session *session) {
+    list_append(&session->user_variables->retired, &session->user_variables->long_values);
+    user_variables_free_retired(session);
     slice_map_close(&session->user_variables->by_name);
 }
 
@@ -73,12 +106,57 @@ static struct value plain_value(const struct value *value, struct arena *arena) 
     }
 }
 
-static bool has_room(struct session *session, const struct user_variable *variable,
-                     const struct value *value) {
-    bool has_bytes = value->kind == VALUE_STRING;
-    size_t capacity = variable == NULL ? 0 : variable->kept.capacity;
-    if (!has_bytes || value->size <= capacity) return true;
-    return arena_has_room(&session->state_arena, 2 * (size_t)value->size); /* kept_value_set */
+static size_t bytes_of(const struct value *value) {
+    return value->kind == VALUE_STRING ? value->size : 0;
+}
+
+/* Fails unless the session can keep the value in `variable`, which is NULL for a new one. */
+static enum status check_room(struct session *session, const struct user_variable *variable,
+                              const struct value *value) {
+    if (variable != NULL && bytes_of(value) <= variable->kept.capacity) return STATUS_OK;
+    size_t size = 2 * bytes_of(value); /* kept_value_set leaves room to grow. */
+    if (session->user_variables->long_bytes + size > LONG_BYTES_OF_ALL_MAX)
+        return diagnostics_error(session->frame->diagnostics, ER_CAPACITY_EXCEEDED,
+                                 (long long)LONG_BYTES_OF_ALL_MAX, "user variables",
+                                 "The variable keeps its value.");
+    return memory_require(session, size);
+}
+
+static void retire(struct session *session, struct user_variable *variable) {
+    list_remove(&variable->long_value->link);
+    list_push_last(&session->user_variables->retired, &variable->long_value->link);
+    session->has_retired_variables = true;
+    variable->long_value = NULL;
+    variable->kept = variable->short_kept;
+}
+
+static void keep_long(struct session *session, struct user_variable *variable,
+                      const struct value *value) {
+    struct arena arena;
+    arena_open(&arena, session_source(session), 0);
+    struct long_value *long_value = variable->long_value = arena_new(&arena, struct long_value);
+    variable->short_kept = variable->kept;
+    kept_value_set(&variable->kept, &arena, value);
+    long_value->arena = arena;
+    list_push_last(&session->user_variables->long_values, &long_value->link);
+    session->user_variables->long_bytes += arena.used_bytes;
+}
+
+/* A variable shrinks at most once in a statement of the client. A loop that alternates between long
+ * and short values would otherwise retire an arena in each round. */
+static void keep(struct session *session, struct user_variable *variable,
+                 const struct value *value) {
+    size_t size = bytes_of(value), capacity = variable->kept.capacity;
+    uint64_t round = session->user_variables->round;
+    bool shrinks = size < capacity / 8 && variable->shrunk_round != round;
+    if (variable->long_value != NULL && (size > capacity || shrinks)) {
+        retire(session, variable);
+        if (shrinks) variable->shrunk_round = round;
+    }
+    if (size >= LONG_BYTES_MIN && size > variable->kept.capacity)
+        keep_long(session, variable, value);
+    else
+        kept_value_set(&variable->kept, &session->state_arena, value);
 }
 
 enum status user_variable_set(void *context, struct slice name, const struct value *value) {
@@ -89,10 +167,8 @@ enum status user_variable_set(void *context, struct slice name, const struct val
     session_note_side_effect(session);
     struct value plain = plain_value(value, session->frame->arena);
     struct user_variable *variable = variable_of(session, name);
-    if (!has_room(session, variable, &plain))
-        return diagnostics_error(session->frame->diagnostics, ER_CAPACITY_EXCEEDED,
-                                 (long long)SESSION_STATE_BYTES_MAX, "user variables",
-                                 "The variable keeps its value.");
+    enum status status = check_room(session, variable, &plain);
+    if (status != STATUS_OK) return status;
     if (variable == NULL) {
         uint8_t memory[USER_VARIABLE_NAME_MAX * 4];
         variable = arena_new(&session->state_arena, struct user_variable);
@@ -100,7 +176,7 @@ enum status user_variable_set(void *context, struct slice name, const struct val
         void *before = slice_map_put(&session->user_variables->by_name, variable->name, variable);
         CHECK(before == NULL);
     }
-    kept_value_set(&variable->kept, &session->state_arena, &plain);
+    keep(session, variable, &plain);
     return STATUS_OK;
 }
 

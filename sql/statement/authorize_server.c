@@ -33,6 +33,9 @@ static uint64_t session_privileges(enum variable variable) {
     case VARIABLE_select_into_buffer_size:
     case VARIABLE_sql_generate_invisible_primary_key:
     case VARIABLE_sql_log_bin:
+    case VARIABLE_connection_memory_chunk_size:
+    case VARIABLE_connection_memory_limit:
+    case VARIABLE_global_connection_memory_tracking:
     case VARIABLE_sql_log_off:
     case VARIABLE_sql_require_primary_key:
     case VARIABLE_xa_detach_on_prepare: return SETS_GLOBALS | PRIVILEGE(SESSION_VARIABLES_ADMIN);

@@ -76,15 +76,17 @@ static enum status open_run(struct session *session, const struct ast_table_hand
     if (status != STATUS_OK) return status;
     if (session->open_tables->count == HANDLERS_MAX)
         return diagnostics_unsupported(diagnostics, "so many HANDLERs at once");
+    status = memory_require(session, alias.object.size);
+    if (status != STATUS_OK) return status;
     struct arena arena;
-    arena_open(&arena, session->server->source, 0);
+    arena_open(&arena, session_source(session), 0);
     struct open_table *open = arena_new(&arena, struct open_table);
     open->alias = arena_copy(&arena, alias.object);
     open->database = arena_copy(&arena, table->definition->database);
     open->name = arena_copy(&arena, table->definition->name);
     open->table_id = table->definition->id;
     open->schema_version = table->definition->schema_version;
-    arena_open(&open->place, session->server->source, 0);
+    arena_open(&open->place, session_source(session), 0);
     open->arena = arena;
     list_push_last(&session->open_tables->list, &open->link);
     session->open_tables->count++;

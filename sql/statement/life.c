@@ -101,10 +101,12 @@ struct session *session_open(struct sql_server *server, const struct session_opt
     session->server = server;
     session->waiter = options->waiter;
     session->id = options->connection_id;
+    memory_open_meters(session, options->meter);
+    meter_move_arena(&session->arena, session_source(session));
     session->identity = identity_of(session, options);
     session->client = client_of(session, options);
     quota_holder_open(&session->quota, &server->quotas, &session->identity->account);
-    arena_open(&session->state_arena, server->source, SESSION_STATE_BYTES_MAX);
+    arena_open(&session->state_arena, session_source(session), 0);
     session->frame = &session->lowest;
     session->lowest.principal = &session->client;
     session_set_database(session, options->database);
@@ -116,6 +118,7 @@ struct session *session_open(struct sql_server *server, const struct session_opt
     state_open(session);
     session->must_change_password = options->must_change_password;
     use_first(session, options->database);
+    memory_begin_limits(session);
     list_push_last(&server->sessions, &session->link);
     void *before = map_put(&server->sessions_by_id, session->id, session);
     CHECK(before == NULL);
@@ -130,6 +133,7 @@ static void release_tables(struct session *session) {
 
 void session_close(struct session *session) {
     struct sql_server *server = session->server;
+    memory_end_limits(session);
     named_lock_release_all(session);
     state_close(session);
     release_tables(session);
@@ -139,10 +143,10 @@ void session_close(struct session *session) {
     CHECK(removed == session);
     charset_sink_close(session);
     table_lock_close(session);
-    transaction_close_part(session);
     statement_close(session);
     arena_close(&session->state_arena);
     quota_holder_close(&session->quota);
+    meter_move_arena(&session->arena, server->source);
     struct arena arena = session->arena; /* the session is in it */
     arena_close(&arena);
 }
@@ -255,6 +259,12 @@ enum status session_use(struct session *session, struct slice database, struct r
     return status;
 }
 
+void session_refuse_for_memory(struct session *session, struct result_sink *sink) {
+    statement_begin(session, sink, SLICE_EMPTY, COMMAND_QUERY);
+    answer_send(session, memory_refuse(session));
+    statement_end(session);
+}
+
 /* ---- facts ---- */
 
 enum status session_kill(struct session *killer, uint64_t connection_id, enum kill_kind kind) {
@@ -276,7 +286,7 @@ enum status session_kill(struct session *killer, uint64_t connection_id, enum ki
 }
 
 bool session_must_close(const struct session *session) {
-    return session->must_close != 0 || session->lock_owner.has_lost;
+    return session->must_close != 0 || session->lock_owner.has_lost || session->memory.must_close;
 }
 
 bool session_is_in_doubt(const struct session *session) { return session->is_in_doubt != 0; }

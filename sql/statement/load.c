@@ -397,11 +397,11 @@ enum status load_run(struct session *session, const struct ast_statement *statem
     if (status != STATUS_OK) return status;
     load.base.definition = definition_of(&load);
     load.base.next = load_next;
-    load_reader_open(&load.reader, session->frame->sink, session->server->source, &load.ast->format,
+    load_reader_open(&load.reader, session->frame->sink, session_source(session), &load.ast->format,
                      has_no_escape ? SLICE_EMPTY : SLICE_LITERAL("\\"));
     load.reader.charset = load.charset;
     load.reader.waiter = session->waiter;
-    arena_open(&load.row_arena, session->server->source, frame_budget_bytes(session));
+    arena_open(&load.row_arena, session_source(session), frame_budget_bytes(session));
     status = run(&load);
     arena_close(&load.row_arena);
     load_reader_close(&load.reader);

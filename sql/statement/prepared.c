@@ -34,13 +34,13 @@ struct prepared_statement {
 
 /* ---- memory ---- */
 
-#define CURSOR_SHARE 8 /* of a statement's budget, while there is memory (ARENA-3) */
+#define CURSOR_SHARE 8 /* times a statement's budget, within the connection's limits */
 
 void prepared_open_all(struct session *session) {
     struct prepared_list *list = session->prepared =
         arena_new(&session->state_arena, struct prepared_list);
-    map_open(&list->by_id, session->server->source);
-    slice_map_open(&list->by_name, session->server->source, random_u64(&session->server->random));
+    map_open(&list->by_id, session_source(session));
+    slice_map_open(&list->by_name, session_source(session), random_u64(&session->server->random));
 }
 
 static void prepared_free(struct prepared_statement *prepared) {
@@ -121,14 +121,15 @@ static enum status prepared_new(struct session *session, struct slice text,
         return diagnostics_error(session->frame->diagnostics, ER_MAX_PREPARED_STMT_COUNT_REACHED,
                                  (unsigned long)total);
     if (verdict != QUOTA_FITS) return quota_refuse(session, QUOTA_PREPARED_STATEMENTS, verdict);
-    arena_open(&arena, session->server->source, 0);
+    arena_open(&arena, session_source(session), 0);
     struct prepared_statement *prepared = arena_new(&arena, struct prepared_statement);
     prepared->arena = arena;
     prepared->text = arena_copy(&prepared->arena, text);
     prepared->database = arena_copy(&prepared->arena, session->frame->database);
-    arena_open(&prepared->cursor_arena, session->server->source,
+    arena_open(&prepared->cursor_arena, session_source(session),
                CURSOR_SHARE * session->server->statement_bytes_max);
     enum status status = prepared_parse(session, prepared);
+    if (status == STATUS_OK) status = memory_require(session, 0);
     if (status != STATUS_OK) {
         prepared_free(prepared);
         return status;
@@ -304,7 +305,12 @@ static enum status cursor_run(struct session *session, struct prepared_statement
     session->frame->sink = &prepared->cursor.sink;
     enum status status = prepared_run(session, prepared, values);
     session->frame->sink = sink;
-    if (status != STATUS_OK || !session->frame->answer->has_rows) return status;
+    bool has_rows = status == STATUS_OK && session->frame->answer->has_rows;
+    if (has_rows) status = memory_require(session, 0);
+    if (status != STATUS_OK || !has_rows) {
+        arena_close(&prepared->cursor_arena);
+        return status;
+    }
     prepared->has_cursor = 1;
     prepared->cursor_at = 0;
     session->frame->answer->end_flags = RESULT_CURSOR_EXISTS;
@@ -447,6 +453,8 @@ enum status execute_run(struct session *session, const struct ast_statement *sta
         struct value value;
         enum status status = user_variable_get(session, execute->variables.items[i], &value);
         if (status != STATUS_OK) return status;
+        if (!arena_has_room(arena, value.size))
+            return diagnostics_over_budget(session->frame->diagnostics);
         values[i] = value_copy(&value, arena); /* the statement may set it */
     }
     return prepared_run(session, prepared, values);

@@ -86,6 +86,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     quotas_open(server);
     if (options->connections_max != 0)
         quota_set_total(server, QUOTA_CONNECTIONS, options->connections_max);
+    memory_set_totals(server);
     server->options.variable_names = server->options.variable_values = NULL;
     return server;
 }

@@ -21,6 +21,7 @@
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/session/plan_cache.h"
+#include "sql/session/user_variable.h"
 #include "sql/statement/authorize.h"
 
 #define DIAGNOSTICS_BYTES_MAX MIB
@@ -184,9 +185,9 @@ void statement_open(struct session *session) {
     struct sql_server *server = session->server;
     session->command = &own->command;
     own->command.since_wall_us = server->wall_us;
-    arena_open(&own->arena, server->source, server->statement_bytes_max);
+    arena_open(&own->arena, session_source(session), server->statement_bytes_max);
     for (size_t i = 0; i < ARRAY_COUNT(own->diagnostics_arenas); i++)
-        arena_open(&own->diagnostics_arenas[i], server->source, DIAGNOSTICS_BYTES_MAX);
+        arena_open(&own->diagnostics_arenas[i], session_source(session), DIAGNOSTICS_BYTES_MAX);
     statement_forget(session);
 }
 
@@ -249,6 +250,7 @@ void statement_begin(struct session *session, struct result_sink *client, struct
     int64_t fixed_us = session->settings->fixed_now_us;
     bool is_stale = waiter->cancel == CANCEL_QUERY || waiter->cancel == CANCEL_TIMEOUT;
     if (is_stale) waiter_clear_cancel(waiter);
+    if (session->memory.is_refused) memory_settle(session);
     own->command = (struct command){.kind = kind,
                                     .text = text,
                                     .since_wall_us = wall_us,
@@ -273,6 +275,7 @@ enum status statement_check_password(struct session *session, enum ast_kind kind
 enum status statement_admit(struct session *session) {
     if (session->lock_owner.has_lost) /* X14 */
         return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
+    if (session->memory.must_close) return memory_refuse(session); /* MEMORY-3 */
     (void)role_holders(session); /* whose limits may have changed */
     return limit_count(session, LIMITED_QUERIES);
 }
@@ -294,6 +297,7 @@ void statement_end_keeping(struct session *session) {
 
 void statement_end(struct session *session) {
     statement_end_keeping(session);
+    if (session->has_retired_variables) user_variables_free_retired(session);
     arena_reset(session->frame->arena);
 }
 

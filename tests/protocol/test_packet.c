@@ -106,3 +106,40 @@ Test(packet, a_held_payload_stays_while_the_buffer_grows_again_and_again) {
     cr_assert_eq(chunks.out_bytes, 0);
     input_close(&input);
 }
+
+static void receive_zeros(struct input *input, size_t size) {
+    memset(input_room(input, size), 0, size);
+    input_added(input, size);
+}
+
+static void receive_header(struct input *input, size_t size, uint8_t sequence) {
+    uint8_t *header = input_room(input, PACKET_HEADER_BYTES);
+    store_le24(header, (uint32_t)size);
+    header[3] = sequence;
+    input_added(input, PACKET_HEADER_BYTES);
+}
+
+Test(packet, a_dropped_packet_keeps_no_memory_and_the_next_one_is_read) {
+    struct chunks chunks = chunks_open();
+    struct input input;
+    struct slice payload;
+    uint8_t sequence = 0;
+    input_open(&input, &chunks.source);
+    receive_header(&input, PACKET_PIECE_BYTES_MAX, 0);
+    receive_zeros(&input, PACKET_PIECE_BYTES_MAX);
+    receive_header(&input, PACKET_PIECE_BYTES_MAX, 1);
+    cr_assert_eq(packet_take(&input, GIB, PACKET_ORDER_CHECKED, &sequence, &payload), STATUS_END);
+    cr_assert_eq(packet_drop(&input, &sequence), STATUS_END);
+    cr_assert_eq(chunks.out_bytes, 0);
+    receive_zeros(&input, PACKET_PIECE_BYTES_MAX);
+    cr_assert_eq(packet_drop(&input, &sequence), STATUS_END); /* An empty piece must follow. */
+    receive_header(&input, 0, 2);
+    receive_header(&input, 5, 0);
+    receive_zeros(&input, 5);
+    cr_assert_eq(packet_drop(&input, &sequence), STATUS_OK);
+    cr_assert_eq(sequence, 3);
+    sequence = 0;
+    cr_assert_eq(packet_take(&input, GIB, PACKET_ORDER_CHECKED, &sequence, &payload), STATUS_OK);
+    cr_assert_eq(payload.size, 5);
+    input_close(&input);
+}

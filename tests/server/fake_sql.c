@@ -226,6 +226,11 @@ void session_fetch(struct session *session, struct prepared_statement *statement
     reply_rows(sink, row_count);
 }
 
+void session_refuse_for_memory(struct session *session, struct result_sink *sink) {
+    (void)session;
+    sink->error(sink, ER_DA_CONN_LIMIT, "HY000", SLICE_LITERAL("no memory"));
+}
+
 void session_statement_reset(struct session *session, struct prepared_statement *statement) {
     (void)session;
     (void)statement;

@@ -130,6 +130,8 @@ enum status json_read_part(const struct expr *expr, struct eval_context *context
                            struct json *out) {
     struct value value;
     enum status status = expr_eval(expr->args[arg], context, &value);
+    if (status == STATUS_OK && arena_over_budget(context->arena)) /* Nested calls each copy. */
+        return diagnostics_over_budget(context->diagnostics);
     return status == STATUS_OK ? json_part_of(expr, context, arg, &value, out) : status;
 }
 

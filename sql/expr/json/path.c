@@ -139,7 +139,9 @@ enum status json_path_parse(struct slice text, struct arena *arena, struct json_
 #define PAUSE_ITEMS 1024
 
 bool json_goes_on(struct json_walk *walk) {
-    if (walk->status == STATUS_OK && ++walk->since_pause >= PAUSE_ITEMS) {
+    /* One item may take much memory, such as a path with long keys in JSON_SEARCH. */
+    bool is_due = ++walk->since_pause >= PAUSE_ITEMS || arena_over_budget(walk->context->arena);
+    if (walk->status == STATUS_OK && is_due) {
         walk->since_pause = 0;
         walk->status = expr_pause(walk->context);
     }

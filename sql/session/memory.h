@@ -1,0 +1,76 @@
+/* sql/session/memory.h: the memory of a connection, and its limits.
+ *
+ * Everything that a session allocates comes from session_source(), which is the connection's meter
+ * (base/meter.h). Only what all sessions share, such as a cached plan, uses the server's source.
+ *
+ *   (MEMORY-1) The meter is charged to the account's quota. Temporary tables have a second meter on
+ *       top of it, so they count against both their own quota and that of memory.
+ *   (MEMORY-2) A connection that grows beyond a limit cancels its own statement, as KILL QUERY
+ *       would. Every loop that can be killed is therefore bounded in memory, too. The client
+ *       receives the limit's error instead of ER_QUERY_INTERRUPTED.
+ *   (MEMORY-3) A statement that leaves memory behind calls memory_require first, so that its
+ *       connection stays usable. A connection that keeps growing beyond a limit anyway is closed.
+ *   (MEMORY-4) A small connection is never refused, and a small account only by its own share.
+ *       Other accounts and the administrator are thus served while a large statement unwinds.
+ */
+#ifndef SQL_SESSION_MEMORY_H
+#define SQL_SESSION_MEMORY_H
+
+#include "base/meter.h"
+#include "sql/session/quota.h"
+
+enum memory_limit {
+    MEMORY_FITS,
+    MEMORY_OF_CONNECTION,  /* connection_memory_limit */
+    MEMORY_OF_CONNECTIONS, /* global_connection_memory_limit */
+    MEMORY_OF_QUOTA,
+};
+
+/* A limit that a request did not fit into. */
+struct memory_refusal {
+    enum memory_limit limit;
+    enum quota_resource resource; /* With MEMORY_OF_QUOTA, as is the verdict. */
+    enum quota_verdict verdict;
+    uint64_t wanted_bytes; /* With the other limits: the use that the request would have caused. */
+};
+
+struct session_memory {
+    struct meter *meter; /* The driver's, or own_meter. */
+    struct meter own_meter, temporary_meter;
+    struct meter_owner owner, temporary_owner;
+    struct spill_files charged_files; /* spill_quota.c */
+    struct spill_files *spill_files;  /* charged_files, or NULL if the server has no files. */
+    uint64_t bytes_max;               /* connection_memory_limit; settings.c keeps it current. */
+    uint64_t overdrawn_bytes; /* The use when a statement first ended beyond a limit, or 0. */
+    struct memory_refusal last_refusal;
+    bool is_refused; /* The running statement has met last_refusal. */
+    bool must_close; /* MEMORY-3 */
+};
+
+/* Sets the totals of memory, temporary tables and spill files from the server's options. */
+void memory_set_totals(struct sql_server *server);
+
+/* `meter` may be NULL. Nothing is limited until memory_begin_limits. */
+void memory_open_meters(struct session *session, struct meter *meter);
+/* The session's quota holder must be open. */
+void memory_begin_limits(struct session *session);
+/* Called first when the session closes, so that nothing cancels its rollback. */
+void memory_end_limits(struct session *session);
+
+/* Fails with the limit's error unless `size` more bytes fit (MEMORY-3). */
+MUST_USE enum status memory_require(struct session *session, size_t size);
+/* Notes that a quota has refused the running statement, for memory_explain_failure. */
+void memory_note_quota(struct session *session, enum quota_resource resource,
+                       enum quota_verdict verdict);
+/* Puts the error of last_refusal into the diagnostics and returns its status. */
+MUST_USE enum status memory_refuse(struct session *session);
+/* The layers below the session only know that they were cancelled or had no room. If a limit was
+ * the cause, this replaces their error by the one that names the limit. */
+void memory_explain_failure(struct session *session);
+/* Called between two statements if is_refused. It may set must_close (MEMORY-3). */
+void memory_settle(struct session *session);
+
+/* spill_quota.c: prepares spill_files, which charges the server's files to the session's quota. */
+void spill_quota_open(struct session *session);
+
+#endif

@@ -1,0 +1,73 @@
+/* spill_quota.c: the server's spill files, charged to the quota of one session.
+ *
+ * A file is charged until it is closed, so a sorted result counts for as long as its client has not
+ * read it. The total follows the free space of the disk, which is why each write asks for it again.
+ */
+#include "sql/session/session.h"
+
+struct charged_file {
+    struct spill_file *file;
+    uint64_t bytes;
+};
+
+static struct session *session_of(struct spill_files *files) {
+    return CONTAINER_OF(files, struct session, memory.charged_files);
+}
+
+static struct charged_file *charged_of(struct spill_file *file) {
+    return (struct charged_file *)(void *)file;
+}
+
+static enum status charged_open(struct spill_files *own, struct spill_file **file_out) {
+    struct session *session = session_of(own);
+    struct spill_files *files = session->server->options.spill_files;
+    struct chunk_source *source = session_source(session);
+    struct spill_file *file;
+    enum status status = files->open(files, &file);
+    if (status != STATUS_OK) return status;
+    struct charged_file *charged = source->take(source, sizeof *charged);
+    *charged = (struct charged_file){.file = file};
+    *file_out = (struct spill_file *)(void *)charged;
+    return STATUS_OK;
+}
+
+static enum status charged_append(struct spill_files *own, struct spill_file *file,
+                                  struct slice bytes) {
+    struct session *session = session_of(own);
+    struct spill_files *files = session->server->options.spill_files;
+    if (files->capacity != NULL)
+        quota_set_total(session->server, QUOTA_SPILL_BYTES, files->capacity(files));
+    enum quota_verdict verdict = quota_check(&session->quota, QUOTA_SPILL_BYTES, bytes.size);
+    if (verdict != QUOTA_FITS) {
+        memory_note_quota(session, QUOTA_SPILL_BYTES, verdict);
+        return STATUS_FULL;
+    }
+    quota_charge(&session->quota, QUOTA_SPILL_BYTES, bytes.size);
+    charged_of(file)->bytes += bytes.size;
+    return files->append(files, charged_of(file)->file, bytes);
+}
+
+static enum status charged_read(struct spill_files *own, struct spill_file *file, uint64_t offset,
+                                uint8_t *to, size_t size) {
+    struct spill_files *files = session_of(own)->server->options.spill_files;
+    return files->read(files, charged_of(file)->file, offset, to, size);
+}
+
+static void charged_close(struct spill_files *own, struct spill_file *file) {
+    struct session *session = session_of(own);
+    struct spill_files *files = session->server->options.spill_files;
+    struct chunk_source *source = session_source(session);
+    struct charged_file *charged = charged_of(file);
+    files->close(files, charged->file);
+    quota_give(&session->quota, QUOTA_SPILL_BYTES, charged->bytes);
+    source->give(source, charged, sizeof *charged);
+}
+
+void spill_quota_open(struct session *session) {
+    session->memory.charged_files = (struct spill_files){.open = charged_open,
+                                                         .append = charged_append,
+                                                         .read = charged_read,
+                                                         .close = charged_close};
+    bool has_files = session->server->options.spill_files != NULL;
+    session->memory.spill_files = has_files ? &session->memory.charged_files : NULL;
+}

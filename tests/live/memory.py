@@ -1,0 +1,288 @@
+#!/usr/bin/python3
+"""Memory, temporary tables and spill files: one account takes all that it can get, in a cluster of --memory 256M.
+
+Each time it must get an error that names the limit, another account must be served, and root must be able to see the use and
+end it. The SQL daemon's peak of resident memory is checked at the end, because it also shows memory that was not charged."""
+import contextlib
+import os
+import struct
+import subprocess
+import sys
+import tempfile
+
+import pymysql
+from pymysql.constants import COMMAND
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
+import longs  # noqa: E402
+from live import Cases, Cluster, expect, wait_until  # noqa: E402
+from queries import error_of, run  # noqa: E402
+
+MIB = 1 << 20
+SHARE = 24 * MIB  # Most cases lower the share to this, to be quick.
+TEXT = "REPEAT('a', 1000000)"
+THOUSAND = "(SELECT a.n * 100 + b.n * 10 + c.n AS n FROM ten a, ten b, ten c) thousand"
+
+
+def connect(c, user, **options):
+    return pymysql.connect(host="127.0.0.1", port=c.port, user=user, database="d", autocommit=True, read_timeout=120, **options)
+
+
+def used(connection, resource):
+    rows = run(connection, "SELECT * FROM information_schema.ACCOUNT_RESOURCE_USAGE")
+    return sum(row[3] for row in rows if row[0] == "hog" and row[2] == resource)
+
+
+def refusal_of(function, *arguments):
+    """Returns the number and the message of the first error."""
+    try:
+        function(*arguments)
+    except pymysql.err.MySQLError as error:
+        return error.args
+    raise AssertionError("nothing was refused")
+
+
+def exhausts(c, resource, attack, error=1226):
+    with connect(c, "other") as other:
+        hog = connect(c, "hog")
+        number, message = refusal_of(attack, hog)
+        expect(number == error and (error != 1226 or f"tessera_account_max_{resource}" in message), f"{number}: {message}")
+        run(hog, "SET NAMES utf8mb4")
+        expect(run(hog, "SELECT 1") == ((1,),), "the connection did not survive")
+        expect(run(other, f"SELECT LENGTH({TEXT})") == ((1000000,),), "another account is not served")
+        run(other, f"CREATE TEMPORARY TABLE own SELECT n, REPEAT('x', 1000) AS text FROM {THOUSAND}")
+        run(other, "SET tmp_table_size = 1024")
+        expect(len(run(other, "SELECT n FROM own ORDER BY CONCAT(text, n)")) == 1000, "another account cannot sort")
+    with connect(c, "root") as root:
+        run(root, f"KILL {hog.thread_id()}")
+        expect(wait_until(lambda: used(root, resource) == 0), f"{used(root, resource)} bytes stay")
+    hog._force_close()
+
+
+def statements(*texts):
+    return lambda connection: [run(connection, text) for text in texts]
+
+
+def repeated(first, text, count=400):
+    """Runs `text` with {i} replaced by each number."""
+    return lambda connection: [run(connection, sql) for sql in (first, *(text.replace("{i}", str(i)) for i in range(count)))]
+
+
+def prepare(connection, sql):
+    connection._execute_command(COMMAND.COM_STMT_PREPARE, sql)
+    statement, columns, parameters = struct.unpack("<xIHH", connection._read_packet()._data[:9])
+    for _ in range(columns + parameters + bool(columns) + bool(parameters)):
+        connection._read_packet()
+    return statement
+
+
+def protocol_cursors(connection):
+    for _ in range(100):
+        statement = prepare(connection, f"SELECT {TEXT} FROM ten")
+        connection._execute_command(COMMAND.COM_STMT_EXECUTE, struct.pack("<IBI", statement, 1, 1))
+        for _ in range(3):  # the count of columns, a definition, an end
+            connection._read_packet()
+
+
+def long_data(connection):
+    ids = [prepare(connection, "DO LENGTH(?)") for _ in range(40)]
+    for statement in ids:
+        longs.send(connection, COMMAND.COM_STMT_SEND_LONG_DATA, struct.pack("<IH", statement, 0), bytes(MIB))
+    longs.send(connection, COMMAND.COM_STMT_EXECUTE, struct.pack("<IBIBBH", ids[-1], 0, 1, 0, 1, 252))
+    connection._read_packet()
+
+
+def long_packet(connection):
+    longs.send(connection, COMMAND.COM_QUERY, b"DO 1 /*", b" " * (40 * MIB), b"*/")
+    connection._read_packet()
+
+
+def nested(function, depth=90):
+    return "DO LENGTH(" + function[0] * depth + "@a" + function[1] * depth + ")"
+
+
+LONG = "SET @a = REPEAT('a', 5000000)"
+ATTACKS = {
+    "prepared statements": repeated(f"SET @s = CONCAT('SELECT 1 /*', {TEXT}, '*/')", "PREPARE s{i} FROM @s"),
+    "savepoints": repeated("BEGIN", "SAVEPOINT s{i}" + "x" * 200000),
+    "user variables": repeated("DO 1", f"SET @v{{i}} = {TEXT}"),
+    "HANDLERs": repeated("DO 1", "HANDLER ten OPEN AS h{i}" + "x" * 200000),
+    "cursors of the protocol": protocol_cursors,
+    "cursors of a recursive procedure": statements("SET max_sp_recursion_depth = 50", "CALL cursors()"),
+    "a procedure that ignores errors": statements("CALL stubborn()", f"SET @last = {TEXT}"),
+    "long data": long_data,
+    "a long packet": long_packet,
+    "JSON_SEARCH": statements(f"""DO JSON_SEARCH(CONCAT('{{"', {TEXT}, '":[', REPEAT('"a",', 3000), '"a"]}}'), 'all', 'a')"""),
+    "many copies in one row": statements(LONG, "SELECT " + ", ".join(["LENGTH(CONCAT(@a, 1))"] * 500)),
+    "many parts of one text": statements(LONG, "SELECT DISTINCT " + ", ".join(f"SUBSTR(@a, {i})" for i in range(2, 200)) + " FROM ten"),
+    "many aggregates of one text": statements(LONG, "SELECT " + ", ".join(f"MAX(IF(n < {i}, @a, ''))" for i in range(1, 200)) + " FROM ten"),
+    "the conversion of a row": statements("SET @a = REPEAT(_utf8mb4 0xc3a4, 1000000)", "SET character_set_results = latin1", "SELECT " + ", ".join(["@a"] * 100)),
+    "the parameters of EXECUTE": statements(LONG, "PREPARE s FROM 'DO ?" + ", ?" * 200 + "'", "EXECUTE s USING @a" + ", @a" * 200),
+    "nested functions": statements(LONG, nested(("REVERSE(", ")"))),
+    "a large plan": statements("SELECT " + " UNION ALL ".join(["SELECT n FROM ten"] * 20000)[7:]),
+    "a recursive CTE": statements(f"WITH RECURSIVE r (n, t) AS (SELECT 1, {TEXT} UNION SELECT n + 1, t FROM r WHERE n < 900) "
+                                  "SELECT GROUP_CONCAT(n), JSON_LENGTH(JSON_ARRAYAGG(t)) FROM r"),
+    "a regular expression": statements("DO 'a' REGEXP REPEAT('a', 500000)"),
+}
+
+
+def memory_is_given_back(c):
+    """The same statements in a loop, each of which undoes the one before."""
+    with connect(c, "hog") as hog:
+        name = "x" * 200000
+        run(hog, "BEGIN")
+        for _ in range(150):
+            for text in (f"SAVEPOINT {name}", f"SET @a = {TEXT}", "SET @a = NULL"):
+                run(hog, text)
+        expect(error_of(hog, f"SELECT JSON_ARRAYAGG({TEXT}) FROM {THOUSAND}") == 1226, "no refusal")
+        expect(used(hog, "memory_bytes") < MIB, f"{used(hog, 'memory_bytes')} bytes stay")
+
+
+def sorts_spill_earlier(c):
+    with connect(c, "hog") as hog:
+        run(hog, "SET tmp_table_size = 1 << 30")
+        rows = run(hog, f"SELECT n FROM {THOUSAND} ORDER BY CONCAT(n, REPEAT('x', 30000)), MD5(n)")
+        expect(len(rows) == 1000, f"{len(rows)} rows")
+
+
+def file_is_read_at_the_pace_of_its_statement(c):
+    with tempfile.NamedTemporaryFile() as file, connect(c, "hog", local_infile=True) as hog:
+        file.write((b"x" * 999 + b"\n") * 40000)
+        file.flush()
+        run(hog, "CREATE TEMPORARY TABLE lengths (n INT)")
+        run(hog, f"LOAD DATA LOCAL INFILE '{file.name}' INTO TABLE lengths (@t) SET n = IF(@s, 1, @s := 1 + SLEEP(0.3))")
+        expect(run(hog, "SELECT COUNT(*) FROM lengths") == ((40000,),), "rows are missing")
+
+
+def limits_of_mysql(c, root):
+    run(root, "SET GLOBAL connection_memory_limit = 8000000")
+    exhausts(c, "memory_bytes", statements(LONG), 4082)
+    with connect(c, "hog") as hog:
+        expect(error_of(hog, "SET connection_memory_limit = 1 << 40") == 1227, "an account raised its own limit")
+    with connect(c, "root") as exempt:
+        run(exempt, LONG)
+    run(root, "SET GLOBAL connection_memory_limit = DEFAULT, GLOBAL global_connection_memory_limit = 17000000")
+    exhausts(c, "memory_bytes", statements("SET @a = REPEAT('a', 9000000)"), 4081)
+    run(root, "SET GLOBAL global_connection_memory_limit = DEFAULT")
+
+
+def fill_temporary(connection):
+    run(connection, "CREATE TEMPORARY TABLE filled (t TEXT)")
+    for _ in range(200):
+        run(connection, f"INSERT INTO filled SELECT REPEAT('x', 1900) FROM {THOUSAND}")
+
+
+def temporary_tables_of_five_connections(c):
+    """With the default shares."""
+    with contextlib.ExitStack() as stack:
+        for _ in range(5):
+            hog = stack.enter_context(connect(c, "hog"))
+            number, message = refusal_of(fill_temporary, hog)
+            expect(number == 1226 and "tessera_account_max_temporary_bytes" in message, f"{number}: {message}")
+        with connect(c, "other") as other:
+            run(other, f"CREATE TEMPORARY TABLE own SELECT REPEAT('x', 8000) AS t FROM {THOUSAND}")
+
+
+def refused_rows_stay_refused(connection):
+    refusal_of(fill_temporary, connection)
+    errors = [error_of(connection, "INSERT INTO filled VALUES (REPEAT('y', 60000))") for _ in range(120)]
+    expect(errors[100:] == [1226] * 20, f"{errors}")
+    run(connection, "CREATE TEMPORARY TABLE more (n INT)")
+
+
+def leave_unread(c, root):
+    """Returns a connection whose sorted result of about 30 MB waits in spill files."""
+    hog = connect(c, "hog")
+    run(hog, "SET tmp_table_size = 1000000")
+    hog._execute_command(COMMAND.COM_QUERY, f"SELECT CONCAT(n, REPEAT('x', 30000)) FROM {THOUSAND} ORDER BY MD5(n)")
+    hog._sock.recv(1)
+    expect(wait_until(lambda: used(root, "spill_bytes") > 25000000), f"{used(root, 'spill_bytes')} bytes are in files")
+    return hog
+
+
+def unread_results_count(c, root):
+    reader = leave_unread(c, root)
+    run(root, f"SET GLOBAL tessera_account_max_spill_bytes = {used(root, 'spill_bytes') + MIB}")
+
+    def attack(hog):
+        try:
+            statements("SET tmp_table_size = 1024", f"SELECT REPEAT('x', 9000), n FROM {THOUSAND} ORDER BY MD5(n)")(hog)
+        finally:
+            run(root, f"KILL {reader.thread_id()}")
+    exhausts(c, "spill_bytes", attack)
+
+
+def set_up(c):
+    c.mysql("SET GLOBAL local_infile = ON; CREATE DATABASE d; USE d; CREATE TABLE ten (n INT PRIMARY KEY);"
+            "INSERT INTO ten VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9);"
+            "CREATE USER hog, other; GRANT ALL ON d.* TO hog, other")
+    root = connect(c, "root")
+    run(root, f"CREATE PROCEDURE cursors() BEGIN DECLARE c CURSOR FOR SELECT {TEXT} FROM ten; OPEN c; CALL cursors(); END")
+    run(root, "CREATE PROCEDURE stubborn() BEGIN DECLARE i INT DEFAULT 0; DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;"
+              f"WHILE i < 1000 DO SET i = i + 1, @s = CONCAT('SET @v', i, ' = ', {TEXT!r}); PREPARE s FROM @s; EXECUTE s; END WHILE;"
+              "END")
+    return root
+
+
+def on_small_disk(directory):
+    """Runs in a mount namespace. Another writer fills the disk while an unread result holds much of it."""
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=400M,mode=700", "tmpfs", directory], check=True)
+    tempfile.tempdir = directory
+    with Cluster("--embedded") as c:
+        root, pid = set_up(c), c.pid("sql1")
+
+        def free_bytes():
+            return os.statvfs(directory).f_bavail * os.statvfs(directory).f_frsize
+        with connect(c, "root") as large:
+            number, message = refusal_of(run, large, f"SELECT REPEAT('x', 500000), n FROM {THOUSAND} ORDER BY MD5(n)")
+            expect(number == 1226 and "spill_bytes of all accounts" in message, f"{number}: {message}")
+        hog = leave_unread(c, root)
+        with open(os.path.join(directory, "other"), "wb") as file:
+            os.posix_fallocate(file.fileno(), 0, free_bytes() - 5 * MIB)
+        expect(wait_until(lambda: free_bytes() > 25 * MIB), f"only {free_bytes()} bytes are free")
+        hog._force_close()
+        run(root, "INSERT INTO ten VALUES (10)")
+        expect(c.pid("sql1") == pid, "the daemon has ended")
+
+
+def small_disk():
+    with tempfile.TemporaryDirectory() as directory:
+        done = subprocess.run(["unshare", "-rm", sys.executable, os.path.abspath(__file__), directory], check=False, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=200)
+        expect(done.returncode == 0, done.stdout[-1500:])
+
+
+def peak_is_within_the_budget(c):
+    with open(f"/proc/{c.pid('sql1')}/status", encoding="ascii") as file:
+        status = {line.split()[0]: line.split()[1] for line in file if line.startswith("Vm")}
+    is_sanitized = int(status["VmSize:"]) > 1 << 32  # ASan reserves terabytes, and keeps freed memory.
+    expect(is_sanitized or int(status["VmHWM:"]) < 256 * 1024, f"{status['VmHWM:']} KiB were resident")
+
+
+def main():
+    cases = Cases()
+    with Cluster("--memory", "256M") as c:
+        root, pid = set_up(c), c.pid("sql1")
+        cases.run("the default share ends user variables", exhausts, c, "memory_bytes", ATTACKS["user variables"])
+        cases.run("five connections do not take all temporary tables", temporary_tables_of_five_connections, c)
+        run(root, f"SET GLOBAL tessera_account_max_memory_bytes = {SHARE}")
+        for name, attack in ATTACKS.items():
+            cases.run(f"the share of memory ends {name}", exhausts, c, "memory_bytes", attack)
+        cases.run("memory is given back", memory_is_given_back, c)
+        cases.run("a sort spills before it reaches the share", sorts_spill_earlier, c)
+        cases.run("a file is not buffered while its statement waits", file_is_read_at_the_pace_of_its_statement, c)
+        cases.run("MySQL's variables limit connections", limits_of_mysql, c, root)
+        run(root, "SET GLOBAL tessera_account_max_temporary_bytes = 8000000")
+        cases.run("the share of temporary tables", exhausts, c, "temporary_bytes", refused_rows_stay_refused)
+        cases.run("unread results count against the share of spill files", unread_results_count, c, root)
+        cases.run("the daemon stayed within its memory", peak_is_within_the_budget, c)
+        cases.fact("the SQL daemon has not ended", c.pid("sql1") == pid)
+    if subprocess.run(["unshare", "-rm", "true"], check=False, stderr=subprocess.DEVNULL).returncode == 0:
+        cases.run("spill files leave room on a small disk", small_disk)
+    else:
+        print("skipped: spill files on a small disk, which needs a mount namespace")
+    cases.end()
+
+
+if __name__ == "__main__":
+    on_small_disk(sys.argv[1]) if len(sys.argv) > 1 else main()
