@@ -352,7 +352,8 @@ static enum status bind_named(struct binder *binder, const struct ast_insert *as
     scope.select = arena_new(binder->arena, struct bound_select);
     scope.views = VIEWS_ARE_MERGED;
     binder->names_a_target = 1;
-    binder->target_privileges = NEED_INSERT | (ast->is_replace ? NEED_DELETE : 0);
+    binder->target_privileges = NEED_INSERT | (ast->is_replace ? NEED_DELETE : 0) |
+                                (ast->on_duplicate.count > 0 ? NEED_UPDATE : 0);
     enum status status = bind_from(binder, &refs, &from);
     binder->names_a_target = 0;
     scope_close(binder, &scope);

@@ -296,13 +296,16 @@ static enum status bind_ref(struct binder *binder, const struct ast_table_ref *r
 static enum status bind_table(struct binder *binder, const struct ast_table_ref *ref,
                               struct bound_from **out) {
     struct bound_table *table = NULL;
+    uint8_t names_a_target = binder->names_a_target;
     enum status status;
     switch (ref->kind) {
     case AST_TABLE_NAMED: status = bind_named(binder, ref, &table); break;
     case AST_TABLE_DERIVED: status = bind_derived(binder, ref, &table); break;
     default:
         table = table_new(binder, BOUND_JSON);
+        binder->names_a_target = 0; /* JSON_TABLE reads its document. */
         status = bind_json_table(binder, ref, table);
+        binder->names_a_target = names_a_target;
         break;
     }
     if (status == STATUS_OK) status = scope_add(binder, table);

@@ -84,15 +84,23 @@ static bool is_multi_table(const struct ast_table_refs *tables) {
 static enum status bind_modify_from(struct binder *binder, const struct modify_parts *parts,
                                     struct bound_modify *modify) {
     struct bound_select *source = modify->source;
-    binder->names_a_target =
-        parts->tables->count == 1; /* which tables are read shows by their columns */
-    binder->target_privileges = modify->is_delete ? NEED_DELETE : NEED_UPDATE;
-    /* The targets among several tables are not known yet, so any privilege lets binding go on. */
-    if (is_multi_table(parts->tables)) binder->target_privileges = 0;
+    binder->names_a_target = 1; /* need_sources notes the tables that are only read. */
     enum status status = bind_from(binder, parts->tables, &source->from);
     binder->names_a_target = 0;
     bind_take_tables(binder, source);
     return status;
+}
+
+/* A joined table needs SELECT even if no column of it is named, because the number of changed rows
+ * tells whether it has rows. */
+static void need_sources(struct binder *binder, const struct bound_modify *modify) {
+    for (uint32_t i = 0; i < binder->scope->table_count; i++) {
+        const struct bound_table *table = binder->scope->tables[i];
+        bool is_target = false;
+        for (uint32_t k = 0; k < modify->target_count; k++)
+            is_target = is_target || modify->targets[k].named == table;
+        if (!is_target) bind_need_rows(binder, table);
+    }
 }
 
 static bool shows_column(const struct bound_target *target, uint32_t column) {
@@ -258,12 +266,15 @@ enum status bind_update(struct binder *binder, const struct ast_update *ast) {
     bind_note_block(binder, modify->source, ast->hints, NULL);
     modify->ctes = ctes.ctes;
     modify->cte_count = ctes.count;
+    /* The targets among several tables are not known yet, so any privilege lets binding go on. */
+    binder->target_privileges = is_multi_table(&ast->tables) ? 0 : NEED_UPDATE;
     if (status == STATUS_OK) status = bind_modify_from(binder, &parts, modify);
     uint32_t from_count = modify->source->row_subquery_count;
     for (uint32_t i = 0; i < ast->set.count && status == STATUS_OK; i++) {
         scope.clause = CLAUSE_FIELDS;
         status = bind_assignment(binder, &ast->set.items[i], modify);
     }
+    if (status == STATUS_OK) need_sources(binder, modify);
     take_set_subqueries(binder, modify, from_count);
     for (uint32_t i = 0; i < modify->target_count && status == STATUS_OK; i++)
         status = finish_target(binder, modify, &modify->targets[i]);
@@ -347,7 +358,10 @@ enum status bind_delete(struct binder *binder, const struct ast_delete *ast) {
     bind_note_block(binder, modify->source, ast->hints, NULL);
     modify->ctes = ctes.ctes;
     modify->cte_count = ctes.count;
+    binder->target_privileges = ast->is_multi ? NEED_SELECT : NEED_DELETE;
     if (status == STATUS_OK) status = bind_modify_from(binder, &parts, modify);
+    /* There are no targets yet, so this covers all tables, as MySQL requires. */
+    if (status == STATUS_OK && ast->is_multi) need_sources(binder, modify);
     if (status == STATUS_OK) status = bind_delete_targets(binder, ast, modify);
     if (status == STATUS_OK) status = bind_modify_rest(binder, &parts, modify);
     bind_join_subqueries(binder, modify->source);

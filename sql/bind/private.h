@@ -168,6 +168,8 @@ void bind_need(struct binder *binder, const struct bound_table *table, uint32_t 
 void bind_need_column(struct binder *binder, const struct bound_table *table, uint32_t column,
                       uint32_t privileges);
 /* Its columns were not named one by one, but meant as a whole: errors are about the table. */
+/* Notes SELECT on the table, and on the tables behind it if it is a merged view. */
+void bind_need_rows(struct binder *binder, const struct bound_table *named);
 /* Notes that the tables in scope were searched in vain for a column that was to be read. */
 void bind_need_unknown(struct binder *binder, const struct ast_expr *column);
 void bind_need_whole(struct binder *binder, const struct bound_table *table, uint32_t privileges);

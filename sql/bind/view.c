@@ -157,6 +157,11 @@ static void need_all(struct binder *binder, const struct merged_view *view) {
     binder->security = security;
 }
 
+void bind_need_rows(struct binder *binder, const struct bound_table *named) {
+    bind_need(binder, named, NEED_SELECT);
+    if (named->kind == BOUND_VIEW) need_all(binder, named->view);
+}
+
 static enum status bind_view_query(struct binder *binder, const struct ast_query *ast,
                                    struct merged_view *view, struct bound_table *table) {
     bool is_plain = !view->is_temptable && is_plain_text(ast);

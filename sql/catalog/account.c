@@ -213,6 +213,22 @@ struct slice account_object_name(struct slice user, struct slice host, struct ar
     return buffer_slice(&name);
 }
 
+/* The options are stored as exceptions from the global GRANT OPTION, which is the only one that
+ * older entries have. */
+static uint64_t grantable_by_default(const struct account *account) {
+    return (account->global & PRIVILEGE(GRANT)) != 0 ? PRIVILEGES_DYNAMIC : 0;
+}
+
+uint64_t account_grantable(const struct account *account) {
+    return (grantable_by_default(account) ^ account->numbers[ACCOUNT_GRANT_EXCEPTIONS]) &
+           account->global;
+}
+
+void account_set_grantable(struct account *account, uint64_t privileges) {
+    account->numbers[ACCOUNT_GRANT_EXCEPTIONS] =
+        (grantable_by_default(account) ^ privileges) & account->global & PRIVILEGES_DYNAMIC;
+}
+
 struct account *account_copy(const struct account *account, struct arena *arena) {
     struct buffer bytes = buffer_of(arena);
     struct account *copy = arena_new(arena, struct account);
@@ -322,7 +338,9 @@ static void add_table(struct account *account, const struct account_table *from,
 }
 
 void account_add(struct account *account, const struct account *from, struct arena *arena) {
+    uint64_t grantable = account_grantable(account) | account_grantable(from);
     account->global |= from->global;
+    account_set_grantable(account, grantable);
     for (uint32_t i = 0; i < from->database_count; i++)
         account_database_of(account, from->databases[i].pattern, arena)->privileges |=
             from->databases[i].privileges;

@@ -62,9 +62,10 @@ enum account_number {
     ACCOUNT_HISTORY,
     ACCOUNT_REUSE_DAYS,
     ACCOUNT_REQUIRES_CURRENT,
-    ACCOUNT_PASSWORD_US, /* when the password was set */
-    ACCOUNT_UNLOCKED_US, /* when failed logins were forgiven */
-    ACCOUNT_ID,          /* drawn at random by CREATE USER; read it with account_id */
+    ACCOUNT_PASSWORD_US,      /* when the password was set */
+    ACCOUNT_UNLOCKED_US,      /* when failed logins were forgiven */
+    ACCOUNT_ID,               /* drawn at random by CREATE USER; read it with account_id */
+    ACCOUNT_GRANT_EXCEPTIONS, /* see account_grantable */
     ACCOUNT_NUMBER_COUNT
 };
 struct account {
@@ -115,6 +116,11 @@ bool account_list_has_lost_roles(const struct account_list *list);
 void account_walk_begin(struct account_list *list);
 bool account_walk_visit(struct account_list *list, const struct account *account);
 bool account_walk_has(const struct account_list *list, const struct account *account);
+
+/* Each dynamic privilege has its own GRANT OPTION. These get and set the privileges that have it.
+ * Set them again after any change of `global`. */
+uint64_t account_grantable(const struct account *account);
+void account_set_grantable(struct account *account, uint64_t privileges);
 
 /* Deep copy that may be changed. */
 struct account *account_copy(const struct account *account, struct arena *arena);

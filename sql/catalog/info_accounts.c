@@ -196,7 +196,7 @@ static enum status rows_of_global_grants(struct info_row *row, const struct acco
         info_text(row, account->user);
         info_text(row, account->host);
         info_literal(row, privilege_info((enum privilege_place)i)->text);
-        put_flag(row, (account->global & PRIVILEGE(GRANT)) != 0);
+        put_flag(row, account_grantable(account) >> i & 1);
         status = info_emit(row);
     }
     return status;
@@ -234,7 +234,10 @@ static enum status rows_of_place(struct info_row *row, const struct grant_place 
         info_literal(row, "def");
         for (uint32_t n = 0; n < place->name_count; n++) info_text(row, place->names[n]);
         info_literal(row, is_usage ? "USAGE" : privilege_info((enum privilege_place)i)->text);
-        info_literal(row, place->is_grantable ? "YES" : "NO");
+        bool is_grantable = (PRIVILEGES_DYNAMIC >> i & 1) != 0
+                                ? (account_grantable(place->account) >> i & 1) != 0
+                                : place->is_grantable;
+        info_literal(row, is_grantable ? "YES" : "NO");
         status = info_emit(row);
     }
     return status;

@@ -61,6 +61,13 @@ uint64_t privilege_global(struct session *session) {
     return held;
 }
 
+uint64_t privilege_grantable(struct session *session) {
+    const struct holders holders = holders_of(session);
+    uint64_t grantable = 0;
+    for (uint32_t i = 0; i < holders.count; i++) grantable |= account_grantable(holders.items[i]);
+    return grantable;
+}
+
 typedef bool database_matcher(struct slice pattern, struct slice name);
 
 /* As in MySQL, the grants of one account on several matching patterns do not add up. Only the most
@@ -261,6 +268,16 @@ enum status privilege_check_table(struct session *session, uint64_t needed, stru
 enum status privilege_check_any(struct session *session, struct slice database,
                                 struct slice table) {
     if (privilege_any_on_table(session, database, table)) return STATUS_OK;
+    return privilege_check_table(session, PRIVILEGE(SELECT), database, table);
+}
+
+/* As in MySQL, SELECT is the only privilege that counts above the level of the table. */
+enum status privilege_check_describe(struct session *session, struct slice database,
+                                     struct slice table) {
+    const struct holders holders = holders_of(session);
+    for (uint32_t i = 0; i < holders.count; i++)
+        if (table_entry(holders.items[i], database, table) != NULL)
+            return privilege_check_any(session, database, table);
     return privilege_check_table(session, PRIVILEGE(SELECT), database, table);
 }
 

@@ -27,6 +27,7 @@ static_assert(PRIVILEGE_COUNT <= 64, "a set of privileges is a uint64_t");
 #define PRIVILEGES_OF_COLUMNS                                                                      \
     (PRIVILEGE(SELECT) | PRIVILEGE(INSERT) | PRIVILEGE(UPDATE) | PRIVILEGE(REFERENCES))
 #define PRIVILEGE_STATIC_COUNT ((uint32_t)PRIVILEGE_PLACE_DROP_ROLE + 1)
+#define PRIVILEGES_DYNAMIC     (PRIVILEGES_ALL >> PRIVILEGE_STATIC_COUNT << PRIVILEGE_STATIC_COUNT)
 
 /* Where a privilege may be granted: bits of `levels`. */
 enum privilege_level {
@@ -55,6 +56,8 @@ uint64_t privilege_table(struct session *session, struct slice database, struct 
 /* The same, with what it holds on the column. */
 uint64_t privilege_column(struct session *session, struct slice database, struct slice table,
                           struct slice column);
+/* The dynamic privileges that are held WITH GRANT OPTION. */
+uint64_t privilege_grantable(struct session *session);
 /* The privileges held on every database that the pattern of a GRANT matches. */
 uint64_t privilege_pattern(struct session *session, struct slice pattern);
 /* Whether some operation is allowed on the table or one of its columns, which makes it visible. */
@@ -91,6 +94,9 @@ MUST_USE enum status privilege_check_database(struct session *session, uint64_t 
 MUST_USE enum status privilege_check_any(struct session *session, struct slice database,
                                          struct slice table);
 MUST_USE enum status privilege_check_use(struct session *session, struct slice database);
+/* For DESCRIBE, SHOW COLUMNS and SHOW INDEX. */
+MUST_USE enum status privilege_check_describe(struct session *session, struct slice database,
+                                              struct slice table);
 /* ER_PROCACCESS_DENIED_ERROR (1370). `needed` is EXECUTE or ALTER ROUTINE. */
 MUST_USE enum status privilege_check_routine(struct session *session, uint64_t needed, uint8_t kind,
                                              const struct ast_name *name);

@@ -100,19 +100,30 @@ static const char *denied_command(uint64_t missing) {
     return (missing & PRIVILEGE(EXECUTE)) != 0 ? "execute" : "grant";
 }
 
+static bool names_only_dynamic(const struct grant *grant) {
+    uint64_t named = grant->privileges & ~(grant->ast->with_grant ? PRIVILEGE(GRANT) : 0);
+    return named != 0 && (named & ~PRIVILEGES_DYNAMIC) == 0;
+}
+
+static enum status check_global_grantor(const struct grant *grant) {
+    struct session *session = grant->session;
+    uint64_t needed = grant->privileges & ~PRIVILEGES_DYNAMIC;
+    if (!names_only_dynamic(grant)) needed |= PRIVILEGE(GRANT);
+    if ((needed & ~privilege_global(session)) != 0) return privilege_refuse_account(session);
+    if ((grant->privileges & PRIVILEGES_DYNAMIC & ~privilege_grantable(session)) == 0)
+        return STATUS_OK;
+    return diagnostics_error(session->frame->diagnostics, ER_SPECIFIC_ACCESS_DENIED_ERROR,
+                             "GRANT OPTION");
+}
+
 static enum status check_grantor(const struct grant *grant) {
+    if (grant->level == PRIVILEGE_GLOBAL) return check_global_grantor(grant);
     struct session *session = grant->session;
     struct arena *arena = session->frame->arena;
     uint64_t held = held_by_grantor(grant), needed = grant->privileges | PRIVILEGE(GRANT);
     if ((needed & ~held) == 0) return STATUS_OK;
     const char *user = arena_text(arena, session_principal(session)->account.user);
     const char *host = arena_text(arena, session_principal(session)->account.host);
-    const uint64_t dynamic = privilege_of_level(PRIVILEGE_DYNAMIC);
-    if ((grant->privileges & ~dynamic & ~PRIVILEGE(GRANT)) == 0 &&
-        (grant->privileges & dynamic) != 0)
-        return diagnostics_error(session->frame->diagnostics, ER_SPECIFIC_ACCESS_DENIED_ERROR,
-                                 "GRANT OPTION");
-    if (grant->level == PRIVILEGE_GLOBAL) return privilege_refuse_account(session);
     if (grant->level == PRIVILEGE_DATABASE)
         return diagnostics_error(session->frame->diagnostics, ER_DBACCESS_DENIED_ERROR, user, host,
                                  arena_text(arena, grant->database));
@@ -223,15 +234,27 @@ static void change_columns(const struct grant *grant, struct account_table *tabl
     }
 }
 
+/* WITH GRANT OPTION covers the privileges that the statement names. Granting the privilege GRANT
+ * OPTION by name covers all the dynamic ones that the account holds. */
+static void change_global(const struct grant *grant, struct account *account) {
+    uint64_t privileges = grant->privileges, grantable = account_grantable(account);
+    if (names_only_dynamic(grant)) privileges &= ~PRIVILEGE(GRANT);
+    change(&account->global, privileges, grant->revokes ? GRANT_REVOKES : GRANT_GIVES);
+    if (!grant->revokes && (grant->privileges & PRIVILEGE(GRANT)) != 0)
+        grantable |= grant->ast->with_grant ? privileges : account->global;
+    account_set_grantable(account, grantable);
+}
+
 static void apply(const struct grant *grant, struct account *account) {
     struct arena *arena = grant->session->frame->arena;
     if (grant->ast->everything) {
         account->global = 0;
+        account_set_grantable(account, 0);
         account->database_count = account->table_count = account->routine_count = 0;
         return; /* its roles stay */
     }
     if (grant->level == PRIVILEGE_GLOBAL) {
-        change(&account->global, grant->privileges, grant->revokes ? GRANT_REVOKES : GRANT_GIVES);
+        change_global(grant, account);
     } else if (grant->level == PRIVILEGE_DATABASE) {
         struct account_database *database = account_database_of(account, grant->database, arena);
         change(&database->privileges, grant->privileges,
@@ -429,21 +452,23 @@ static void put_names(struct buffer *out, uint64_t privileges, uint64_t all) {
     }
 }
 
-static void put_column_names(struct buffer *out, const struct account_table *table) {
-    bool has_table_privileges = (table->privileges & ~PRIVILEGE(GRANT)) != 0;
-    bool is_first = !has_table_privileges;
+/* MySQL lists the privileges in their fixed order, each followed by its columns. */
+static void put_with_columns(struct buffer *out, const struct account_table *table) {
+    const char *separator = "";
     for (uint32_t p = 0; p < PRIVILEGE_COUNT; p++) {
+        const char *name = privilege_info((enum privilege_place)p)->text;
         bool is_open = false;
+        if (p != PRIVILEGE_PLACE_GRANT && (table->privileges >> p & 1) != 0) {
+            buffer_printf(out, "%s%s", separator, name);
+            separator = ", ";
+        }
         for (uint32_t c = 0; c < table->column_count; c++) {
             if ((table->columns[c].privileges >> p & 1) == 0) continue;
-            if (!is_open && !is_first) buffer_append(out, SLICE_LITERAL(", "));
-            if (!is_open)
-                buffer_printf(out, "%s (", privilege_info((enum privilege_place)p)->text);
-            else
-                buffer_append(out, SLICE_LITERAL(", "));
+            buffer_append(out, slice_of_text(separator));
+            if (!is_open) buffer_printf(out, "%s (", name);
             quote_name(out, table->columns[c].name);
             is_open = true;
-            is_first = false;
+            separator = ", ";
         }
         if (is_open) buffer_append_byte(out, ')');
     }
@@ -467,25 +492,33 @@ static enum privilege_place first_by_name(uint64_t privileges) {
     return first;
 }
 
+static enum status send_dynamic(struct session *session, const struct account *account,
+                                uint64_t privileges, uint64_t option) {
+    struct buffer line = buffer_of(session->frame->arena);
+    if (privileges == 0) return STATUS_OK;
+    buffer_append(&line, SLICE_LITERAL("GRANT "));
+    while (privileges != 0) {
+        enum privilege_place place = first_by_name(privileges);
+        privileges &= ~((uint64_t)1 << place);
+        buffer_printf(&line, "%s%s", privilege_info(place)->text, privileges != 0 ? "," : "");
+    }
+    buffer_append(&line, SLICE_LITERAL(" ON *.*"));
+    return send_line(session, &line, account, option);
+}
+
 static enum status send_global(struct session *session, const struct account *account) {
-    const uint64_t fixed = ((uint64_t)1 << PRIVILEGE_STATIC_COUNT) - 1;
+    uint64_t grantable = account_grantable(account);
     struct buffer line = buffer_of(session->frame->arena);
     buffer_append(&line, SLICE_LITERAL("GRANT "));
     /* MySQL spells all of *.* out. */
-    put_names(&line, account->global & fixed, 0);
+    put_names(&line, account->global & ~PRIVILEGES_DYNAMIC, 0);
     buffer_append(&line, SLICE_LITERAL(" ON *.*"));
     enum status status = send_line(session, &line, account, account->global);
-    uint64_t dynamic = account->global & ~fixed;
-    if (dynamic == 0 || status != STATUS_OK) return status;
-    line = buffer_of(session->frame->arena);
-    buffer_append(&line, SLICE_LITERAL("GRANT "));
-    while (dynamic != 0) {
-        enum privilege_place place = first_by_name(dynamic);
-        dynamic &= ~((uint64_t)1 << place);
-        buffer_printf(&line, "%s%s", privilege_info(place)->text, dynamic != 0 ? "," : "");
-    }
-    buffer_append(&line, SLICE_LITERAL(" ON *.*"));
-    return send_line(session, &line, account, account->global);
+    if (status == STATUS_OK)
+        status =
+            send_dynamic(session, account, account->global & PRIVILEGES_DYNAMIC & ~grantable, 0);
+    return status == STATUS_OK ? send_dynamic(session, account, grantable, PRIVILEGE(GRANT))
+                               : status;
 }
 
 static enum status send_database(struct session *session, const struct account *account,
@@ -502,11 +535,12 @@ static enum status send_database(struct session *session, const struct account *
 static enum status send_table(struct session *session, const struct account *account,
                               const struct account_table *table) {
     struct buffer line = buffer_of(session->frame->arena);
-    bool has_own = (table->privileges & ~PRIVILEGE(GRANT)) != 0;
+    const uint64_t all = privilege_of_level(PRIVILEGE_TABLE);
     buffer_append(&line, SLICE_LITERAL("GRANT "));
-    if (has_own || table->column_count == 0)
-        put_names(&line, table->privileges, privilege_of_level(PRIVILEGE_TABLE));
-    put_column_names(&line, table);
+    if (table->column_count == 0 || (table->privileges | PRIVILEGE(GRANT)) == all)
+        put_names(&line, table->privileges, all);
+    else
+        put_with_columns(&line, table);
     buffer_append(&line, SLICE_LITERAL(" ON "));
     session_quote_name(session, &line, table->database);
     buffer_append_byte(&line, '.');

@@ -50,11 +50,11 @@ static enum status on_table(struct session *session, uint64_t needed, const stru
     return is_temporary(session, name) ? STATUS_OK : on_stored(session, needed, name);
 }
 
-static enum status any_on_table(struct session *session, const struct ast_name *name) {
+static enum status for_describe(struct session *session, const struct ast_name *name) {
     struct slice database;
     enum status status = catalog_database(session, name->schema, &database);
     if (status != STATUS_OK || is_temporary(session, name)) return status;
-    return privilege_check_any(session, database, name->object);
+    return privilege_check_describe(session, database, name->object);
 }
 
 /* The privileges may be held on the table or on any of its columns. */
@@ -265,7 +265,7 @@ enum status needs_for_event(struct session *session, const struct ast_statement 
 /* ---- SHOW ---- */
 
 enum status needs_for_describe(struct session *session, const struct ast_statement *statement) {
-    return any_on_table(session, &statement->describe->table);
+    return for_describe(session, &statement->describe->table);
 }
 
 /* The handler also requires SHOW VIEW if the name turns out to be a view. */
@@ -289,7 +289,7 @@ static enum status for_show_create_trigger(struct session *session, const struct
 static enum status for_show_of_table(struct session *session, const struct ast_show *show) {
     struct ast_name name = show->name;
     if (show->schema.size > 0) name.schema = show->schema;
-    return any_on_table(session, &name);
+    return for_describe(session, &name);
 }
 
 static enum status for_show_events(struct session *session, struct slice written) {
