@@ -46,6 +46,7 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     witnesses_open(&cluster->witnesses, options->source);
     spread_open(&cluster->spread, options->source);
     schemas_open(&cluster->schemas, options->source);
+    cluster->schemas.skips_changes = options->skips_changes != 0;
     snapshots_open(&cluster->snapshots);
     marks_open(&cluster->marks);
     name_claims_open(&cluster->name_claims, options->source);
@@ -248,6 +249,16 @@ static void on_peer(struct cluster *cluster, const struct peer *peer) {
     cluster_changed(cluster);
 }
 
+/* A push is missing, or was overtaken: meta answers a report of version 0 with the whole
+ * dictionary. */
+static void cluster_ask_for_whole(struct cluster *cluster) {
+    cluster->is_whole_to_ask = cluster->incarnation == 0 || !cluster_sees_meta(cluster);
+    if (cluster->is_whole_to_ask) return;
+    struct message *message = cluster_message(cluster, MESSAGE_LEARNED, cluster->options.meta_node);
+    message->learned =
+        (struct learned){cluster->options.node, 0, schemas_in_use(&cluster->schemas)};
+}
+
 static void on_registered(struct cluster *cluster, const struct registered *registered) {
     if (registered->nonce != cluster->nonce) return;
     if (registered->status != STATUS_OK) {
@@ -261,6 +272,7 @@ static void on_registered(struct cluster *cluster, const struct registered *regi
     }
     cluster->register_at_us = UINT64_MAX;
     cluster_report_schema(cluster);
+    if (cluster->is_whole_to_ask) cluster_ask_for_whole(cluster);
     snapshot_on_configuration(cluster);
     cluster_changed(cluster);
 }
@@ -310,19 +322,18 @@ static void on_configuration(struct cluster *cluster, const struct message *mess
     cluster_changed(cluster);
 }
 
-/* A push is missing, or was overtaken: meta answers a report of version 0 with the whole
- * dictionary. */
-static void cluster_ask_for_whole(struct cluster *cluster) {
-    cluster->is_whole_to_ask = cluster->incarnation == 0 || !cluster_sees_meta(cluster);
-    if (cluster->is_whole_to_ask) return;
-    struct message *message = cluster_message(cluster, MESSAGE_LEARNED, cluster->options.meta_node);
-    message->learned =
-        (struct learned){cluster->options.node, 0, schemas_in_use(&cluster->schemas)};
+static void cluster_ask_for_part(struct cluster *cluster) {
+    struct message *message =
+        cluster_message(cluster, MESSAGE_DICTIONARY_NEXT, cluster->options.meta_node);
+    message->header.request_id = cluster->schemas.transfer_id;
+    message->dictionary_next.part = cluster->schemas.partial_next;
 }
 
-static void on_dictionary(struct cluster *cluster, const struct dictionary *dictionary) {
-    enum status status = schemas_take(&cluster->schemas, dictionary);
-    if (status == STATUS_END) return;
+static void on_dictionary(struct cluster *cluster, const struct message *message) {
+    enum status status =
+        schemas_take(&cluster->schemas, &message->dictionary, message->header.request_id);
+    if (status == STATUS_BUSY) cluster_ask_for_part(cluster);
+    if (status == STATUS_BUSY || status == STATUS_END) return;
     cluster->schemas.reported_version = 0; /* each push is answered */
     if (status == STATUS_OLD_SCHEMA || cluster->is_whole_to_ask)
         cluster_ask_for_whole(cluster);
@@ -351,7 +362,7 @@ static void on_message(struct cluster *cluster, const struct message *message) {
     case MESSAGE_PEER: on_peer(cluster, &message->peer); return;
     case MESSAGE_REGISTERED: on_registered(cluster, &message->registered); return;
     case MESSAGE_CONFIGURATION: on_configuration(cluster, message); return;
-    case MESSAGE_DICTIONARY: on_dictionary(cluster, &message->dictionary); return;
+    case MESSAGE_DICTIONARY: on_dictionary(cluster, message); return;
     case MESSAGE_BEAT: on_beat(cluster, message); return;
     case MESSAGE_STATUS_ASK: on_status_ask(cluster, message); return;
     }

@@ -41,6 +41,7 @@ struct cluster_options {
     uint32_t batch_rows;
     uint8_t keeps_old_plans;  /* a planted fault of the simulator, which breaks V5 */
     uint8_t waits_in_batches; /* another one, which breaks X16 */
+    uint8_t skips_changes;    /* another one, which breaks V6 */
 };
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,
                              struct effects *out);

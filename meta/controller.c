@@ -454,13 +454,14 @@ static void on_changed(struct controller *controller, const struct store_done *d
         return;
     }
     news_tell(controller, decision);
-    if (decision->is_dictionary_changed) dictionary_push(controller, decision);
+    bool is_pushed = !decision->is_dictionary_changed || dictionary_push(controller, decision);
     for (uint32_t i = 0; i < decision->pair_count; i++) {
         struct store_pair pair = decision->pairs[i];
         pair.revision = done->revision;
         enum status status = state_apply(&controller->state, &pair);
         CHECK(status == STATUS_OK); /* we wrote it */
     }
+    if (!is_pushed) dictionary_push_to_all(controller);
     machine_move(&controller->machine, LEADING);
     controller->is_decision_wanted = true;
     if (decision->is_placement_changed) {
@@ -499,6 +500,7 @@ static void on_learned(struct controller *controller, const struct message *mess
     member->learned_version = MAX(member->learned_version, learned->version);
     member->in_use_version = MAX(member->in_use_version, learned->in_use);
     uint32_t version = controller->state.dictionary.version;
+    if (learned->version >= version) transfer_end(&member->transfer); /* it had all of it */
     if (learned->version < version && member->is_registered && learned->version == 0)
         dictionary_push_whole(controller, learned->node);
     controller->is_decision_wanted = true;
@@ -544,6 +546,7 @@ static void on_message(struct controller *controller, const struct message *mess
     case MESSAGE_DDL: dictionary_on_ddl(controller, message); return;
     case MESSAGE_DICTIONARY_USE: on_dictionary_use(controller, message); return;
     case MESSAGE_LEARNED: on_learned(controller, message); return;
+    case MESSAGE_DICTIONARY_NEXT: dictionary_on_next(controller, message); return;
     case MESSAGE_DONE: dictionary_on_done(controller, message); return;
     case MESSAGE_BEAT: on_beat(controller, message); return;
     case MESSAGE_STATUS_ASK: on_status_ask(controller, message); return;

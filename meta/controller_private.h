@@ -19,6 +19,13 @@ struct member_store {
     uint32_t term;
     uint64_t position;
 };
+/* A transfer of the whole dictionary to one SQL daemon (dictionary_push.c). */
+struct transfer {
+    uint64_t id;        /* 0: none is under way */
+    uint32_t next_part; /* the part that the daemon will ask for */
+    struct reader keys; /* of the entries that have not been sent yet */
+    struct arena keys_arena;
+};
 /* What is known of a node beside the store: gone when the controller is. */
 struct member {
     uint16_t node;
@@ -35,6 +42,7 @@ struct member {
     uint32_t learned_version, in_use_version; /* SQL daemons: of the dictionary */
     struct member_store *stores;              /* what its logs held when it registered */
     uint32_t store_count;
+    struct transfer transfer;
 };
 
 struct member *member_of(struct controller *controller, uint16_t node);
@@ -161,6 +169,7 @@ struct changes {
     bool is_fence_due; /* a SQL daemon was declared dead, and some shard may not know it (V5) */
     uint32_t drop_table_id; /* 0: none under way */
     uint64_t request_sequence;
+    uint32_t transfer_count; /* begun in this controller's life */
 };
 
 void dictionary_open(struct controller *controller);
@@ -185,9 +194,21 @@ void dictionary_answer(struct controller *controller, const struct message_heade
 MUST_USE enum status ddl_decide(struct decision *decision, const struct message *request,
                                 uint32_t *refused_out);
 
-/* To SQL daemons (dictionary_push.c): what a decision changes, before it is applied; all of it. */
-void dictionary_push(struct controller *controller, const struct decision *decision);
+/* ---- the dictionary's way to SQL daemons (dictionary_push.c) ---- */
+
+/* Sends the entries that a decision changes. Call it before the decision is applied. Returns false
+ * if they are too large for one message: the caller then calls dictionary_push_to_all after it has
+ * applied the decision. */
+bool dictionary_push(struct controller *controller, const struct decision *decision);
+/* These begin a transfer of the whole dictionary, which replaces one that is under way. */
 void dictionary_push_whole(struct controller *controller, uint16_t node);
+void dictionary_push_to_all(struct controller *controller);
+void dictionary_on_next(struct controller *controller, const struct message *message);
+void transfer_end(struct transfer *transfer);
+
+/* The most bytes of definitions that a rename may write anew. The controller holds them several
+ * times while it decides. */
+#define RENAME_BYTES_MAX (DEFINITION_BYTES_MAX + DEFINITION_BYTES_MAX / 2)
 
 /* ---- one schema change (job_begin.c, job.c) ---- */
 
@@ -207,6 +228,10 @@ bool references_follow(struct table_definition *child, const struct table_defini
                        const struct table_definition *after, struct arena *arena);
 void references_rename(struct decision *decision, const struct table_definition *before,
                        const struct table_definition *after);
+/* The bytes of the definitions that references_rename would write. */
+uint64_t references_rename_bytes(const struct decision *decision,
+                                 const struct table_definition *before,
+                                 const struct table_definition *after);
 /* Has a table that refers to the request's one changed since the requester looked? */
 bool references_are_newer(const struct decision *decision, const struct ddl *ddl);
 uint32_t job_map_of(const struct table_definition *definition);
@@ -280,6 +305,8 @@ struct stored_change {
     uint8_t make, alter; /* enum schema_change */
 };
 void stored_enter(struct schema_run *run, const struct stored_change *change);
+/* Returns false if the definitions that stored_enter would make are too large together. */
+bool stored_fit(const struct table_definition *definition, struct arena *arena);
 /* Nothing but partitions is different. */
 bool stored_are_kept(const struct table_definition *before, const struct table_definition *after,
                      struct arena *arena);

@@ -110,11 +110,11 @@ static enum status rename_one(const struct ddl_run *run, struct renames *renames
 }
 
 /* Foreign keys follow the tables that they name. Whether there are any that do. */
-static bool renames_follow(const struct ddl_run *run, const struct renames *renames,
-                           struct table_definition *definition) {
+static bool renames_follow(const struct renames *renames, struct table_definition *definition,
+                           struct arena *arena) {
     uint32_t count = definition->reference_count, renamed_count = 0;
     struct reference_definition *references =
-        arena_array(run->decision->arena, struct reference_definition, count + 1);
+        arena_array(arena, struct reference_definition, count + 1);
     for (uint32_t i = 0; i < count; i++) {
         references[i] = definition->references[i];
         for (uint32_t j = 0; j < renames->count; j++) {
@@ -138,20 +138,42 @@ static bool is_renamed(const struct renames *renames, const struct meta_table *t
     return false;
 }
 
-/* Tables that keep their names, and refer to some that do not. */
+/* The new definition of a table that keeps its name and refers to a renamed one; else NULL. */
+static struct table_definition *renamed_child(const struct renames *renames,
+                                              const struct meta_table *table, struct arena *arena) {
+    struct table_head head;
+    bool has_some = table_read_head(table->definition_bytes, &head) == STATUS_OK &&
+                    head.reference_count > 0 && !is_renamed(renames, table);
+    if (!has_some) return NULL;
+    struct table_definition *child = meta_table_definition(table, arena);
+    return renames_follow(renames, child, arena) ? child : NULL;
+}
+
 static void rename_in_children(const struct ddl_run *run, const struct renames *renames) {
     uint64_t cursor = 0;
     for (const struct meta_table *table;
          (table = map_next(&run->dictionary->tables, &cursor, NULL)) != NULL;) {
-        struct table_head head;
-        bool has_some = table_read_head(table->definition_bytes, &head) == STATUS_OK &&
-                        head.reference_count > 0 && !is_renamed(renames, table);
-        if (!has_some) continue;
-        struct table_definition *child = meta_table_definition(table, run->decision->arena);
-        if (renames_follow(run, renames, child))
-            decision_put_table(run->decision, table->id, table->next_index_id,
-                               job_definition_bytes(child, run->decision->arena));
+        const struct table_definition *child = renamed_child(renames, table, run->decision->arena);
+        if (child == NULL) continue;
+        decision_put_table(run->decision, table->id, table->next_index_id,
+                           job_definition_bytes(child, run->decision->arena));
     }
+}
+
+/* The bytes that the RENAME writes anew: its tables, their children, triggers and views. */
+static uint64_t rename_bytes(const struct ddl_run *run, const struct renames *renames) {
+    uint64_t cursor = 0, bytes = run->ddl->definition.size;
+    struct arena scratch;
+    for (uint32_t i = 0; i < renames->count; i++)
+        bytes += renames->tables[i].table->definition_bytes.size;
+    arena_open(&scratch, run->decision->state->source, 0);
+    for (const struct meta_table *table;
+         (table = map_next(&run->dictionary->tables, &cursor, NULL)) != NULL;) {
+        if (renamed_child(renames, table, &scratch) != NULL) bytes += table->definition_bytes.size;
+        arena_reset(&scratch);
+    }
+    arena_close(&scratch);
+    return bytes;
 }
 
 static enum status rename_encode(const struct ddl_run *run, const struct renames *renames,
@@ -162,7 +184,7 @@ static enum status rename_encode(const struct ddl_run *run, const struct renames
     definition->database = renamed->database;
     definition->name = renamed->name;
     if (table_check(definition) != STATUS_OK) return STATUS_INVALID;
-    (void)renames_follow(run, renames, definition);
+    (void)renames_follow(renames, definition, arena);
     *bytes_out = job_definition_bytes(definition, arena);
     return STATUS_OK;
 }
@@ -223,6 +245,8 @@ static enum status ddl_rename_table(const struct ddl_run *run) {
     for (; status == STATUS_OK && unpack_rename(&reader, &rename); ++*run->refused_out)
         status = rename_one(run, renames, &rename);
     if (reader.failed) status = STATUS_INVALID;
+    if (status == STATUS_OK && rename_bytes(run, renames) > RENAME_BYTES_MAX)
+        status = STATUS_TOO_LARGE;
     struct slice *bytes = arena_array(arena, struct slice, renames->count + 1);
     for (uint32_t i = 0; i < renames->count && status == STATUS_OK; i++)
         status = rename_encode(run, renames, i, &bytes[i]);

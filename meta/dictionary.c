@@ -44,6 +44,8 @@ void dictionary_close(struct controller *controller) {
     run_close(&changes->drop_run);
     run_close(&changes->fence_run);
     arena_close(&changes->job_arena);
+    for (uint32_t i = 0; i < controller->member_count; i++)
+        transfer_end(&controller->members[i].transfer);
 }
 
 /* ---- requests ---- */
@@ -322,12 +324,7 @@ void dictionary_on_load(struct controller *controller) {
     if (controller->state.placement.ended_count > 0) dictionary_on_daemon_ended(controller);
     job_settle(controller);
     queue_settle(controller);
-    const struct placement *placement = &controller->state.placement;
-    for (uint32_t i = 0; i < placement->node_count; i++) {
-        const struct member *member = member_of(controller, placement->nodes[i].node);
-        if (member != NULL && member->is_registered && placement->nodes[i].role == ROLE_SQL)
-            dictionary_push_whole(controller, placement->nodes[i].node);
-    }
+    dictionary_push_to_all(controller);
 }
 
 void dictionary_work(struct controller *controller) {

@@ -1,29 +1,54 @@
-/* dictionary_push.c: how does a SQL daemon hear of the dictionary?
+/* dictionary_push.c: replication of the dictionary from the controller to the SQL daemons.
  *
- *   (DICTIONARY-PUSH-1) A pushed version holds the entries that changed since the last one; who
- *       missed one gets the whole, in parts.
+ * A daemon normally gets only the entries that a decision changed. It gets a transfer of the whole
+ * dictionary when it registers, when it reports that it missed a change, and when a change is too
+ * large for one message. The receiving side is cluster/dictionary/schema.c.
+ *
+ *   controller   part 0      part 1   change        part 2 (last)
+ *                     \     /      \       \       /       \
+ *   SQL daemon         NEXT 1       NEXT 2 (applies it)     LEARNED
+ *
+ *   (DICTIONARY-PUSH-1) A change names the version that it follows, so a daemon detects a gap.
+ *   (DICTIONARY-PUSH-2) A transfer uses stop-and-wait flow control: the next part is sent only when
+ *       the daemon asks for it. So a connection queues one part, however large the dictionary is.
+ *   (DICTIONARY-PUSH-3) DDL goes on during a transfer. The transfer lists the keys when it begins,
+ *       and a part has the values that its keys have when it is sent. The daemon applies the
+ *       changes in between to what it has received so far. So it ends with exactly the version of
+ *       the last part (V6).
  */
 #include "meta/controller_private.h"
 #include "wire/pack.h"
 
-#define PUSH_PART_BYTES MIB /* of a whole dictionary; one entry may be longer */
+#define PUSH_PART_BYTES  MIB /* a part ends with the entry that reaches this size */
+#define CHANGE_PARTS_MAX 48  /* a change may be as large as this many parts */
+
+static_assert(PUSH_PART_BYTES + DEFINITION_BYTES_MAX + MIB < MESSAGE_BYTES_MAX, "a part fits");
+static_assert((CHANGE_PARTS_MAX + 1) * PUSH_PART_BYTES < MESSAGE_BYTES_MAX, "a change fits");
 
 /* A DICTIONARY message in the making. */
 struct dictionary_push {
+    uint64_t transfer_id; /* 0: it is a change */
     uint32_t from_version, version, part, entry_count;
     bool has_more;
     struct buffer entries;
 };
 
+static size_t part_bytes(const struct controller *controller) {
+    uint32_t bytes = controller->options.dictionary_part_bytes;
+    return bytes != 0 ? bytes : PUSH_PART_BYTES;
+}
+
+static void text_append(struct buffer *out, struct slice text) {
+    uint8_t head[10];
+    struct writer writer = writer_of(head, sizeof head);
+    writer_varint(&writer, text.size);
+    buffer_append(out, writer_written(&writer));
+    buffer_append(out, text);
+}
+
 static void entry_append(struct buffer *entries, uint8_t kind, const struct slice *texts) {
     buffer_append_byte(entries, kind);
-    for (uint32_t i = 0; i < 3; i++) {
-        uint8_t head[10];
-        struct writer writer = writer_of(head, sizeof head);
-        writer_varint(&writer, texts[i].size);
-        buffer_append(entries, writer_written(&writer));
-        buffer_append(entries, texts[i]);
-    }
+    for (uint32_t i = 0; i < 3; i++) text_append(entries, texts[i]);
 }
 
 static void table_append(struct buffer *entries, struct slice database, struct slice name,
@@ -90,6 +115,7 @@ static bool pair_append(struct controller *controller, const struct store_pair *
 static void dictionary_send(struct controller *controller, uint16_t node,
                             const struct dictionary_push *push) {
     struct message *message = controller_message(controller, MESSAGE_DICTIONARY, node);
+    message->header.request_id = push->transfer_id;
     message->dictionary = (struct dictionary){.from_version = push->from_version,
                                               .version = push->version,
                                               .part = push->part,
@@ -98,59 +124,118 @@ static void dictionary_send(struct controller *controller, uint16_t node,
                                               .entries = buffer_slice(&push->entries)};
 }
 
+/* The node at `place` in the placement, or NULL unless it is a registered SQL daemon. */
+static struct member *receiver_at(struct controller *controller, uint32_t place) {
+    const struct meta_node *node = &controller->state.placement.nodes[place];
+    struct member *member = member_of(controller, node->node);
+    return node->role == ROLE_SQL && member != NULL && member->is_registered ? member : NULL;
+}
+
 /* Drops come first: a truncated table's name belongs to the new one. */
-void dictionary_push(struct controller *controller, const struct decision *decision) {
+bool dictionary_push(struct controller *controller, const struct decision *decision) {
     struct dictionary_push push = {.from_version = controller->state.dictionary.version,
                                    .version = decision->dictionary_version};
-    if (push.from_version == push.version) return;
+    if (push.from_version == push.version) return true;
     push.entries = buffer_of(controller->out->arena);
     for (int pass = 0; pass < 2; pass++)
         for (uint32_t i = 0; i < decision->pair_count; i++) {
             const struct store_pair *pair = &decision->pairs[i];
             if ((pair->value.size == 0) != (pass == 0)) continue;
             push.entry_count += pair_append(controller, pair, &push.entries);
+            if (push.entries.size > CHANGE_PARTS_MAX * part_bytes(controller)) return false;
         }
-    const struct placement *placement = &controller->state.placement;
-    for (uint32_t i = 0; i < placement->node_count; i++) {
-        const struct member *member = member_of(controller, placement->nodes[i].node);
-        if (placement->nodes[i].role == ROLE_SQL && member != NULL && member->is_registered)
-            dictionary_send(controller, member->node, &push);
+    for (uint32_t i = 0; i < controller->state.placement.node_count; i++) {
+        const struct member *member = receiver_at(controller, i);
+        if (member != NULL) dictionary_send(controller, member->node, &push);
     }
+    return true;
 }
 
-/* An entry more is in it: a part that is full goes, and the next one begins. */
-static void push_count(struct controller *controller, uint16_t node, struct dictionary_push *push) {
-    push->entry_count++;
-    if (push->entries.size < PUSH_PART_BYTES) return;
-    push->has_more = true;
-    dictionary_send(controller, node, push);
-    push->has_more = false;
-    push->part++;
-    push->entry_count = 0;
-    push->entries = buffer_of(controller->out->arena);
+/* ---- transfers of the whole dictionary ---- */
+
+/* Each key is | u8 enum dictionary_entry | varint-sized name, or u32 id of a table |. A table is
+ * listed by its id, because it may be renamed before its turn comes. */
+static struct slice keys_of(const struct meta_dictionary *all, struct arena *arena) {
+    struct buffer keys = buffer_of(arena);
+    struct slice name;
+    for (uint32_t at = 0; slice_map_next(&all->databases, &at, &name) != NULL;) {
+        buffer_append_byte(&keys, DICTIONARY_DATABASE);
+        text_append(&keys, name);
+    }
+    for (uint64_t cursor = 0, id; map_next(&all->tables, &cursor, &id) != NULL;) {
+        buffer_append_byte(&keys, DICTIONARY_TABLE);
+        pack_u32(&keys, (uint32_t)id);
+    }
+    for (uint32_t at = 0; slice_map_next(&all->objects, &at, &name) != NULL;) {
+        buffer_append_byte(&keys, DICTIONARY_OBJECT);
+        text_append(&keys, name);
+    }
+    return buffer_slice(&keys);
+}
+
+/* Appends the entry of the next key. Returns false if it has been dropped meanwhile. */
+static bool key_append(const struct meta_dictionary *all, struct reader *keys,
+                       struct buffer *entries) {
+    uint8_t kind = reader_u8(keys);
+    if (kind == DICTIONARY_TABLE) {
+        const struct meta_table *table = map_find(&all->tables, reader_u32(keys));
+        if (table == NULL) return false;
+        table_append(entries, table->database, table->name, table->definition_bytes);
+    } else if (kind == DICTIONARY_OBJECT) {
+        const struct meta_object *object = slice_map_find(&all->objects, reader_slice(keys));
+        if (object == NULL) return false;
+        object_append(entries, kind, object->key, object->bytes);
+    } else {
+        const struct meta_database *database = slice_map_find(&all->databases, reader_slice(keys));
+        if (database == NULL) return false;
+        entry_append(entries, kind, (struct slice[]){database->name, SLICE_EMPTY, database->bytes});
+    }
+    return true;
+}
+
+void transfer_end(struct transfer *transfer) {
+    if (transfer->id != 0) arena_close(&transfer->keys_arena);
+    transfer->id = 0;
+}
+
+static void transfer_send_part(struct controller *controller, struct member *member) {
+    const struct meta_dictionary *all = &controller->state.dictionary;
+    struct transfer *transfer = &member->transfer;
+    struct dictionary_push push = {.transfer_id = transfer->id,
+                                   .version = all->version,
+                                   .part = transfer->next_part++,
+                                   .entries = buffer_of(controller->out->arena)};
+    while (reader_left(&transfer->keys) > 0 && push.entries.size < part_bytes(controller))
+        push.entry_count += key_append(all, &transfer->keys, &push.entries);
+    push.has_more = reader_left(&transfer->keys) > 0;
+    dictionary_send(controller, member->node, &push);
+    if (!push.has_more) transfer_end(transfer);
 }
 
 void dictionary_push_whole(struct controller *controller, uint16_t node) {
-    const struct meta_dictionary *all = &controller->state.dictionary;
-    struct dictionary_push push = {.version = all->version,
-                                   .entries = buffer_of(controller->out->arena)};
-    uint32_t at = 0;
-    for (const struct meta_database *database;
-         (database = slice_map_next(&all->databases, &at, NULL)) != NULL;) {
-        struct slice texts[3] = {database->name, SLICE_EMPTY, database->bytes};
-        entry_append(&push.entries, DICTIONARY_DATABASE, texts);
-        push_count(controller, node, &push);
+    struct member *member = member_of(controller, node);
+    struct transfer *transfer = &member->transfer;
+    transfer_end(transfer);
+    /* Each life of a controller raises incarnation_last, so an id is never used twice. */
+    uint64_t life = controller->state.placement.incarnation_last;
+    *transfer = (struct transfer){.id = life << 32 | ++controller->changes.transfer_count};
+    arena_open(&transfer->keys_arena, controller->options.source, 0);
+    transfer->keys = reader_of(keys_of(&controller->state.dictionary, &transfer->keys_arena));
+    transfer_send_part(controller, member);
+}
+
+void dictionary_push_to_all(struct controller *controller) {
+    for (uint32_t i = 0; i < controller->state.placement.node_count; i++) {
+        const struct member *member = receiver_at(controller, i);
+        if (member != NULL) dictionary_push_whole(controller, member->node);
     }
-    uint64_t cursor = 0;
-    for (const struct meta_table *table; (table = map_next(&all->tables, &cursor, NULL)) != NULL;) {
-        table_append(&push.entries, table->database, table->name, table->definition_bytes);
-        push_count(controller, node, &push);
-    }
-    at = 0;
-    for (const struct meta_object *object;
-         (object = slice_map_next(&all->objects, &at, NULL)) != NULL;) {
-        object_append(&push.entries, DICTIONARY_OBJECT, object->key, object->bytes);
-        push_count(controller, node, &push);
-    }
-    dictionary_send(controller, node, &push);
+}
+
+/* DICTIONARY-PUSH-2. A request that is repeated, or is for a replaced transfer, gets no answer. */
+void dictionary_on_next(struct controller *controller, const struct message *message) {
+    struct member *member = member_of(controller, message->header.from_node);
+    if (member == NULL || member->transfer.id == 0) return;
+    bool is_next = message->header.request_id == member->transfer.id &&
+                   message->dictionary_next.part == member->transfer.next_part;
+    if (is_next) transfer_send_part(controller, member);
 }

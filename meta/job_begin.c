@@ -61,6 +61,7 @@ static enum status create_begin(struct decision *decision, const struct message 
     if (!slice_equal(definition->name, ddl->name) ||
         !slice_equal(definition->database, ddl->database))
         return STATUS_INVALID;
+    if (!stored_fit(definition, decision->arena)) return STATUS_TOO_LARGE;
     new_table_begin(decision, request, definition, 0);
     return STATUS_OK;
 }
@@ -103,6 +104,9 @@ static enum status alter_begin(struct decision *decision, const struct message *
     if (status == STATUS_OK && !stored_may_change(now, target)) status = STATUS_UNSUPPORTED;
     if (status != STATUS_OK) return status;
     if (!index_ids_suffice(table, target)) return STATUS_FULL;
+    if (!stored_fit(target, decision->arena) ||
+        references_rename_bytes(decision, now, target) > RENAME_BYTES_MAX)
+        return STATUS_TOO_LARGE;
     struct job job = job_open(request);
     job.table_id = table->id;
     job.next_index_id = job.first_index_id = table->next_index_id;

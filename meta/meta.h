@@ -28,6 +28,8 @@ struct controller_options {
     /* Failure decisions: a node that has neither a connection nor beats for this long is dead. 0:
      * default. */
     uint32_t failure_ms;
+    /* For tests: the size of a part of the dictionary on its way to a SQL daemon. 0: default. */
+    uint32_t dictionary_part_bytes;
 };
 
 struct controller *controller_open(const struct controller_options *options, uint64_t now_us,

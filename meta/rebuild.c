@@ -51,6 +51,7 @@ enum status rebuild_begin(struct decision *decision, const struct message *reque
     if (table == NULL) return STATUS_NOT_FOUND;
     if (ddl->based_on != 0 && table->version > ddl->based_on) return STATUS_OLD_SCHEMA;
     if (table_decode(ddl->definition, decision->arena, &target) != STATUS_OK) return STATUS_INVALID;
+    if (!stored_fit(target, decision->arena)) return STATUS_TOO_LARGE;
     struct job job = job_open(request);
     job.old_table_id = table->id;
     job.table_id = decision_next_table_id(decision);

@@ -53,22 +53,48 @@ bool references_follow(struct table_definition *child, const struct table_defini
     return is_changed;
 }
 
+/* The definition of `table` with the new names; NULL if it does not refer to `before`. */
+static struct table_definition *child_after(const struct meta_table *table,
+                                            const struct table_definition *before,
+                                            const struct table_definition *after,
+                                            struct arena *arena) {
+    struct table_head head;
+    bool may_refer = table->id != before->id &&
+                     table_read_head(table->definition_bytes, &head) == STATUS_OK &&
+                     head.reference_count > 0;
+    if (!may_refer) return NULL;
+    struct table_definition *child = meta_table_definition(table, arena);
+    return references_follow(child, before, after, arena) ? child : NULL;
+}
+
 void references_rename(struct decision *decision, const struct table_definition *before,
                        const struct table_definition *after) {
     uint64_t cursor = 0;
     if (!has_other_names(before, after)) return;
     for (const struct meta_table *table;
          (table = map_next(&decision->state->dictionary.tables, &cursor, NULL)) != NULL;) {
-        struct table_head head;
-        bool may_refer = table->id != before->id &&
-                         table_read_head(table->definition_bytes, &head) == STATUS_OK &&
-                         head.reference_count > 0;
-        if (!may_refer) continue;
-        struct table_definition child = *meta_table_definition(table, decision->arena);
-        if (!references_follow(&child, before, after, decision->arena)) continue;
+        const struct table_definition *child = child_after(table, before, after, decision->arena);
+        if (child == NULL) continue;
         decision_put_table(decision, table->id, table->next_index_id,
-                           job_definition_bytes(&child, decision->arena));
+                           job_definition_bytes(child, decision->arena));
     }
+}
+
+uint64_t references_rename_bytes(const struct decision *decision,
+                                 const struct table_definition *before,
+                                 const struct table_definition *after) {
+    uint64_t cursor = 0, bytes = 0;
+    struct arena scratch;
+    if (!has_other_names(before, after)) return 0;
+    arena_open(&scratch, decision->state->source, 0);
+    for (const struct meta_table *table;
+         (table = map_next(&decision->state->dictionary.tables, &cursor, NULL)) != NULL;) {
+        if (child_after(table, before, after, &scratch) != NULL)
+            bytes += table->definition_bytes.size;
+        arena_reset(&scratch);
+    }
+    arena_close(&scratch);
+    return bytes;
 }
 
 bool references_are_newer(const struct decision *decision, const struct ddl *ddl) {

@@ -11,6 +11,9 @@
 
 #define BUSY_US  5000
 #define AGAIN_US 3000000
+/* Another definition is sent only while fewer bytes than this are unanswered. Without the limit, a
+ * large definition for many shards would overflow the connection to their storage daemon. */
+#define UNANSWERED_BYTES_MAX (16 * MIB)
 
 void run_open(struct schema_run *run, struct chunk_source *source) {
     *run = (struct schema_run){0};
@@ -72,15 +75,31 @@ static void run_send(struct controller *controller, struct schema_run *run,
     };
 }
 
+static bool is_due(const struct controller *controller, const struct run_shard *shard) {
+    const struct configuration_shard *configured =
+        placement_shard(&controller->state.placement, shard->shard);
+    bool is_new_term = configured != NULL && configured->term != shard->term;
+    return shard->again_us <= controller->now_us || is_new_term;
+}
+
+static size_t unanswered_bytes(const struct schema_run *run, const struct run_shard *shard) {
+    return shard->request_id == 0 ? 0 : run->items[shard->item].definition.size;
+}
+
 void run_work(struct controller *controller, struct schema_run *run) {
     if (!run->is_active || run->failed != STATUS_OK) return;
+    size_t bytes = 0;
+    for (uint32_t i = 0; i < run->shard_count; i++) bytes += unanswered_bytes(run, &run->shards[i]);
     for (uint32_t i = 0; i < run->shard_count; i++) {
         struct run_shard *shard = &run->shards[i];
-        if (shard->item == run->item_count) continue;
-        const struct configuration_shard *configured =
-            placement_shard(&controller->state.placement, shard->shard);
-        bool is_new_term = configured != NULL && configured->term != shard->term;
-        if (shard->again_us <= controller->now_us || is_new_term) run_send(controller, run, shard);
+        if (shard->item == run->item_count || !is_due(controller, shard)) continue;
+        if (shard->request_id == 0 && bytes >= UNANSWERED_BYTES_MAX) {
+            shard->again_us = controller->now_us + BUSY_US;
+            continue;
+        }
+        bytes -= unanswered_bytes(run, shard);
+        run_send(controller, run, shard);
+        bytes += unanswered_bytes(run, shard);
     }
 }
 

@@ -13,6 +13,8 @@
 #include "meta/controller_private.h"
 #include "row/text/collation.h"
 
+#define STORED_BYTES_MAX (256 * MIB) /* of the definitions that a shard has for one table */
+
 /* ---- numbers ---- */
 
 static const struct partition_definition *partition_by_id(const struct table_definition *definition,
@@ -187,6 +189,21 @@ static void enter_one(struct schema_run *run, const struct table_definition *def
         .version = (uint32_t)definition->schema_version,
         .definition = job_definition_bytes(table_of_stored(definition, stored, arena), arena)};
     run_add(run, &item);
+}
+
+/* Every partition and every unique index repeats columns of the definition, so a small request can
+ * stand for gigabytes. Partitions differ only in their names and ids: one is measured for all. */
+bool stored_fit(const struct table_definition *definition, struct arena *arena) {
+    uint64_t count = definition->partitioning == NULL ? 1 : definition->partitioning->count;
+    struct table_definition own = *definition;
+    own.partitioning = NULL;
+    uint64_t bytes = job_definition_bytes(&own, arena).size;
+    for (uint32_t i = 1; i < own.index_count && bytes * count <= STORED_BYTES_MAX; i++) {
+        const uint16_t *columns;
+        if (own.indexes[i].kind != INDEX_UNIQUE) continue;
+        bytes += job_definition_bytes(table_of_unique_index(&own, i, arena, &columns), arena).size;
+    }
+    return bytes * count <= STORED_BYTES_MAX;
 }
 
 /* STORED-2 */

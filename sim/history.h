@@ -51,6 +51,7 @@ enum fate {
     F(SHARED_LOCK, "shared lock") /* a row has changed under one */                                \
     F(OWNER, "owner")             /* an account is not charged for what it holds */                \
     F(REFUSAL, "refusal")         /* an error that can never be right */                           \
+    F(DICTIONARY, "dictionary")   /* sim/dictionary_checker.h */                                   \
     F(TERM, "term")               /* CHECKER-1 */                                                  \
     F(LEADER, "leader")           /* CHECKER-2 */                                                  \
     F(ENDED, "ended")             /* CHECKER-3 */                                                  \

@@ -52,6 +52,7 @@ static const struct {
     [FAULT_WAIT_IN_BATCH] = {"wait-in-batch", FOUND_DEADLOCK, WORLD_LOCK_ORDER},
     [FAULT_KEEP_TENTATIVE] = {"keep-tentative", FOUND_DEADLOCK, WORLD_LOCK_ORDER},
     [FAULT_FORGET_ESCALATION] = {"forget-escalation", FOUND_SHARED_LOCK, WORLD_LOCK_ORDER},
+    [FAULT_SKIP_CHANGES] = {"skip-changes", FOUND_DICTIONARY, WORLD_NARROW},
 };
 
 struct totals {

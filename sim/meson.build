@@ -4,6 +4,7 @@ sim_sources = files(
     'daemon_pause.c',
     'ddl_client.c',
     'depot.c',
+    'dictionary_checker.c',
     'disk.c',
     'history.c',
     'link_cut.c',

@@ -133,5 +133,9 @@ struct town_options shape_of(struct random *random, enum world world) {
     else if (world != WORLD_LOCK_ORDER)
         add_xa_and_locks(&aside, world, &town);
     add_order_clients(&aside, world, &town);
+    /* With tiny parts, a transfer of the dictionary takes many round trips and overlaps with DDL,
+     * and some changes are too large for one message. */
+    if (random_chance(&aside, town.has_ddl_clients ? 0.7 : 0.2))
+        town.dictionary_part_bytes = doubled(&aside, 8, 5);
     return town;
 }

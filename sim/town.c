@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "sim/dictionary_checker.h"
 #include "sim/workload.h"
 
 struct town_node {
@@ -34,6 +35,7 @@ struct town {
     struct lock_history lock_history;
     struct order_history order_history;
     struct checker checker;
+    struct dictionary_checker dictionary_checker;
     struct town_node meta, stores[TOWN_STORES_MAX], fronts[TOWN_FRONTS_MAX];
     enum workload_phase phases[TOWN_FRONTS_MAX];
     bool is_audited;
@@ -76,8 +78,8 @@ static void *meta_open(void *context, struct chunk_source *source, uint64_t now_
                                          .replica_count = town->replica_count,
                                          .shards_per_group = town->shards_per_group,
                                          .durability = town->durability,
-                                         .forgets_owners =
-                                             town->fault == FAULT_FORGET_ENTRY_OWNERS};
+                                         .forgets_owners = town->fault == FAULT_FORGET_ENTRY_OWNERS,
+                                         .dictionary_part_bytes = town->dictionary_part_bytes};
     return controller_open(&options, now_us, out);
 }
 
@@ -243,6 +245,7 @@ static void *front_open(void *context, struct chunk_source *source, uint64_t now
                                       .part_bytes = node->town->options.value_part_bytes};
     options.keeps_old_plans = node->town->options.fault == FAULT_KEEP_PLAN;
     options.waits_in_batches = node->town->options.fault == FAULT_WAIT_IN_BATCH;
+    options.skips_changes = node->town->options.fault == FAULT_SKIP_CHANGES;
     front->cluster = cluster_open(&options, now_us, out);
     wait_queue_open(&front->queue);
     front->client_count = node->town->options.client_count;
@@ -361,6 +364,9 @@ static void town_observe(void *context, uint16_t node, const struct message *mes
     struct town *town = context;
     checker_observe(&town->checker, node, message, effects);
     if (node == NODE_META_FIRST) count_deaths(town, effects);
+    if (node >= NODE_SQL_FIRST && message != NULL && message->header.kind == MESSAGE_DICTIONARY)
+        dictionary_checker_look(&town->dictionary_checker, &town->history,
+                                town_cluster(town, node - NODE_SQL_FIRST));
     if (node >= NODE_SQL_FIRST && town->options.has_order_clients)
         order_history_on_step(&town->order_history, &town->history, node - NODE_SQL_FIRST, message,
                               effects);

@@ -46,6 +46,7 @@ struct town_options {
     uint32_t step_rows;                       /* also the batch_rows of struct cluster_options */
     uint32_t first_rows;                      /* of struct workload_options */
     uint32_t row_bytes_max, value_part_bytes; /* of struct cluster_options */
+    uint32_t dictionary_part_bytes;           /* of struct controller_options */
     /* Of struct depot_options. */
     uint32_t value_bytes_max, crowd_rows;
     bool only_writes;

@@ -45,6 +45,7 @@ enum planted_fault {
     FAULT_WAIT_IN_BATCH,       /* a join waits for a lock instead of restarting (X16) */
     FAULT_KEEP_TENTATIVE,      /* a shard keeps the locks of a round that is taken back (X15) */
     FAULT_FORGET_ESCALATION,   /* a prepared range stops covering its rows at a fail-over (X12) */
+    FAULT_SKIP_CHANGES,        /* a SQL daemon ignores DDL during a dictionary transfer (V6) */
     FAULT_COUNT
 };
 

@@ -94,7 +94,8 @@
     M(103, DICTIONARY, dictionary, DICTIONARY_FIELDS)                                              \
     M(104, LEARNED, learned, LEARNED_FIELDS)                                                       \
     M(105, STATUS_ASK, status_ask, STATUS_ASK_FIELDS)                                              \
-    M(106, STATUS_TELL, status_tell, STATUS_TELL_FIELDS)
+    M(106, STATUS_TELL, status_tell, STATUS_TELL_FIELDS)                                           \
+    M(109, DICTIONARY_NEXT, dictionary_next, DICTIONARY_NEXT_FIELDS)
 
 #define MESSAGE_ENUM(number, NAME, name, FIELDS) MESSAGE_##NAME = (number),
 enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };

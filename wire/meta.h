@@ -85,9 +85,11 @@ enum schema_change {
     F(u8, schema_change)                                                                           \
     F(u32, table_id) F(u32, version) F(u16, index_id) F(bytes, definition) F(u64, revision)
 
-/* DICTIONARY: meta -> SQL daemon: entries that changed after `from_version`; from_version 0 is the
- * whole, in parts that follow each other: part counts from 0, has_more: it is not the last. entries
- * packed: kind u8 (enum dictionary_entry), varint-sized database, name, bytes.
+/* DICTIONARY: meta -> SQL daemon: entries that changed after `from_version`. With from_version 0 it
+ * is a part of a transfer of the whole dictionary, which the header's request_id identifies. Parts
+ * count from 0, and all but the last have has_more. entries packed: kind u8 (enum
+ * dictionary_entry), varint-sized database, name, bytes.
+ * DICTIONARY_NEXT: SQL daemon -> meta: asks for the next part of the transfer `request_id`.
  * LEARNED: SQL daemon -> meta: planned with from now on; nothing here uses a version below `in_use`
  * (V3). */
 enum dictionary_entry {
@@ -101,7 +103,8 @@ enum dictionary_entry {
 #define DICTIONARY_FIELDS(F)                                                                       \
     F(u32, from_version)                                                                           \
     F(u32, version) F(u32, part) F(u8, has_more) F(u32, entry_count) F(bytes, entries)
-#define LEARNED_FIELDS(F) F(u16, node) F(u32, version) F(u32, in_use)
+#define DICTIONARY_NEXT_FIELDS(F) F(u32, part)
+#define LEARNED_FIELDS(F)         F(u16, node) F(u32, version) F(u32, in_use)
 
 /* STATUS_ASK: tool -> any node; STATUS_TELL: its state as JSON text. */
 #define STATUS_ASK_FIELDS(F)  F(u64, nonce)
@@ -113,6 +116,7 @@ MESSAGE_STRUCT(dictionary_use, DICTIONARY_USE_FIELDS)
 MESSAGE_STRUCT(dictionary_used, DICTIONARY_USED_FIELDS)
 MESSAGE_STRUCT(put_schema, SCHEMA_FIELDS) /* cluster.h has a struct schema */
 MESSAGE_STRUCT(dictionary, DICTIONARY_FIELDS)
+MESSAGE_STRUCT(dictionary_next, DICTIONARY_NEXT_FIELDS)
 MESSAGE_STRUCT(learned, LEARNED_FIELDS)
 MESSAGE_STRUCT(status_ask, STATUS_ASK_FIELDS)
 MESSAGE_STRUCT(status_tell, STATUS_TELL_FIELDS)

@@ -358,45 +358,71 @@ static enum status push_entry(struct schema *schema, struct reader *reader) {
     return STATUS_CORRUPT;
 }
 
-/* The version that the message's entries go into; NULL: a part is missing. */
-static struct schema *push_begin(struct schemas *schemas, const struct dictionary *dictionary) {
-    if (dictionary->from_version != 0)
-        return schema_copy(schemas, schemas->newest, dictionary->version);
-    if (dictionary->part == 0) {
-        schemas_drop_partial(schemas);
-        return schema_make(schemas, dictionary->version);
-    }
-    struct schema *schema = schemas->partial;
-    bool follows = schema != NULL && schema->version == dictionary->version &&
-                   schemas->partial_next == dictionary->part;
-    if (!follows) return NULL;
-    schemas->partial = NULL;
-    return schema;
-}
-
-enum status schemas_take(struct schemas *schemas, const struct dictionary *dictionary) {
-    const struct schema *old = schemas->newest;
-    if (old != NULL && dictionary->version <= old->version) return STATUS_OK; /* seen */
-    if (dictionary->from_version != 0 && (old == NULL || dictionary->from_version > old->version))
-        return STATUS_OLD_SCHEMA;
-    struct schema *schema = push_begin(schemas, dictionary);
-    if (schema == NULL)
-        return dictionary->has_more ? STATUS_END : STATUS_OLD_SCHEMA; /* asks once */
+static enum status push_entries(struct schema *schema, const struct dictionary *dictionary) {
     struct reader reader = reader_of(dictionary->entries);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < dictionary->entry_count && status == STATUS_OK; i++)
         status = push_entry(schema, &reader);
-    if (status != STATUS_OK || reader_left(&reader) != 0) {
+    return status == STATUS_OK && reader_left(&reader) == 0 ? STATUS_OK : STATUS_CORRUPT;
+}
+
+static enum status take_change(struct schemas *schemas, const struct dictionary *dictionary) {
+    const struct schema *old = schemas->newest;
+    if (old == NULL || dictionary->from_version > old->version) return STATUS_OLD_SCHEMA;
+    struct schema *schema = schema_copy(schemas, old, dictionary->version);
+    enum status status = push_entries(schema, dictionary);
+    if (status == STATUS_OK)
+        schemas_set_newest(schemas, schema);
+    else
         schema_free(schemas, schema);
-        return STATUS_CORRUPT;
+    return status;
+}
+
+/* DICTIONARY-PUSH-3 */
+static enum status take_change_in_transfer(struct schemas *schemas,
+                                           const struct dictionary *dictionary) {
+    struct schema *partial = schemas->partial;
+    if (dictionary->version <= partial->version) return STATUS_END;
+    if (dictionary->from_version != partial->version) return STATUS_OLD_SCHEMA;
+    partial->version = dictionary->version;
+    enum status status = schemas->skips_changes ? STATUS_OK : push_entries(partial, dictionary);
+    return status == STATUS_OK ? STATUS_END : status;
+}
+
+static enum status take_part(struct schemas *schemas, const struct dictionary *dictionary,
+                             uint64_t transfer_id) {
+    bool is_known = schemas->partial != NULL && schemas->transfer_id == transfer_id;
+    if (is_known && dictionary->part < schemas->partial_next) return STATUS_END; /* a duplicate */
+    if (dictionary->part == 0) {
+        schemas_drop_partial(schemas);
+        schemas->partial = schema_make(schemas, dictionary->version);
+        schemas->transfer_id = transfer_id;
+    } else if (!is_known || dictionary->part != schemas->partial_next ||
+               dictionary->version != schemas->partial->version) {
+        return STATUS_OLD_SCHEMA;
     }
-    if (dictionary->has_more) {
-        schemas->partial = schema;
-        schemas->partial_next = dictionary->part + 1;
-        return STATUS_END;
-    }
-    schemas_set_newest(schemas, schema);
+    enum status status = push_entries(schemas->partial, dictionary);
+    if (status != STATUS_OK) return status;
+    schemas->partial_next++;
+    if (dictionary->has_more) return STATUS_BUSY;
+    schemas_set_newest(schemas, schemas->partial);
+    schemas->partial = NULL;
     return STATUS_OK;
+}
+
+enum status schemas_take(struct schemas *schemas, const struct dictionary *dictionary,
+                         uint64_t transfer_id) {
+    const struct schema *old = schemas->newest;
+    enum status status;
+    if (old != NULL && dictionary->version <= old->version) return STATUS_OK; /* seen */
+    if (dictionary->from_version == 0)
+        status = take_part(schemas, dictionary, transfer_id);
+    else if (schemas->partial != NULL)
+        status = take_change_in_transfer(schemas, dictionary);
+    else
+        status = take_change(schemas, dictionary);
+    if (status == STATUS_OLD_SCHEMA || status == STATUS_CORRUPT) schemas_drop_partial(schemas);
+    return status;
 }
 
 /* ---- as sql sees it ---- */

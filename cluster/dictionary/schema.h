@@ -51,20 +51,27 @@ struct schema {
 struct schemas {
     struct chunk_source *source;
     struct list versions;
-    struct schema *newest;  /* NULL before the first */
-    struct schema *partial; /* parts of a whole dictionary are coming in; NULL */
-    uint32_t partial_next;  /* part */
-    uint32_t opened_count;  /* tables opened in the newest one since it was begun anew */
+    struct schema *newest; /* NULL before the first */
+    /* A transfer of the whole dictionary (meta/dictionary_push.c). */
+    struct schema *partial; /* the parts so far; NULL: none is under way */
+    uint64_t transfer_id;
+    uint32_t partial_next; /* the number of the next part */
+    bool skips_changes;    /* a planted fault of the simulator */
+    uint32_t opened_count; /* tables opened in the newest one since it was begun anew */
     uint32_t reported_version, reported_in_use;
     struct schema_counts counts;
 };
 
 void schemas_open(struct schemas *schemas, struct chunk_source *source);
 void schemas_close(struct schemas *schemas);
-/* A push: a new version. OLD_SCHEMA: it does not follow what is here; ask for the whole. END: more
- * parts will come.
- * CORRUPT. */
-MUST_USE enum status schemas_take(struct schemas *schemas, const struct dictionary *dictionary);
+/* Takes a DICTIONARY message with its header's request_id. Returns
+ *   OK          the newest version is the message's, or a later one
+ *   BUSY        it was a part of a transfer; ask for the part `partial_next`
+ *   END         a transfer is under way, and there is nothing to answer
+ *   OLD_SCHEMA  a message is missing; ask for the whole dictionary
+ *   CORRUPT */
+MUST_USE enum status schemas_take(struct schemas *schemas, const struct dictionary *dictionary,
+                                  uint64_t transfer_id);
 uint32_t schemas_in_use(const struct schemas *schemas);
 
 /* A hidden table as a table of its own: to read and lock entries. It stays where it was opened. */

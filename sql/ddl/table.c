@@ -321,6 +321,10 @@ enum status ddl_refused(struct session *session, enum status status) {
             "The dictionary cannot be changed at the moment; try restarting transaction");
     if (status == STATUS_TIMEOUT)
         return diagnostics_error(session->frame->diagnostics, ER_LOCK_WAIT_TIMEOUT);
+    if (status == STATUS_TOO_LARGE)
+        return diagnostics_error_text(
+            session->frame->diagnostics, ER_TOO_BIG_ROWSIZE,
+            "The definitions that this statement would write to the dictionary are too large");
     if (status == STATUS_UNSUPPORTED)
         return diagnostics_unsupported(session->frame->diagnostics,
                                        "this change of a table with rows");

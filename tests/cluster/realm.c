@@ -127,7 +127,8 @@ static void node_open(struct realm *realm, struct realm_node *node) {
                                       .replica_count = (uint16_t)options->replicas,
                                       .shards_per_group =
                                           (uint16_t)(options->replicas * options->shards_per_node),
-                                      .durability = options->durability};
+                                      .durability = options->durability,
+                                      .dictionary_part_bytes = options->dictionary_part_bytes};
     struct store_options store = {.node = node->node,
                                   .meta_node = NODE_META_FIRST,
                                   .store_count = 1,

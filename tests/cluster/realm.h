@@ -65,6 +65,7 @@ struct realm_options {
     uint32_t storage_nodes, replicas, shards_per_node, sql_nodes;
     enum durability durability;
     uint32_t row_bytes_max, part_bytes; /* of struct cluster_options */
+    uint32_t dictionary_part_bytes;     /* of struct controller_options */
 };
 
 struct realm {

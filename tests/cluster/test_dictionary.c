@@ -79,3 +79,92 @@ Test(dictionary, a_push_that_overtakes_the_registration_is_made_up_for) {
     arena_close(&late.arena);
     realm_close(realm);
 }
+
+/* ---- transfers in parts ---- */
+
+enum { OBJECT_COUNT = 300, PART_BYTES = 32 };
+
+static const struct realm_options small_parts = {.storage_nodes = 1,
+                                                 .replicas = 1,
+                                                 .shards_per_node = 1,
+                                                 .sql_nodes = 2,
+                                                 .dictionary_part_bytes = PART_BYTES};
+
+static void create_objects(struct realm_fiber *fiber) {
+    create_database(fiber);
+    for (uint32_t i = 0; i < OBJECT_COUNT; i++) {
+        const struct ddl_change change = {
+            .kind = DDL_PUT_OBJECT,
+            .database = slice_of_text(fiber->argument),
+            .name = slice_of_text(arena_printf(&fiber->arena, "view/%u", i)),
+            .object = SLICE_LITERAL("SELECT 1")};
+        CHECK(cluster_ddl(fiber->cluster, &fiber->waiter, &change) == STATUS_OK);
+    }
+}
+
+static void drop_database(struct realm_fiber *fiber) {
+    const struct ddl_change change = {.kind = DDL_DROP_DATABASE,
+                                      .database = slice_of_text(fiber->argument)};
+    CHECK(cluster_ddl(fiber->cluster, &fiber->waiter, &change) == STATUS_OK);
+}
+
+static uint32_t object_count(struct realm *realm, const char *database) {
+    const struct schema *schema = schema_current(realm_node(realm, NODE_SQL_FIRST + 1)->cluster);
+    struct schema_cursor cursor = {0};
+    struct slice name, bytes;
+    uint32_t count = 0;
+    cr_assert_not_null(schema);
+    while (schema_next_object(schema, slice_of_text(database), &cursor, &name, &bytes)) count++;
+    return count;
+}
+
+struct traffic {
+    bool is_deaf; /* the controller hears no request for a part */
+    uint32_t transfer_count, part_max;
+    size_t size_max;
+};
+
+static bool watch_traffic(struct realm *realm, const struct message *message) {
+    struct traffic *traffic = realm->drops_argument;
+    if (message->header.kind == MESSAGE_DICTIONARY) {
+        traffic->transfer_count += message->dictionary.has_more && message->dictionary.part == 0;
+        traffic->part_max = MAX(traffic->part_max, message->dictionary.part);
+        traffic->size_max = MAX(traffic->size_max, message->dictionary.entries.size);
+    }
+    return traffic->is_deaf && message->header.kind == MESSAGE_DICTIONARY_NEXT;
+}
+
+/* DICTIONARY-PUSH-2 */
+Test(dictionary, a_part_is_sent_only_when_the_daemon_asks_for_it) {
+    struct realm *realm = realm_open(&small_parts);
+    struct traffic traffic = {.is_deaf = true};
+    realm_call(realm, NODE_SQL_FIRST, create_objects, (void *)(uintptr_t) "one");
+    realm_kill(realm, NODE_SQL_FIRST + 1);
+    realm->drops_argument = &traffic;
+    realm->drops = watch_traffic;
+    realm_start(realm, NODE_SQL_FIRST + 1);
+    realm_run_for(realm, 100000);
+    cr_assert_gt(traffic.transfer_count, 0);
+    cr_assert_eq(traffic.part_max, 0);
+    traffic.is_deaf = false;
+    realm_reconnect(realm, NODE_META_FIRST, NODE_SQL_FIRST + 1);
+    realm_run_for(realm, 100000);
+    cr_assert_gt(traffic.part_max, OBJECT_COUNT / 3);
+    cr_assert_lt(traffic.size_max, 2 * PART_BYTES);
+    cr_assert_eq(object_count(realm, "one"), OBJECT_COUNT);
+    realm_close(realm);
+}
+
+Test(dictionary, a_change_that_is_too_large_for_a_message_becomes_a_transfer) {
+    struct realm *realm = realm_open(&small_parts);
+    struct traffic traffic = {0};
+    realm_call(realm, NODE_SQL_FIRST, create_objects, (void *)(uintptr_t) "one");
+    realm_call(realm, NODE_SQL_FIRST, create_objects, (void *)(uintptr_t) "two");
+    realm->drops_argument = &traffic;
+    realm->drops = watch_traffic;
+    realm_call(realm, NODE_SQL_FIRST, drop_database, (void *)(uintptr_t) "one");
+    cr_assert_lt(traffic.size_max, 2 * PART_BYTES);
+    cr_assert_eq(object_count(realm, "one"), 0);
+    cr_assert_eq(object_count(realm, "two"), OBJECT_COUNT);
+    realm_close(realm);
+}

@@ -124,7 +124,7 @@ static enum status push(struct schemas *schemas, struct dictionary message, uint
     for (uint32_t i = 0; i < count; i++) add_table(&entries, first_id + i);
     message.entry_count = count;
     message.entries = buffer_slice(&entries);
-    enum status status = schemas_take(schemas, &message);
+    enum status status = schemas_take(schemas, &message, 1);
     arena_reset(&arena);
     return status;
 }
@@ -187,23 +187,37 @@ Test(schema, a_whole_dictionary_counts_when_its_last_part_is_there, .init = setu
     struct schemas schemas;
     schemas_open(&schemas, &chunks);
     struct dictionary part = {.version = 9, .has_more = 1};
-    cr_assert_eq(push(&schemas, part, 1, 10), STATUS_END);
+    cr_assert_eq(push(&schemas, part, 1, 10), STATUS_BUSY);
     cr_assert_null(schemas.newest);
     part.part = 1;
-    cr_assert_eq(push(&schemas, part, 11, 10), STATUS_END);
+    cr_assert_eq(push(&schemas, part, 11, 10), STATUS_BUSY);
     part.part = 2;
     part.has_more = 0;
     cr_assert_eq(push(&schemas, part, 21, 10), STATUS_OK);
     cr_assert_not_null(schema_table_by_id(schemas.newest, 1));
     cr_assert_not_null(schema_table_by_id(schemas.newest, 30));
-    /* the next one loses its second part: nothing changes, and the whole is asked for, once */
+    /* the next one loses its second part: nothing changes, and the whole is asked for */
     part = (struct dictionary){.version = 10, .has_more = 1};
-    cr_assert_eq(push(&schemas, part, 1, 1), STATUS_END);
+    cr_assert_eq(push(&schemas, part, 1, 1), STATUS_BUSY);
     part.part = 2;
-    cr_assert_eq(push(&schemas, part, 3, 1), STATUS_END);
-    part.part = 3;
-    part.has_more = 0;
-    cr_assert_eq(push(&schemas, part, 4, 1), STATUS_OLD_SCHEMA);
+    cr_assert_eq(push(&schemas, part, 3, 1), STATUS_OLD_SCHEMA);
     cr_assert_eq(schema_version(schemas.newest), 9);
+    schemas_close(&schemas);
+}
+
+/* DICTIONARY-PUSH-3 */
+Test(schema, a_change_between_two_parts_enters_the_transfer, .init = setup, .fini = teardown) {
+    struct schemas schemas;
+    schemas_open(&schemas, &chunks);
+    const struct dictionary first = {.version = 9, .has_more = 1},
+                            last = {.version = 10, .part = 1};
+    cr_assert_eq(push(&schemas, first, 1, 1), STATUS_BUSY);
+    cr_assert_eq(push(&schemas, (struct dictionary){.from_version = 9, .version = 10}, 7, 1),
+                 STATUS_END);
+    cr_assert_eq(push(&schemas, first, 1, 1), STATUS_END); /* a duplicate */
+    cr_assert_null(schemas.newest);
+    cr_assert_eq(push(&schemas, last, 2, 1), STATUS_OK);
+    cr_assert_eq(schema_version(schemas.newest), 10);
+    cr_assert_not_null(schema_table_by_id(schemas.newest, 7));
     schemas_close(&schemas);
 }
