@@ -206,7 +206,6 @@ struct ddl_change {
     uint8_t holds_lock;   /* a table lock protects it: LOCK_NOWAIT instead of a long wait in line */
     uint8_t ignores_kill; /* only a shutdown interrupts it */
     uint8_t outlasts_meta; /* once it is sent, it waits for meta however long meta is away */
-    uint8_t is_for_server; /* no account pays for it */
     struct ddl_quota quota;
     enum ddl_excess *excess_out; /* with DENIED: the limit that the change exceeds; or NULL */
 };

@@ -15,7 +15,7 @@ static const char usage[] =
     "\n"
     "Serves MySQL clients. It keeps nothing but the files of TLS; with --embedded the rows, too.";
 
-enum { OWN_SETTING_COUNT = 12, SHARED_SETTING_COUNT = 3, VARIABLE_COUNT = 11 };
+enum { OWN_SETTING_COUNT = 13, SHARED_SETTING_COUNT = 3, VARIABLE_COUNT = 12 };
 
 static const char *const event_scheduler_states[] = {"ON", "OFF", "DISABLED"};
 
@@ -24,7 +24,7 @@ struct sqld {
     char *bind_address, *socket, *tls_directory, *shared_socket;
     uint64_t port, port_fd, shared_port, shared_port_fd, connections_max, connect_timeout_s,
         durability, event_scheduler, statement_bytes;
-    bool is_embedded, is_ready, skip_networking;
+    bool is_embedded, is_ready, skip_networking, is_safe_mode;
     struct daemon daemon;
     struct door *door; /* NULL: clients are this daemon's alone */
     struct front *front;
@@ -88,6 +88,10 @@ static void sqld_settings(struct sqld *sqld, struct setting *rows_out) {
          .value = &sqld->event_scheduler,
          .choices = "ON|OFF|DISABLED",
          .help = "whether this daemon runs events; DISABLED cannot be changed by SET GLOBAL"},
+        {.name = "safe-mode",
+         .kind = SETTING_FLAG,
+         .value = &sqld->is_safe_mode,
+         .help = "run no events, and ignore the variables that SET PERSIST has stored"},
         {.name = "statement-memory",
          .kind = SETTING_SIZE,
          .value = &sqld->statement_bytes,
@@ -205,7 +209,9 @@ static void sqld_open_front(struct sqld *sqld, const int fds[2]) {
         {"skip_networking", sqld->skip_networking ? "ON" : "OFF"},
         {"ssl_cert", "server-cert.pem"},
         {"ssl_key", "server-key.pem"},
-        {"event_scheduler", event_scheduler_states[sqld->event_scheduler]},
+        {"event_scheduler",
+         sqld->is_safe_mode ? "DISABLED" : event_scheduler_states[sqld->event_scheduler]},
+        {"persisted_globals_load", sqld->is_safe_mode ? "OFF" : "ON"},
     };
     sqld->front = front_open(&(struct front_options){
         .memory_bytes =
@@ -253,9 +259,14 @@ static int sqld_serve(struct sqld *sqld) {
         die("cannot make the directory %s", sqld->tls_directory);
     if (!ownership_check_entries(sqld->tls_directory))
         die("cannot use the directory %s", sqld->tls_directory);
+    if (sqld->is_safe_mode)
+        say("%s starts in safe mode: it runs no events and ignores persisted variables",
+            sqld->options.name);
     sqld_open_machines(sqld);
     sqld_open_front(sqld, fds);
-    return daemon_run(&sqld->daemon, sqld_is_ready, sqld);
+    int exit_status = daemon_run(&sqld->daemon, sqld_is_ready, sqld);
+    front_stop(sqld->front);
+    return exit_status;
 }
 
 int main(int argument_count, char **arguments) {

@@ -4,6 +4,8 @@
  *
  *   (FRONT-EVENTS-1) With all places taken no run is taken: another SQL daemon may have it, or it
  *       is late.
+ *   (FRONT-EVENTS-2) A daemon that is told to stop first kills its runs and lets them record their
+ *       end. Otherwise a clean restart would count as a death against them (EVENT-GUARD-2).
  */
 #include "server/front/events.h"
 
@@ -17,6 +19,7 @@ struct event_place {
     struct waiter waiter;
     struct sql_event *event; /* NULL: free */
     uint64_t connection_id;
+    bool is_stopping; /* FRONT-EVENTS-2 */
 };
 
 struct front_events {
@@ -81,6 +84,20 @@ struct front_events *front_events_open(struct front *front) {
     const struct task_entry entry = {take_runs, on_finished, events};
     task_start(&front->tasks, &events->waiter, &entry);
     return events;
+}
+
+bool front_events_stop(struct front_events *events) {
+    bool is_over = true;
+    if (!tasks_waiter_is_parked(&events->front->tasks, &events->waiter))
+        waiter_cancel(&events->waiter, CANCEL_SHUTDOWN);
+    for (size_t i = 0; i < ARRAY_COUNT(events->places); i++) {
+        struct event_place *place = &events->places[i];
+        if (place->event == NULL) continue;
+        if (!place->is_stopping) waiter_cancel(&place->waiter, CANCEL_CONNECTION);
+        place->is_stopping = true;
+        is_over = false;
+    }
+    return is_over;
 }
 
 void front_events_close(struct front_events *events) {

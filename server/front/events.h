@@ -7,6 +7,8 @@
 /* Begins at once. */
 struct front_events *front_events_open(struct front *front);
 /* Runs are forgotten in their middle, as connections are. */
+/* Kills the runs and takes no more. Returns true once all have ended; call it after each turn. */
+bool front_events_stop(struct front_events *events);
 void front_events_close(struct front_events *events);
 
 #endif

@@ -22,6 +22,7 @@
 #include "server/front/zone.h"
 
 #define READY_TIMEOUT_US 1000000
+#define STOP_TIMEOUT_US  3000000
 
 struct listener {
     struct front *front;
@@ -308,6 +309,14 @@ struct front *front_open(const struct front_options *options) {
                                                              .deadline_us = front_deadline_us,
                                                              .describe = front_describe});
     return front;
+}
+
+void front_stop(struct front *front) {
+    struct driver *driver = front->options.driver;
+    uint64_t until_us = clock_monotonic_us() + STOP_TIMEOUT_US;
+    while (front->events != NULL && !front_events_stop(front->events) &&
+           clock_monotonic_us() < until_us && driver_stop_reason(driver) == NULL)
+        driver_turn(driver, until_us);
 }
 
 void front_close(struct front *front) {

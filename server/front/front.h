@@ -34,6 +34,9 @@ struct front_options {
 
 /* Statements run as soon as the cluster is ready; the RSA pair is made meanwhile. */
 struct front *front_open(const struct front_options *options);
+/* Call it before the process exits. It runs the driver until the runs of events have ended, or for
+ * a few seconds. */
+void front_stop(struct front *front);
 void front_close(struct front *front);
 /* Accepts clients on a listening socket, which is its own from now on, once it is ready. */
 void front_listen(struct front *front, int listening_fd);

@@ -18,6 +18,7 @@ struct plan {
     uint64_t shards; /* of each node group */
     bool is_embedded;
     bool is_bound;                /* each daemon to a core, where there are enough (layout.h) */
+    bool is_safe_mode;            /* for the SQL daemons that start now; not in cluster.conf */
     uint64_t hosts;               /* that this machine pretends to be, for tests; 0, 1: one */
     uint64_t batch_rows;          /* for tests; 0 keeps the usual sizes of batches and steps */
     uint64_t port;                /* for the clients of all SQL nodes; 0: there is one node */

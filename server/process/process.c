@@ -19,6 +19,8 @@
 
 #include "server/process/layout.h"
 
+#define SAFE_MODE_OPTION "--safe-mode"
+
 enum { ARGUMENTS_MAX = 24, ARGUMENT_BYTES_MAX = 600, LOG_TAIL_BYTES = 2000 };
 
 struct arguments {
@@ -85,6 +87,7 @@ static void arguments_of_sql(const struct plan *plan, const struct plan_node *no
         argument_add(arguments, "--shared-socket=%s", path);
         argument_add(arguments, "--shared-port=%lu", (unsigned long)plan->port);
     }
+    if (plan->is_safe_mode) argument_add(arguments, SAFE_MODE_OPTION);
     if (!plan->is_embedded) return;
     argument_add(arguments, "--embedded");
     argument_add(arguments, "--durability=%s", plan->durability == 0 ? "sync" : "replicated");
@@ -203,6 +206,7 @@ int process_start_keeper(const struct plan *plan, const struct plan_node *node,
     argument_add(arguments, "%s", node->name);
     argument_add(arguments, "--data");
     argument_add(arguments, "%s", plan->directory);
+    if (plan->is_safe_mode) argument_add(arguments, SAFE_MODE_OPTION);
     arguments_of_ports(&inherited->ports, arguments);
     int pid = child_start(plan, node, arguments, inherited);
     free(arguments);
@@ -238,6 +242,20 @@ bool process_is_paused(int pid) {
         if (strncmp(line, "State:", 6) == 0) is_paused = strchr(line + 6, 'T') != NULL;
     fclose(file);
     return is_paused;
+}
+
+bool process_is_in_safe_mode(int pid) {
+    char path[64], *argument = NULL;
+    size_t capacity = 0;
+    snprintf(path, sizeof path, "/proc/%d/cmdline", pid);
+    FILE *file = fopen(path, "re");
+    if (file == NULL) return false;
+    bool is_found = false;
+    while (!is_found && getdelim(&argument, &capacity, '\0', file) > 0)
+        is_found = strcmp(argument, SAFE_MODE_OPTION) == 0;
+    free(argument);
+    fclose(file);
+    return is_found;
 }
 
 bool process_is_ending(int pid) {

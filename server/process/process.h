@@ -26,6 +26,8 @@ int process_start_keeper(const struct plan *plan, const struct plan_node *node,
 bool process_end(int pid, int signal_number, uint32_t timeout_ms);
 /* Stopped by SIGSTOP. */
 bool process_is_paused(int pid);
+/* Returns true for a SQL daemon or a keeper that was started with --safe-mode. */
+bool process_is_in_safe_mode(int pid);
 /* Killed, and still being taken apart: that takes a while with much memory. */
 bool process_is_ending(int pid);
 /* The last lines of the node's log, to stderr; and that the disk is full, which no log can say. */

@@ -126,8 +126,9 @@ static int keeper_run(struct keeper *keeper, struct inherited_ports ports) {
     while ((next = keeper_live(keeper, &ports)) == KEEPER_GOES_ON) {
         struct plan plan;
         ports = (struct inherited_ports){-1, -1}; /* the first life had them */
-        if (plan_read(keeper->plan.directory, &plan) == STATUS_OK)
-            keeper->plan = plan; /* `tessera up --memory` may have changed it */
+        if (plan_read(keeper->plan.directory, &plan) != STATUS_OK) continue;
+        plan.is_safe_mode = keeper->plan.is_safe_mode; /* it lasts as long as this keeper */
+        keeper->plan = plan; /* `tessera up --memory` may have changed it */
     }
     if (next == KEEPER_GIVES_UP) return 1; /* what it said stays */
     file_lock_say(keeper->lock_fd, "");
@@ -151,6 +152,7 @@ int tool_keep(int argument_count, char **arguments) {
     char path[PLAN_PATH_BYTES_MAX];
     uint64_t own = 0, shared = 0;
     int pid = 0;
+    bool is_safe_mode = false;
     struct node_call call = {
         .name = "tessera keep",
         .usage = "tessera keep NODE [--data DIR]\n\nRuns a node and starts it again whenever it "
@@ -160,8 +162,10 @@ int tool_keep(int argument_count, char **arguments) {
         .own = {
             {.name = "port-fd", .kind = SETTING_NUMBER, .value = &own, .greatest = 65536},
             {.name = "shared-port-fd", .kind = SETTING_NUMBER, .value = &shared, .greatest = 65536},
+            {.name = "safe-mode", .kind = SETTING_FLAG, .value = &is_safe_mode},
         }};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
+    call.plan.is_safe_mode = is_safe_mode;
     struct keeper keeper = {.plan = call.plan, .node = call.node};
     plan_path(&keeper.plan, &keeper.node, "keeper", path);
     enum status status = file_lock(path, &keeper.lock_fd, &pid); /* KEEP-1 */

@@ -5,6 +5,9 @@
  *       was faster.
  *   (START-2) A node that ends before it serves is a failure only for who started it: its keeper
  *       has words then (KEEP-1).
+ *   (START-3) With --safe-mode, a SQL daemon that runs normally is restarted, because it may be the
+ *       one that the administrator cannot log in to. The mode is only an argument of the keeper and
+ *       the daemon, so it ends with them.
  */
 #include "server/tool/start.h"
 
@@ -20,8 +23,46 @@
 #define LOOK_NS    10000000
 #define QUIET_US   2000000 /* then people want to know what goes on */
 
+/* ---- safe mode (START-3) ---- */
+
+struct setting tool_safe_mode_setting(bool *value) {
+    return (struct setting){
+        .name = "safe-mode",
+        .kind = SETTING_FLAG,
+        .value = value,
+        .help = "(re)start the SQL daemons without events and persisted variables, for repairs"};
+}
+
+void tool_say_safe_mode(const struct plan *plan) {
+    struct plan_node nodes[PLAN_NODES_MAX];
+    uint32_t node_count = plan_nodes(plan, nodes), safe_count = 0;
+    for (uint32_t i = 0; i < node_count; i++) {
+        if (nodes[i].role != ROLE_SQL || !process_is_in_safe_mode(plan_node_pid(plan, &nodes[i])))
+            continue;
+        printf("%s%s", safe_count++ == 0 ? "note: in safe mode: " : ", ", nodes[i].name);
+    }
+    if (safe_count == 0) return;
+    printf(". No events run there, and persisted variables are ignored.\n"
+           "      Use RESET PERSIST, ALTER EVENT .. DISABLE or DROP EVENT as needed. Then run\n"
+           "      `tessera down` and `tessera up` to leave safe mode.\n");
+}
+
+static void end_unless_in_safe_mode(const struct plan *plan, const struct plan_node *node) {
+    struct keeper_view keeper;
+    keeper_look(plan, node, &keeper);
+    int pid = plan_node_pid(plan, node);
+    if (pid == 0) pid = keeper.pid;
+    if (pid == 0 || process_is_in_safe_mode(pid)) return;
+    printf("  ending %s (%d), to start it in safe mode\n", node->name, pid);
+    fflush(stdout);
+    keeper_end(plan, node, KEEPER_END_NODE);
+}
+
+/* ---- starting ---- */
+
 enum start_need start_need(const struct plan *plan, const struct plan_node *node) {
     struct keeper_view keeper;
+    if (plan->is_safe_mode && node->role == ROLE_SQL) end_unless_in_safe_mode(plan, node);
     keeper_look(plan, node, &keeper);
     if (plan_node_pid(plan, node) != 0) return keeper.pid == 0 ? START_KEEPER : START_NOTHING;
     if (keeper.pid != 0 && keeper.words[0] == '\0') return START_NOTHING; /* START-1 */

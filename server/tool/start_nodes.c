@@ -66,23 +66,27 @@ static int starts_finish(struct tool_start *all) {
 }
 
 int tool_start(int argument_count, char **arguments) {
+    bool is_safe_mode = false;
     struct node_call call = {
         .name = "tessera start",
         .usage = "tessera start [NODE] [--data DIR]\n\nStarts a node, or all that are down, and "
                  "waits until they serve. A node that ends is\nstarted again, until `tessera "
                  "stop`, `kill` or `down`.",
-        .takes = CALL_WITH_ANY_NODE};
+        .takes = CALL_WITH_ANY_NODE,
+        .own = {tool_safe_mode_setting(&is_safe_mode)}};
     struct plan_node nodes[PLAN_NODES_MAX];
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
     if (!plan_check_for_start(&call.plan)) return 1;
     struct tool_start *all = calloc(1, sizeof *all);
     if (all == NULL) die("no memory");
     all->plan = call.plan;
+    all->plan.is_safe_mode = is_safe_mode;
     uint32_t count = call.has_node ? 1 : plan_nodes(&call.plan, nodes);
     if (call.has_node) nodes[0] = call.node;
     starts_hold_signals();
     for (uint32_t i = 0; i < count; i++) start_add(all, &nodes[i]);
     int exit_status = starts_finish(all);
+    tool_say_safe_mode(&all->plan);
     free(all);
     return exit_status;
 }

@@ -356,6 +356,7 @@ int tool_status(int argument_count, char **arguments) {
         report_print_json(report);
     else
         report_print(report);
+    if (!wants_json) tool_say_safe_mode(&call.plan);
     report_free(report);
     return 0;
 }

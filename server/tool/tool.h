@@ -21,7 +21,7 @@ int tool_keep(int argument_count, char **arguments);
 
 /* ---- commands about a cluster that is there: "tessera COMMAND [NODE] [--data DIR]" ---- */
 
-enum { CALL_OWN_MAX = 2 };
+enum { CALL_OWN_MAX = 3 };
 struct node_call {
     const char *name, *usage;
     enum { CALL_WITHOUT_NODE, CALL_WITH_ANY_NODE, CALL_WITH_NODE } takes;
@@ -38,6 +38,11 @@ bool tool_read_call(struct node_call *call, int argument_count, char **arguments
 /* The layout of this machine; false, with a message: what is asked for cannot be. */
 bool tool_make_layout(const struct topology *topology, const struct layout_wish *wish,
                       struct layout *layout_out);
+
+/* The option --safe-mode of `up` and `start`. */
+struct setting tool_safe_mode_setting(bool *value);
+/* Tells which SQL daemons run in safe mode, if any do, and how to leave it. */
+void tool_say_safe_mode(const struct plan *plan);
 
 /* All nodes that run, in the reverse order of their start; progress to stdout. */
 bool tool_end_all(const struct plan *plan);

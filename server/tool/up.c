@@ -36,7 +36,7 @@ static const char usage[] =
 
 #define UP_LOCK "up.lock"
 
-enum { OWN_SETTING_COUNT = 3, COUNT_SETTING_COUNT = 6, PLAN_SETTING_COUNT = 5 };
+enum { OWN_SETTING_COUNT = 4, COUNT_SETTING_COUNT = 6, PLAN_SETTING_COUNT = 5 };
 enum { PORT_DEFAULT = 3306 };
 enum { UP_SETTING_COUNT = OWN_SETTING_COUNT + COUNT_SETTING_COUNT + PLAN_SETTING_COUNT };
 
@@ -73,6 +73,7 @@ static void up_own_settings(struct up *up, struct setting rows_out[OWN_SETTING_C
          .kind = SETTING_FLAG,
          .value = &up->is_in_background,
          .help = "return when it serves"},
+        tool_safe_mode_setting(&up->plan.is_safe_mode),
     };
     memcpy(rows_out, rows, sizeof rows);
 }
@@ -404,6 +405,7 @@ static void up_print(const struct up *up) {
     if (!plan->is_embedded)
         printf(
             "note: one meta daemon; while it is down there is no fail-over, DDL or LOCK TABLES\n");
+    tool_say_safe_mode(plan);
     fflush(stdout);
 }
 
@@ -490,6 +492,7 @@ static int up_again(struct up *up, struct plan *kept) {
     if (kept->is_embedded && up->gave_bind) return refuse(goes_alone);
     if (up->gave_memory) kept->memory_bytes = up->plan.memory_bytes;
     if (up->gave_bind) kept->is_bound = up->plan.is_bound;
+    kept->is_safe_mode = up->plan.is_safe_mode;
     up->plan = *kept;
     if (up->gave_bind && !up_choose_layout(up)) return 1;
     up->node_count = plan_nodes(&up->plan, up->nodes);

@@ -7,6 +7,7 @@
 
 #include "row/text/collation.h"
 #include "sql/catalog/quota.h"
+#include "sql/catalog/system_table.h"
 
 #define DATABASE_FORMAT 1
 
@@ -41,13 +42,15 @@ static enum status note_outcome(struct session *session, enum status status) {
 }
 
 enum status dictionary_change(struct session *session, struct ddl_change *change) {
+    enum status allowed = system_table_check_change(session, change);
+    if (allowed != STATUS_OK) return allowed;
     bool is_object = change->kind == DDL_PUT_OBJECT || change->kind == DDL_DROP_OBJECT;
     if (!is_object && change->based_on == 0) change->based_on = schema_version(session->schema);
     change->held = session->schema;
     change->wait_s = session->settings->table_lock_wait_s;
     change->ignores_kill = session->frame->answer->has_changed_dictionary;
     enum ddl_excess excess = DDL_EXCEEDS_NOTHING;
-    if (!change->is_for_server) change->quota = quota_of_dictionary(session);
+    change->quota = quota_of_dictionary(session);
     change->excess_out = &excess;
     session->schema = NULL;
     enum status status = cluster_ddl(session_cluster(session), session->waiter, change);

@@ -53,8 +53,6 @@ struct event_run {
 
 /* NULL: no event was ever made. */
 const struct table *event_run_table(const struct schema *schema);
-/* Makes it if it is not there. */
-MUST_USE enum status event_run_make_table(struct session *session);
 
 /* Takes a run: OK: it is the caller's. BUSY: it was taken, and by whom is in *last_out. Any other
  * status: not known to be taken, ask again with the same token. */
@@ -74,5 +72,40 @@ MUST_USE enum status event_run_all(const struct event_runs *runs, struct event_r
                                    uint32_t *count_out);
 /* The event is gone. */
 MUST_USE enum status event_run_forget(const struct event_runs *runs, uint64_t event);
+
+/* A row of mysql.event_attempt (statement/event_guard.c). For the functions below, `runs->table` is
+ * that table. */
+struct event_attempt {
+    uint64_t event, token;
+    uint32_t incarnation; /* of the SQL daemon that runs it; with has_died, of the dead daemon */
+    bool has_died;
+};
+/* Counts the different daemon incarnations that died during attempts of the event. */
+MUST_USE enum status event_attempt_deaths(const struct event_runs *runs, uint64_t event,
+                                          uint32_t *count_out);
+MUST_USE enum status event_attempt_begin(const struct event_runs *runs,
+                                         const struct event_attempt *attempt);
+/* With has_died, turns the attempt into a death. Otherwise removes it, if there is one with that
+ * token, and all deaths of its event. */
+MUST_USE enum status event_attempt_end(const struct event_runs *runs,
+                                       const struct event_attempt *attempt);
+
+/* ---- event_repair.c: changes that the server makes itself ---- */
+
+struct event_change {
+    struct sql_server *server;
+    struct waiter *waiter;
+    struct schema *schema; /* held by the caller; the change releases it */
+    struct arena *arena;
+    uint32_t wait_s; /* as in struct ddl_change */
+};
+/* Disables the event and logs the reason. OLD_SCHEMA: the event has changed since `how->schema`. */
+MUST_USE enum status event_disable(const struct event_change *how, struct slice database,
+                                   const struct stored_routine *event, const char *reason);
+/* Creates the system tables of events, and replaces damaged ones. The caller holds no schema. */
+MUST_USE enum status event_tables_make(struct sql_server *server, struct waiter *waiter,
+                                       uint32_t wait_s);
+/* Returns true if there are events, and one of their tables is missing or damaged. */
+bool event_tables_need_repair(const struct schema *schema, struct arena *arena);
 
 #endif

@@ -15,77 +15,20 @@
  */
 #include "base/grow.h"
 #include "row/temporal.h"
-#include "row/text/collation.h"
 #include "sql/catalog/event.h"
+#include "sql/catalog/system_table.h"
 
-#define RUN_TABLE    SLICE_LITERAL("event_run")
 #define LOCK_WAIT_MS 10000
 
-enum { COLUMN_EVENT, COLUMN_DUE, COLUMN_STARTED, COLUMN_DAEMON, COLUMN_TOKEN, RUN_COLUMN_COUNT };
-
-/* ---- the table ---- */
-
 const struct table *event_run_table(const struct schema *schema) {
-    const struct table *table = schema_table(schema, SYSTEM_DATABASE, RUN_TABLE);
-    bool is_ours = table != NULL && table->definition->column_count == RUN_COLUMN_COUNT;
-    return is_ours ? table : NULL;
-}
-
-static struct table_definition *definition_of(struct arena *arena) {
-    static const char *const names[] = {"event", "due", "started", "daemon", "token"};
-    struct table_definition *definition = arena_new(arena, struct table_definition);
-    struct column_definition *columns =
-        arena_array(arena, struct column_definition, RUN_COLUMN_COUNT);
-    struct index_definition *primary = arena_new(arena, struct index_definition);
-    struct index_part *part = arena_new(arena, struct index_part);
-    for (uint32_t i = 0; i < RUN_COLUMN_COUNT; i++)
-        columns[i] = (struct column_definition){
-            .name = slice_of_text(names[i]),
-            .type = column_type_bigint(COLUMN_NOT_NULL | COLUMN_UNSIGNED)};
-    columns[COLUMN_DUE].type.kind = columns[COLUMN_STARTED].type.kind = COLUMN_DATETIME; /* UTC */
-    columns[COLUMN_DUE].type.flags = columns[COLUMN_STARTED].type.flags = COLUMN_NOT_NULL;
-    *part = (struct index_part){.column = COLUMN_EVENT};
-    *primary = (struct index_definition){
-        .name = SLICE_LITERAL("PRIMARY"), .kind = INDEX_PRIMARY, .part_count = 1, .parts = part};
-    *definition = (struct table_definition){
-        .database = SYSTEM_DATABASE,
-        .name = RUN_TABLE,
-        .comment = SLICE_LITERAL("Which moments of events were taken, and by whom"),
-        .collation = COLLATION_DEFAULT,
-        .collation_weights_version = COLLATION_WEIGHTS_VERSION,
-        .column_count = RUN_COLUMN_COUNT,
-        .index_count = 1,
-        .partition_part_count = 1,
-        .columns = columns,
-        .indexes = primary};
-    return definition;
-}
-
-enum status event_run_make_table(struct session *session) {
-    if (event_run_table(session->schema) != NULL) return STATUS_OK;
-    struct table_definition *definition = definition_of(session->frame->arena);
-    definition->created_epoch_s = session->server->wall_us / 1000000;
-    struct ddl_change change = {.kind = DDL_CREATE_TABLE,
-                                .database = definition->database,
-                                .name = definition->name,
-                                .definition = definition};
-    change.is_for_server = 1;
-    enum status status = dictionary_change(session, &change);
-    return status == STATUS_DUPLICATE ? STATUS_OK : status;
+    return system_table_find(schema, SYSTEM_EVENT_RUN);
 }
 
 /* ---- rows ---- */
 
 static struct value moment(int64_t epoch_s) { return event_time(NULL, epoch_s); }
 
-static struct slice row_of(const struct event_runs *runs, const struct event_run *run) {
-    const struct value values[RUN_COLUMN_COUNT] = {
-        [COLUMN_EVENT] = value_of_uint(run->event),
-        [COLUMN_DUE] = moment(run->due_s),
-        [COLUMN_STARTED] = moment(run->started_s),
-        [COLUMN_DAEMON] = value_of_uint(run->incarnation),
-        [COLUMN_TOKEN] = value_of_uint(run->token),
-    };
+static struct slice row_of_values(const struct event_runs *runs, const struct value *values) {
     struct buffer bytes = buffer_of(runs->arena);
     struct slice row;
     enum status status = row_encode(runs->table->layout, values, &bytes, &row);
@@ -93,15 +36,24 @@ static struct slice row_of(const struct event_runs *runs, const struct event_run
     return row;
 }
 
+static struct slice row_of(const struct event_runs *runs, const struct event_run *run) {
+    const struct value values[RUN_COLUMN_COUNT] = {
+        [RUN_EVENT] = value_of_uint(run->event), [RUN_DUE] = moment(run->due_s),
+        [RUN_STARTED] = moment(run->started_s),  [RUN_DAEMON] = value_of_uint(run->incarnation),
+        [RUN_TOKEN] = value_of_uint(run->token),
+    };
+    return row_of_values(runs, values);
+}
+
 static struct event_run run_of(const struct event_runs *runs, struct slice row) {
     struct value values[RUN_COLUMN_COUNT];
     row_values(runs->table->layout, row, runs->arena, values);
-    return (struct event_run){.event = values[COLUMN_EVENT].u,
-                              .due_s = temporal_to_epoch_us(values[COLUMN_DUE].i) / US_PER_SECOND,
+    return (struct event_run){.event = values[RUN_EVENT].u,
+                              .due_s = temporal_to_epoch_us(values[RUN_DUE].i) / US_PER_SECOND,
                               .started_s =
-                                  temporal_to_epoch_us(values[COLUMN_STARTED].i) / US_PER_SECOND,
-                              .incarnation = (uint32_t)values[COLUMN_DAEMON].u,
-                              .token = values[COLUMN_TOKEN].u};
+                                  temporal_to_epoch_us(values[RUN_STARTED].i) / US_PER_SECOND,
+                              .incarnation = (uint32_t)values[RUN_DAEMON].u,
+                              .token = values[RUN_TOKEN].u};
 }
 
 /* ---- reading ---- */
@@ -148,40 +100,47 @@ enum status event_run_last(const struct event_runs *runs, uint64_t event,
     return status == STATUS_END ? STATUS_NOT_FOUND : status;
 }
 
-static enum status read_all(const struct event_runs *runs, struct scan *scan,
-                            struct event_run **items_out, uint32_t *count_out) {
+struct row_list {
+    struct slice *items; /* in the arena */
+    uint32_t count, capacity;
+};
+
+static enum status read_range(const struct event_runs *runs, struct txn *txn,
+                              const struct pack_range *range, enum lock_mode lock_mode,
+                              struct row_list *rows_out) {
+    struct buffer positions = buffer_of(runs->arena);
+    struct scan *scan;
     struct scan_batch batch;
-    uint32_t capacity = 0;
-    enum status status;
+    *rows_out = (struct row_list){0};
+    scan_add_range(&positions, range);
+    const struct scan_spec spec = {.table = runs->table,
+                                   .position_kind = POSITION_RANGES,
+                                   .positions = buffer_slice(&positions),
+                                   .position_count = 1,
+                                   .lock_mode = lock_mode};
+    enum status status = scan_open(txn, &spec, runs->arena, &scan);
+    if (status != STATUS_OK) return status;
     while ((status = scan_next(scan, &batch)) == STATUS_OK)
         for (uint32_t i = 0; i < batch.count; i++) {
-            *items_out =
-                array_grow(runs->arena, *items_out, *count_out, &capacity, sizeof **items_out);
-            (*items_out)[(*count_out)++] = run_of(runs, batch.rows[i].bytes);
+            rows_out->items = array_grow(runs->arena, rows_out->items, rows_out->count,
+                                         &rows_out->capacity, sizeof *rows_out->items);
+            rows_out->items[rows_out->count++] = arena_copy(runs->arena, batch.rows[i].bytes);
         }
+    scan_close(scan);
     return status == STATUS_END ? STATUS_OK : status;
 }
 
 enum status event_run_all(const struct event_runs *runs, struct event_run **items_out,
                           uint32_t *count_out) {
-    struct buffer range = buffer_of(runs->arena);
     const struct pack_range all = {.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE};
     struct txn *txn = begin(runs);
-    struct scan *scan;
+    struct row_list rows;
     uint64_t floor;
-    *items_out = NULL;
-    *count_out = 0;
-    scan_add_range(&range, &all);
-    const struct scan_spec spec = {.table = runs->table,
-                                   .position_kind = POSITION_RANGES,
-                                   .positions = buffer_slice(&range),
-                                   .position_count = 1};
-    enum status status = scan_open(txn, &spec, runs->arena, &scan);
-    if (status == STATUS_OK) {
-        status = read_all(runs, scan, items_out, count_out);
-        scan_close(scan);
-    }
+    enum status status = read_range(runs, txn, &all, LOCK_NONE, &rows);
     txn_rollback(txn, &floor);
+    *items_out = arena_array(runs->arena, struct event_run, rows.count + 1);
+    *count_out = rows.count;
+    for (uint32_t i = 0; i < rows.count; i++) (*items_out)[i] = run_of(runs, rows.items[i]);
     return status;
 }
 
@@ -234,4 +193,90 @@ enum status event_run_forget(const struct event_runs *runs, uint64_t event) {
     if (status == STATUS_OK) return txn_commit(txn, &floor);
     txn_rollback(txn, &floor);
     return status == STATUS_END ? STATUS_OK : status;
+}
+
+/* ---- attempts ---- */
+
+static struct slice attempt_row(const struct event_runs *runs,
+                                const struct event_attempt *attempt) {
+    const struct value values[ATTEMPT_COLUMN_COUNT] = {
+        [ATTEMPT_EVENT] = value_of_uint(attempt->event),
+        [ATTEMPT_TOKEN] = value_of_uint(attempt->token),
+        [ATTEMPT_DAEMON] = value_of_uint(attempt->incarnation),
+        [ATTEMPT_DIED] = value_of_uint(attempt->has_died),
+    };
+    return row_of_values(runs, values);
+}
+
+/* A SQL daemon cannot record its own death, so has_died is also derived from the configuration. */
+static struct event_attempt attempt_of(const struct event_runs *runs, struct slice row) {
+    struct value values[ATTEMPT_COLUMN_COUNT];
+    row_values(runs->table->layout, row, runs->arena, values);
+    uint32_t incarnation = (uint32_t)values[ATTEMPT_DAEMON].u;
+    return (struct event_attempt){.event = values[ATTEMPT_EVENT].u,
+                                  .token = values[ATTEMPT_TOKEN].u,
+                                  .incarnation = incarnation,
+                                  .has_died =
+                                      values[ATTEMPT_DIED].u != 0 ||
+                                      cluster_incarnation_is_over(runs->cluster, incarnation)};
+}
+
+/* An event has a row for each of its runs that is under way or was cut short, so there are few. */
+static enum status read_attempts(const struct event_runs *runs, struct txn *txn, uint64_t event,
+                                 enum lock_mode lock_mode, struct row_list *rows_out) {
+    const struct value id = value_of_uint(event);
+    struct buffer key = buffer_of(runs->arena);
+    *rows_out = (struct row_list){0};
+    enum status status = key_of_values(runs->table->index_keys[0], &id, 1, &key);
+    if (status != STATUS_OK) return status;
+    const struct pack_range range = {RANGE_UPPER_PREFIX, buffer_slice(&key), buffer_slice(&key)};
+    return read_range(runs, txn, &range, lock_mode, rows_out);
+}
+
+static enum status finish(struct txn *txn, enum status status) {
+    uint64_t floor;
+    if (status == STATUS_OK) return txn_commit(txn, &floor);
+    txn_rollback(txn, &floor);
+    return status;
+}
+
+enum status event_attempt_deaths(const struct event_runs *runs, uint64_t event,
+                                 uint32_t *count_out) {
+    struct txn *txn = begin(runs);
+    struct row_list rows;
+    enum status status = finish(txn, read_attempts(runs, txn, event, LOCK_NONE, &rows));
+    uint32_t *dead = arena_array(runs->arena, uint32_t, rows.count + 1), count = 0;
+    for (uint32_t i = 0; i < rows.count; i++) {
+        const struct event_attempt attempt = attempt_of(runs, rows.items[i]);
+        uint32_t place = 0;
+        while (place < count && dead[place] != attempt.incarnation) place++;
+        if (attempt.has_died && place == count) dead[count++] = attempt.incarnation;
+    }
+    *count_out = count;
+    return status;
+}
+
+enum status event_attempt_begin(const struct event_runs *runs,
+                                const struct event_attempt *attempt) {
+    struct txn *txn = begin(runs);
+    const struct row_write insert = {.kind = ROW_INSERT, .row = attempt_row(runs, attempt)};
+    enum status status = finish(txn, write_row(runs, txn, &insert));
+    return status == STATUS_DUPLICATE ? STATUS_OK : status; /* an earlier try has committed */
+}
+
+enum status event_attempt_end(const struct event_runs *runs, const struct event_attempt *attempt) {
+    struct txn *txn = begin(runs);
+    struct row_list rows;
+    enum status status = read_attempts(runs, txn, attempt->event, LOCK_EXCLUSIVE, &rows);
+    for (uint32_t i = 0; i < rows.count && status == STATUS_OK; i++) {
+        const struct event_attempt found = attempt_of(runs, rows.items[i]);
+        bool is_own = found.token == attempt->token;
+        struct row_write write = {.kind = ROW_DELETE, .old_row = rows.items[i]};
+        if (attempt->has_died) {
+            write.kind = ROW_UPDATE;
+            write.row = attempt_row(runs, attempt);
+        }
+        if (is_own || (found.has_died && !attempt->has_died)) status = write_row(runs, txn, &write);
+    }
+    return finish(txn, status);
 }

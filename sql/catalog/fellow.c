@@ -151,6 +151,8 @@ enum status fellows_join(struct sql_server *server, struct waiter *waiter) {
     struct cluster *cluster = server->options.cluster;
     struct consult_answers answers = {0};
     struct arena arena;
+    /* In safe mode the other daemons' values are not wanted: they include the persisted ones. */
+    if (!persisted_is_loaded(server)) return STATUS_OK;
     arena_open(&arena, server->source, 0);
     enum status status = cluster_wait_fellows(cluster, waiter, JOIN_TIMEOUT_MS);
     if (status == STATUS_OK) status = cluster_consult(cluster, waiter, &spec, &arena, &answers);

@@ -9,6 +9,7 @@
 #include "sql/catalog/partition.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/storage_option.h"
+#include "sql/catalog/system_table.h"
 
 #define SIZES_WAIT_US 1000000
 
@@ -84,8 +85,12 @@ static enum status each_named(struct info_row *row, struct slice database, info_
                 status = visit(row, view_definition(row->session, database, view), NULL);
             has_view = next_view(schema, database, &views, &view);
         } else {
-            const struct table *base =
-                may_see(row, database, table) ? schema_table(schema, database, table) : NULL;
+            /* A system table is shown only to a SHOW that names it, so dumps leave it out. */
+            bool is_listed =
+                !system_table_is_named(database, table) || slice_equal(row->table, table);
+            const struct table *base = is_listed && may_see(row, database, table)
+                                           ? schema_table(schema, database, table)
+                                           : NULL;
             if (base != NULL) status = visit(row, base->definition, base);
             has_table = schema_next_table(schema, database, &tables, &table);
         }

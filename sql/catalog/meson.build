@@ -6,6 +6,7 @@ sources = files(
     'definer.c',
     'dictionary.c',
     'event.c',
+    'event_repair.c',
     'event_run.c',
     'fellow.c',
     'info_accounts.c',
@@ -26,6 +27,7 @@ sources = files(
     'role.c',
     'routine.c',
     'storage_option.c',
+    'system_table.c',
     'temporary.c',
     'view.c',
 )

@@ -11,6 +11,8 @@
  *       stays.
  *   (PERSISTED-2) Values are checked by who sets them. One that another release wrote, and that
  *       does not fit the variable here, is left out.
+ *   (PERSISTED-3) A daemon in safe mode ignores the values that it finds when it starts. It takes
+ *       over those that are set later.
  */
 #include "sql/catalog/persisted.h"
 
@@ -40,6 +42,10 @@ uint32_t persisted_version(const struct persisted_list *list) { return list->ver
 
 bool persisted_is_taken(const struct persisted_list *list, enum variable variable) {
     return list->stamp[variable] != 0;
+}
+
+bool persisted_is_loaded(const struct sql_server *server) { /* PERSISTED-3 */
+    return settings_global(server, VARIABLE_persisted_globals_load).i != 0;
 }
 
 static bool fits(enum variable variable, const struct value *value);
@@ -139,7 +145,8 @@ void persisted_renew_slow(struct sql_server *server, const struct schema *schema
     while ((variable = next(schema, &cursor, &persisted)) != VARIABLE_COUNT) {
         bool is_new = persisted.stamp != list->stamp[variable]; /* PERSISTED-1 */
         list->stamp[variable] = persisted.stamp;
-        bool is_due = is_new && (is_start || persisted.from == PERSISTED_FROM_NOW);
+        bool is_due = is_new && (is_start ? persisted_is_loaded(server)
+                                          : persisted.from == PERSISTED_FROM_NOW);
         if (is_due && persisted_is_legal(server, variable, &persisted.value))
             settings_take_global(server, variable, &persisted.value);
     }

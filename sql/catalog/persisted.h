@@ -16,6 +16,8 @@ struct persisted_list *persisted_list_open(struct arena *arena);
 void persisted_renew_slow(struct sql_server *server, const struct schema *schema);
 /* The variable has a value of this kind here. */
 bool persisted_is_taken(const struct persisted_list *list, enum variable variable);
+/* Returns false in safe mode. */
+bool persisted_is_loaded(const struct sql_server *server);
 uint32_t persisted_version(const struct persisted_list *list);
 static inline void persisted_renew(struct sql_server *server, const struct schema *schema) {
     if (schema_version(schema) > persisted_version(server->persisted))

@@ -20,6 +20,7 @@
 #include "sql/catalog/definer.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
+#include "sql/catalog/system_table.h"
 #include "sql/common/redact.h"
 #include "sql/parse/normalise.h"
 #include "sql/query/table_lock.h"
@@ -293,6 +294,7 @@ static enum status entry_compile(struct session *session, const struct query *qu
     bool warns = session->frame->diagnostics->warning_count != warnings; /* it will each time */
     if (status == STATUS_OK && entry->bound->kind == BOUND_QUERY)
         status = into_check(session, entry->bound->query);
+    if (status == STATUS_OK) status = system_table_check_writes(session, entry->bound);
     if (status != STATUS_OK) return status;
     note_triggers(session, entry->bound);
     struct plan_input plan = {.arena = &entry->arena,

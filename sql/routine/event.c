@@ -7,6 +7,7 @@
 #include "sql/catalog/event.h"
 #include "row/temporal.h"
 #include "sql/catalog/privilege.h"
+#include "sql/catalog/system_table.h"
 #include "sql/ddl/ddl.h"
 #include "sql/expr/timezone.h"
 #include "sql/routine/private.h"
@@ -146,6 +147,19 @@ static enum status unknown(struct session *session, struct slice name) {
 
 /* ---- CREATE ---- */
 
+static enum status make_tables(struct session *session) {
+    struct cluster *cluster = session_cluster(session);
+    if (system_table_find(session->schema, SYSTEM_EVENT_RUN) != NULL &&
+        system_table_find(session->schema, SYSTEM_EVENT_ATTEMPT) != NULL)
+        return STATUS_OK;
+    schema_release(cluster, session->schema);
+    session->schema = NULL;
+    enum status status =
+        event_tables_make(session->server, session->waiter, session->settings->table_lock_wait_s);
+    session->schema = schema_hold(cluster);
+    return status;
+}
+
 static enum status create(struct session *session, const struct ast_routine *ast,
                           struct slice database) {
     struct stored_routine stored =
@@ -165,7 +179,7 @@ static enum status create(struct session *session, const struct ast_routine *ast
     if (status == STATUS_NOT_FOUND) return STATUS_OK;
     if (status != STATUS_OK) return status;
     database = arena_copy(session->frame->arena, database);
-    status = event_run_make_table(session);
+    status = make_tables(session);
     return status == STATUS_OK ? define_put(session, DDL_ADD_OBJECT, database, &stored)
                                : ddl_refused(session, status);
 }
@@ -199,6 +213,14 @@ static struct event_runs runs_of(struct session *session) {
                                event_run_table(session->schema), session->frame->arena};
 }
 
+/* Removes the deaths of daemons that were counted against the event (statement/event_guard.c). */
+static enum status forget_deaths(struct session *session, uint64_t event) {
+    struct event_runs runs = runs_of(session);
+    runs.table = system_table_find(session->schema, SYSTEM_EVENT_ATTEMPT);
+    if (runs.table == NULL) return STATUS_OK;
+    return event_attempt_end(&runs, &(struct event_attempt){.event = event});
+}
+
 enum status event_drop(struct session *session, const struct ast_routine *ast) {
     struct slice database;
     struct stored_routine stored;
@@ -215,6 +237,7 @@ enum status event_drop(struct session *session, const struct ast_routine *ast) {
     const struct event_runs runs = runs_of(session);
     if (status != STATUS_OK || runs.table == NULL) return status;
     status = event_run_forget(&runs, stored.schedule.id);
+    if (status == STATUS_OK) status = forget_deaths(session, stored.schedule.id);
     return STATUS_OK; /* a row that stays is of no event */
 }
 
@@ -284,8 +307,11 @@ enum status event_alter(struct session *session, const struct ast_routine *ast) 
     if (status != STATUS_OK) return status;
     if (!routine_find(session, AST_EVENT, &ast->name, &stored, NULL))
         return unknown(session, ast->name.object);
+    bool was_enabled = stored.schedule.status == AST_EVENT_ENABLED;
     status = privilege_check_system_user(session, stored.definer.user, stored.definer.host);
     if (status == STATUS_OK) status = change(session, ast, database, &stored);
+    if (status == STATUS_OK && !was_enabled && stored.schedule.status == AST_EVENT_ENABLED)
+        status = forget_deaths(session, stored.schedule.id);
     if (status != STATUS_OK) return status;
     const struct ast_name *new_name = &ast->schedule.new_name;
     if (new_name->object.size > 0) return rename_event(session, new_name, database, &stored);

@@ -414,9 +414,13 @@ static enum status complete_switch(struct session *session, enum variable variab
 static enum status check_scheduler(struct session *session, struct value before,
                                    const struct value *value) {
     const struct slice disabled = SLICE_LITERAL("DISABLED");
+    bool is_safe_mode = settings_global(session->server, VARIABLE_persisted_globals_load).i == 0;
+    /* An administrator in safe mode may persist OFF for the next normal start. */
+    if (is_safe_mode && slice_equal(value_slice(value), SLICE_LITERAL("OFF"))) return STATUS_OK;
     if (slice_equal(value_slice(&before), disabled))
-        return diagnostics_error(session->frame->diagnostics, ER_OPTION_PREVENTS_STATEMENT,
-                                 "--event-scheduler=DISABLED or --skip-grant-tables");
+        return diagnostics_error(
+            session->frame->diagnostics, ER_OPTION_PREVENTS_STATEMENT,
+            is_safe_mode ? "--safe-mode" : "--event-scheduler=DISABLED or --skip-grant-tables");
     if (!slice_equal(value_slice(value), disabled)) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_WRONG_VALUE_FOR_VAR, "event_scheduler",
                              "DISABLED");

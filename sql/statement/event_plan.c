@@ -28,6 +28,7 @@
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/quota.h"
 #include "sql/session/settings.h"
+#include "sql/statement/event_guard.h"
 #include "sql/statement/statement.h"
 
 #define SLEEP_US_MAX    60000000 /* so a clock that is set is noticed */
@@ -62,6 +63,8 @@ struct event_scheduler {
     uint32_t version;          /* of the dictionary that the plan was made of; 0: there is none */
     uint32_t definers_version; /* of the dictionary in which the runs' definers were looked up */
     int64_t since_s;           /* when it was turned on: what was missed before is not done */
+    struct event_turn turn;
+    bool are_tables_checked;
 };
 
 struct sql_event {
@@ -370,11 +373,32 @@ static enum status sleep_until_due(struct event_scheduler *scheduler, struct wai
     return status;
 }
 
+/* No statement can damage the system tables, so it is enough to check them when the scheduler is
+ * first turned on. Returns false if a repair is needed and has failed. */
+static bool check_tables(struct event_scheduler *scheduler, struct waiter *waiter) {
+    struct cluster *cluster = scheduler->server->options.cluster;
+    if (scheduler->are_tables_checked || scheduler->since_s == 0) return true;
+    struct schema *schema = schema_hold(cluster);
+    bool is_needed = event_tables_need_repair(schema, &scheduler->asking);
+    schema_release(cluster, schema);
+    arena_reset(&scheduler->asking);
+    if (is_needed && event_tables_make(scheduler->server, waiter, 0) != STATUS_OK) return false;
+    scheduler->are_tables_checked = true;
+    plan_renew(scheduler);
+    return true;
+}
+
 struct sql_event *sql_event_next(struct sql_server *server, struct waiter *waiter) {
     struct event_scheduler *scheduler = server->events;
     struct sql_event *event = NULL;
     while (event == NULL) {
         plan_renew(scheduler);
+        if (!check_tables(scheduler, waiter)) {
+            uint64_t until_us = waiter->now_us + RETRY_US;
+            if (cluster_wait_change(server->options.cluster, waiter, until_us) != STATUS_OK)
+                return NULL;
+            continue;
+        }
         struct deadline *deadline = deadline_pop(&scheduler->due, server->wall_us);
         if (deadline != NULL)
             event = take_within_share(scheduler, waiter,
@@ -438,8 +462,8 @@ static bool load(struct sql_event *event, struct stored_routine *stored_out,
            stored_out->schedule.id == event->id;
 }
 
-static void run_body(struct sql_event *event, const struct stored_routine *stored,
-                     struct slice bytes) {
+static enum status run_body(struct sql_event *event, const struct stored_routine *stored,
+                            struct slice bytes) {
     struct session *session = event->session;
     const struct event_log log = {event, &stored->definer};
     struct value zone = value_of_string(stored->schedule.zone, COLLATION_UTF8MB4_BIN);
@@ -451,6 +475,7 @@ static void run_body(struct sql_event *event, const struct stored_routine *store
     if (status == STATUS_OK) status = routine_event_run(session, event->database, stored, bytes);
     log_outcome(&log, session->frame->diagnostics, status);
     statement_end(session);
+    return status;
 }
 
 /* EVENT-PLAN-3 */
@@ -480,6 +505,12 @@ void sql_event_run(struct sql_event *event, struct waiter *waiter, uint64_t conn
     struct stored_routine stored;
     struct slice bytes;
     if (event->runs && load(event, &stored, &bytes)) {
+        struct event_scheduler *scheduler = event->scheduler;
+        struct event_guard guard = {.server = scheduler->server,
+                                    .waiter = waiter,
+                                    .arena = &event->arena,
+                                    .turn = &scheduler->turn};
+        if (!event_guard_begin(&guard, event->database, &stored)) return;
         const struct session_options options = {.waiter = waiter,
                                                 .connection_id = connection_id,
                                                 .user = stored.definer.user,
@@ -490,10 +521,11 @@ void sql_event_run(struct sql_event *event, struct waiter *waiter, uint64_t conn
                                                 .capabilities = CLIENT_MULTI_RESULTS,
                                                 .collation_id = COLLATION_DEFAULT};
         event->session = session_open(event->scheduler->server, &options);
-        run_body(event, &stored, bytes);
+        enum status status = run_body(event, &stored, bytes);
         waiter_clear_cancel(waiter); /* a KILL was for the body */
         session_close(event->session);
         event->session = NULL;
+        event_guard_end(&guard, status);
     }
     if (event->is_dropped_after) drop(event, waiter);
 }

@@ -3,6 +3,7 @@ sources = files(
     'authorize.c',
     'authorize_account.c',
     'authorize_server.c',
+    'event_guard.c',
     'event_plan.c',
     'explain.c',
     'handler.c',

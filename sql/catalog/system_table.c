@@ -1,0 +1,153 @@
+/* catalog/system_table.c: the definitions of the server's own tables, and their protection.
+ *
+ * The checks sit where all statements meet, in dictionary_change and after binding. So a new kind
+ * of statement is covered without knowing of them.
+ */
+#include "sql/catalog/system_table.h"
+
+#include "row/text/collation.h"
+#include "sql/catalog/routine.h"
+
+static const struct system_table_info {
+    const char *name, *comment;
+    uint16_t column_count, key_count; /* the primary key is the first `key_count` columns */
+    const char *columns[RUN_COLUMN_COUNT];
+    uint64_t datetimes; /* a bit for each DATETIME column (UTC); the others are BIGINT UNSIGNED */
+} infos[SYSTEM_TABLE_COUNT] = {
+    [SYSTEM_EVENT_ATTEMPT] = {.name = "event_attempt",
+                              .comment =
+                                  "Runs of events that are under way, or met a daemon's death",
+                              .column_count = ATTEMPT_COLUMN_COUNT,
+                              .key_count = 2,
+                              .columns = {"event", "token", "daemon", "died"}},
+    [SYSTEM_EVENT_RUN] = {.name = "event_run",
+                          .comment = "Which moments of events were taken, and by whom",
+                          .column_count = RUN_COLUMN_COUNT,
+                          .key_count = 1,
+                          .columns = {"event", "due", "started", "daemon", "token"},
+                          .datetimes = 1u << RUN_DUE | 1u << RUN_STARTED},
+};
+
+struct slice system_table_name(enum system_table which) {
+    return slice_of_text(infos[which].name);
+}
+
+bool system_table_is_named(struct slice database, struct slice name) {
+    if (!slice_equal(database, SYSTEM_DATABASE)) return false;
+    for (enum system_table which = 0; which < SYSTEM_TABLE_COUNT; which++)
+        if (slice_equal(name, system_table_name(which))) return true;
+    return false;
+}
+
+/* ---- definitions ---- */
+
+static struct column_type type_of(const struct system_table_info *info, uint32_t column) {
+    struct column_type type = column_type_bigint(COLUMN_NOT_NULL | COLUMN_UNSIGNED);
+    if ((info->datetimes & BIT(column)) == 0) return type;
+    type.kind = COLUMN_DATETIME;
+    type.flags = COLUMN_NOT_NULL;
+    return type;
+}
+
+struct table_definition *system_table_definition(enum system_table which, struct arena *arena) {
+    const struct system_table_info *info = &infos[which];
+    struct table_definition *definition = arena_new(arena, struct table_definition);
+    struct column_definition *columns =
+        arena_array(arena, struct column_definition, info->column_count);
+    struct index_definition *primary = arena_new(arena, struct index_definition);
+    struct index_part *parts = arena_array(arena, struct index_part, info->key_count);
+    for (uint32_t i = 0; i < info->column_count; i++)
+        columns[i] = (struct column_definition){.name = slice_of_text(info->columns[i]),
+                                                .type = type_of(info, i)};
+    for (uint16_t i = 0; i < info->key_count; i++) parts[i] = (struct index_part){.column = i};
+    *primary = (struct index_definition){.name = SLICE_LITERAL("PRIMARY"),
+                                         .kind = INDEX_PRIMARY,
+                                         .part_count = info->key_count,
+                                         .parts = parts};
+    *definition = (struct table_definition){.database = SYSTEM_DATABASE,
+                                            .name = system_table_name(which),
+                                            .comment = slice_of_text(info->comment),
+                                            .collation = COLLATION_DEFAULT,
+                                            .collation_weights_version = COLLATION_WEIGHTS_VERSION,
+                                            .column_count = info->column_count,
+                                            .index_count = 1,
+                                            .partition_part_count = 1,
+                                            .columns = columns,
+                                            .indexes = primary};
+    return definition;
+}
+
+static bool is_intact(const struct table_definition *found, const struct system_table_info *info) {
+    const struct index_definition *primary = table_primary(found);
+    if (found->column_count != info->column_count || found->index_count != 1 ||
+        primary->part_count != info->key_count || found->partitioning != NULL ||
+        found->check_count + found->reference_count != 0)
+        return false;
+    for (uint32_t i = 0; i < info->key_count; i++)
+        if (primary->parts[i].column != i || primary->parts[i].flags != 0) return false;
+    for (uint32_t i = 0; i < info->column_count; i++) {
+        const struct column_definition *column = &found->columns[i];
+        const struct column_type type = type_of(info, i);
+        if (column->type.kind != type.kind || column->type.flags != type.flags ||
+            column->type.scale != type.scale || column->options != 0 ||
+            !slice_equal(column->name, slice_of_text(info->columns[i])))
+            return false;
+    }
+    return true;
+}
+
+const struct table *system_table_find(const struct schema *schema, enum system_table which) {
+    const struct table *table = schema_table(schema, SYSTEM_DATABASE, system_table_name(which));
+    return table != NULL && is_intact(table->definition, &infos[which]) ? table : NULL;
+}
+
+/* ---- protection ---- */
+
+static enum status check_name(struct session *session, struct slice database, struct slice name) {
+    struct arena *arena = session->frame->arena;
+    if (!system_table_is_named(database, name)) return STATUS_OK;
+    return diagnostics_error(session->frame->diagnostics, ER_NO_SYSTEM_TABLE_ACCESS, "system table",
+                             arena_text(arena, database), arena_text(arena, name));
+}
+
+/* A view would take the table's name, and triggers would be attached to it. */
+static enum status check_object(struct session *session, const struct ddl_change *change) {
+    const struct slice prefixes[] = {VIEW_PREFIX,
+                                     routine_key(session->frame->arena, AST_TRIGGER, SLICE_EMPTY)};
+    struct slice key = change->name;
+    for (size_t i = 0; i < ARRAY_COUNT(prefixes); i++) {
+        size_t size = prefixes[i].size;
+        if (key.size > size && slice_equal(slice_part(key, 0, size), prefixes[i]))
+            return check_name(session, change->database, slice_part(key, size, key.size));
+    }
+    return STATUS_OK;
+}
+
+enum status system_table_check_change(struct session *session, const struct ddl_change *change) {
+    if (change->kind == DDL_PUT_OBJECT || change->kind == DDL_ADD_OBJECT)
+        return check_object(session, change);
+    const struct table_definition *definition = change->definition;
+    enum status status = check_name(session, change->database, change->name);
+    for (uint32_t i = 0; i < change->rename_count && status == STATUS_OK; i++) {
+        const struct ddl_rename *rename = &change->renames[i];
+        status = check_name(session, rename->database, rename->name);
+        if (status == STATUS_OK)
+            status = check_name(session, rename->new_database, rename->new_name);
+    }
+    uint32_t reference_count = definition == NULL ? 0 : definition->reference_count;
+    for (uint32_t i = 0; i < reference_count && status == STATUS_OK; i++)
+        status = check_name(session, definition->references[i].database,
+                            definition->references[i].table);
+    return status;
+}
+
+enum status system_table_check_writes(struct session *session,
+                                      const struct bound_statement *bound) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < bound->access_count && status == STATUS_OK; i++) {
+        const struct bound_access *access = &bound->accesses[i];
+        if ((access->privileges & (NEED_INSERT | NEED_UPDATE | NEED_DELETE)) != 0)
+            status = check_name(session, access->schema, access->table);
+    }
+    return status;
+}
