@@ -328,12 +328,14 @@ static enum status config_status(int outcome) {
 }
 
 static enum status config_prepare(struct config_store *store) {
+    /* `pair` has a rowid, so its keys are in an index of their own. Without one, SQLite reads a
+     * whole value to compare its key, and large definitions would slow down every change. */
     int outcome =
         sqlite3_exec(store->database,
                      "PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=WAL;"
                      "PRAGMA synchronous=FULL; BEGIN EXCLUSIVE;"
                      "CREATE TABLE IF NOT EXISTS pair(key BLOB PRIMARY KEY, value BLOB NOT "
-                     "NULL, revision INTEGER NOT NULL) WITHOUT ROWID;"
+                     "NULL, revision INTEGER NOT NULL);"
                      "CREATE TABLE IF NOT EXISTS store(revision INTEGER NOT NULL);"
                      "INSERT INTO store SELECT 0 WHERE NOT EXISTS (SELECT 1 FROM store);"
                      "COMMIT",
