@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib
 from live import Cases, Cluster, expect, output_of, wait_until  # noqa: E402
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+RUNS = "SELECT id FROM information_schema.processlist WHERE info LIKE 'IF %'"
 
 
 def ask(c, *statements):
@@ -50,7 +51,7 @@ def status_of(event):
 
 
 def await_run(c):
-    await_rows(c, "SELECT COUNT(*) > 0 FROM information_schema.processlist WHERE info LIKE 'IF %'", ((1,),))
+    await_rows(c, f"SELECT EXISTS ({RUNS})", ((1,),))
 
 
 def kill_during_run(c):
@@ -76,6 +77,21 @@ def crashing_event(c):
     expect(ask(c, status_of("quick")) == (("ENABLED",),), "the harmless event was disabled")
     ask(c, "DROP EVENT d.quick", "ALTER EVENT d.slow ENABLE")
     await_run(c)
+
+
+def storage_deaths(c):
+    """The SQL daemon survives, but each run fails after a storage daemon has died."""
+    again = "EVENT mysql.fails ON SCHEDULE AT CURRENT_TIMESTAMP + INTERVAL 1 SECOND ON COMPLETION PRESERVE ENABLE"
+    ask(c, f"CREATE {again} DO IF 1 THEN DO SLEEP(1000); END IF")
+    for count in (1, 2, 3):
+        await_run(c)
+        c.tool("kill", "store1")
+        c.tool("start")
+        ask(c, "SELECT * FROM mysql.event_run")  # the SQL daemon has the new configuration
+        ask(c, f"KILL {ask(c, RUNS)[0][0]}")
+        await_rows(c, "SELECT SUM(died) FROM mysql.event_attempt", ((count,),))
+        ask(c, f"ALTER {again}")
+    expect(wait_until(lambda: "event `mysql`.`fails` is disabled" in log_of(c)), log_of(c)[-1000:])
 
 
 def safe_mode(c):
@@ -182,6 +198,7 @@ def main():
         cases.run("a damaged system table is replaced", damaged_table, c)
         cases.run("a dump of all databases can be restored", dump_and_restore, c)
     with Cluster("--storage", "1", "--replicas", "1") as c:
+        cases.run("deaths of a storage daemon count against an event", storage_deaths, c)
         cases.run("oversized changes of the dictionary get an error", large_definitions, c)
     cases.end()
 
