@@ -12,8 +12,10 @@ void admission_open(struct admission *admission) {
     uint64_t descriptors = descriptors_raise(0);
     *admission = (struct admission){.seed = entropy_u64(),
                                     .socket_count_max = descriptors - descriptors / SPARE_DIVISOR};
-    for (size_t i = 0; i < ARRAY_COUNT(admission->queues); i++)
+    for (size_t i = 0; i < ARRAY_COUNT(admission->queues); i++) {
         list_open(&admission->queues[i].connections);
+        list_open(&admission->queues[i].jobs);
+    }
 }
 
 static uint64_t logins_min(const struct admission *admission) {
@@ -34,13 +36,19 @@ static void close_one_waiting(struct admission *admission) {
     connection_displace(oldest);
 }
 
+struct admission_queue *admission_queue_of(struct connection *connection) {
+    struct admission *admission = &connection->front->admission;
+    if (connection->peer.port == 0) return &admission->queues[0];
+    uint64_t hash = hash_bytes_seeded(connection_host(connection), admission->seed);
+    return &admission->queues[1 + hash % (ADMISSION_QUEUE_COUNT - 1)];
+}
+
 void admission_on_connect(struct connection *connection) {
     struct admission *admission = &connection->front->admission;
     uint64_t room = sql_server_limits(connection->front->server).connections_max;
     room -= MIN(room, (uint64_t)admission->logged_in_count);
     if (admission->waiting_count >= room + logins_min(admission)) close_one_waiting(admission);
-    uint64_t hash = hash_bytes_seeded(connection_host(connection), admission->seed);
-    struct admission_queue *queue = &admission->queues[hash % ADMISSION_QUEUE_COUNT];
+    struct admission_queue *queue = admission_queue_of(connection);
     connection->admission_queue = queue;
     list_push_last(&queue->connections, &connection->admission_link);
     queue->count++;

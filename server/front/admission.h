@@ -7,7 +7,7 @@
  *
  * The one that is closed is the oldest of the host with the most, so a host that floods the server
  * displaces only its own connections. Hosts are told apart by a seeded hash, as in stochastic
- * fairness queueing (McKenney, INFOCOM 1990).
+ * fairness queueing (McKenney, INFOCOM 1990). The Unix socket has a queue of its own.
  */
 #ifndef SERVER_FRONT_ADMISSION_H
 #define SERVER_FRONT_ADMISSION_H
@@ -22,6 +22,9 @@ struct front;
 struct admission_queue {
     struct list connections; /* oldest first */
     uint32_t count;
+    /* Password checks that wait for their turn, and those that the worker has (CREDENTIAL-5). */
+    struct list jobs;
+    uint32_t submitted_count;
 };
 
 struct admission {
@@ -36,6 +39,8 @@ void admission_open(struct admission *admission);
 /* Returns how many connections may be logged in, given the limit of descriptors. */
 uint64_t admission_connections_max(const struct admission *admission);
 
+/* Returns the queue of the connection's host. */
+struct admission_queue *admission_queue_of(struct connection *connection);
 /* The connection is new. This may close another one that has not logged in. */
 void admission_on_connect(struct connection *connection);
 /* The client has proved its password. Returns how many clients are logged in now, at all daemons

@@ -409,6 +409,7 @@ void connection_open(struct front *front, int fd, const struct socket_peer *peer
 
 void connection_close(struct connection *connection) {
     task_abandon(&connection->front->tasks, &connection->waiter);
+    credential_abandon(connection);
     if (connection->session != NULL) {
         command_forget_statements(connection);
         session_close(connection->session);

@@ -33,6 +33,7 @@ struct connection {
     uint16_t collation_id;
     /* Of the login, in memory of its own. */
     uint8_t *login_bytes;
+    struct worker_request *worker_request; /* that the login waits for, or NULL */
     struct sql_account account;
 };
 
@@ -61,6 +62,8 @@ void credential_give_public_key(struct connection *connection);
 void credential_decrypt(struct connection *connection, struct slice encrypted);
 void credential_verify(struct connection *connection, const struct verification *verification);
 void credential_log_in(struct connection *connection, const struct login *login);
+/* Gives up the password check that the login is waiting for, if there is one. */
+void credential_abandon(struct connection *connection);
 /* The connection ends: maybe because a password was wrong. */
 void credential_note_end(struct connection *connection);
 MUST_USE enum status credential_check_password(void *context, struct slice plugin,

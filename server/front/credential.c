@@ -12,6 +12,8 @@
  *       void.
  *   (CREDENTIAL-4) Over TCP from this host an account at "localhost" counts, as if the address had
  *       been resolved; a host without wildcards counts before one with them.
+ *   (CREDENTIAL-5) Client hosts take turns at the worker. Checking a password takes milliseconds
+ *       and needs no account, so in one queue a stranger could delay every login without end.
  */
 #include <openssl/crypto.h>
 #include <stdlib.h>
@@ -22,9 +24,15 @@ enum { CACHE_DIGEST_BYTES = 32, CACHE_COUNT_MAX = 10000, SECRET_BYTES_MAX = 512 
 
 /* ---- the worker ---- */
 
+/* CREDENTIAL-5. With more than one, the worker need not wait for the loop between two jobs. */
+enum { HOST_JOBS_MAX = 2 };
+
 struct worker_request {
     struct worker_job job;
     struct waiter *waiter; /* NULL: nobody waits any more (CREDENTIAL-1) */
+    struct worker *worker;
+    struct admission_queue *host;
+    struct list_link link; /* in the host's `jobs` until it is submitted */
     const struct rsa_pair *rsa;
     uint8_t secret[SECRET_BYTES_MAX], stored[2][SCRAMBLE_STORED_BYTES_MAX];
     size_t secret_size, stored_sizes[2]; /* the second: of another password, or empty */
@@ -37,9 +45,20 @@ static void request_free(struct worker_request *request) {
     free(request);
 }
 
+static void host_submit_jobs(struct admission_queue *host) {
+    while (host->submitted_count < HOST_JOBS_MAX && !list_is_empty(&host->jobs)) {
+        struct worker_request *request =
+            CONTAINER_OF(list_pop_first(&host->jobs), struct worker_request, link);
+        host->submitted_count++;
+        worker_submit(request->worker, &request->job);
+    }
+}
+
 static void request_on_done(struct worker_job *job) {
     struct worker_request *request = CONTAINER_OF(job, struct worker_request, job);
     request->is_done = true;
+    request->host->submitted_count--;
+    host_submit_jobs(request->host);
     if (request->waiter == NULL)
         request_free(request);
     else
@@ -67,21 +86,36 @@ static struct worker_request *request_open(struct connection *connection, struct
     if (request == NULL) die("no memory for a login");
     request->job.done = request_on_done;
     request->waiter = &connection->waiter;
+    request->worker = connection->front->worker;
+    request->host = admission_queue_of(connection);
     request->rsa = connection->front->rsa;
     request->secret_size = MIN(secret.size, sizeof request->secret);
     if (request->secret_size > 0) memcpy(request->secret, secret.data, request->secret_size);
     return request;
 }
 
+void credential_abandon(struct connection *connection) { /* CREDENTIAL-1 */
+    struct worker_request *request = connection->worker_request;
+    if (request == NULL) return;
+    connection->worker_request = NULL;
+    request->waiter = NULL;
+    bool is_submitted = !list_holds(&request->link);
+    if (!is_submitted) list_remove(&request->link);
+    if (!is_submitted || request->is_done) request_free(request);
+}
+
 /* OK: it is done. CANCELLED: the request is not ours any more. */
 static enum status request_await(struct connection *connection, struct worker_request *request) {
-    worker_submit(connection->front->worker, &request->job);
+    connection->worker_request = request;
+    list_push_last(&request->host->jobs, &request->link);
+    host_submit_jobs(request->host);
     while (!request->is_done) {
         if (waiter_wait(&connection->waiter, WAIT_WORKER) == WAIT_WOKEN) continue;
         if (request->is_done) break;
-        request->waiter = NULL; /* CREDENTIAL-1 */
+        credential_abandon(connection);
         return STATUS_CANCELLED;
     }
+    connection->worker_request = NULL;
     return STATUS_OK;
 }
 

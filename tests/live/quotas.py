@@ -2,10 +2,13 @@
 """quotas.py: one account exhausts its share of each shared resource, on a cluster with two SQL daemons.
 
 Each case checks that the account gets a clear error, that another account is still served quickly and can use the same
-resource, and that root can log in, see the use and end it (docs/resource-limits.md).
+resource, and that root can log in, see the use and end it (docs/resource-limits.md). memory.py does the same for memory,
+temporary tables and spill files.
 """
 import contextlib
 import os
+import select
+import signal
 import socket
 import statistics
 import sys
@@ -35,14 +38,8 @@ class World:
                 run(self.root, sql.format(name))
 
     def log_in(self, user, daemon=0):
-        """Daemons may share a port, so this tries until the wanted one answers."""
-        for _ in range(100):
-            connection = pymysql.connect(host="127.0.0.1", port=self.ports[daemon], user=user, autocommit=True,
-                                         database=None if user == "root" else user, read_timeout=60)
-            if connection.thread_id() >> 24 == daemon:
-                return connection
-            connection.close()
-        raise AssertionError(f"daemon {daemon} takes no client")
+        return pymysql.connect(host="127.0.0.1", port=self.ports[daemon], user=user, autocommit=True,
+                               database=None if user == "root" else user, read_timeout=60)
 
     def connect(self, user, daemon=0):
         """The connection is closed at the end of the case."""
@@ -180,6 +177,40 @@ def unfinished_logins(world):
         expect(not all(map(is_closed, slow)), "the flood has displaced other hosts")  # a few may share its hash
         expect_service(world)
         run(world.connect("root"), "SELECT 1")
+
+
+def wrong_passwords(world):
+    """A password that comes over the Unix socket is checked while most of the checks that a stranger asked for earlier still wait."""
+    def send(sock, sequence, body):
+        sock.sendall(len(body).to_bytes(3, "little") + bytes([sequence]) + body)
+
+    def asked_for_password(sock, user):
+        sock.recv(4096)
+        send(sock, 1, (0x000FA685).to_bytes(4, "little") + (1 << 24).to_bytes(4, "little") + b"\xff" + bytes(23) + user
+             + b"\0\x20" + b"x" * 32 + b"caching_sha2_password\0")
+        expect(sock.recv(4096)[4:] == b"\x01\x04", "the server does not ask for the password")
+        return sock
+
+    run(world.root, "CREATE USER guarded IDENTIFIED BY 'secret'")
+    with world.variable("connect_timeout", 600), contextlib.ExitStack() as stack:
+        local = stack.enter_context(socket.socket(socket.AF_UNIX))
+        local.connect(os.path.join(world.cluster.data, "sql1", "mysql.sock"))
+        asked_for_password(local, b"guarded")
+        flood = [asked_for_password(stack.enter_context(socket.create_connection(("127.0.0.1", world.ports[0]), 60)), b"guarded")
+                 for _ in range(400)]
+        # The daemon finds all passwords at once, however slowly this program sends them.
+        pid = world.cluster.pid("sql1")
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            for sock in flood:
+                send(sock, 3, b"w" * 200 + b"\0")
+            send(local, 3, b"secret\0")
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        expect(local.recv(4096)[4] == 0, "the right password is refused")
+        answered = select.select(flood, [], [], 0)[0]
+        expect(len(answered) < len(flood) // 2, f"the login has waited for {len(answered)} wrong passwords")
+    run(world.root, "DROP USER guarded")
 
 
 def prepared_statements(world):
@@ -327,8 +358,8 @@ def main():
     cases = Cases()
     with Cluster("--sql", "2") as cluster:
         world = World(cluster)
-        for case in (connection_share, connection_reserve, administrator_by_role, unfinished_logins, prepared_statements,
-                     named_locks, running_events, fill_lasting_shares, lasting_shares_survive_a_restart,
+        for case in (connection_share, connection_reserve, administrator_by_role, unfinished_logins, wrong_passwords,
+                     prepared_statements, named_locks, running_events, fill_lasting_shares, lasting_shares_survive_a_restart,
                      branches_belong_to_their_account, dropping_always_works):
             cases.run(case.__name__.replace("_", " "), case, world)
     cases.end()
