@@ -2,8 +2,8 @@
 """quotas.py: one account exhausts its share of each shared resource, on a cluster with two SQL daemons.
 
 Each case checks that the account gets a clear error, that another account is still served quickly and can use the same
-resource, and that root can log in, see the use and end it (docs/resource-limits.md). memory.py does the same for memory,
-temporary tables and spill files.
+resource, and that root can log in, see the use and end it (docs/resource-limits.md). memory.py tries more ways to
+take memory.
 """
 import contextlib
 import os
@@ -239,6 +239,47 @@ def named_locks(world):
         world.kill_greedy("named_locks")
 
 
+def memory(world):
+    with world.share("memory_bytes", 16 << 20):
+        expect_refusal("memory_bytes", repeat, world.connect("greedy"), "SET @v{} = REPEAT('x', 1000000)", 100)
+        repeat(world.connect("modest"), "SET @v{} = REPEAT('x', 1000000)", 2)
+        expect_service(world)
+        world.kill_greedy("memory_bytes")
+
+
+def temporary_tables(world):
+    create = "CREATE TEMPORARY TABLE t{} SELECT REPEAT('x', 100000) AS a"
+    with world.share("temporary_bytes", 4 << 20):
+        expect_refusal("temporary_bytes", repeat, world.connect("greedy"), create, 100)
+        repeat(world.connect("modest"), create, 2)
+        expect_service(world)
+        world.kill_greedy("temporary_bytes")
+
+
+def spill_files(world):
+    """A sorted result keeps its file until the client has read it."""
+    def sorter(user):
+        connection = world.connect(user)
+        run(connection, "SET tmp_table_size = 1024")
+        return connection
+
+    sort = ("WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < 500) "
+            "SELECT n, REPEAT('x', {}) FROM s ORDER BY CONCAT(REPEAT('x', 1000), n)")
+    with world.share("spill_bytes", 0):
+        unread = pymysql.cursors.SSCursor(sorter("greedy"))
+        unread.execute(sort.format(40000))
+        unread.fetchone()
+        expect(world.use("spill_bytes") > 0, "the sort has no file")
+        run(world.root, f"SET GLOBAL tessera_account_max_spill_bytes = {world.use('spill_bytes') + 1000}")
+        expect_refusal("spill_bytes", run, sorter("greedy"), sort.format(1))
+        run(sorter("modest"), sort.format(1))
+        expect_service(world)
+        world.kill_greedy("spill_bytes")
+        with contextlib.suppress(pymysql.Error):
+            unread.fetchall()
+        unread.connection._result = unread._result = None  # PyMySQL would try to read the rest
+
+
 def running_events(world):
     """With the default share. Each event starts a run every second, and no run ends."""
     def has_ticked(modest):
@@ -359,8 +400,9 @@ def main():
     with Cluster("--sql", "2") as cluster:
         world = World(cluster)
         for case in (connection_share, connection_reserve, administrator_by_role, unfinished_logins, wrong_passwords,
-                     prepared_statements, named_locks, running_events, fill_lasting_shares, lasting_shares_survive_a_restart,
-                     branches_belong_to_their_account, dropping_always_works):
+                     prepared_statements, named_locks, memory, temporary_tables, spill_files, running_events,
+                     fill_lasting_shares, lasting_shares_survive_a_restart, branches_belong_to_their_account,
+                     dropping_always_works):
             cases.run(case.__name__.replace("_", " "), case, world)
     cases.end()
 
