@@ -33,6 +33,9 @@ if get_option('fuzzers')
     add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c')
 endif
 
+# Code that runs on fibers must have frames well below FIBER_STACK_GUARD_BYTES (base/limits.h).
+frame_args = ['-Wframe-larger-than=' + (get_option('b_sanitize') == 'none' ? '65536' : '262144')]
+
 root_dep = declare_dependency(include_directories: include_directories('.'))
 
 subdir('base')

@@ -9,6 +9,7 @@ base_sources = files(
     'deadline.c',
     'fiber.c',
     'fiber_switch.S',
+    'hash_index.c',
     'head_sort.c',
     'lengthy.c',
     'machine.c',
@@ -37,6 +38,7 @@ base_below = [
 ]
 base_dep = declare_dependency(dependencies: base_below)
 if base_sources.length() > 0
-    base_lib = static_library('tessera_base', base_sources, dependencies: base_below)
+    base_lib = static_library('tessera_base', base_sources,
+        c_args: frame_args, dependencies: base_below)
     base_dep = declare_dependency(link_with: base_lib, dependencies: base_below)
 endif

@@ -10,6 +10,7 @@ base_tests = [
     'codec/digest',
     'fiber',
     'hash',
+    'hash_index',
     'head_sort',
     'lengthy',
     'limits',
