@@ -6,7 +6,7 @@
  * resumed by the thread that resumed it first.
  *
  * A fiber owns nothing but its arena, so forgetting a suspended one is legal: fiber_abandon, then
- * the stack may be used again or unmapped. Whoever maps stacks (io/) puts a guard page below each.
+ * the stack may be used again or unmapped. io/memory.c puts a guard region below each stack.
  */
 #ifndef BASE_FIBER_H
 #define BASE_FIBER_H

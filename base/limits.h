@@ -59,14 +59,19 @@
 #define PREPARED_STATEMENTS_MAX  4194304
 
 /* Work. */
-#define STEP_EFFORT_MAX       (512 * KIB) /* of a program in one step of a shard (base/effort.h) */
-#define STEP_ROWS_MAX         1000        /* of one step of a shard */
-#define STEP_US_MAX           200
-#define FIBER_SLICE_US_MAX    1000 /* then an operator yields */
-#define EXPRESSION_DEPTH_MAX  200  /* recursion in SQL trees, far below a fiber's stack */
-#define JOIN_TABLES_MAX       61
-#define FIBER_STACK_BYTES     (SANITIZE_STACK_FACTOR * 256 * KIB)
-#define FIBER_STACK_BYTES_MIN (16 * KIB)
+#define STEP_EFFORT_MAX      (512 * KIB) /* of a program in one step of a shard (base/effort.h) */
+#define STEP_ROWS_MAX        1000        /* of one step of a shard */
+#define STEP_US_MAX          200
+#define FIBER_SLICE_US_MAX   1000 /* then an operator yields */
+#define EXPRESSION_DEPTH_MAX 500  /* of a bound expression, with its casts and views */
+#define JOIN_TABLES_MAX      61
+
+/* Stacks. sql/common/stack.h explains the reserve. The build refuses a function whose frame is as
+ * large as the guard region, so an overrun cannot reach the stack of another fiber. */
+#define FIBER_STACK_BYTES         (SANITIZE_STACK_FACTOR * 1024 * KIB)
+#define FIBER_STACK_RESERVE_BYTES (SANITIZE_STACK_FACTOR * 768 * KIB)
+#define FIBER_STACK_GUARD_BYTES   (SANITIZE_STACK_FACTOR * 128 * KIB)
+#define FIBER_STACK_BYTES_MIN     (16 * KIB)
 
 static_assert(SHARDS_MAX <= 64, "a set of shards of a group is a uint64_t");
 static_assert(REPLICAS_MAX <= 8, "a set of replicas of a shard is a byte");
@@ -86,6 +91,6 @@ static_assert(PACKET_PIECE_BYTES_MAX < MESSAGE_BYTES_MAX, "a full packet fits in
 static_assert(PACKET_BYTES_MAX <= VALUE_BYTES_MAX, "a value holds what a packet brings");
 static_assert(PACKET_BYTES_MAX < UINT32_MAX && MESSAGE_BYTES_MAX < UINT32_MAX, "sizes are 32 bits");
 static_assert(FIBER_STACK_BYTES >= FIBER_STACK_BYTES_MIN, "stacks are usable");
-static_assert(FIBER_STACK_BYTES / EXPRESSION_DEPTH_MAX >= KIB, "a level of recursion has 1 KiB");
+static_assert(FIBER_STACK_RESERVE_BYTES < FIBER_STACK_BYTES, "checked recursion has room");
 
 #endif

@@ -88,6 +88,10 @@ void waiter_pass(struct waiter *waiter);
 static inline void waiter_count(struct waiter *waiter, uint64_t bytes) {
     if (waiter != NULL && (waiter->work += bytes) >= WAIT_TURN_BYTES) waiter_pass(waiter);
 }
+/* For a loop that counts its work with waiter_count: returns true if it has been cancelled. */
+static inline bool waiter_must_stop(const struct waiter *waiter) {
+    return waiter != NULL && waiter->cancel != CANCEL_NOT;
+}
 /* Until the work is done; the waiter may be NULL. CANCELLED: its bytes hold no result. */
 MUST_USE enum wait_result waiter_work_aside(struct waiter *waiter, const struct side_work *work);
 /* Any number of times, from anywhere in the same thread. */

@@ -1,6 +1,6 @@
 /* memory.c: chunks, row memory and stacks.
  *
- *   stack: | guard page | lowest usable byte ...                     ... top, link while free |
+ *   stack: | guard region | lowest usable byte ...                   ... top, link while free |
  *
  *   (IO-MEMORY-1) Row memory is reserved without being touched: MAP_NORESERVE, and MADV_HUGEPAGE,
  *       so that a killed process is taken apart quickly (docs/CORE.md: Fail-over within 50 ms).
@@ -23,7 +23,7 @@
 
 #define BURST_BYTES (64 * MIB)
 
-enum { CHUNKS_KEPT_MAX = 512, STACKS_WARM = 64, STACKS_FREE_MAX = 1024, GUARD_BYTES = 4096 };
+enum { CHUNKS_KEPT_MAX = 512, STACKS_WARM = 64, STACKS_FREE_MAX = 1024 };
 
 #define LARGE_BYTES (4 * MIB)
 
@@ -123,7 +123,7 @@ static void **stack_link(void *stack) {
 void stack_pool_open(struct stack_pool *pool) { *pool = (struct stack_pool){0}; }
 
 static void stack_unmap(struct stack_pool *pool, void *stack) {
-    munmap((uint8_t *)stack - GUARD_BYTES, FIBER_STACK_BYTES + GUARD_BYTES);
+    munmap((uint8_t *)stack - FIBER_STACK_GUARD_BYTES, FIBER_STACK_BYTES + FIBER_STACK_GUARD_BYTES);
     pool->count--;
 }
 
@@ -144,12 +144,12 @@ void *stack_take(struct stack_pool *pool) {
         pool->free_count--;
         return stack;
     }
-    uint8_t *low = mmap(NULL, FIBER_STACK_BYTES + GUARD_BYTES, PROT_READ | PROT_WRITE,
+    uint8_t *low = mmap(NULL, FIBER_STACK_BYTES + FIBER_STACK_GUARD_BYTES, PROT_READ | PROT_WRITE,
                         MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
-    if (low == MAP_FAILED || mprotect(low, GUARD_BYTES, PROT_NONE) != 0)
+    if (low == MAP_FAILED || mprotect(low, FIBER_STACK_GUARD_BYTES, PROT_NONE) != 0)
         die("cannot map a stack; %u are in use", pool->count);
     pool->count++;
-    return low + GUARD_BYTES;
+    return low + FIBER_STACK_GUARD_BYTES;
 }
 
 void stack_give(struct stack_pool *pool, void *stack) {

@@ -25,7 +25,7 @@ void heap_close(struct heap *heap);
 uint8_t *memory_reserve(size_t size);
 void memory_release(uint8_t *memory, size_t size);
 
-/* Stacks of FIBER_STACK_BYTES with a guard page below each. For one thread. */
+/* Stacks of FIBER_STACK_BYTES with a guard region below each. For one thread. */
 struct stack_pool {
     void *free; /* linked through the highest word of each */
     uint32_t free_count, count;

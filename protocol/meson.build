@@ -14,6 +14,7 @@ protocol_sources = files(
 protocol_below = [row_dep, base_dep]
 protocol_dep = declare_dependency(dependencies: protocol_below)
 if protocol_sources.length() > 0
-    protocol_lib = static_library('tessera_protocol', protocol_sources, dependencies: protocol_below)
+    protocol_lib = static_library('tessera_protocol', protocol_sources,
+        c_args: frame_args, dependencies: protocol_below)
     protocol_dep = declare_dependency(link_with: protocol_lib, dependencies: protocol_below)
 endif

@@ -54,5 +54,5 @@ charset_tables = custom_target('charset_tables',
 
 row_below = [base_dep, dependency('icu-uc'), dependency('icu-i18n'), dependency('gmp')]
 row_lib = static_library('tessera_row', row_sources, collation_tables, charset_tables,
-    dependencies: row_below)
+    c_args: frame_args, dependencies: row_below)
 row_dep = declare_dependency(link_with: row_lib, dependencies: row_below)

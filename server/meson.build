@@ -46,7 +46,8 @@ server_compiled_with = []
 foreach below : server_below
     server_compiled_with += below.partial_dependency(compile_args: true, includes: true)
 endforeach
-server_lib = static_library('tessera_server', server_sources, sql_headers, dependencies: server_compiled_with)
+server_lib = static_library('tessera_server', server_sources, sql_headers,
+    c_args: frame_args, dependencies: server_compiled_with)
 server_dep = declare_dependency(link_with: server_lib, dependencies: server_below)
 
 # The programs: each main() is in a file of its own, which is not part of the library, and each links

@@ -8,6 +8,6 @@ foreach room : ['common', 'parse', 'expr', 'function', 'bind', 'plan', 'exec', '
     objects = []
     subdir(room)
     room_lib = static_library('tessera_sql_' + room, sources, sql_headers,
-        objects: objects, dependencies: below)
+        objects: objects, c_args: frame_args, dependencies: below)
     sql_dep = declare_dependency(link_with: room_lib, sources: sql_headers, dependencies: below)
 endforeach

@@ -15,6 +15,7 @@
  *
  * A failure is in the diagnostics as soon as it is found; every function gives up at the first.
  */
+#include "base/hash.h"
 #include "sql/bind/private.h"
 
 void *bind_push_bytes(struct arena *arena, void *items, uint32_t *count, size_t each) {
@@ -31,11 +32,43 @@ void *bind_push_bytes(struct arena *arena, void *items, uint32_t *count, size_t 
     return (uint8_t *)list + (*count)++ * each;
 }
 
-enum status bind_pause_slow(struct binder *binder) {
+enum status bind_pause(struct binder *binder) {
     struct waiter *waiter = binder->input->waiter;
-    binder->node_count = 0;
-    if (waiter == NULL || waiter_wait(waiter, WAIT_YIELD) == WAIT_WOKEN) return STATUS_OK;
-    return diagnostics_status(binder->diagnostics, STATUS_CANCELLED);
+    waiter_count(waiter, BIND_NODE_EFFORT);
+    if (waiter_must_stop(waiter)) return diagnostics_status(binder->diagnostics, STATUS_CANCELLED);
+    if (arena_over_budget(binder->arena)) return diagnostics_over_budget(binder->diagnostics);
+    return stack_check(waiter, binder->diagnostics);
+}
+
+/* A part that is used twice at each level makes a short text into a tree of exponential size. With
+ * this limit every walk of a statement's expressions is linear in the length of its text. */
+enum { EXPANDED_NODES_FREE = 1 << 18, EXPANDED_NODES_PER_WRITTEN = 16 };
+
+enum status bind_admit(struct binder *binder, struct expr *expr, uint64_t expanded_before) {
+    expr_measure(expr);
+    if (expr->depth > EXPRESSION_DEPTH_MAX) /* STACK-2 */
+        return stack_report_depth(binder->diagnostics, "an expression", EXPRESSION_DEPTH_MAX);
+    const uint64_t expanded = MAX(binder->expanded_count, expanded_before + expr->size);
+    const uint64_t added = expanded - binder->expanded_count;
+    binder->expanded_count = expanded;
+    binder->written_count++;
+    if (expr->arg_count > 0 && binder->scope != NULL && binder->scope->clause != CLAUSE_VALUES)
+        binder->statement->operator_count += added;
+    bind_count(binder, added);
+    if (expanded <= EXPANDED_NODES_FREE + EXPANDED_NODES_PER_WRITTEN * binder->written_count)
+        return STATUS_OK;
+    return diagnostics_unsupported(binder->diagnostics,
+                                   "expressions that grow so large when they are written out");
+}
+
+struct hashed_list bind_list(const struct binder *binder, const void *items, size_t item_bytes,
+                             uint32_t count, uint64_t (*hash)(const void *key)) {
+    return (struct hashed_list){.items = items,
+                                .item_bytes = item_bytes,
+                                .count = count,
+                                .hash = hash,
+                                .arena = binder->arena,
+                                .waiter = binder->input->waiter};
 }
 
 uint32_t bind_new_slot(struct binder *binder) { return binder->statement->slot_count++; }
@@ -63,10 +96,20 @@ const char *bind_clause_name(const struct binder *binder) {
     return names[binder->scope->clause];
 }
 
+/* The address decides only the bucket, so the order of the accesses does not depend on it. */
+static uint64_t hash_access(const void *key) {
+    const struct bound_access *access = key;
+    return hash_bytes_seeded(access->table, (uintptr_t)access->security);
+}
+
 /* What the statement needs of the table, as whoever the view around it reads as. */
 static struct bound_access *access_of(struct binder *binder, const struct bound_table *table) {
     struct bound_statement *statement = binder->statement;
-    for (uint32_t i = 0; i < statement->access_count; i++) {
+    const struct bound_access key = {.security = binder->security, .table = table->name};
+    const struct hashed_list list =
+        bind_list(binder, statement->accesses, sizeof key, statement->access_count, hash_access);
+    struct hash_search search = hash_search_open(&binder->accesses, &list, &key);
+    for (uint32_t i; hash_search_next(&search, &i);) {
         struct bound_access *access = &statement->accesses[i];
         bool is_same = access->security == binder->security &&
                        slice_equal(access->schema, table->schema) &&

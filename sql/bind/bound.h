@@ -25,6 +25,7 @@
 #ifndef SQL_BIND_BOUND_H
 #define SQL_BIND_BOUND_H
 
+#include "base/hash_index.h"
 #include "cluster/cluster.h"
 #include "sql/expr/aggregate.h"
 #include "sql/parse/ast.h"
@@ -59,6 +60,7 @@ struct bound_column {
     const struct bound_table *table;
     uint32_t column; /* of the definition, or of the derived table's select list */
     uint32_t slot;
+    uint32_t reference_count; /* nodes that read it */
     struct expr_name name;
     struct column_type type;
 };
@@ -81,8 +83,10 @@ struct bound_cte {
     uint8_t is_recursive;
     uint8_t is_open; /* while it is bound */
     uint32_t reference_count;
+    uint32_t depth;             /* of queries in each other, with the CTEs that they read */
     const struct scope *around; /* while the statement is bound: the block that its WITH is in */
     const struct slice *column_names;
+    struct hash_index name_index; /* on column_names */
 };
 
 /* A multi-valued index whose array a condition may search. */
@@ -111,6 +115,7 @@ struct bound_table {
     uint32_t column_count;                  /* all but the row id; names find the visible ones */
     uint32_t hidden_count;                  /* DERIVED: of these, the last (BIND-MATCH-3) */
     const struct slice *column_names;       /* DERIVED, VIEW, CTE, JSON */
+    struct hash_index *name_index;          /* on column_names; NULL: they are searched in turn */
     const struct column_type *column_types; /* JSON */
     struct bound_column **columns;          /* BOUND-1 */
     const struct bound_array *arrays;       /* BASE */
@@ -119,6 +124,7 @@ struct bound_table {
     const struct partition_set *partitions; /* PARTITION (p0, ..) in FROM; NULL: all */
     const struct ast_index_hints *hints;    /* in FROM, and of optimizer hints */
     uint8_t stays;                          /* NO_MERGE */
+    uint8_t was_merged;                     /* by the planner, which may have undone it since */
     uint8_t rules_off;                      /* of hints; enum hint_rule in sql/parse/hint.h */
     uint8_t is_see_through; /* DERIVED: a view that counts as the tables it reads (1443) */
 };
@@ -462,6 +468,8 @@ struct bound_match {
 
 enum bound_kind { BOUND_QUERY, BOUND_INSERT, BOUND_MODIFY };
 struct bound_statement {
+    /* The operators in its expressions, outside VALUES. They bound the work for one row. */
+    uint64_t operator_count;
     enum bound_kind kind;
     union {
         struct bound_query *query;

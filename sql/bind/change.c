@@ -268,7 +268,7 @@ static enum status bind_source(struct binder *binder, const struct ast_insert *a
 
 /* BIND-CHANGE-2 */
 enum status bind_stored_text(struct binder *binder, struct slice text, struct expr **out) {
-    struct parse_input input = {.text = text, .mode = PARSE_NO_PARAMETERS};
+    const struct parse_input input = bind_parse_input(binder, text);
     struct parse_result result;
     enum status status = parse_expression(binder->arena, &input, &result);
     if (status != STATUS_OK) {

@@ -281,9 +281,7 @@ static enum status bind_leaf(struct binder *binder, const struct ast_expr *ast, 
     }
 }
 
-enum status bind_expr(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
-    enum status status = bind_pause(binder);
-    if (status != STATUS_OK) return status;
+static enum status bind_node(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
     switch ((enum ast_expr_kind)ast->kind) {
     case AST_EXPR_OR: return bind_logic(binder, ast, EXPR_OR, out);
     case AST_EXPR_XOR: return bind_logic(binder, ast, EXPR_XOR, out);
@@ -333,4 +331,11 @@ enum status bind_expr(struct binder *binder, const struct ast_expr *ast, struct 
         return diagnostics_unsupported(binder->diagnostics, ast_expr_text(ast->kind));
     default: return bind_operator(binder, ast, out);
     }
+}
+
+enum status bind_expr(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
+    const uint64_t expanded_before = binder->expanded_count;
+    enum status status = bind_pause(binder);
+    if (status == STATUS_OK) status = bind_node(binder, ast, out);
+    return status == STATUS_OK ? bind_admit(binder, *out, expanded_before) : status;
 }

@@ -101,14 +101,15 @@ enum status bind_named_table(struct binder *binder, const struct ast_name *name,
 /* ---- queries as tables ---- */
 
 enum status bind_column_names(struct binder *binder, const struct bound_query *query,
-                              const struct ast_identifiers *list, const struct slice **out) {
+                              const struct ast_identifiers *list, struct hash_index *index,
+                              const struct slice **out) {
     struct slice *names = arena_array(binder->arena, struct slice, query->column_count);
     if (list->count > 0 && list->count != query->column_count)
         return diagnostics_error(binder->diagnostics, ER_VIEW_WRONG_LIST);
     for (uint32_t i = 0; i < query->column_count; i++) {
         names[i] = list->count > 0 ? bind_copy(binder, list->items[i]) : query->items[i].name;
-        for (uint32_t j = 0; j < i; j++) {
-            if (!slice_equal_nocase(names[i], names[j])) continue;
+        const struct hashed_list known = bind_list(binder, names, sizeof *names, i + 1, NULL);
+        if (hash_index_find_name(index, known, names[i]) != i) {
             return diagnostics_error(binder->diagnostics, ER_DUP_FIELDNAME,
                                      bind_text(binder, names[i]));
         }
@@ -119,7 +120,9 @@ enum status bind_column_names(struct binder *binder, const struct bound_query *q
 
 static enum status name_columns(struct binder *binder, struct bound_table *table,
                                 const struct ast_identifiers *list) {
-    enum status status = bind_column_names(binder, table->query, list, &table->column_names);
+    table->name_index = arena_new(binder->arena, struct hash_index);
+    enum status status =
+        bind_column_names(binder, table->query, list, table->name_index, &table->column_names);
     if (status == STATUS_OK) table_columns(binder, table, table->query->column_count);
     return status;
 }
@@ -139,12 +142,11 @@ static enum status bind_derived(struct binder *binder, const struct ast_table_re
     return status == STATUS_OK ? name_columns(binder, table, &ref->alias_columns) : status;
 }
 
-static struct bound_cte *find_cte(const struct binder *binder, const struct ast_name *name) {
+static struct bound_cte *find_cte(struct binder *binder, const struct ast_name *name) {
     if (name->schema.size > 0) return NULL;
     for (struct cte_scope *scope = binder->ctes; scope != NULL; scope = scope->outer) {
-        for (uint32_t i = scope->count; i-- > 0;) {
-            if (slice_equal_nocase(scope->ctes[i]->name, name->object)) return scope->ctes[i];
-        }
+        struct bound_cte *cte = bind_find_cte(binder, scope, name->object);
+        if (cte != NULL) return cte;
     }
     return NULL;
 }
@@ -156,6 +158,8 @@ static enum status bind_cte_table(struct binder *binder, const struct ast_table_
     table->name = cte->name;
     table->alias = ref->alias.size > 0 ? bind_copy(binder, ref->alias) : cte->name;
     table->column_names = cte->column_names;
+    table->name_index = &cte->name_index;
+    binder->query_depth = MAX(binder->query_depth, cte->depth);
     if (cte->is_open) { /* the CTE reads itself */
         if (cte->column_names == NULL) {
             return diagnostics_error(binder->diagnostics,
@@ -192,6 +196,7 @@ static enum status bind_hints(struct binder *binder, const struct ast_index_hint
     const struct table_definition declared =
         table_with_spatial_keys(table->base->definition, binder->arena);
     *hints = *ast;
+    hints->capacity = ast->count;
     hints->items = arena_array(binder->arena, struct ast_index_hint, ast->count);
     for (uint32_t i = 0; i < ast->count; i++) {
         struct ast_index_hint *hint = &hints->items[i];
@@ -222,7 +227,7 @@ static enum status bind_partitions(struct binder *binder, const struct ast_table
             return diagnostics_error(binder->diagnostics, ER_UNKNOWN_PARTITION,
                                      bind_text(binder, ref->partitions.items[i]),
                                      bind_text(binder, table->name));
-        binder->node_count += rule->partitioning->count / 8; /* each name is looked for in all */
+        bind_count(binder, rule->partitioning->count); /* each name is looked for in all */
         enum status status = bind_pause(binder);
         if (status != STATUS_OK) return status;
     }
@@ -377,6 +382,10 @@ static enum status merge_column(struct binder *binder, const struct join_span *s
     struct scope *scope = binder->scope;
     struct side left = {.from = span->start, .to = span->middle};
     struct side right = {.from = span->middle, .to = span->end};
+    if (scope->merged_count == COLUMNS_MAX) /* Each use of a column searches them. */
+        return diagnostics_error(binder->diagnostics, ER_TOO_MANY_FIELDS);
+    enum status status = bind_pause(binder);
+    if (status != STATUS_OK) return status;
     uint32_t left_count = side_find(scope, &left, name);
     uint32_t right_count = side_find(scope, &right, name);
     if (left_count == 0 || right_count == 0) return tell_using(binder, name, ER_BAD_FIELD_ERROR);
@@ -386,7 +395,7 @@ static enum status merge_column(struct binder *binder, const struct join_span *s
     struct expr *b = bind_column_of(binder, right.table, right.column);
     bind_need_read(binder, left.table, left.column, a);
     bind_need_read(binder, right.table, right.column, b);
-    enum status status = bind_compare(binder, PROGRAM_EQ, a, b, &equal);
+    status = bind_compare(binder, PROGRAM_EQ, a, b, &equal);
     if (status != STATUS_OK) return status;
     *BIND_PUSH(binder->arena, &from->conditions, &from->condition_count) = equal;
     bool is_right = ref->join == AST_JOIN_RIGHT;
@@ -411,6 +420,7 @@ static enum status merge_natural(struct binder *binder, const struct join_span *
             if (bound_find_column(table, name) != (int32_t)c) continue; /* hidden */
             struct side right = {.from = span->middle, .to = span->end};
             bool is_done = false;
+            bind_count(binder, scope->merged_count + scope->table_count);
             for (uint32_t m = merged_before; m < scope->merged_count; m++) {
                 is_done = is_done || slice_equal_nocase(scope->merged[m].name, name);
             }

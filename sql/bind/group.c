@@ -15,19 +15,41 @@
  *       rules lead to it from the table's dependent columns, or to all keys of its GROUP BY.
  * MySQL 8.4's manual: Detection of Functional Dependence.
  */
+#include "base/hash.h"
 #include "sql/bind/private.h"
 #include "sql/expr/aggregate.h"
+
+uint64_t bind_hash_aggregate(const void *aggregate) {
+    const struct bound_aggregate *call = aggregate;
+    uint64_t hash = 0;
+    for (uint32_t i = 0; i < call->arg_count; i++)
+        hash = hash_pair(hash, expr_hash(&call->args[i]));
+    return hash;
+}
+
+int32_t bind_find_key(struct binder *binder, struct scope *scope, const struct expr *expr) {
+    const struct bound_select *select = scope->select;
+    if (expr->kind == EXPR_COLUMN) return -1;
+    const struct hashed_list list =
+        bind_list(binder, select->group, sizeof *select->group, select->group_count, expr_hash);
+    struct hash_search search = hash_search_open(&scope->group_keys, &list, &expr);
+    bind_count(binder, expr->size);
+    for (uint32_t i; hash_search_next(&search, &i);)
+        if (expr_is_alike(select->group[i], expr)) return (int32_t)i;
+    return -1;
+}
 
 struct bound_aggregate *bind_add_aggregate(struct binder *binder, struct scope *scope,
                                            const struct bound_aggregate *aggregate) {
     struct bound_select *select = scope->select;
-    binder->node_count += select->aggregate_count / 8; /* so that it gives way in time */
-    for (uint32_t i = 0; i < select->aggregate_count; i++) {
+    const struct hashed_list list = bind_list(binder, select->aggregates, sizeof *aggregate,
+                                              select->aggregate_count, bind_hash_aggregate);
+    struct hash_search search = hash_search_open(&scope->aggregates, &list, aggregate);
+    for (uint32_t i; aggregate->order_count == 0 && hash_search_next(&search, &i);) {
         struct bound_aggregate *other = &select->aggregates[i];
         bool is_same = other->function == aggregate->function &&
                        other->is_distinct == aggregate->is_distinct &&
-                       other->arg_count == aggregate->arg_count && aggregate->order_count == 0 &&
-                       other->order_count == 0 &&
+                       other->arg_count == aggregate->arg_count && other->order_count == 0 &&
                        slice_equal(other->separator, aggregate->separator);
         for (uint32_t a = 0; a < aggregate->arg_count && is_same; a++) {
             is_same = expr_equal(other->args[a], aggregate->args[a]);
@@ -46,7 +68,7 @@ struct bound_aggregate *bind_add_aggregate(struct binder *binder, struct scope *
 #define LOOKS_INSIDE_MAX 256 /* BIND-GROUP-4, for one block: CTEs that double have no end */
 
 struct dependence {
-    struct arena *arena;
+    const struct binder *binder;
     uint32_t words;       /* of `slots` */
     uint32_t *looks_left; /* of all that belong together */
     uint8_t is_inside;    /* of a table: slots are its groups', aggregates' and windows' */
@@ -100,6 +122,7 @@ static void apply_equalities(struct dependence *dependence, struct expr *const *
     for (uint32_t i = 0; i < count; i++) {
         const struct expr *condition = conditions[i];
         bool is_equality = condition->kind == EXPR_COMPARE && condition->operation == PROGRAM_EQ;
+        bind_count(dependence->binder, is_equality ? condition->size : 1);
         if (!is_equality) continue;
         for (uint32_t side = 0; side < 2; side++) {
             const struct expr *column = condition->args[side];
@@ -152,8 +175,8 @@ static struct dependence dependence_of(const struct dependence *like,
                                        const struct bound_select *select) {
     struct dependence dependence = *like;
     dependence.select = select;
-    dependence.slots = arena_array(like->arena, uint64_t, like->words);
-    dependence.tables = arena_array(like->arena, uint64_t, select->table_count / 64 + 1);
+    dependence.slots = arena_array(like->binder->arena, uint64_t, like->words);
+    dependence.tables = arena_array(like->binder->arena, uint64_t, select->table_count / 64 + 1);
     return dependence;
 }
 
@@ -214,7 +237,7 @@ static void dependence_grow(struct dependence *dependence) {
         apply_joins(dependence, select->from);
         apply_keys(dependence);
         if (!dependence->has_grown) apply_blocks(dependence);
-    } while (dependence->has_grown);
+    } while (dependence->has_grown && !waiter_must_stop(dependence->binder->input->waiter));
 }
 
 static bool is_dependent(struct binder *binder, const struct bound_select *select,
@@ -223,7 +246,7 @@ static bool is_dependent(struct binder *binder, const struct bound_select *selec
     if (dependence == NULL || dependence->select != select ||
         column->slot / 64 >= dependence->words) {
         uint32_t looks_left = LOOKS_INSIDE_MAX;
-        const struct dependence like = {.arena = binder->arena,
+        const struct dependence like = {.binder = binder,
                                         .words = binder->statement->slot_count / 64 + 1,
                                         .looks_left = &looks_left};
         dependence = binder->scope->dependence = arena_new(binder->arena, struct dependence);
@@ -275,7 +298,9 @@ static enum status tell_not_grouped(const struct lift_context *context, const st
         (unsigned)context->number, context->list, text);
 }
 
-static bool is_slot_grouped(const struct bound_select *select, uint32_t slot) {
+static bool is_slot_grouped(const struct lift_context *context, uint32_t slot) {
+    const struct bound_select *select = context->select;
+    bind_count(context->binder, (select->group_count + select->aggregate_count) / 4);
     for (uint32_t i = 0; i < select->group_count; i++) {
         if (select->group_slots[i] == slot) return true;
     }
@@ -288,13 +313,14 @@ static bool is_slot_grouped(const struct bound_select *select, uint32_t slot) {
 static enum status lift_column(const struct lift_context *context, const struct expr *column) {
     struct binder *binder = context->binder;
     struct bound_select *select = context->select;
-    if (place_of(select, column->table) < 0 || is_slot_grouped(select, column->slot)) {
+    if (place_of(select, column->table) < 0 || is_slot_grouped(context, column->slot)) {
         return STATUS_OK;
     }
     bool is_checked = (binder->input->sql_mode & SQL_MODE_ONLY_FULL_GROUP_BY) != 0;
     if (!is_checked) binder->statement->has_ungrouped_columns = 1;
     if (is_checked && !context->is_any && !is_dependent(binder, select, column)) {
-        return tell_not_grouped(context, column);
+        enum status status = bind_pause(binder); /* A KILL leaves the dependence incomplete. */
+        return status != STATUS_OK ? status : tell_not_grouped(context, column);
     }
     struct bound_aggregate *any =
         BIND_PUSH(binder->arena, &select->aggregates, &select->aggregate_count);
@@ -333,6 +359,7 @@ static enum status lift_subquery(const struct lift_context *context,
             reading.is_any = true;
         for (uint32_t t = 0; t < context->select->table_count; t++) {
             struct bound_table *table = context->select->tables[t];
+            bind_count(context->binder, table->column_count / 4);
             for (uint32_t c = 0; c < table->column_count; c++) {
                 const struct bound_column *column = table->columns[c];
                 if (column == NULL || column->slot != subquery->outer_slots[i]) continue;
@@ -356,7 +383,8 @@ static bool is_of_rows(const struct bound_select *select, const struct bound_sub
 /* Then any row's is taken. */
 static void lift_result(const struct lift_context *context, const struct expr *result) {
     struct bound_select *select = context->select;
-    if (!is_of_rows(select, result->subquery) || is_slot_grouped(select, result->slot)) return;
+    bind_count(context->binder, select->row_subquery_count / 8);
+    if (!is_of_rows(select, result->subquery) || is_slot_grouped(context, result->slot)) return;
     struct bound_aggregate *any =
         BIND_PUSH(context->binder->arena, &select->aggregates, &select->aggregate_count);
     any->function = aggregate_any_value();
@@ -413,11 +441,10 @@ static bool is_call_of(const struct expr *expr, const char *name) {
 static enum status lift(const struct lift_context *context, struct expr **expr_in_out) {
     struct expr *expr = *expr_in_out;
     const struct bound_select *select = context->select;
-    for (uint32_t i = 0; i < select->group_count; i++) {
-        bool is_key =
-            select->group[i]->kind != EXPR_COLUMN && expr_is_alike(select->group[i], expr);
-        if (!is_key) continue;
-        *expr_in_out = bind_key_slot(context->binder, select, i);
+    if (waiter_must_stop(context->binder->input->waiter)) return bind_pause(context->binder);
+    int32_t key = bind_find_key(context->binder, context->binder->scope, expr);
+    if (key >= 0) {
+        *expr_in_out = bind_key_slot(context->binder, select, (uint32_t)key);
         return STATUS_OK;
     }
     if (expr->kind == EXPR_COLUMN) {

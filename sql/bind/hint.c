@@ -9,6 +9,7 @@
  */
 #include <stdlib.h>
 
+#include "base/grow.h"
 #include "sql/bind/private.h"
 #include "sql/parse/hint.h"
 
@@ -40,7 +41,7 @@ static void number_blocks(struct binder *binder) {
 }
 
 static const struct bind_block *block_find(struct binder *binder, struct slice name) {
-    binder->node_count += binder->block_count / 8; /* so that it gives way in time */
+    bind_count(binder, binder->block_count);
     for (uint32_t i = 0; i < binder->block_count; i++)
         if (slice_equal_nocase(binder->blocks[i].name, name)) return &binder->blocks[i];
     return NULL;
@@ -117,11 +118,9 @@ static void hint_indexes(const struct hinted *hinted) {
         name_indexes(hinted, table, &more.indexes);
     if (more.indexes.count == 0) return;
     struct ast_index_hints *hints = arena_new(arena, struct ast_index_hints);
-    uint32_t count = table->hints != NULL ? table->hints->count : 0;
-    hints->items = arena_array(arena, struct ast_index_hint, count + 1);
-    if (count > 0) memcpy(hints->items, table->hints->items, count * sizeof more);
-    hints->items[count] = more;
-    hints->count = count + 1;
+    if (table->hints != NULL) *hints = *table->hints;
+    hints->items = array_grow(arena, hints->items, hints->count, &hints->capacity, sizeof more);
+    hints->items[hints->count++] = more;
     table->hints = hints;
 }
 
@@ -230,7 +229,7 @@ static void hint_apply(const struct hinted *hinted) {
 static void block_name(struct binder *binder, struct bind_block *block) {
     struct slice text = block->hints;
     struct hint hint;
-    while (hint_next(&text, binder->arena, &hint) == STATUS_OK) {
+    while (hint_next(&text, binder->arena, binder->input->waiter, &hint) == STATUS_OK) {
         if (hint.kind != HINT_QB_NAME || hint.item_count != 1) continue;
         if (block_find(binder, hint.items[0].text) == NULL)
             block->name = hint.items[0].text;
@@ -245,7 +244,7 @@ static void block_hints(struct binder *binder, const struct bind_block *block) {
     struct slice text = block->hints;
     struct hint hint;
     enum status status;
-    while ((status = hint_next(&text, binder->arena, &hint)) == STATUS_OK) {
+    while ((status = hint_next(&text, binder->arena, binder->input->waiter, &hint)) == STATUS_OK) {
         struct hinted hinted = {.binder = binder, .block = block, .hint = &hint};
         hinted.block = block_of(&hinted, hint.block);
         if (hinted.block != NULL) hint_apply(&hinted);

@@ -128,14 +128,15 @@ static uint32_t count_columns(const struct ast_json_columns *columns) {
 }
 
 static enum status add_name(struct table_maker *maker, struct slice name) {
-    maker->binder->node_count += maker->column_count / 8; /* so that it gives way in time */
-    for (uint32_t i = 0; i < maker->column_count; i++) {
-        if (!slice_equal_nocase(maker->names[i], name)) continue;
-        return diagnostics_error(maker->binder->diagnostics, ER_DUP_FIELDNAME,
-                                 bind_text(maker->binder, name));
-    }
-    maker->names[maker->column_count] = bind_copy(maker->binder, name);
-    return bind_pause(maker->binder);
+    struct binder *binder = maker->binder;
+    struct bound_table *table = maker->table;
+    if (table->name_index == NULL) table->name_index = arena_new(binder->arena, struct hash_index);
+    maker->names[maker->column_count] = bind_copy(binder, name);
+    const struct hashed_list known =
+        bind_list(binder, maker->names, sizeof name, maker->column_count + 1, NULL);
+    if (hash_index_find_name(table->name_index, known, name) != maker->column_count)
+        return diagnostics_error(binder->diagnostics, ER_DUP_FIELDNAME, bind_text(binder, name));
+    return bind_pause(binder);
 }
 
 static enum status add_column(struct table_maker *maker, const struct ast_json_column *ast,

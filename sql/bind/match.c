@@ -80,13 +80,17 @@ static bool reads_rows(const struct expr *expr) {
 static enum status search_add(struct binder *binder, const struct bound_match *match,
                               uint16_t *number_out) {
     struct bound_statement *statement = binder->statement;
-    uint32_t number = 0;
-    for (; number < statement->match_count; number++) {
-        const struct bound_match *other = &statement->matches[number];
+    uint32_t number = statement->match_count;
+    struct hashed_list list =
+        bind_list(binder, statement->matches, sizeof *match, number, expr_hash);
+    list.key_offset = offsetof(struct bound_match, against);
+    struct hash_search search = hash_search_open(&binder->matches, &list, &match->against);
+    for (uint32_t i; number == statement->match_count && hash_search_next(&search, &i);) {
+        const struct bound_match *other = &statement->matches[i];
         bool is_same = other->table == match->table && other->index == match->index &&
                        other->mode == match->mode && other->expands == match->expands &&
                        expr_equal(other->against, match->against);
-        if (is_same) break;
+        if (is_same) number = i;
     }
     if (number == UINT16_MAX) return tell_arguments(binder, "MATCH");
     if (number == statement->match_count)

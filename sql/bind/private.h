@@ -13,10 +13,12 @@
 
 #include "sql/bind/bind.h"
 #include "sql/common/sql_mode.h"
+#include "sql/common/stack.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
+#include "sql/parse/parse.h"
 
-#define BIND_NODES_A_TURN 2048
+#define BIND_NODE_EFFORT (WAIT_TURN_BYTES / 2048) /* of binding one node (base/effort.h) */
 
 /* Where in the statement; for texts of errors and for what is allowed. */
 enum clause {
@@ -64,6 +66,9 @@ struct scope {
     const struct ast_windows *window_asts; /* WINDOW w AS (..), and the same bound: */
     struct bound_window **named_windows;
     struct dependence *dependence; /* on its group keys, once it was asked for (bind/group.c) */
+    /* Indexes on the lists of `select`, for finding a name or an expression that is there. */
+    struct hash_index item_names, item_exprs, group_keys, aggregates, window_calls, window_items;
+    uint32_t written_window_count; /* named ones and those after OVER */
     const char *window_name;       /* whose specification is being bound; or NULL */
     uint32_t window_depth;         /* inside the args of a window function */
     struct bound_insert *insert;   /* VALUES(c), row alias */
@@ -89,6 +94,8 @@ struct cte_scope {
     struct cte_scope *outer;
     struct bound_cte **ctes;
     uint32_t count;
+    const struct ast_with *ast;
+    struct hash_index names;
 };
 
 /* A query block and its hint comment (bind/hint.c). */
@@ -134,7 +141,12 @@ struct binder {
     uint8_t is_stored_text;    /* of a table: may call internal functions, but no stored ones */
     struct bound_table *named; /* that the last column's name meant: a view's is of its tables */
     uint32_t named_column;
-    uint32_t node_count; /* since the fiber gave way */
+    /* The nodes that the text has, and the nodes of the bound trees, in which aliases, columns of
+     * views and repeated operands are written out (bind_admit). */
+    uint64_t written_count, expanded_count;
+    uint32_t query_depth; /* of the deepest query that the current one contains or reads so far */
+    uint32_t view_count, inner_view_count; /* references in the statement itself, and in views */
+    struct hash_index accesses, matches;   /* on the lists of `statement` */
     struct bind_block *blocks;
     uint32_t block_count;
     struct bind_computed *computed;
@@ -153,12 +165,25 @@ void *bind_push_bytes(struct arena *arena, void *items, uint32_t *count, size_t 
 #define BIND_PUSH(arena, items, count)                                                             \
     ((__typeof__(*(items)))bind_push_bytes((arena), (items), (count), sizeof **(items)))
 uint32_t bind_new_slot(struct binder *binder);
-/* After every node: gives way now and then. CANCELLED: so is the fiber, and the diagnostics say
- * so. */
-MUST_USE enum status bind_pause_slow(struct binder *binder);
-MUST_USE static inline enum status bind_pause(struct binder *binder) {
-    if (++binder->node_count < BIND_NODES_A_TURN) return STATUS_OK;
-    return bind_pause_slow(binder);
+/* Counts `step_count` steps of a search or a walk, and yields when a turn's work is done. The next
+ * bind_pause notices a KILL. */
+static inline void bind_count(const struct binder *binder, uint64_t step_count) {
+    waiter_count(binder->input->waiter, step_count * (BIND_NODE_EFFORT / 16));
+}
+/* Called for every node. It yields now and then, and fails if the statement was killed or has used
+ * up its stack or memory. */
+MUST_USE enum status bind_pause(struct binder *binder);
+/* Measures a new use of an expression, and refuses one that is too deep or too large to be walked.
+ * `expanded_before` is binder->expanded_count from before its arguments were bound. */
+MUST_USE enum status bind_admit(struct binder *binder, struct expr *expr, uint64_t expanded_before);
+/* Describes an array for base/hash_index.h. The key is at the start of each item, unless the caller
+ * sets key_offset. */
+struct hashed_list bind_list(const struct binder *binder, const void *items, size_t item_bytes,
+                             uint32_t count, uint64_t (*hash)(const void *key));
+/* Parses text from the dictionary, and yields meanwhile. */
+static inline struct parse_input bind_parse_input(const struct binder *binder, struct slice text) {
+    return (struct parse_input){
+        .text = text, .mode = PARSE_NO_PARAMETERS, .waiter = binder->input->waiter};
 }
 struct slice bind_copy(struct binder *binder, struct slice text);
 const char *bind_text(struct binder *binder, struct slice text);
@@ -267,7 +292,8 @@ MUST_USE enum status bind_tell_unknown(struct binder *binder, const struct ast_e
 struct expr *bind_by_clock(struct binder *binder, struct expr *key);
 /* The item of the select list that a name means, or -1. As in MySQL it is the first with that name
  * that is no plain column; two different columns before it are ambiguous (count_out 2). */
-int32_t bind_named_item(const struct bound_select *select, struct slice name, uint32_t *count_out);
+int32_t bind_named_item(struct binder *binder, struct scope *scope, struct slice name,
+                        uint32_t *count_out);
 /* Every subquery between the scope and where it is `found` reads that slot (SQL-BIND-2). */
 void bind_note_outer(struct binder *binder, const struct scope *found, uint32_t slot);
 /* A query reads of the blocks around it what an arm in parentheses does. */
@@ -286,7 +312,7 @@ struct bound_table *scope_find_table(const struct scope *scope, struct slice sch
 /* Names of a derived table's or a CTE's columns: the list's, or the query's items'; none may stand
  * twice. */
 MUST_USE enum status bind_column_names(struct binder *binder, const struct bound_query *query,
-                                       const struct ast_identifiers *list,
+                                       const struct ast_identifiers *list, struct hash_index *index,
                                        const struct slice **out);
 
 MUST_USE enum status bind_from(struct binder *binder, const struct ast_table_refs *refs,
@@ -331,6 +357,8 @@ MUST_USE enum status bind_limit(struct binder *binder, const struct ast_expr *as
                                 struct expr **out);
 /* WITH before UPDATE and DELETE, too: opens the scope, which the caller closes by binder->ctes =
  * scope->outer. */
+/* Searches one WITH clause, as far as it is bound. Returns NULL if it lacks the name. */
+struct bound_cte *bind_find_cte(struct binder *binder, struct cte_scope *scope, struct slice name);
 MUST_USE enum status bind_with(struct binder *binder, const struct ast_with *with,
                                struct scope *outer, struct cte_scope *scope);
 struct select_context {
@@ -360,6 +388,10 @@ MUST_USE enum status bind_lift(struct binder *binder, struct bound_select *selec
 MUST_USE enum status bind_lift_chained(struct binder *binder, struct bound_select *select);
 /* Returns true if the subquery reads the outer slot only through aliases of the select list. */
 bool bind_reads_by_alias(const struct bound_subquery *subquery, uint32_t slot);
+/* Returns the first group key of the scope's block that is alike and is no column, or -1. */
+int32_t bind_find_key(struct binder *binder, struct scope *scope, const struct expr *expr);
+/* Hashes the arguments of a struct bound_aggregate. */
+uint64_t bind_hash_aggregate(const void *aggregate);
 /* A group key's value above the grouping. */
 struct expr *bind_key_slot(struct binder *binder, const struct bound_select *select, uint32_t key);
 struct bound_aggregate *bind_add_aggregate(struct binder *binder, struct scope *scope,

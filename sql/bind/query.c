@@ -13,26 +13,41 @@
  */
 #include "sql/bind/private.h"
 
+/* (STACK-2) Common tables are bound one after the other, but a walk follows their references. MySQL
+ * counts them among its 63 levels of nesting. */
+#define QUERY_DEPTH_MAX 128
+
 /* ---- WITH ---- */
 
 static enum status bind_cte(struct binder *binder, const struct ast_cte *ast, struct scope *outer,
                             struct bound_cte *cte) {
     struct query_context context = {.outer = outer, .cte = cte, .cte_columns = &ast->columns};
+    const uint32_t outer_depth = binder->query_depth;
+    binder->query_depth = 0;
     enum status status = bind_query(binder, ast->query, &context, &cte->query);
+    cte->depth = binder->query_depth;
+    binder->query_depth = outer_depth; /* It counts for the queries that read it. */
     cte->is_open = 0;
     return status;
 }
 
+struct bound_cte *bind_find_cte(struct binder *binder, struct cte_scope *scope, struct slice name) {
+    struct hashed_list list =
+        bind_list(binder, scope->ast->items, sizeof *scope->ast->items, scope->count, NULL);
+    list.key_offset = offsetof(struct ast_cte, name);
+    uint32_t position = hash_index_find_name(&scope->names, list, name);
+    return position == HASH_INDEX_NONE ? NULL : scope->ctes[position];
+}
+
 enum status bind_with(struct binder *binder, const struct ast_with *with, struct scope *outer,
                       struct cte_scope *scope) {
-    *scope = (struct cte_scope){.outer = binder->ctes};
+    *scope = (struct cte_scope){.outer = binder->ctes, .ast = with};
     if (with == NULL) return STATUS_OK;
     scope->ctes = arena_array(binder->arena, struct bound_cte *, with->count);
     binder->ctes = scope;
     for (uint32_t i = 0; i < with->count; i++) {
         struct bound_cte *cte = arena_new(binder->arena, struct bound_cte);
-        for (uint32_t j = 0; j < i; j++) {
-            if (!slice_equal_nocase(with->items[j].name, with->items[i].name)) continue;
+        if (bind_find_cte(binder, scope, with->items[i].name) != NULL) {
             return diagnostics_error(binder->diagnostics, ER_NONUNIQ_TABLE,
                                      bind_text(binder, with->items[i].name));
         }
@@ -286,7 +301,7 @@ static enum status open_recursion(struct binder *binder, const struct arms *arms
     for (uint32_t i = 0; i < arms->query->column_count; i++) arms->query->items[i].is_nullable = 1;
     arms->context->cte->query = arms->query;
     return bind_column_names(binder, arms->query, arms->context->cte_columns,
-                             &arms->context->cte->column_names);
+                             &arms->context->cte->name_index, &arms->context->cte->column_names);
 }
 
 #define TEMPORARY_VARCHAR_CHARS_MAX 512
@@ -395,9 +410,8 @@ static struct expr *union_column(struct binder *binder, const struct bound_query
     return slot;
 }
 
-/* An expression of the union's columns: to it they are the aliases of a block without tables. */
-static enum status bind_union_expr(struct binder *binder, const struct ast_expr *by,
-                                   const struct bound_query *query, struct expr **out) {
+/* To the keys of ORDER BY, a union's columns are the aliases of a block without tables. */
+static struct bound_select *union_columns(struct binder *binder, const struct bound_query *query) {
     struct bound_select *columns = arena_new(binder->arena, struct bound_select);
     columns->items = arena_array(binder->arena, struct bound_item, query->column_count);
     columns->item_count = query->column_count;
@@ -405,22 +419,20 @@ static enum status bind_union_expr(struct binder *binder, const struct ast_expr 
         columns->items[i] = query->items[i];
         columns->items[i].expr = union_column(binder, query, i);
     }
-    struct scope scope;
-    scope_open(binder, &scope, NULL);
-    scope.select = columns;
-    scope.clause = CLAUSE_ORDER;
-    scope.is_grouping_known = 1;
+    return columns;
+}
+
+static enum status bind_union_expr(struct binder *binder, const struct ast_expr *by,
+                                   struct expr **out) {
     enum status status =
         bind_exprs(binder, (struct ast_expr *const[]){(struct ast_expr *)by}, 1, out);
-    scope_close(binder, &scope);
     bool has_subquery = status == STATUS_OK && ((*out)->flags & EXPR_HAS_SUBQUERY) != 0;
     if (!has_subquery) return status;
     return diagnostics_unsupported(binder->diagnostics, "ORDER BY of a subquery over a UNION");
 }
 
-/* BIND-QUERY-2 */
-static enum status bind_union_order(struct binder *binder, const struct ast_orders *ast,
-                                    struct bound_query *query) {
+static enum status bind_union_keys(struct binder *binder, const struct ast_orders *ast,
+                                   struct bound_query *query) {
     query->order = arena_array(binder->arena, struct bound_order, ast->count);
     for (uint32_t i = 0; i < ast->count; i++) {
         const struct ast_expr *by = ast->items[i].expr;
@@ -432,7 +444,7 @@ static enum status bind_union_order(struct binder *binder, const struct ast_orde
                                        bind_text(binder, by->column.table), "SELECT",
                                        "global ORDER clause");
         } else if (!bind_ordinal(by, &number)) {
-            status = bind_union_expr(binder, by, query, &expr);
+            status = bind_union_expr(binder, by, &expr);
         } else if (number >= 1 && number <= query->column_count) {
             expr = union_column(binder, query, (uint32_t)number - 1);
         } else {
@@ -443,6 +455,18 @@ static enum status bind_union_order(struct binder *binder, const struct ast_orde
         query->order[query->order_count++] = (struct bound_order){expr, ast->items[i].descending};
     }
     return STATUS_OK;
+}
+
+static enum status bind_union_order(struct binder *binder, const struct ast_orders *ast,
+                                    struct bound_query *query) {
+    struct scope scope;
+    scope_open(binder, &scope, NULL);
+    if (ast->count > 0) scope.select = union_columns(binder, query);
+    scope.clause = CLAUSE_ORDER;
+    scope.is_grouping_known = 1;
+    enum status status = bind_union_keys(binder, ast, query);
+    scope_close(binder, &scope);
+    return status;
 }
 
 enum status bind_limit(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
@@ -472,7 +496,8 @@ static enum status bind_tail(struct binder *binder, const struct arms *arms) {
 static enum status close_cte(struct binder *binder, const struct query_context *context,
                              const struct bound_query *query) {
     if (context->cte == NULL) return STATUS_OK;
-    return bind_column_names(binder, query, context->cte_columns, &context->cte->column_names);
+    return bind_column_names(binder, query, context->cte_columns, &context->cte->name_index,
+                             &context->cte->column_names);
 }
 
 enum status bind_query(struct binder *binder, const struct ast_query *ast,
@@ -483,12 +508,18 @@ enum status bind_query(struct binder *binder, const struct ast_query *ast,
     uint8_t names_a_target = binder->names_a_target;
     binder->names_a_target = context->view != NULL; /* BIND-VIEW-2 */
     *out = query;
+    const uint32_t outer_depth = binder->query_depth;
+    binder->query_depth = 0;
     enum status status = bind_with(binder, ast->with, context->outer, &ctes);
+    if (status == STATUS_OK) status = bind_pause(binder);
     query->ctes = ctes.ctes;
     query->cte_count = ctes.count;
     if (status == STATUS_OK) status = bind_body(binder, &arms);
     if (status == STATUS_OK) status = bind_tail(binder, &arms);
     if (status == STATUS_OK) status = close_cte(binder, context, query);
+    if (status == STATUS_OK && binder->query_depth >= QUERY_DEPTH_MAX)
+        status = diagnostics_error(binder->diagnostics, ER_TOO_HIGH_LEVEL_OF_NESTING_FOR_SELECT);
+    binder->query_depth = MAX(outer_depth, binder->query_depth + 1);
     binder->ctes = ctes.outer;
     binder->names_a_target = names_a_target;
     return status;

@@ -49,7 +49,13 @@ int32_t bound_find_column(const struct bound_table *table, struct slice name) {
     if (table->kind == BOUND_VIRTUAL) {
         return table_find_column(table->virtual_table->definition, name);
     }
-    for (uint32_t i = 0; i < table->column_count - table->hidden_count; i++) {
+    const uint32_t count = table->column_count - table->hidden_count;
+    if (table->name_index != NULL) { /* The index is complete, so it needs no arena. */
+        const struct hashed_list list = {
+            .items = table->column_names, .item_bytes = sizeof name, .count = count};
+        return (int32_t)hash_index_find_name(table->name_index, list, name);
+    }
+    for (uint32_t i = 0; i < count; i++) {
         if (slice_equal_nocase(table->column_names[i], name)) return (int32_t)i;
     }
     return -1;
@@ -110,6 +116,7 @@ struct expr *bind_column_of(struct binder *binder, struct bound_table *table, ui
         table->columns[column] = bound;
     }
     struct expr *expr = expr_new(binder->arena, EXPR_COLUMN, 0);
+    bound->reference_count++;
     expr->type = bound->type;
     expr->slot = bound->slot;
     expr->table = table;
@@ -148,6 +155,7 @@ static uint32_t find_slot(const uint32_t *slots, uint32_t count, uint32_t slot) 
 }
 
 static void list_slot(struct binder *binder, uint32_t **slots, uint32_t *count, uint32_t slot) {
+    bind_count(binder, *count / 8);
     if (find_slot(*slots, *count, slot) == *count) *BIND_PUSH(binder->arena, slots, count) = slot;
 }
 
@@ -262,10 +270,16 @@ static enum status tell_ambiguous(struct binder *binder, const struct ast_expr *
 
 /* ---- aliases of the select list ---- */
 
-int32_t bind_named_item(const struct bound_select *select, struct slice name, uint32_t *count_out) {
+int32_t bind_named_item(struct binder *binder, struct scope *scope, struct slice name,
+                        uint32_t *count_out) {
+    const struct bound_select *select = scope->select;
+    struct hashed_list list =
+        bind_list(binder, select->items, sizeof *select->items, select->item_count, hash_of_name);
+    list.key_offset = offsetof(struct bound_item, name);
+    struct hash_search search = hash_search_open(&scope->item_names, &list, &name);
     int32_t found = -1;
     *count_out = 0;
-    for (uint32_t i = 0; i < select->item_count && *count_out < 2; i++) {
+    for (uint32_t i; *count_out < 2 && hash_search_next(&search, &i);) {
         const struct bound_item *item = &select->items[i];
         if (!slice_equal_nocase(item->name, name)) continue;
         if (item->expr->kind != EXPR_COLUMN) {
@@ -280,16 +294,17 @@ int32_t bind_named_item(const struct bound_select *select, struct slice name, ui
 }
 
 /* NULL: none. */
-static struct expr *find_named_item(const struct scope *scope, struct slice name,
+static struct expr *find_named_item(struct binder *binder, struct scope *scope, struct slice name,
                                     uint32_t *count_out) {
-    int32_t item = bind_named_item(scope->select, name, count_out);
+    int32_t item = bind_named_item(binder, scope, name, count_out);
     return item < 0 ? NULL : scope->select->items[item].expr;
 }
 
-static struct expr *find_alias(const struct scope *scope, struct slice name, uint32_t *count_out) {
+static struct expr *find_alias(struct binder *binder, struct scope *scope, struct slice name,
+                               uint32_t *count_out) {
     *count_out = 0;
     if (scope->select == NULL || !scope->is_grouping_known) return NULL;
-    return find_named_item(scope, name, count_out);
+    return find_named_item(binder, scope, name, count_out);
 }
 
 static enum status tell_of_window(struct binder *binder, const struct ast_expr *ast) {
@@ -317,6 +332,7 @@ static struct expr *bind_once(struct binder *binder, struct bound_select *select
     early->expr = alias;
     early->slot = bind_new_slot(binder);
     struct expr *slot = slot_like(binder, alias, early->slot);
+    bind_count(binder, select->item_count);
     for (uint32_t i = 0; i < select->item_count; i++) {
         if (select->items[i].expr == alias) select->items[i].expr = slot;
     }
@@ -326,7 +342,7 @@ static struct expr *bind_once(struct binder *binder, struct bound_select *select
 static enum status bind_alias(struct binder *binder, const struct ast_expr *ast, bool *is_found,
                               struct expr **out) {
     uint32_t count;
-    struct expr *alias = find_alias(binder->scope, ast->column.column, &count);
+    struct expr *alias = find_alias(binder, binder->scope, ast->column.column, &count);
     *is_found = alias != NULL;
     if (alias == NULL) return STATUS_OK;
     if (count > 1) return tell_ambiguous(binder, ast);
@@ -349,16 +365,14 @@ static enum status bind_alias(struct binder *binder, const struct ast_expr *ast,
 }
 
 /* What HAVING and ORDER BY read of a group key that is no column; NULL: it is none. */
-static struct expr *slot_of_key(struct binder *binder, const struct scope *found,
+static struct expr *slot_of_key(struct binder *binder, struct scope *found,
                                 const struct expr *item) {
     const struct bound_select *select = found->select;
     bool is_above = (found->clause == CLAUSE_HAVING || found->clause == CLAUSE_ORDER) &&
                     found->aggregate_depth == 0;
-    for (uint32_t i = 0; i < select->group_count && is_above; i++) {
-        bool is_key = select->group[i]->kind != EXPR_COLUMN && expr_equal(select->group[i], item);
-        if (is_key) return bind_key_slot(binder, select, i);
-    }
-    return NULL;
+    if (!is_above || (item->flags & EXPR_NOT_DETERMINISTIC) != 0) return NULL;
+    int32_t key = bind_find_key(binder, found, item);
+    return key < 0 ? NULL : bind_key_slot(binder, select, (uint32_t)key);
 }
 
 /* The item once more, for a block inside: grouping replaces parts of the item itself. */
@@ -395,7 +409,7 @@ static enum status bind_varying_alias(struct binder *binder, const struct ast_ex
                                        "a subquery that names an alias whose value varies");
     uint32_t count;
     struct bound_item *item =
-        &scope->select->items[bind_named_item(scope->select, ast->column.column, &count)];
+        &scope->select->items[bind_named_item(binder, scope, ast->column.column, &count)];
     if (!item->is_read_by_subquery) item->slot = bind_new_slot(binder);
     item->is_read_by_subquery = 1;
     *out = slot_like(binder, item->expr, item->slot);
@@ -432,7 +446,7 @@ static enum status bind_outer_alias(struct binder *binder, const struct ast_expr
                                     struct scope *scope, struct expr **out) {
     uint32_t count;
     if (scope->select == NULL) return STATUS_NOT_FOUND;
-    const struct expr *item = find_named_item(scope, ast->column.column, &count);
+    const struct expr *item = find_named_item(binder, scope, ast->column.column, &count);
     if (item == NULL) return STATUS_NOT_FOUND;
     if (count > 1) return tell_ambiguous(binder, ast);
     if (bind_reads_window(scope->select, item)) return tell_of_window(binder, ast);
@@ -533,12 +547,13 @@ static int32_t new_row_find(const struct scope *scope, const struct lookup *look
 
 /* GROUP BY takes the one that the select list shows under its name. */
 static enum status found_several(struct binder *binder, const struct ast_expr *ast,
-                                 const struct scope *scope, const struct lookup *lookup,
+                                 struct scope *scope, const struct lookup *lookup,
                                  struct expr **out) {
     bool may_be_item = scope == binder->scope && scope->clause == CLAUSE_GROUP;
     uint32_t count = 0;
-    struct expr *item =
-        may_be_item && lookup->table.size == 0 ? find_alias(scope, lookup->column, &count) : NULL;
+    struct expr *item = may_be_item && lookup->table.size == 0
+                            ? find_alias(binder, scope, lookup->column, &count)
+                            : NULL;
     if (count != 1 || item->kind != EXPR_COLUMN) return tell_ambiguous(binder, ast);
     *out = item;
     return STATUS_OK;
@@ -576,7 +591,21 @@ static enum status lookup_scope(struct binder *binder, const struct ast_expr *as
     return lookup->count == 0 ? STATUS_NOT_FOUND : found_column(binder, ast, scope, lookup, out);
 }
 
+/* Counts the linear searches that a name may need: stored columns, joined ones and group keys. */
+static void count_search(const struct binder *binder) {
+    uint64_t step_count = 0;
+    for (const struct scope *scope = binder->scope; scope != NULL; scope = scope->outer) {
+        step_count += scope->merged_count;
+        if (scope->clause == CLAUSE_HAVING && scope->select != NULL)
+            step_count += scope->select->group_count;
+        for (uint32_t i = 0; i < scope->table_count; i++)
+            step_count += scope->tables[i]->name_index == NULL ? scope->tables[i]->column_count : 1;
+    }
+    bind_count(binder, step_count / 2);
+}
+
 enum status bind_column(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
+    count_search(binder);
     struct scope *own = binder->scope;
     struct lookup lookup = {
         .schema = ast->column.schema, .table = ast->column.table, .column = ast->column.column};

@@ -76,6 +76,7 @@ uint8_t bind_item_coercibility(const struct bound_item *item) {
  * are gone when they end: the block around would be left with those. */
 static bool is_of_outer_block(const struct binder *binder, uint32_t slot) {
     const struct bound_query *query = binder->scope == NULL ? NULL : binder->scope->query;
+    if (query != NULL) bind_count(binder, query->outer_slot_count / 8);
     for (uint32_t i = 0; query != NULL && i < query->outer_slot_count; i++)
         if (query->outer_slots[i] == slot) return true;
     return false;
@@ -123,14 +124,17 @@ static enum status bind_item(struct binder *binder, const struct ast_select_item
 
 /* ---- * ---- */
 
-static void star_column(struct binder *binder, struct bound_select *select,
-                        struct bound_table *table, uint32_t column) {
+static enum status star_column(struct binder *binder, struct bound_select *select,
+                               struct bound_table *table, uint32_t column) {
     struct bound_item *item = item_push(binder, select, &select->item_count);
     item->expr = bind_column_of(binder, table, column);
     item->name = bound_column_name(table, column);
-    if (binder->names_a_target) return;
-    bind_need_read(binder, table, column, item->expr);
-    bind_need_whole(binder, table, NEED_SELECT);
+    if (!binder->names_a_target) {
+        bind_need_read(binder, table, column, item->expr);
+        bind_need_whole(binder, table, NEED_SELECT);
+    }
+    enum status status = bind_admit(binder, item->expr, binder->expanded_count);
+    return status == STATUS_OK ? bind_pause(binder) : status;
 }
 
 static bool is_shown(const struct bound_table *table, uint32_t column) {
@@ -166,6 +170,7 @@ static enum merge_side merge_side_of(const struct scope *scope, const struct bou
 static void star_take(struct binder *binder, const struct bound_from *join, const struct star *side,
                       enum merge_side which, struct star *star) {
     for (uint32_t i = 0; i < side->count; i++) {
+        bind_count(binder, 1 + join->merged_count / 4);
         if (merge_side_of(binder->scope, join, &side->columns[i]) != which) continue;
         *BIND_PUSH(binder->arena, &star->columns, &star->count) = side->columns[i];
     }
@@ -221,8 +226,11 @@ static enum status bind_star(struct binder *binder, const struct ast_select_item
     if (binder->scope->table_count == 0 && ast->table.size == 0)
         return diagnostics_error(binder->diagnostics, ER_NO_TABLES_USED);
     bool is_found = star_find(binder, ast, select, &star);
-    for (uint32_t i = 0; i < star.count; i++)
-        star_column(binder, select, star.columns[i].table, star.columns[i].column);
+    for (uint32_t i = 0; i < star.count; i++) {
+        enum status status =
+            star_column(binder, select, star.columns[i].table, star.columns[i].column);
+        if (status != STATUS_OK) return status;
+    }
     if (is_found) return STATUS_OK;
     return diagnostics_error(binder->diagnostics, ER_BAD_TABLE_ERROR,
                              bind_text(binder, ast->table));
@@ -281,6 +289,8 @@ static enum status bind_items(struct binder *binder, const struct ast_select *as
 
 /* ---- GROUP BY ---- */
 
+#define ROLLUP_KEYS_MAX 127 /* This is MySQL's limit. Each row joins one group for each key. */
+
 bool bind_ordinal(const struct ast_expr *ast, uint64_t *number_out) {
     bool is_number = ast->kind == AST_EXPR_LITERAL && ast->literal.kind == AST_LITERAL_INTEGER;
     *number_out = is_number ? ast->literal.integer : 0;
@@ -305,7 +315,7 @@ static enum status bind_key(struct binder *binder, const struct ast_expr *ast,
             return diagnostics_error(binder->diagnostics, ER_WRONG_GROUP_FIELD,
                                      bind_text(binder, select->items[number - 1].name));
         }
-        return STATUS_OK;
+        return bind_admit(binder, *out, binder->expanded_count);
     }
     enum status status = bind_expr(binder, ast, out);
     return status == STATUS_OK ? bind_scalar(binder, *out) : status;
@@ -324,6 +334,7 @@ static void move_key_subqueries(struct binder *binder, struct bound_select *sele
         move_key_subqueries(binder, select, subquery->operands[i]);
     }
     uint32_t kept = 0;
+    bind_count(binder, select->group_subquery_count / 4);
     for (uint32_t i = 0; i < select->group_subquery_count; i++) {
         struct bound_subquery *above = select->group_subqueries[i];
         if (above == subquery) {
@@ -338,6 +349,9 @@ static void move_key_subqueries(struct binder *binder, struct bound_select *sele
 static enum status bind_group(struct binder *binder, const struct ast_select *ast,
                               struct bound_select *select) {
     uint32_t count = ast->group_by.count;
+    if (ast->has_rollup && count > ROLLUP_KEYS_MAX)
+        return diagnostics_error(binder->diagnostics, ER_TOO_MANY_GROUP_BY_MODIFIER_BRANCHES,
+                                 "ROLLUP", ROLLUP_KEYS_MAX);
     binder->scope->clause = CLAUSE_GROUP;
     binder->scope->allows_aggregates = 0;
     select->has_rollup = ast->has_rollup;
@@ -376,14 +390,21 @@ static enum status order_item(struct binder *binder, const struct ast_expr *ast,
     }
     if (ast->kind != AST_EXPR_COLUMN || ast->column.table.size > 0) return STATUS_OK;
     uint32_t count;
-    *item_out = bind_named_item(select, ast->column.column, &count);
+    *item_out = bind_named_item(binder, binder->scope, ast->column.column, &count);
     if (count < 2) return STATUS_OK;
     return diagnostics_error(binder->diagnostics, ER_NON_UNIQ_ERROR, bind_column_text(binder, ast),
                              bind_clause_name(binder));
 }
 
-static int32_t find_item(const struct bound_select *select, const struct expr *expr) {
-    for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++) {
+static int32_t find_item(struct binder *binder, const struct expr *expr) {
+    const struct bound_select *select = binder->scope->select;
+    if ((expr->flags & EXPR_NOT_DETERMINISTIC) != 0) return -1;
+    struct hashed_list list = bind_list(binder, select->items, sizeof *select->items,
+                                        select->item_count + select->hidden_item_count, expr_hash);
+    list.key_offset = offsetof(struct bound_item, expr);
+    struct hash_search search = hash_search_open(&binder->scope->item_exprs, &list, &expr);
+    bind_count(binder, expr->size);
+    for (uint32_t i; hash_search_next(&search, &i);) {
         if (expr_equal(select->items[i].expr, expr)) return (int32_t)i;
     }
     return -1;
@@ -398,17 +419,19 @@ static bool is_item_slot(const struct bound_select *select, uint32_t slot) {
 }
 
 /* Do the select items tell the value of `expr`, which may be made of them? */
-static bool follows_from_items(const struct bound_select *select, const struct expr *expr) {
-    if (find_item(select, expr) >= 0) return true;
+static bool follows_from_items(struct binder *binder, const struct expr *expr) {
+    const struct bound_select *select = binder->scope->select;
+    if (find_item(binder, expr) >= 0) return true;
     if (expr->kind == EXPR_COLUMN) return false;
     if (expr->kind == EXPR_SLOT && expr->subquery == NULL) return false;
     const struct bound_subquery *subquery = expr->kind == EXPR_SLOT ? expr->subquery : NULL;
     for (uint32_t i = 0; subquery != NULL && i < subquery->outer_slot_count; i++) {
         uint32_t slot = subquery->outer_slots[i];
+        bind_count(binder, select->item_count / 4);
         if (!is_item_slot(select, slot) && !bind_reads_by_alias(subquery, slot)) return false;
     }
     for (uint32_t i = 0; i < expr->arg_count; i++) {
-        if (!follows_from_items(select, expr->args[i])) return false;
+        if (!follows_from_items(binder, expr->args[i])) return false;
     }
     return true;
 }
@@ -452,7 +475,8 @@ static enum status bind_order_items(struct binder *binder, const struct ast_orde
     bool is_one_group = select->group_count == 0 && select->aggregate_count > 0;
     for (uint32_t i = 0; i < ast->count; i++) {
         const struct ast_expr *by = ast->items[i].expr;
-        enum status status = order_item(binder, by, select, &items[i]);
+        enum status status = bind_pause(binder);
+        if (status == STATUS_OK) status = order_item(binder, by, select, &items[i]);
         if (status != STATUS_OK) return status;
         if (items[i] >= 0) continue;
         struct expr *expr;
@@ -467,13 +491,11 @@ static enum status bind_order_items(struct binder *binder, const struct ast_orde
         bool is_plain =
             !select->is_distinct && select->group_count == 0 && select->aggregate_count == 0;
         if (is_plain) expr = bind_indexed(binder, expr);
-        binder->node_count +=
-            (select->item_count + select->hidden_item_count) / 8; /* it gives way in time */
-        items[i] = find_item(select, expr);
+        items[i] = find_item(binder, expr);
         if (items[i] >= 0) continue;
         bool is_checked =
             select->is_distinct && (binder->input->sql_mode & SQL_MODE_ONLY_FULL_GROUP_BY) != 0;
-        if (is_checked && !follows_from_items(select, expr))
+        if (is_checked && !follows_from_items(binder, expr))
             return tell_not_distinct(binder, i + 1, by);
         items[i] = add_hidden_item(binder, select, expr);
     }
@@ -632,6 +654,7 @@ static int compare_result_slots(const void *a, const void *b) {
 static void move_chained_subqueries(struct binder *binder, struct bound_select *select) {
     const struct scope *scope = binder->scope;
     for (uint32_t i = scope->chained_count; i > 0; i--) {
+        bind_count(binder, select->row_subquery_count);
         if (is_read_by_row_subquery(select, scope->chained[i - 1]->slot))
             move_key_subqueries(binder, select, scope->chained[i - 1]);
     }
@@ -674,7 +697,7 @@ static enum status bind_block(struct binder *binder, const struct select_context
     return STATUS_OK;
 }
 
-/* MySQL's limit; the fiber's stack has room for it. */
+/* This is MySQL's limit. */
 #define SELECT_DEPTH_MAX 63
 
 enum status bind_select(struct binder *binder, const struct select_context *context,

@@ -30,6 +30,9 @@
 #include "sql/parse/parse.h"
 
 #define VIEW_DEPTH_MAX 16
+/* Each use of a view is parsed and bound anew, so views that use each other several times would
+ * take exponential time and memory. */
+#define INNER_VIEWS_FREE 4096
 
 /* ---- inside of a view ---- */
 
@@ -220,11 +223,16 @@ static enum status tell_lost(struct binder *binder, const struct bound_table *ta
 
 enum status bind_view(struct binder *binder, const struct bind_view *found,
                       struct bound_table *table) {
-    struct parse_input text = {.text = found->text, .mode = PARSE_NO_PARAMETERS};
+    const struct parse_input text = bind_parse_input(binder, found->text);
     struct parse_result result;
     if (binder->view_depth >= VIEW_DEPTH_MAX)
         return diagnostics_unsupported(binder->diagnostics, "views nested so deeply");
+    if (binder->view_depth == 0)
+        binder->view_count++;
+    else if (++binder->inner_view_count > INNER_VIEWS_FREE + VIEW_DEPTH_MAX * binder->view_count)
+        return diagnostics_unsupported(binder->diagnostics, "views that use so many other views");
     enum status status = parse_statement(binder->arena, &text, &result);
+    if (status == STATUS_CANCELLED) return diagnostics_status(binder->diagnostics, status);
     if (status != STATUS_OK || result.statement->kind != AST_SELECT)
         return tell_invalid(binder, table);
     struct merged_view *view = arena_new(binder->arena, struct merged_view);
@@ -325,6 +333,7 @@ static struct expr *copy_of(struct binder *binder, const struct expr *expr) {
     struct expr **args = copy->args;
     *copy = *expr;
     copy->args = args;
+    bind_count(binder, 4);
     for (uint32_t i = 0; i < expr->arg_count; i++) args[i] = copy_of(binder, expr->args[i]);
     return copy;
 }

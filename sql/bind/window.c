@@ -14,7 +14,14 @@
  */
 #include "sql/bind/private.h"
 
-#define UNNAMED "<unnamed window>"
+#define UNNAMED     "<unnamed window>"
+#define WINDOWS_MAX 127 /* in one block, as in MySQL */
+
+static enum status count_windows(struct binder *binder, uint32_t count) {
+    uint32_t total = binder->scope->written_window_count += count;
+    if (total <= WINDOWS_MAX) return STATUS_OK;
+    return diagnostics_error(binder->diagnostics, ER_TOO_MANY_WINDOWS, (int)total, WINDOWS_MAX);
+}
 
 /* ---- windows that build on each other ---- */
 
@@ -58,6 +65,7 @@ static enum status window_write_out(struct binder *binder, const struct ast_wind
     *whole = *ast;
     for (uint32_t steps = 0; ast->base.size > 0; steps++) {
         int32_t place = window_find(named, ast->base);
+        bind_count(binder, named->count);
         if (place < 0) return tell_no_window(binder, ast->base);
         if (steps > named->count)
             return diagnostics_error(binder->diagnostics, ER_WINDOW_CIRCULARITY_IN_WINDOW_GRAPH);
@@ -219,12 +227,24 @@ static bool windows_equal(const struct bound_window *a, const struct bound_windo
 
 static struct bound_window *window_add(struct binder *binder, struct bound_window *window) {
     struct bound_select *select = binder->scope->select;
-    binder->node_count += select->window_count / 8; /* so that it gives way in time */
     for (uint32_t i = 0; i < select->window_count; i++) {
+        bind_count(binder, window->partition_count + window->order_count);
         if (windows_equal(select->windows[i], window)) return select->windows[i];
     }
     *BIND_PUSH(binder->arena, &select->windows, &select->window_count) = window;
     return window;
+}
+
+/* The planner compares the keys of a block's windows with each other. */
+#define WINDOW_KEYS_MAX 2048
+
+static enum status check_key_count(struct binder *binder) {
+    const struct bound_select *select = binder->scope->select;
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < select->window_count; i++)
+        count += select->windows[i]->partition_count + select->windows[i]->order_count;
+    if (count <= WINDOW_KEYS_MAX) return STATUS_OK;
+    return diagnostics_unsupported(binder->diagnostics, "windows with so many keys");
 }
 
 /* BIND-WINDOW-2 */
@@ -245,12 +265,15 @@ static enum status bind_window(struct binder *binder, const struct ast_window *a
     scope->allows_aggregates = around.allows_aggregates;
     scope->is_grouping_known = around.is_grouping_known;
     scope->clause = around.clause;
-    if (status == STATUS_OK) *out = window_add(binder, window);
-    return status;
+    if (status != STATUS_OK) return status;
+    *out = window_add(binder, window);
+    return check_key_count(binder);
 }
 
 enum status bind_windows(struct binder *binder, const struct ast_windows *ast) {
     struct scope *scope = binder->scope;
+    enum status status = count_windows(binder, ast->count);
+    if (status != STATUS_OK) return status;
     scope->window_asts = ast;
     scope->named_windows = arena_array(binder->arena, struct bound_window *, ast->count);
     for (uint32_t i = 0; i < ast->count; i++) {
@@ -258,16 +281,17 @@ enum status bind_windows(struct binder *binder, const struct ast_windows *ast) {
             return diagnostics_error(binder->diagnostics, ER_WINDOW_DUPLICATE_NAME,
                                      bind_text(binder, ast->items[i]->name));
     }
-    for (uint32_t i = 0; i < ast->count; i++) {
-        enum status status = bind_window(binder, ast->items[i], &scope->named_windows[i]);
-        if (status != STATUS_OK) return status;
-    }
-    return STATUS_OK;
+    for (uint32_t i = 0; i < ast->count && status == STATUS_OK; i++)
+        status = bind_window(binder, ast->items[i], &scope->named_windows[i]);
+    return status;
 }
 
 static enum status window_of_call(struct binder *binder, const struct ast_window *ast,
                                   struct bound_window **out) {
-    if (!ast->is_reference) return bind_window(binder, ast, out);
+    if (!ast->is_reference) {
+        enum status status = count_windows(binder, 1);
+        return status == STATUS_OK ? bind_window(binder, ast, out) : status;
+    }
     const struct scope *scope = binder->scope;
     int32_t place = window_find(scope->window_asts, ast->name);
     if (place < 0) return tell_no_window(binder, ast->name);
@@ -352,8 +376,11 @@ static struct bound_window_call *call_add(struct binder *binder,
                                           const struct bound_window_call *call) {
     struct bound_select *select = binder->scope->select;
     const struct bound_aggregate *function = &call->function;
-    binder->node_count += select->window_call_count / 8;
-    for (uint32_t i = 0; i < select->window_call_count; i++) {
+    struct hashed_list list = bind_list(binder, select->window_calls, sizeof *call,
+                                        select->window_call_count, bind_hash_aggregate);
+    list.key_offset = offsetof(struct bound_window_call, function);
+    struct hash_search search = hash_search_open(&binder->scope->window_calls, &list, function);
+    for (uint32_t i; hash_search_next(&search, &i);) {
         struct bound_window_call *other = &select->window_calls[i];
         bool is_same = other->window == call->window &&
                        other->function.function == function->function &&
@@ -417,10 +444,22 @@ enum status bind_window_call(struct binder *binder, const struct ast_expr *ast,
     return resolve_call(binder, &call, out);
 }
 
-bool bind_reads_window(const struct bound_select *select, const struct expr *expr) {
-    for (uint32_t i = 0; i < select->window_call_count && expr->kind == EXPR_SLOT; i++) {
-        if (select->window_calls[i].function.slot == expr->slot) return true;
+/* Calls get their slots as they are added, so the list is sorted by slot. */
+static bool is_window_result(const struct bound_select *select, uint32_t slot) {
+    uint32_t low = 0, high = select->window_call_count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (select->window_calls[middle].function.slot < slot)
+            low = middle + 1;
+        else
+            high = middle;
     }
+    return low < select->window_call_count && select->window_calls[low].function.slot == slot;
+}
+
+bool bind_reads_window(const struct bound_select *select, const struct expr *expr) {
+    if (select->window_call_count == 0) return false;
+    if (expr->kind == EXPR_SLOT && is_window_result(select, expr->slot)) return true;
     const struct bound_subquery *subquery = expr->kind == EXPR_SLOT ? expr->subquery : NULL;
     for (uint32_t i = 0;
          subquery != NULL && subquery->operands != NULL && i < subquery->column_count; i++) {
@@ -452,7 +491,11 @@ static struct expr *as_slot(struct binder *binder, struct bound_select *select, 
         (expr->kind == EXPR_SLOT || expr->kind == EXPR_COLUMN) && expr->eval == expr_eval_slot;
     if (is_constant || is_slot) return expr;
     bool is_repeatable = (expr->flags & (EXPR_NOT_DETERMINISTIC | EXPR_WAITS)) == 0;
-    for (uint32_t i = 0; i < select->window_item_count && is_repeatable; i++) {
+    struct hashed_list list = bind_list(binder, select->window_items, sizeof *select->window_items,
+                                        select->window_item_count, expr_hash);
+    list.key_offset = offsetof(struct bound_item, expr);
+    struct hash_search search = hash_search_open(&binder->scope->window_items, &list, &expr);
+    for (uint32_t i; is_repeatable && hash_search_next(&search, &i);) {
         const struct bound_item *item = &select->window_items[i];
         if (item->expr->places == expr->places && expr_equal(item->expr, expr))
             return slot_like(binder, expr, item->slot);

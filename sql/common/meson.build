@@ -4,4 +4,5 @@ sources = files(
     'quote.c',
     'redact.c',
     'reference.c',
+    'stack.c',
 )

@@ -110,6 +110,8 @@ enum status ddl_select_columns(struct ddl_table *table, const struct ast_create_
     enum status status = query_describe(table->session, &query, &columns, &count);
     if (status != STATUS_OK) return status;
     const struct ast_columns *given = &create->elements.columns;
+    if (count > COLUMNS_MAX || given->count > COLUMNS_MAX)
+        return diagnostics_error(table->diagnostics, ER_TOO_MANY_FIELDS);
     for (uint32_t i = 0; i < given->count && status == STATUS_OK; i++) {
         struct slice name = given->items[i]->name;
         if (given_column(create, name) != given->items[i])

@@ -66,18 +66,26 @@ enum status ddl_check_definer(struct session *session, const struct ast_account 
 
 /* A variable of the stored program that makes the view is printed as a parameter. */
 static enum status check_no_variable(struct session *session, struct slice text) {
-    struct parse_input input = {.text = text, .mode = PARSE_NO_PARAMETERS};
+    struct parse_input input = {
+        .text = text, .mode = PARSE_NO_PARAMETERS, .waiter = session->waiter};
     struct parse_result result;
-    if (parse_statement(session->frame->arena, &input, &result) == STATUS_OK) return STATUS_OK;
+    enum status status = parse_statement(session->frame->arena, &input, &result);
+    if (status == STATUS_OK) return STATUS_OK;
+    if (status == STATUS_CANCELLED) return diagnostics_status(session->frame->diagnostics, status);
     return diagnostics_error(session->frame->diagnostics, ER_VIEW_SELECT_VARIABLE);
 }
 
 static enum status check_names(struct session *session, const struct ast_identifiers *names) {
+    struct hash_index index = {0};
+    const struct hashed_list list = {.items = names->items,
+                                     .item_bytes = sizeof *names->items,
+                                     .count = names->count,
+                                     .arena = session->frame->arena,
+                                     .waiter = session->waiter};
     for (uint32_t i = 0; i < names->count; i++)
-        for (uint32_t j = 0; j < i; j++)
-            if (slice_equal_nocase(names->items[i], names->items[j]))
-                return diagnostics_error(session->frame->diagnostics, ER_DUP_FIELDNAME,
-                                         arena_text(session->frame->arena, names->items[i]));
+        if (hash_index_find_name(&index, list, names->items[i]) != i)
+            return diagnostics_error(session->frame->diagnostics, ER_DUP_FIELDNAME,
+                                     arena_text(session->frame->arena, names->items[i]));
     return STATUS_OK;
 }
 

@@ -12,8 +12,9 @@
 #include "sql/exec/measure.h"
 #include "sql/function/function.h"
 
-#define PAUSE_US       1000
-#define HELD_BYTES_MAX (1u << 20) /* of rows that wait until no restart can come */
+#define TURN_OPERATORS_MAX (1u << 18) /* of expressions, for all rows of a turn */
+#define PAUSE_US           1000
+#define HELD_BYTES_MAX     (1u << 20) /* of rows that wait until no restart can come */
 
 /* ---- operators ---- */
 
@@ -72,6 +73,8 @@ void exec_track_source(struct stage *stage) {
 
 enum status stage_open(struct execution *execution, const struct plan_node *node,
                        struct stage **out) {
+    if (stack_is_below(execution->stack_floor)) /* STACK-1 */
+        return stack_report_overrun(execution->eval->diagnostics);
     enum status status = operator_open(execution, node, out);
     if (status == STATUS_OK && node->gate.count > 0) *out = exec_gate_open(execution, *out);
     return status;
@@ -117,9 +120,17 @@ enum status exec_refused(struct execution *execution, enum status status) {
     return diagnostics_status(execution->eval->diagnostics, status);
 }
 
+/* A turn has fewer rows if the expressions are large. It starts as if the others were done, so
+ * that exec_pause compares with a constant. */
+static uint32_t turn_start(const struct plan *plan) {
+    uint64_t operator_count = plan->bound->operator_count;
+    if (operator_count <= TURN_OPERATORS_MAX / EXEC_PAUSE_ROWS) return 0;
+    return EXEC_PAUSE_ROWS - (uint32_t)(TURN_OPERATORS_MAX / operator_count);
+}
+
 enum status exec_pause_slow(struct execution *execution) {
     struct waiter *waiter = execution->context->waiter;
-    execution->since_pause = 0;
+    execution->since_pause = turn_start(execution->context->plan);
     if (is_over_budget(execution)) return tell_budget(execution);
     if (waiter->cancel != CANCEL_NOT) return exec_refused(execution, STATUS_CANCELLED);
     /* The clock moves only when the fiber is resumed, so this yields once for each slice of
@@ -396,6 +407,8 @@ enum status execution_open(struct execution *execution, struct exec_context *con
                                     .arena = context->arena,
                                     .eval_arena = context->eval->arena,
                                     .holds = &execution->own_holds,
+                                    .stack_floor = stack_floor(context->waiter),
+                                    .since_pause = turn_start(plan),
                                     .paused_us = context->waiter->now_us,
                                     .found_rows = UINT64_MAX};
     execution->slots =

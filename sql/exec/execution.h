@@ -3,6 +3,7 @@
 #ifndef SQL_EXEC_EXECUTION_H
 #define SQL_EXEC_EXECUTION_H
 
+#include "sql/common/stack.h"
 #include "sql/exec/exec.h"
 #include "sql/expr/aggregate.h"
 #include "sql/expr/value_table.h"
@@ -31,8 +32,9 @@ struct execution {
     uint64_t paused_us;     /* when the fiber was last resumed */
     struct holds *holds;    /* of eval->arena */
     struct holds own_holds; /* of the one that the execution began with */
-    uint32_t since_pause;   /* rows since exec_pause looked */
-    uint64_t found_rows;    /* of SQL_CALC_FOUND_ROWS; UINT64_MAX: not counted */
+    uintptr_t stack_floor;
+    uint32_t since_pause; /* rows since exec_pause looked */
+    uint64_t found_rows;  /* of SQL_CALC_FOUND_ROWS; UINT64_MAX: not counted */
     /* Where the arena of temporaries stood when it was reset last: most rows leave none. */
     const uint8_t *forgotten_at;
     size_t forgotten_bytes;
@@ -67,6 +69,8 @@ void execution_close(struct execution *execution);
 MUST_USE enum status stage_open(struct execution *execution, const struct plan_node *node,
                                 struct stage **out);
 MUST_USE static inline enum status stage_step(struct stage *stage, struct execution *execution) {
+    if (stack_is_below(execution->stack_floor)) /* STACK-1 */
+        return stack_report_overrun(execution->eval->diagnostics);
     return stage->next(stage, execution);
 }
 

@@ -49,6 +49,8 @@ static enum status arms_step(struct set_stage *self, struct execution *execution
     for (; self->arm_at < self->stage.node->set.arm_count; self->arm_at++) {
         enum status status = arm_step(self, execution, self->arm_at);
         if (status != STATUS_END) return status;
+        status = exec_pause(execution); /* An arm without rows is work too. */
+        if (status != STATUS_OK) return status;
     }
     return STATUS_END;
 }
@@ -95,10 +97,19 @@ static uint64_t combine(const struct plan_set_arm *arm, uint64_t before, uint64_
     UNREACHABLE();
 }
 
+/* Two UNIONs of the same kind in a row are one, so the counts need not be combined between them.
+ * Otherwise a union of n arms would pass over its rows n times. */
+static bool is_like_next(const struct plan_node *node, uint32_t place) {
+    const struct plan_set_arm *arm = &node->set.arms[place];
+    return place + 1 < node->set.arm_count && arm->op == ARM_UNION && arm[1].op == ARM_UNION &&
+           arm->is_all == arm[1].is_all;
+}
+
 /* The arms before this one have no more rows. */
 static enum status arms_end(struct set_stage *self, struct execution *execution, uint32_t arm) {
     for (; self->counted_arms < arm; self->counted_arms++) {
         const struct plan_set_arm *ended = &self->stage.node->set.arms[self->counted_arms];
+        if (is_like_next(self->stage.node, self->counted_arms)) continue;
         for (uint32_t row = 0; row < self->rows.count; row++) {
             struct row_counts *counts = counts_of(self, row);
             *counts = (struct row_counts){combine(ended, counts->count, counts->in_arm), 0};

@@ -8,6 +8,7 @@
 
 #include <inttypes.h>
 
+#include "base/hash.h"
 #include "sql/expr/full_text.h"
 #include "sql/expr/function.h"
 
@@ -100,6 +101,7 @@ bool expr_is_truth(const struct expr *expr) {
 struct expr *expr_copy(struct arena *arena, const struct expr *expr) {
     struct expr *copy = arena_new(arena, struct expr);
     *copy = *expr;
+    copy->size = copy->depth = 0;
     copy->args = arena_array(arena, struct expr *, expr->arg_count);
     if (expr->arg_count > 0) memcpy(copy->args, expr->args, expr->arg_count * sizeof *expr->args);
     return copy;
@@ -114,6 +116,19 @@ void expr_inherit(struct expr *expr) {
         is_constant = is_constant && (expr->args[i]->flags & EXPR_STATEMENT_CONSTANT) != 0;
     }
     if (is_constant && expr->arg_count > 0) expr->flags |= EXPR_STATEMENT_CONSTANT;
+}
+
+void expr_measure(struct expr *expr) {
+    uint64_t size = 1;
+    uint32_t depth = 0;
+    for (uint32_t i = 0; i < expr->arg_count; i++) {
+        struct expr *arg = expr->args[i];
+        if (arg->size == 0) expr_measure(arg);
+        size += arg->size;
+        depth = MAX(depth, arg->depth);
+    }
+    expr->size = (uint32_t)MIN(size, (uint64_t)UINT32_MAX);
+    expr->depth = depth + 1;
 }
 
 static bool reads_slot(const struct expr *expr) {
@@ -167,6 +182,23 @@ bool expr_is_alike(const struct expr *a, const struct expr *b) {
     }
     return true;
 }
+
+static uint64_t leaf_hash(const struct expr *expr) {
+    if (reads_slot(expr)) return expr->slot;
+    if (expr->kind == EXPR_PARAMETER) return expr->ordinal;
+    if (expr->kind == EXPR_VARIABLE || expr->kind == EXPR_ROUTINE) return hash_bytes(expr->name);
+    if (expr->kind != EXPR_CONSTANT || value_is_null(&expr->value)) return 0;
+    if (expr->value.kind == VALUE_STRING) return hash_bytes(value_slice(&expr->value));
+    return value_hash(&expr->value, 0);
+}
+
+static uint64_t hash_of(const struct expr *expr) {
+    uint64_t hash = hash_pair((uint64_t)expr->kind << 16 | expr->operation, leaf_hash(expr));
+    for (uint32_t i = 0; i < expr->arg_count; i++) hash = hash_pair(hash, hash_of(expr->args[i]));
+    return hash;
+}
+
+uint64_t expr_hash(const void *key) { return hash_of(*(const struct expr *const *)key); }
 
 bool expr_equal(const struct expr *a, const struct expr *b) {
     return ((a->flags | b->flags) & EXPR_NOT_DETERMINISTIC) == 0 && expr_is_alike(a, b);

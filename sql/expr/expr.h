@@ -8,7 +8,8 @@
  *
  *   - Evaluating never calls the cluster: subqueries are operators that fill slots. It waits for
  *     nothing, but what takes long gives way now and then (expr_pause).
- *   - A tree is at most EXPRESSION_DEPTH_MAX deep, so recursion needs no guard.
+ *   - The binder limits a tree's depth to EXPRESSION_DEPTH_MAX, and rewrite rules add a bounded
+ *     number of levels, so a walk needs no check of the stack (STACK-2).
  *   - Values that eval makes live in context->arena or borrow from slots, parameters or constants.
  */
 #ifndef SQL_EXPR_EXPR_H
@@ -126,6 +127,9 @@ struct expr {
     uint16_t operation;
     uint16_t collation; /* that comparisons, LIKE and string functions work in */
     uint32_t arg_count;
+    /* Both are set by expr_measure and are 0 before. `size` counts a shared node once for each use,
+     * so it is the cost of a walk. */
+    uint32_t size, depth;
     struct expr **args;
     struct column_type type; /* of the result; NOT_NULL is not kept here: see EXPR_NULLABLE */
     expr_eval_function *eval;
@@ -278,6 +282,8 @@ bool expr_has_variable(const struct expr *expr);
 bool expr_assigns_variable(const struct expr *expr);
 /* Same shape, same leaves: what GROUP BY names. */
 bool expr_is_alike(const struct expr *a, const struct expr *b);
+/* Expressions that are alike have the same hash. `key` points to a struct expr *. */
+uint64_t expr_hash(const void *key);
 /* And they have the same value: common subexpressions. */
 bool expr_equal(const struct expr *a, const struct expr *b);
 /* Splits ANDs: appends the conjuncts. */

@@ -20,6 +20,8 @@ struct expr *expr_new(struct arena *arena, enum expr_kind kind, uint32_t arg_cou
 /* Sets the flags that follow from the args: NULLABLE when one is, STATEMENT_CONSTANT when all are,
  * ... */
 void expr_inherit(struct expr *expr);
+/* Sets the node's size and depth from its arguments, and measures those that are new. */
+void expr_measure(struct expr *expr);
 /* The node with args of its own: the same ones, to be replaced. */
 struct expr *expr_copy(struct arena *arena, const struct expr *expr);
 /* A stored function's result. */

@@ -7,6 +7,7 @@
  *
  * Members stand in one order in every document, so that two objects merge in one walk.
  */
+#include "base/effort.h"
 #include "sql/expr/json/args.h"
 
 static struct json joined(const struct json *left, const struct json *right, struct arena *arena) {
@@ -64,6 +65,16 @@ static struct json merged(enum merge_kind kind, const struct json *left, const s
     return are_objects ? merged_objects(kind, left, right, arena) : joined(left, right, arena);
 }
 
+/* Each merge copies the members that the result has so far, which counts as work (WAIT-7). */
+static enum status merge_into(enum merge_kind kind, struct json *whole, const struct json *next,
+                              struct eval_context *context) {
+    const size_t used_bytes = context->arena->used_bytes;
+    *whole = merged(kind, whole, next, context->arena);
+    waiter_count(context->waiter, effort_of_copy(context->arena->used_bytes - used_bytes));
+    if (arena_over_budget(context->arena)) return diagnostics_over_budget(context->diagnostics);
+    return waiter_must_stop(context->waiter) ? expr_pause(context) : STATUS_OK;
+}
+
 static enum status eval_preserve(const struct expr *expr, struct eval_context *context,
                                  struct value *out) {
     struct json whole, next;
@@ -73,7 +84,7 @@ static enum status eval_preserve(const struct expr *expr, struct eval_context *c
     for (uint32_t i = 1; i < expr->arg_count && status == STATUS_OK && !is_null; i++) {
         status = json_read_document(expr, context, i, &next, &is_null);
         if (status == STATUS_OK && !is_null)
-            whole = merged(MERGE_PRESERVE, &whole, &next, context->arena);
+            status = merge_into(MERGE_PRESERVE, &whole, &next, context);
     }
     return status == STATUS_OK && !is_null ? json_give(&whole, context, out) : status;
 }
@@ -89,7 +100,7 @@ static enum status eval_patch(const struct expr *expr, struct eval_context *cont
         status = json_read_document(expr, context, i, &next, &is_null);
         if (status != STATUS_OK) return status;
         is_whole_null = is_null || (is_whole_null && next.kind == JSON_OBJECT);
-        if (!is_whole_null) whole = merged(MERGE_PATCH, &whole, &next, context->arena);
+        if (!is_whole_null) status = merge_into(MERGE_PATCH, &whole, &next, context);
     }
     return status == STATUS_OK && !is_whole_null ? json_give(&whole, context, out) : status;
 }

@@ -7,6 +7,8 @@
  */
 #include "sql/parse/hint.h"
 
+#define HINT_EFFORT 256 /* of reading and applying a hint or an item (base/effort.h) */
+
 static const struct {
     const char *name;
     enum hint_kind kind;
@@ -104,7 +106,8 @@ static bool find_kind(struct hint *hint) {
 }
 
 /* What stands in the parentheses; false: something else than items. */
-static bool read_items(struct slice *text, struct arena *arena, struct hint *out) {
+static bool read_items(struct slice *text, struct arena *arena, struct waiter *waiter,
+                       struct hint *out) {
     bool is_quoted;
     if (take(text, '@')) out->block = take_word(text, &is_quoted);
     uint32_t capacity = 0;
@@ -120,18 +123,22 @@ static bool read_items(struct slice *text, struct arena *arena, struct hint *out
             out->items = larger;
         }
         out->items[out->item_count++] = item;
+        waiter_count(waiter, HINT_EFFORT + item.text.size);
         if (!take(text, ',') && out->kind == HINT_SET_VAR) (void)take(text, '=');
     }
     return true;
 }
 
-enum status hint_next(struct slice *text, struct arena *arena, struct hint *out) {
+enum status hint_next(struct slice *text, struct arena *arena, struct waiter *waiter,
+                      struct hint *out) {
     bool is_quoted;
     skip_spaces(text);
     if (text->size == 0) return STATUS_END;
+    waiter_count(waiter, HINT_EFFORT);
+    if (waiter_must_stop(waiter)) return STATUS_CANCELLED;
     struct slice from = *text;
     *out = (struct hint){.name = take_word(text, &is_quoted)};
-    if (!is_quoted && find_kind(out) && take(text, '(') && read_items(text, arena, out))
+    if (!is_quoted && find_kind(out) && take(text, '(') && read_items(text, arena, waiter, out))
         return STATUS_OK;
     *text = from;
     return STATUS_INVALID;

@@ -5,6 +5,7 @@
 
 #include "base/arena.h"
 #include "base/status.h"
+#include "base/wait.h"
 
 enum hint_kind {
     HINT_NO_EFFECT, /* MySQL has it, and what it is about does not exist here */
@@ -48,7 +49,9 @@ struct hint {
 
 /* The next hint of the text, cut off its front. END: there is none. INVALID: what is left is none;
  * the rest of the comment has no effect. Pieces are of the text. */
-MUST_USE enum status hint_next(struct slice *text, struct arena *arena, struct hint *out);
+/* It yields now and then, and returns CANCELLED after a KILL. The waiter may be NULL. */
+MUST_USE enum status hint_next(struct slice *text, struct arena *arena, struct waiter *waiter,
+                               struct hint *out);
 /* The comment behind the first word of a statement; empty: there is none. */
 struct slice hints_of_statement(struct slice statement);
 

@@ -6,6 +6,8 @@
  *
  *   (ACCESS-6) A multi-valued index serves only where its array is searched: a row with an empty
  *       array has no entry under its other parts. All conditions stay filters.
+ *   (ACCESS-7) Each arm of an OR is examined together with all other conjuncts, which is quadratic.
+ *       The conjuncts that are examined for one index are limited, and further ORs stay filters.
  */
 #include "sql/plan/access.h"
 
@@ -179,6 +181,8 @@ static struct access_path *path_of_parts(const struct access_input *input, uint3
 
 /* ---- OR of ANDs ---- */
 
+#define ARM_EFFORT_MAX (8 * ACCESS_ARMS_MAX) /* ACCESS-7 */
+
 /* What one arm says, then the other conjuncts; no other OR: its arms would multiply with these. */
 static struct access_input arm_input(const struct access_input *input, struct expr *arm,
                                      uint32_t *own_count_out) {
@@ -217,6 +221,8 @@ static struct access_path *path_of_arms(const struct access_input *input, uint32
     path->slots = arena_alloc_zeroed(input->sets, MAX(input->slot_words, 1u) * sizeof(uint64_t));
     for (uint32_t i = 0; i < any->arg_count; i++) {
         uint32_t own_count;
+        if (*input->arm_effort > ARM_EFFORT_MAX) return NULL;
+        *input->arm_effort += input->conjunct_count;
         const struct access_input arm = arm_input(input, any->args[i], &own_count);
         struct access_path *found = access_of_index(&arm, index);
         if (found->kind == ACCESS_FULL) return NULL;
@@ -258,12 +264,16 @@ struct access_path *access_of_index(const struct access_input *input, uint32_t i
     struct access_path *match = is_inverted ? path_of_match(input, index) : NULL;
     if (match != NULL) return match;
     struct access_path *best = path_of_parts(input, index);
+    uint32_t effort = 0;
+    struct access_input counted = *input;
+    if (counted.arm_effort == NULL) counted.arm_effort = &effort;
     for (uint32_t i = 0; i < input->conjunct_count && best->kind != ACCESS_POINT; i++) {
         const struct expr *conjunct = input->conjuncts[i];
         bool is_decided = i < 64 && (best->covered >> i & 1) != 0;
         if (conjunct->kind != EXPR_OR || is_decided || conjunct->arg_count > ACCESS_ARMS_MAX)
             continue;
-        struct access_path *path = path_of_arms(input, index, i);
+        if (*counted.arm_effort > ARM_EFFORT_MAX) break;
+        struct access_path *path = path_of_arms(&counted, index, i);
         if (path != NULL && path->weight < best->weight) best = path;
     }
     return best;
@@ -293,14 +303,29 @@ bool access_allows_index(const struct access_input *input, uint32_t place) {
     return is_allowed;
 }
 
+#define LONG_OR_ARMS 256
+
+/* A long OR that the path leaves to the filter is evaluated for each row, and then costs more than
+ * reading the row. */
+static double filter_factor(const struct access_path *path, const struct access_input *input) {
+    double factor = 1;
+    for (uint32_t i = 0; i < MIN(input->conjunct_count, 64u); i++) {
+        const struct expr *conjunct = input->conjuncts[i];
+        bool is_long = conjunct->kind == EXPR_OR && conjunct->arg_count > LONG_OR_ARMS;
+        if (is_long && (path->covered >> i & 1) == 0)
+            factor += (double)conjunct->arg_count / LONG_OR_ARMS;
+    }
+    return factor;
+}
+
 /* What a row costs by this path: a secondary index leads to the row by one more look-up, a unique
  * one by a message. */
-static double path_cost(const struct access_path *path) {
+static double path_cost(const struct access_path *path, const struct access_input *input) {
     const struct index_definition *index = &path->table->definition->indexes[path->index];
     double each = path->index == 0                                            ? 1.0
                   : index->kind == INDEX_UNIQUE && path->kind == ACCESS_POINT ? 2.0
                                                                               : 1.2;
-    return path->weight * each;
+    return path->weight * each * filter_factor(path, input);
 }
 
 static void note_weighed(const struct access_input *input, const struct access_path *path) {
@@ -325,7 +350,7 @@ struct access_path *access_best(const struct access_input *input) {
         if (path->kind == ACCESS_FULL && whole == NULL) whole = path;
         if (path->kind == ACCESS_FULL && i > 0) continue;
         note_weighed(input, path);
-        if (best == NULL || path_cost(path) < path_cost(best)) best = path;
+        if (best == NULL || path_cost(path, input) < path_cost(best, input)) best = path;
     }
     if (best != NULL) return best;
     /* Hints leave no other: its entries tell how many rows there are (CHECK TABLE asks so). */

@@ -114,6 +114,7 @@ struct access_input {
     const struct table_statistics *statistics; /* or NULL */
     struct eval_context *eval;                 /* has values for bounds; NULL: there are none yet */
     struct access_ranges *weighed;             /* gets those that access_best looks at; or NULL */
+    uint32_t *arm_effort;                      /* ACCESS-7; NULL outside the arms of an OR */
     uint8_t takes_invisible;                   /* indexes that are not there for others */
     uint8_t has_fixed_zone;                    /* ACCESS-INTERVAL-5 */
 };

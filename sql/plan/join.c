@@ -166,6 +166,7 @@ static void conjuncts_about(struct planner *planner, const struct conditions *co
     slots_add(planner, have, own);
     slots_add(planner, have, known);
     want->conjuncts = arena_array(planner->arena, struct expr *, conditions->count + 1);
+    planner->effort += (uint64_t)conditions->count * planner->slot_words;
     for (uint32_t i = 0; i < conditions->count; i++) {
         const struct condition_pending *item = &conditions->items[i];
         bool is_about = !item->is_used && !item->is_for_whole_rows &&
@@ -203,6 +204,7 @@ static void join_finish(struct planner *planner, struct plan_node *node, struct 
     uint64_t *slots = node_slots(planner, node->input);
     slots_add(planner, slots, node_slots(planner, inner));
     node->inner = inner;
+    node->depth = MAX(node->depth, inner->depth + 1);
     node_set_slots(planner, node, slots);
 }
 
@@ -503,6 +505,7 @@ static enum status join_steps(struct joining *joining, const struct join_units *
             joining->node = plan_first_rows(joining->planner, joining->node, joining->where);
         enum status status = is_tree ? join_tree(joining, units, step)
                                      : join_unit(joining, &units->items[step->unit], step);
+        if (status == STATUS_OK) status = plan_pause(joining->planner);
         if (status != STATUS_OK) return status;
         if (joining->node->kind == PLAN_HASH) plan_push_sieves(joining->planner, joining->node);
         joining->node =

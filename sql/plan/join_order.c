@@ -28,6 +28,7 @@
  */
 #include <math.h>
 
+#include "base/effort.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
@@ -43,6 +44,9 @@
 #define ROWS_FIRST      20.0    /* of a LIMIT */
 #define LEADER_COST_MIN 10000.0 /* JOIN-ORDER-6: some milliseconds */
 #define LEADER_GAIN_MIN 4       /* since the rows that match may all be at the far end */
+
+/* Every step of the search looks at all edges. Further conditions do not count for estimates. */
+#define EDGES_MAX 1024
 
 /* A condition about several units. */
 struct edge {
@@ -99,8 +103,14 @@ struct way {
 
 /* ---- what conditions say ---- */
 
+/* The search holds no statistics between its steps, so it may yield there. */
+static void search_count(const struct search *search, uint64_t effort) {
+    waiter_count(search->planner->input->waiter, effort);
+}
+
 static uint64_t units_read(const struct search *search, const uint64_t *slots) {
     uint64_t units = 0;
+    search_count(search, (uint64_t)search->units->count * search->planner->slot_words);
     for (uint32_t i = 0; i < search->units->count; i++)
         if (slots_meet(search->planner, slots, search->units->items[i].slots)) units |= BIT(i);
     return units;
@@ -169,13 +179,16 @@ static void edge_class(struct search *search, struct edge *edge, const struct ex
 static void edge_add(struct search *search, const struct condition_pending *condition,
                      uint32_t owner) {
     const struct expr *expr = condition->expr;
+    if (condition->is_used || condition->is_for_whole_rows) return;
+    if (waiter_must_stop(search->planner->input->waiter)) return; /* The plan will not be used. */
     uint64_t units = units_read(search, condition->slots);
-    if (condition->is_used || condition->is_for_whole_rows || (units & (units - 1)) == 0) return;
+    if ((units & (units - 1)) == 0) return;
+    for (uint32_t i = 0; i < search->units->count; i++)
+        if ((units & BIT(i)) != 0) search->facts[i].neighbours |= units & ~BIT(i);
+    if (search->edge_count == EDGES_MAX) return;
     struct edge *edge = &search->edges[search->edge_count++];
     *edge = (struct edge){
         .units = units, .share = selectivity_guess(expr), .owner = owner, .class = NO_CLASS};
-    for (uint32_t i = 0; i < search->units->count; i++)
-        if ((units & BIT(i)) != 0) search->facts[i].neighbours |= units & ~BIT(i);
     if (!join_is_equality(expr)) return;
     uint64_t left = units_of_expr(search, expr->args[0]);
     uint64_t right = units_of_expr(search, expr->args[1]);
@@ -193,7 +206,8 @@ static void edges_find(struct search *search) {
     uint32_t count = search->where->count;
     for (uint32_t i = 0; i < search->units->count; i++)
         if (search->units->items[i].on != NULL) count += search->units->items[i].on->count;
-    search->edges = arena_array(search->planner->arena, struct edge, count + 1);
+    search->edges =
+        arena_array(search->planner->arena, struct edge, MIN(count, (uint32_t)EDGES_MAX) + 1);
     for (uint32_t i = 0; i < search->where->count; i++)
         edge_add(search, &search->where->items[i], UINT32_MAX);
     for (uint32_t i = 0; i < search->units->count; i++) {
@@ -250,6 +264,7 @@ static const struct conditions *conditions_of(const struct search *search, uint3
 static void facts_of_table(struct search *search, uint32_t unit, struct bound_table *table) {
     struct unit_facts *facts = &search->facts[unit];
     struct scan_want want;
+    search_count(search, (uint64_t)conditions_of(search, unit)->count * EFFORT_ITEM);
     const struct access_path *path =
         join_path(search->planner, conditions_of(search, unit), table, search->known, &want);
     facts->rows = path->rows;
@@ -308,7 +323,9 @@ static const struct found_lookup *lookup_by(struct search *search, uint32_t unit
     struct unit_facts *facts = &search->facts[unit];
     for (uint32_t i = 0; i < facts->lookup_count; i++)
         if (facts->lookups[i].units == units) return &facts->lookups[i];
-    if (facts->lookup_count == LOOKUPS_MAX) return &none;
+    search_count(search, (uint64_t)conditions_of(search, unit)->count * EFFORT_ITEM);
+    if (facts->lookup_count == LOOKUPS_MAX || waiter_must_stop(search->planner->input->waiter))
+        return &none;
     if (facts->lookups == NULL)
         facts->lookups = arena_array(search->planner->arena, struct found_lookup, LOOKUPS_MAX);
     struct found_lookup *found = &facts->lookups[facts->lookup_count++];
@@ -356,6 +373,7 @@ static struct pairing pairing_of(const struct search *search, uint64_t outer, ui
                                  uint32_t owner) {
     struct shares shares = {1, 1, 0};
     struct pairing pairing = {0};
+    search_count(search, search->edge_count);
     for (uint32_t i = 0; i < search->reference_count; i++) {
         const struct reference *reference = &search->references[i];
         bool is_new = (reference->units & inner) != 0 && (reference->units & outer) != 0;

@@ -221,6 +221,7 @@ static bool order_has_item(const struct bound_query *query, const struct bound_i
  * does both. */
 static bool sort_tells_distinct(const struct plan_node *root, const struct bound_query *query) {
     if (root->kind != PLAN_DISTINCT || query->order_count != root->project.count) return false;
+    if (query->order_count > PLAN_KEYS_COMPARED_MAX) return false;
     for (uint32_t i = 0; i < root->project.count; i++) {
         if (!order_has_item(query, &root->project.items[i])) return false;
     }

@@ -10,15 +10,28 @@
  */
 #include "sql/plan/private.h"
 
+#include "base/effort.h"
 #include "base/grow.h"
-#include "base/wait.h"
+#include "sql/common/stack.h"
 
-#define PLAN_DEPTH_MAX 64
-#define NODES_A_TURN   256
+#define PLAN_DEPTH_MAX 4000 /* of operators in each other (STACK-2) */
+#define NODE_EFFORT    (WAIT_TURN_BYTES / 256)
+
+enum status plan_pause(struct planner *planner) {
+    struct waiter *waiter = planner->input->waiter;
+    struct diagnostics *diagnostics = planner->input->diagnostics;
+    waiter_count(waiter, planner->effort);
+    planner->effort = 0;
+    if (waiter_must_stop(waiter)) return diagnostics_status(diagnostics, STATUS_CANCELLED);
+    if (arena_over_budget(planner->arena) || arena_over_budget(planner->sets))
+        return diagnostics_over_budget(diagnostics);
+    return stack_check(waiter, diagnostics);
+}
 
 /* ---- sets of slots ---- */
 
 uint64_t *slots_new(struct planner *planner) {
+    planner->effort += 2 * planner->slot_words;
     return arena_alloc_zeroed(planner->sets, planner->slot_words * sizeof(uint64_t));
 }
 
@@ -68,7 +81,10 @@ struct plan_node *node_new(struct planner *planner, enum plan_kind kind, struct 
     node->kind = kind;
     node->input = input;
     node->number = planner->node_count++;
+    planner->effort += NODE_EFFORT;
     if (input != NULL) {
+        node->depth = input->depth + 1;
+        planner->chain_depth = MAX(planner->chain_depth, node->depth);
         node->slots = input->slots;
         node->slot_count = input->slot_count;
         node->rows = input->rows;
@@ -83,6 +99,7 @@ void node_set_slots(struct planner *planner, struct plan_node *node, const uint6
         node->slot_count += (uint32_t)__builtin_popcountll(set[i]);
     }
     node->slots = arena_array(planner->arena, uint32_t, node->slot_count + 1);
+    planner->effort += node->slot_count;
     uint32_t at = 0;
     for (uint32_t i = 0; i < planner->slot_words; i++) {
         for (uint64_t word = set[i]; word != 0; word &= word - 1)
@@ -94,12 +111,6 @@ uint64_t *node_slots(struct planner *planner, const struct plan_node *node) {
     uint64_t *set = slots_new(planner);
     for (uint32_t i = 0; i < node->slot_count; i++) slots_set(set, node->slots[i]);
     return set;
-}
-
-static void node_add_slot(struct planner *planner, struct plan_node *node, uint32_t slot) {
-    uint64_t *set = node_slots(planner, node);
-    slots_set(set, slot);
-    node_set_slots(planner, node, set);
 }
 
 /* ---- conditions ---- */
@@ -120,6 +131,7 @@ void conditions_take(struct planner *planner, struct conditions *conditions, con
                      struct expr ***list_out, uint32_t *count_out) {
     struct expr **list = arena_array(planner->arena, struct expr *, conditions->count + 1);
     uint32_t count = 0;
+    planner->effort += (uint64_t)conditions->count * (planner->slot_words + EFFORT_ITEM);
     for (uint32_t i = 0; i < conditions->count; i++) {
         struct condition_pending *item = &conditions->items[i];
         if (item->is_used || !slots_contain(planner, have, item->slots)) continue;
@@ -191,8 +203,9 @@ static enum status plan_base(struct planner *planner, struct bound_table *table,
 enum status plan_table(struct planner *planner, struct bound_table *table,
                        struct conditions *conditions, const uint64_t *known,
                        struct plan_node **out) {
+    enum status status = plan_pause(planner);
+    if (status != STATUS_OK) return status;
     if (table->kind == BOUND_BASE) return plan_base(planner, table, conditions, known, out);
-    enum status status = STATUS_OK;
     if (table->kind == BOUND_VIRTUAL || table->kind == BOUND_JSON) {
         enum plan_kind kind = table->kind == BOUND_JSON ? PLAN_JSON : PLAN_VIRTUAL;
         struct plan_node *node = node_new(planner, kind, NULL);
@@ -217,27 +230,22 @@ enum status plan_table(struct planner *planner, struct bound_table *table,
 
 /* ---- query blocks ---- */
 
-static uint32_t subquery_slot_count(const struct bound_subquery *subquery) {
-    return subquery->kind == SUBQUERY_ROW ? subquery->column_count : 1;
-}
-
 static enum status plan_subqueries(struct planner *planner, struct bound_subquery **subqueries,
                                    uint32_t count, const uint64_t *known, struct plan_node **node) {
     if (count == 0) return STATUS_OK;
     struct plan_node *apply = node_new(planner, PLAN_APPLY, *node);
     apply->apply.items = arena_array(planner->arena, struct plan_apply, count);
     apply->apply.count = count;
-    uint64_t *have = node_slots(planner, *node);
+    uint64_t *have = node_slots(planner, *node), *defined = node_slots(planner, *node);
     slots_add(planner, have, known);
     for (uint32_t i = 0; i < count; i++) {
         struct plan_apply *item = &apply->apply.items[i];
         item->subquery = subqueries[i];
         enum status status = plan_apply_item(planner, apply->input, have, item);
         if (status != STATUS_OK) return status;
-        for (uint32_t k = 0; k < subquery_slot_count(subqueries[i]); k++) {
-            node_add_slot(planner, apply, subqueries[i]->slot + k);
-        }
+        slots_of_result(subqueries[i], defined);
     }
+    node_set_slots(planner, apply, defined);
     *node = apply;
     return STATUS_OK;
 }
@@ -332,8 +340,11 @@ static enum status plan_block_rows(struct planner *planner, const struct bound_s
                                    const uint64_t *known, struct plan_node **out) {
     struct conditions where = {.block = select};
     plan_merge(planner, select);
-    for (uint32_t i = 0; i < select->where_count; i++)
+    for (uint32_t i = 0; i < select->where_count; i++) {
         conditions_add(planner, &where, select->where[i]);
+        enum status status = plan_pause(planner);
+        if (status != STATUS_OK) return status;
+    }
     plan_imply(planner, select, &where);
     struct plan_node *first = NULL, *node;
     struct apply_want want = {.place = APPLY_FIRST, .have = known, .conditions = &where};
@@ -434,14 +445,6 @@ static enum status plan_arm(struct planner *planner, const struct bound_arm *arm
     return STATUS_OK;
 }
 
-static enum status plan_pause(struct planner *planner) {
-    struct waiter *waiter = planner->input->waiter;
-    if (waiter == NULL || planner->node_count - planner->paused_at < NODES_A_TURN) return STATUS_OK;
-    planner->paused_at = planner->node_count;
-    if (waiter_wait(waiter, WAIT_YIELD) == WAIT_WOKEN) return STATUS_OK;
-    return diagnostics_status(planner->input->diagnostics, STATUS_CANCELLED);
-}
-
 /* A union may have thousands of arms, and a set is as long as there are slots in all of them: an
  * arm's sets do not stay. */
 static enum status plan_set_arm(struct planner *planner, const struct bound_query *query,
@@ -493,13 +496,8 @@ static enum status plan_sorted(struct planner *planner, const struct bound_query
     return STATUS_OK;
 }
 
-enum status plan_query_make(struct planner *planner, const struct bound_query *query,
-                            const uint64_t *outer_slots, struct plan_query **out) {
-    enum status status = plan_pause(planner);
-    if (status != STATUS_OK) return status;
-    if (++planner->depth > PLAN_DEPTH_MAX) {
-        return diagnostics_unsupported(planner->input->diagnostics, "queries nested this deep");
-    }
+static enum status plan_query_parts(struct planner *planner, const struct bound_query *query,
+                                    const uint64_t *outer_slots, struct plan_query **out) {
     if (query->limit != NULL) query = plan_with_implicit_order(planner, query);
     const uint64_t *known = outer_slots != NULL ? outer_slots : slots_new(planner);
     bool outer_wants_first_rows = planner->wants_first_rows, outer_has_order = planner->has_order;
@@ -511,9 +509,9 @@ enum status plan_query_make(struct planner *planner, const struct bound_query *q
     struct first_groups *outer_groups = planner->first_groups;
     planner->first_groups = plan_first_groups_begin(planner, query);
     plan_first_rows_begin(planner, query);
-    status = plan_has_items_in_turn(query) ? plan_items_in_turn(planner, query, known, out)
-                                           : plan_sorted(planner, query, known, out);
-    planner->depth--;
+    enum status status = plan_has_items_in_turn(query)
+                             ? plan_items_in_turn(planner, query, known, out)
+                             : plan_sorted(planner, query, known, out);
     planner->wants_first_rows = outer_wants_first_rows;
     planner->has_order = outer_has_order;
     planner->has_limit = outer_has_limit;
@@ -524,6 +522,21 @@ enum status plan_query_make(struct planner *planner, const struct bound_query *q
     (*out)->items = query->items;
     (*out)->item_count = query->column_count;
     return STATUS_OK;
+}
+
+/* A walk of a plan goes on into the plans of inner queries, so their depths add up. The longest
+ * chain counts twice, because a union's arms and the operators above it are separate chains. */
+enum status plan_query_make(struct planner *planner, const struct bound_query *query,
+                            const uint64_t *outer_slots, struct plan_query **out) {
+    const uint32_t chain_depth = planner->chain_depth, inner_depth = planner->inner_depth;
+    planner->chain_depth = planner->inner_depth = 0;
+    enum status status = plan_pause(planner);
+    if (status == STATUS_OK) status = plan_query_parts(planner, query, outer_slots, out);
+    const uint32_t depth = 2 * (planner->chain_depth + 1) + planner->inner_depth;
+    planner->chain_depth = chain_depth;
+    planner->inner_depth = MAX(inner_depth, depth);
+    if (status != STATUS_OK || depth <= PLAN_DEPTH_MAX) return status;
+    return stack_report_depth(planner->input->diagnostics, "a query plan", PLAN_DEPTH_MAX);
 }
 
 /* ---- statements ---- */

@@ -261,6 +261,7 @@ struct plan_node {
     uint8_t is_distinct;           /* DERIVED with step: UNION DISTINCT */
     uint8_t is_correlated;         /* DERIVED: reads slots of other tables or blocks */
     const struct plan_node *owner; /* WORK, AGAIN: the DERIVED */
+    uint32_t depth;                /* of the operators below it in the same query */
     uint32_t number;               /* place of the operator's state in an execution */
 };
 

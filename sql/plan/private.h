@@ -17,14 +17,20 @@ struct gathering {
     struct gathering *outer; /* of the subquery around */
 };
 
+/* A rule that compares each key with each item does not apply to longer lists of keys. */
+#define PLAN_KEYS_COMPARED_MAX 256
+
 struct planner {
     const struct plan_input *input;
     struct arena *arena, *sets; /* sets: of slots */
     uint32_t slot_words;
     uint32_t node_count, scan_count;
     const struct plan_scan *last_scan; /* NULL: there is none yet */
-    uint32_t paused_at;                /* node_count when the fiber gave way last */
-    uint32_t depth;
+    uint64_t effort;                   /* since the last plan_pause (base/effort.h) */
+    /* For the current query: its longest chain of operators, and the depth of the deepest plan of a
+     * query inside it. */
+    uint32_t chain_depth, inner_depth;
+    uint64_t merged_node_count;  /* that merged columns have added to expressions */
     struct cte_open *ctes;       /* recursive ones whose step is being planned */
     struct cte_planned *planned; /* the newest first */
     uint32_t correlated_count;   /* references to correlated CTEs that were planned */
@@ -147,6 +153,10 @@ static inline void plan_release(const struct planner *planner, const struct plan
     arena_release(planner->sets, &mark->sets);
     arena_release(planner->arena, &mark->arena);
 }
+
+/* Yields if a turn's work is done, and fails if the statement was killed or has used up its stack
+ * or memory. Statistics may be replaced meanwhile, so the caller must not hold any. */
+MUST_USE enum status plan_pause(struct planner *planner);
 
 uint64_t *slots_new(struct planner *planner);
 bool slots_contain(const struct planner *planner, const uint64_t *set, const uint64_t *part);

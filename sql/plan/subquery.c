@@ -63,12 +63,23 @@ void slots_of_result(const struct bound_subquery *subquery, uint64_t *set) {
     for (uint32_t i = 0; i < count; i++) slots_set(set, subquery->slot + i);
 }
 
-uint64_t *plan_subquery_reads(struct planner *planner, const struct bound_subquery *subquery) {
-    uint64_t *set = slots_new(planner);
+static bool has_result(const uint64_t *set, const struct bound_subquery *subquery) {
+    uint32_t count = subquery->kind == SUBQUERY_ROW ? subquery->column_count : 1;
+    for (uint32_t slot = subquery->slot; slot < subquery->slot + count; slot++)
+        if ((set[slot / 64] >> slot % 64 & 1) != 0) return true;
+    return false;
+}
+
+static void slots_of_reads(const struct bound_subquery *subquery, uint64_t *set) {
     for (uint32_t i = 0; i < subquery->outer_slot_count; i++)
         slots_set(set, subquery->outer_slots[i]);
     for (uint32_t i = 0; subquery->operands != NULL && i < subquery->column_count; i++)
         expr_slots(subquery->operands[i], set);
+}
+
+uint64_t *plan_subquery_reads(struct planner *planner, const struct bound_subquery *subquery) {
+    uint64_t *set = slots_new(planner);
+    slots_of_reads(subquery, set);
     return set;
 }
 
@@ -77,13 +88,12 @@ uint64_t *plan_subquery_reads(struct planner *planner, const struct bound_subque
 static uint64_t *slots_awaited(struct planner *planner, const struct conditions *conditions) {
     const struct subqueries_pending *pending = planner->subqueries;
     uint64_t *awaited = slots_new(planner);
+    planner->effort += pending->count + (uint64_t)conditions->count * planner->slot_words;
     for (uint32_t i = 0; i < conditions->count; i++)
         if (!conditions->items[i].is_used) slots_add(planner, awaited, conditions->items[i].slots);
     for (uint32_t i = pending->count; i > 0; i--) { /* what an operand holds was bound before it */
-        uint64_t *result = slots_new(planner);
-        slots_of_result(pending->items[i - 1], result);
-        if (!slots_meet(planner, awaited, result)) continue;
-        slots_add(planner, awaited, plan_subquery_reads(planner, pending->items[i - 1]));
+        const struct bound_subquery *subquery = pending->items[i - 1];
+        if (has_result(awaited, subquery)) slots_of_reads(subquery, awaited);
     }
     return awaited;
 }
@@ -91,9 +101,7 @@ static uint64_t *slots_awaited(struct planner *planner, const struct conditions 
 /* Can it run there, and is it wanted? `have` and `awaited` are NULL for all slots. */
 static bool is_for(struct planner *planner, const struct bound_subquery *subquery,
                    const uint64_t *have, const uint64_t *awaited) {
-    uint64_t *result = slots_new(planner);
-    slots_of_result(subquery, result);
-    if (awaited != NULL && !slots_meet(planner, awaited, result)) return false;
+    if (awaited != NULL && !has_result(awaited, subquery)) return false;
     return have == NULL || slots_contain(planner, have, plan_subquery_reads(planner, subquery));
 }
 
@@ -148,8 +156,11 @@ enum status plan_apply_make(struct planner *planner, const struct apply_want *wa
     if (want->have != NULL) slots_add(planner, have = slots_new(planner), want->have);
     for (uint32_t i = 0; i < pending->count; i++) {
         struct bound_subquery *subquery = pending->items[i];
-        if (pending->is_placed[i] || !is_for(planner, subquery, have, awaited)) continue;
+        if (pending->is_placed[i]) continue;
         if (want->place == APPLY_FIRST && !may_be_first(subquery)) continue;
+        enum status status = plan_pause(planner);
+        if (status != STATUS_OK) return status;
+        if (!is_for(planner, subquery, have, awaited)) continue;
         if (apply == NULL) {
             apply = node_new(planner, PLAN_APPLY, want->input);
             apply->apply.items = arena_array(planner->arena, struct plan_apply, pending->count);
@@ -159,9 +170,9 @@ enum status plan_apply_make(struct planner *planner, const struct apply_want *wa
         item->subquery = subquery;
         pending->is_placed[i] = true;
         const uint64_t *known = have != NULL ? have : plan_subquery_reads(planner, subquery);
-        enum status status = want->where != NULL && subquery->kind == SUBQUERY_IN
-                                 ? plan_in_item(planner, want, known, item)
-                                 : plan_apply_item(planner, rows, known, item);
+        status = want->where != NULL && subquery->kind == SUBQUERY_IN
+                     ? plan_in_item(planner, want, known, item)
+                     : plan_apply_item(planner, rows, known, item);
         if (status != STATUS_OK) return status;
         apply->cost += cost_of_runs(item, apply->rows);
         slots_of_result(subquery, results);
@@ -182,6 +193,7 @@ enum status plan_assignments(struct planner *planner, const struct bound_assignm
         conditions_add(planner, &value, assignments[i].value);
         const struct apply_want want = {.place = APPLY_ROWS, .conditions = &value};
         enum status status = plan_apply_make(planner, &want, &(*applies_out)[i]);
+        if (status == STATUS_OK) status = plan_pause(planner);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;

@@ -104,6 +104,7 @@ static bool has_late_items(const struct plan_node *root, const struct bound_quer
                            const struct bound_select *select) {
     if (query->order_count == 0 && query->offset == NULL) return false;
     if (select == NULL || select->window_call_count > 0 || root->kind != PLAN_PROJECT) return false;
+    if (query->order_count > PLAN_KEYS_COMPARED_MAX) return false;
     if (select->is_grouped && !is_ordered_by_group_keys(query, select)) return false;
     bool has = false;
     for (uint32_t i = 0; i < root->project.count; i++) {

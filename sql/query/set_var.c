@@ -2,6 +2,7 @@
  *
  * It is set before the statement is planned and set back behind it. MySQL lists which variables may
  * be; a value that a variable refuses, or another variable, is a warning, and the statement runs.
+ * As in MySQL, the first hint for a variable wins, so there is at most one old value to restore.
  */
 #include "base/text.h"
 #include "row/text/collation.h"
@@ -96,6 +97,14 @@ static void set_one(struct session *session, const struct hint *hint,
     if (hint->kind != HINT_SET_VAR || hint->item_count != 2) return;
     enum variable variable = variable_find(hint->items[0].text);
     if (!may_set(session, variable, hint->items[0].text)) return;
+    for (const struct variable_before *set = *before; set != NULL; set = set->next) {
+        if (set->variable != variable) continue;
+        diagnostics_warn(session->frame->diagnostics, CONDITION_WARNING, ER_WARN_CONFLICTING_HINT,
+                         arena_printf(session->frame->arena, "SET_VAR(%s=%s) ",
+                                      variable_info(variable)->name,
+                                      arena_text(session->frame->arena, hint->items[1].text)));
+        return;
+    }
     struct value old = settings_read(session, AST_SCOPE_SESSION, variable);
     struct value value = value_of_item(&hint->items[1]);
     struct variable_before *kept = arena_new(session->frame->arena, struct variable_before);
@@ -106,7 +115,7 @@ static void set_one(struct session *session, const struct hint *hint,
 struct variable_before *set_var_begin(struct session *session, struct slice hints) {
     struct variable_before *before = NULL;
     struct hint hint;
-    while (hint_next(&hints, session->frame->arena, &hint) == STATUS_OK)
+    while (hint_next(&hints, session->frame->arena, session->waiter, &hint) == STATUS_OK)
         set_one(session, &hint, &before);
     return before;
 }

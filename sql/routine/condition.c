@@ -55,6 +55,7 @@ static uint32_t handler_of(const struct routine_run *run, const struct condition
     uint32_t scope = routine_step_now(run)->scope;
     for (;; scope = ast->scopes.items[scope].outer) {
         uint32_t handler = best_of_scope(ast, scope, condition);
+        waiter_count(run->session->waiter, ast->handlers.count);
         if (handler != AST_NO_HANDLER || ast->scopes.items[scope].outer == scope) return handler;
     }
 }

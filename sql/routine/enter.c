@@ -3,15 +3,15 @@
  *   of the session, until it ends   modes and character sets of its creation
  *   of its frame                    account (its definer's), database, answer, diagnostics, memory
  *
- *   (ROUTINE-ENTER-1) A call needs so much of the fiber's stack that the statement in it can work;
- *       with less it is refused (1436), however deep max_sp_recursion_depth lets it go.
+ *   (ROUTINE-ENTER-1) A call fails with ER_STACK_OVERRUN_NEED_MORE (1436) some way above the floor
+ *       of STACK-1, so that the handlers of its caller still have stack for their statements.
  */
-#include "base/fiber.h"
 #include "row/text/collation.h"
+#include "sql/common/stack.h"
 #include "sql/query/transaction.h"
 #include "sql/routine/private.h"
 
-#define STACK_BYTES_MIN ((size_t)(FIBER_STACK_BYTES * 3 / 8))
+#define STACK_BYTES_MIN (SANITIZE_STACK_FACTOR * 64 * KIB)
 
 /* ---- what a program brings with it ---- */
 
@@ -66,11 +66,8 @@ enum status routine_check_depth(struct session *session, const struct stored_rou
     if (depth > limit.u)
         return diagnostics_error(diagnostics, ER_SP_RECURSION_LIMIT, (int)limit.u,
                                  arena_text(session->frame->arena, stored->name));
-    size_t left = fiber_stack_left(session->waiter->fiber);
-    if (left >= STACK_BYTES_MIN) return STATUS_OK; /* ROUTINE-ENTER-1 */
-    return diagnostics_error(diagnostics, ER_STACK_OVERRUN_NEED_MORE,
-                             (long)(FIBER_STACK_BYTES - left), (long)FIBER_STACK_BYTES,
-                             (long)STACK_BYTES_MIN);
+    bool is_short = stack_is_below(stack_floor(session->waiter) + STACK_BYTES_MIN);
+    return is_short ? stack_report_overrun(diagnostics) : STATUS_OK; /* ROUTINE-ENTER-1 */
 }
 
 /* In a frame of its own, which goes with it. */

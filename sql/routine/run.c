@@ -13,6 +13,7 @@
  *       to: a program that runs for hours keeps no change of tables waiting.
  */
 #include "sql/catalog/privilege.h"
+#include "sql/common/stack.h"
 #include "sql/dml/dml.h"
 #include "sql/routine/private.h"
 
@@ -214,6 +215,8 @@ enum status routine_steps(struct routine_run *run) {
     struct arena *arena = run->session->frame->arena;
     enum status admitted = routine_check_rights(run);
     if (admitted != STATUS_OK) return admitted;
+    if (stack_is_below(stack_floor(run->session->waiter))) /* STACK-1 */
+        return stack_report_overrun(&run->diagnostics);
     while (run->at < run->ast->steps.count) {
         run->conditions_before = run->diagnostics.count;
         run->next = run->at + 1;

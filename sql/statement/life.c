@@ -205,6 +205,8 @@ static enum status refuse_more(struct session *session, struct slice text, size_
         arena_text(session->frame->arena, rest), (int)line_of(text, offset));
 }
 
+#define STATEMENT_EFFORT (WAIT_TURN_BYTES / 64)
+
 /* The statement at *offset; moves it behind. */
 static enum status run_next(struct session *session, struct slice text, size_t *offset) {
     struct parse_input input = {.text = text,
@@ -212,6 +214,11 @@ static enum status run_next(struct session *session, struct slice text, size_t *
                                 .mode = session->settings->parse_mode | PARSE_NO_PARAMETERS,
                                 .waiter = session->waiter};
     struct parse_result result;
+    if (*offset > 0) { /* One packet may hold a million statements, none of which waits. */
+        waiter_count(session->waiter, STATEMENT_EFFORT);
+        if (waiter_must_stop(session->waiter))
+            return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
+    }
     enum status status = parse_statement(session->frame->arena, &input, &result);
     *offset = text.size;
     if (status != STATUS_OK) return query_parse_error(session, status, &result.error);

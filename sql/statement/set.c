@@ -159,15 +159,23 @@ static enum status take_effect(struct session *session, const struct ast_setting
     UNREACHABLE();
 }
 
+#define SETTING_EFFORT (WAIT_TURN_BYTES / 256)
+
 enum status set_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_set *set = statement->set;
     struct setting_value *values =
         arena_array(session->frame->arena, struct setting_value, set->count);
     for (uint32_t i = 0; i < set->count; i++) {
+        waiter_count(session->waiter, SETTING_EFFORT);
+        if (i > 0 && waiter_must_stop(session->waiter))
+            return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
         enum status status = compute(session, &set->items[i], &values[i]);
         if (status != STATUS_OK) return status;
     }
     for (uint32_t i = 0; i < set->count; i++) {
+        waiter_count(session->waiter, SETTING_EFFORT);
+        if (i > 0 && waiter_must_stop(session->waiter))
+            return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
         enum status status = take_effect(session, &set->items[i], &values[i]);
         if (status != STATUS_OK) return status;
     }

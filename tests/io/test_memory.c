@@ -78,3 +78,13 @@ Test(memory, below_a_stack_is_a_guard, .signal = SIGSEGV) {
     volatile uint8_t *stack = stack_take(&pool);
     stack[-1] = 1;
 }
+
+/* A second stack is mapped below the first, so a narrow guard would let the write succeed. */
+Test(memory, the_guard_is_wider_than_the_largest_frame, .signal = SIGSEGV) {
+    struct stack_pool pool;
+    signal(SIGSEGV, SIG_DFL);
+    stack_pool_open(&pool);
+    volatile uint8_t *stack = stack_take(&pool);
+    cr_assert_not_null(stack_take(&pool));
+    stack[-(ptrdiff_t)(SANITIZE_STACK_FACTOR * 64 * KIB)] = 1;
+}

@@ -16,6 +16,8 @@
 #include "sql/plan/private.h"
 
 #define CONDITIONS_MAX 64 /* longer lists are left as they are */
+/* Parameters are not folded, so b = a + a AND c = b + b AND .. would double at each step. */
+#define CONSTANT_NODES_MAX 32
 
 /* ---- constants ---- */
 
@@ -75,8 +77,10 @@ static bool is_decided(const struct condition_pending *condition, const struct e
     for (uint32_t i = 0; is_equality && i < 2; i++) {
         *column = expr->args[i];
         *constant = expr->args[1 - i];
+        expr_measure(*constant);
         bool is_known = ((*constant)->flags & EXPR_STATEMENT_CONSTANT) != 0 &&
-                        ((*constant)->flags & EXPR_HAS_SUBQUERY) == 0;
+                        ((*constant)->flags & EXPR_HAS_SUBQUERY) == 0 &&
+                        (*constant)->size <= CONSTANT_NODES_MAX;
         if ((*column)->kind == EXPR_COLUMN && is_known &&
             is_same_value(&(*column)->type, &(*constant)->type))
             return true;

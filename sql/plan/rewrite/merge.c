@@ -18,11 +18,15 @@
  *   (MERGE-4) A stored function is called wherever its column is read, as in MySQL. If its
  *       arguments read the row, the call counts as deterministic: the column had one value for each
  *       row, so it can still be a join key or be filtered before a join.
+ *   (MERGE-5) Merging puts a column's expression wherever the column is read, so depths add up and
+ *       sizes multiply. A table whose columns would grow too deep or too large is materialized.
  */
 #include "base/grow.h"
 #include "sql/expr/function.h"
 #include "sql/expr/node.h"
 #include "sql/plan/join.h"
+
+enum { MERGED_DEPTH_MAX = 100, MERGED_NODES_MAX = 1 << 17 };
 
 struct merged_table {
     const struct bound_table *table;
@@ -33,7 +37,7 @@ struct merged_table {
 
 static const struct merged_table *merged_find(const struct planner *planner,
                                               const struct bound_table *table) {
-    const struct merged_table *merged = planner->merged;
+    const struct merged_table *merged = table != NULL && table->was_merged ? planner->merged : NULL;
     while (merged != NULL && merged->table != table) merged = merged->next;
     return merged;
 }
@@ -258,7 +262,7 @@ static uint32_t count_tables(const struct planner *planner, const struct bound_s
 }
 
 static void merge_table(struct planner *planner, const struct bound_select *outer,
-                        const struct bound_table *table) {
+                        struct bound_table *table) {
     const struct bound_select *select = table->stays ? NULL : plain_block(planner, outer, table);
     bool is_done = select == NULL || merged_find(planner, table) != NULL;
     if (is_done || has_join(select->from, BOUND_STRAIGHT)) return;
@@ -268,6 +272,7 @@ static void merge_table(struct planner *planner, const struct bound_select *oute
     struct merged_table *merged = arena_new(planner->arena, struct merged_table);
     *merged = (struct merged_table){.table = table, .select = select, .next = planner->merged};
     merged->columns = arena_array(planner->arena, struct expr *, table->column_count);
+    uint64_t node_count = planner->merged_node_count;
     for (uint32_t i = 0; i < table->column_count; i++) {
         const struct bound_column *column = table->columns[i];
         merged->columns[i] = NULL;
@@ -278,13 +283,18 @@ static void merge_table(struct planner *planner, const struct bound_select *oute
         if (table->is_nullable && value->kind != EXPR_COLUMN)
             value = unless_missing(planner, select, value);
         if (value == NULL) return;
+        expr_measure(value);
+        node_count += (uint64_t)(value->size - 1) * column->reference_count;
+        if (value->depth > MERGED_DEPTH_MAX || node_count > MERGED_NODES_MAX) return; /* MERGE-5 */
         merged->columns[i] = value;
     }
+    table->was_merged = 1;
     planner->merged = merged;
     if (count_tables(planner, outer) > JOIN_UNITS_MAX) {
         planner->merged = merged->next;
         return;
     }
+    planner->merged_node_count = node_count;
     rule_fired(planner, RULE_DERIVED_MERGE);
     forget_columns(planner, merged);
 }

@@ -53,6 +53,7 @@ static bool tells_rows_apart(struct planner *planner, const struct bound_select 
 }
 
 static bool tells_groups_apart(const struct bound_select *select) {
+    if (select->group_count > PLAN_KEYS_COMPARED_MAX) return false;
     for (uint32_t i = 0; i < select->group_count; i++) {
         uint32_t item = 0;
         while (item < select->item_count && select->items[item].slot != select->group_slots[i])

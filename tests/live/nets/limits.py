@@ -314,7 +314,7 @@ LIMITS = (
 )
 
 # No SQL reaches these: they bound the pool and what goes between nodes, are MySQL's limits of values too large for a test, or are tested
-# with the protocol (hostile.py) and below (expressions, EXPRESSION_DEPTH_MAX, by test_parse.c).
+# with the protocol (hostile.py) and below (EXPRESSION_DEPTH_MAX, by scaling.py).
 ELSEWHERE = set(
     """NODES_MAX REPLICAS_MAX NODE_GROUPS_MAX SHARDS_MAX SHARDS_TOTAL_MAX SQL_NODES_MAX META_NODES_MAX KEY_ENCODED_BYTES_MAX
 COMMENT_CHARS_MAX IDENTIFIER_BYTES_MAX VALUE_BYTES_MAX PACKET_BYTES_MAX PACKET_PIECE_BYTES_MAX PRELOGIN_BYTES_MAX MESSAGE_BYTES_MAX

@@ -1,0 +1,43 @@
+/* sql/common/stack.h: the check that keeps a statement from overrunning its fiber's stack.
+ *
+ *   high | checked recursion ...  | reserve: one walk of a tree, libraries | guard region | low
+ *                                 ^ floor
+ *
+ *   (STACK-1) A recursion whose depth is not bounded by one tree checks the stack at each level and
+ *       fails with ER_STACK_OVERRUN_NEED_MORE (1436) below the floor. The binder, the planner,
+ *       operators and stored programs do so. They share one stack, so their depths cannot add up
+ *       unnoticed.
+ *   (STACK-2) A recursion that only descends a tree needs no check, because every kind of tree has
+ *       its depth measured and limited where it is built, and the reserve covers the deepest one.
+ *       The evaluator, the printers and the rewrite rules rely on this.
+ *
+ * tests/recursion.py finds the recursions in the source and lists the kinds of trees.
+ */
+#ifndef SQL_COMMON_STACK_H
+#define SQL_COMMON_STACK_H
+
+#include "base/wait.h"
+#include "sql/common/error.h"
+
+/* Returns the lowest address at which a recursion may go on. Without a waiter there is no limit. */
+static inline uintptr_t stack_floor(const struct waiter *waiter) {
+    return waiter == NULL ? 0 : (uintptr_t)waiter->fiber->own.stack_low + FIBER_STACK_RESERVE_BYTES;
+}
+
+static inline bool stack_is_below(uintptr_t floor) {
+    return (uintptr_t)__builtin_frame_address(0) < floor;
+}
+
+/* Sets ER_STACK_OVERRUN_NEED_MORE for a caller that has reached the floor. */
+MUST_USE enum status stack_report_overrun(struct diagnostics *diagnostics);
+/* Sets the same error for a tree that is too deep for the reserve. `tree` names its kind. */
+MUST_USE enum status stack_report_depth(struct diagnostics *diagnostics, const char *tree,
+                                        uint32_t depth_max);
+
+/* STACK-1 */
+MUST_USE static inline enum status stack_check(const struct waiter *waiter,
+                                               struct diagnostics *diagnostics) {
+    return stack_is_below(stack_floor(waiter)) ? stack_report_overrun(diagnostics) : STATUS_OK;
+}
+
+#endif
