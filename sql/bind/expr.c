@@ -198,7 +198,7 @@ static enum status bind_values_of(struct binder *binder, const struct ast_expr *
     }
     int32_t column = bind_find_new_column(scope, name->column.column);
     if (column < 0) return bind_tell_unknown(binder, name);
-    *out = bind_new_row_column(binder, scope, (uint32_t)column);
+    *out = bind_read_new_row(binder, scope, (uint32_t)column);
     return STATUS_OK;
 }
 

@@ -282,6 +282,9 @@ MUST_USE enum status bind_column(struct binder *binder, const struct ast_expr *a
                                  struct expr **out);
 /* VALUES(c): the new row's column, of the scope's INSERT. */
 struct expr *bind_new_row_column(struct binder *binder, struct scope *scope, uint32_t column);
+/* The same for a column that an expression names. That needs SELECT, since it can reveal the
+ * column's default. */
+struct expr *bind_read_new_row(struct binder *binder, struct scope *scope, uint32_t column);
 /* By the name that INSERT's table or view has for it; -1: none. */
 int32_t bind_find_new_column(const struct scope *scope, struct slice name);
 /* By name among the table's visible columns; -1: none. */

@@ -512,6 +512,18 @@ struct expr *bind_new_row_column(struct binder *binder, struct scope *scope, uin
     return expr;
 }
 
+struct expr *bind_read_new_row(struct binder *binder, struct scope *scope, uint32_t column) {
+    const struct bound_table *named = scope->insert->named;
+    if (binder->is_stored_text) return bind_new_row_column(binder, scope, column);
+    if (named->kind != BOUND_VIEW) bind_need_column(binder, named, column, NEED_SELECT);
+    for (uint32_t i = 0; named->kind == BOUND_VIEW && i < named->column_count; i++) {
+        const struct expr *item = bind_view_item(named, i);
+        if (item != NULL && item->table == scope->insert->table && item->column == column)
+            bind_need_read(binder, named, i, item);
+    }
+    return bind_new_row_column(binder, scope, column);
+}
+
 int32_t bind_find_new_column(const struct scope *scope, struct slice name) {
     const struct bound_table *table =
         scope->hidden_target != NULL ? scope->hidden_target : scope->insert->named;
@@ -567,7 +579,8 @@ static enum status found_column(struct binder *binder, const struct ast_expr *as
     note_read(binder, scope, expr);
     binder->named = lookup->found;
     binder->named_column = lookup->found_column;
-    if (!binder->names_a_target) bind_need_read(binder, lookup->found, lookup->found_column, expr);
+    if (!binder->names_a_target && !binder->is_stored_text)
+        bind_need_read(binder, lookup->found, lookup->found_column, expr);
     bool is_checked = scope->clause == CLAUSE_HAVING && scope->aggregate_depth == 0 &&
                       scope == binder->scope && !is_in_result(scope, expr);
     if (is_checked) return bind_tell_unknown(binder, ast);
@@ -580,7 +593,7 @@ static enum status lookup_scope(struct binder *binder, const struct ast_expr *as
     if (scope->insert != NULL) {
         int32_t column = new_row_find(scope, lookup);
         if (column >= 0) {
-            *out = bind_new_row_column(binder, scope, (uint32_t)column);
+            *out = bind_read_new_row(binder, scope, (uint32_t)column);
             return STATUS_OK;
         }
     }
