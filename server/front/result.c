@@ -129,6 +129,7 @@ static enum status result_on_row(struct result_sink *sink, const struct value *v
 
 static const struct session_change *
 changes_of(const struct result *result, const struct session_track *track_list, uint32_t count) {
+    if (count == 0) return NULL;
     struct session_change *changes = arena_array(result->arena, struct session_change, count);
     for (uint32_t i = 0; i < count; i++)
         changes[i] = (struct session_change){(enum session_change_kind)track_list[i].kind,

@@ -511,9 +511,9 @@ static enum status concat_result(const struct bound_aggregate *aggregate,
         for (uint32_t i = 0; i < aggregate->arg_count; i++) {
             if (text.size > concat_bytes_max(context)) break;
             buffer_append(&text, value_slice(&entry[i]));
+            if (meter_is_exhausted(state->arena->source))
+                return diagnostics_over_budget(context->diagnostics);
         }
-        if (meter_is_exhausted(state->arena->source))
-            return diagnostics_over_budget(context->diagnostics);
         bool is_due = text.size - paused_at > CONCAT_BYTES_A_TURN || row % CONCAT_ROWS_A_TURN == 0;
         if (is_due) status = expr_pause(context);
         if (status != STATUS_OK) return status;

@@ -3,7 +3,7 @@
 
 #include "sql/session/session.h"
 
-/* MEMORY-4. An idle connection has about half of this. */
+/* MEMORY-4. An idle connection is charged about 100 KiB. */
 #define SMALL_CONNECTION_BYTES (160 * KIB)
 #define SMALL_ACCOUNT_DIVISOR  64 /* of the total */
 /* MEMORY-3. It is enough for the network buffers of the statements that free memory again. */

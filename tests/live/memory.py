@@ -118,6 +118,7 @@ ATTACKS = {
     "many aggregates of one text": statements(LONG, "SELECT " + ", ".join(f"MAX(IF(n < {i}, @a, ''))" for i in range(1, 200)) + " FROM ten"),
     "the conversion of a row": statements("SET @a = REPEAT(_utf8mb4 0xc3a4, 1000000)", "SET character_set_results = latin1", "SELECT " + ", ".join(["@a"] * 100)),
     "the parameters of EXECUTE": statements(LONG, "PREPARE s FROM 'DO ?" + ", ?" * 200 + "'", "EXECUTE s USING @a" + ", @a" * 200),
+    "a long row of GROUP_CONCAT": statements(LONG, "SET group_concat_max_len = 1 << 30", "SELECT GROUP_CONCAT(@a" + ", @a" * 99 + ")"),
     "nested functions": statements(LONG, nested(("REVERSE(", ")"))),
     "a large plan": statements("SELECT " + " UNION ALL ".join(["SELECT n FROM ten"] * 20000)[7:]),
     "a recursive CTE": statements(f"WITH RECURSIVE r (n, t) AS (SELECT 1, {TEXT} UNION SELECT n + 1, t FROM r WHERE n < 900) "
