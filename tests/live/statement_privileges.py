@@ -194,8 +194,9 @@ def source_between(path, start, end):
 
 
 def command_codes():
+    """Returns the commands that a client can send, whose code is one byte."""
     listed = source_between("protocol/protocol.h", "COMMAND_QUIT = ", "};")
-    return {name: int(code) for name, code in re.findall(r"COMMAND_(\w+) = (\d+)", listed)}
+    return {name: int(code) for name, code in re.findall(r"COMMAND_(\w+) = (\d+)", listed) if int(code) < 256}
 
 
 def every_kind_has_an_expectation():
