@@ -40,6 +40,9 @@ OTHERS = {
     "the wrapper passes the call to the driver's files":
         "sql/session/spill_quota.c:charged_open sql/session/spill_quota.c:charged_append "
         "sql/session/spill_quota.c:charged_read sql/session/spill_quota.c:charged_close",
+    "EXECUTE cannot itself be prepared": "sql/statement/prepared.c:execute_run",
+    "it has the type of a statement's function, but only routine_steps calls it, which checks the stack":
+        "sql/statement/statement.c:run_in_routine",
     "side work calls a library and runs no SQL": "base/wait.c:waiter_work_aside",
     "a JSON value leads to its scalars, and documents have JSON_DEPTH_MAX levels":
         "row/json_order.c:compare_values row/json_order.c:json_text_truth row/json_order.c:json_text_hash",
