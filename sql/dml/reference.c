@@ -18,9 +18,10 @@
  *       list of positions goes along with each request that a scan needs.
  *   (DML-REFERENCE-6) A key that is not public may be taken back, so it changes no row: each action
  *       is RESTRICT. Who gives an unused one a value waits until it is public, or gone.
- *   (DML-REFERENCE-7) A statement that goes row by row (X16) waits for a parent with the child's
- *       key locked, but the child unwritten. InnoDB has not entered the child into the foreign
- *       key's index at that point, so the parent's holder can search that index without a deadlock.
+ *   (DML-REFERENCE-7) A statement waits for a parent with the child's key locked, but the child
+ *       unwritten. InnoDB has not entered the child into the foreign key's index at that point, so
+ *       the parent's holder can search that index without a deadlock. An update therefore asks for
+ *       its parents first. An insert is optimistic (X16), and is undone before it waits.
  */
 #include "sql/dml/reference.h"
 
@@ -711,6 +712,7 @@ static enum status try_row(const struct dml_sending *sending, const struct write
     if (status == STATUS_OK) {
         txn_begin_attempt(txn);
         status = parents_follow(sending->relations, sending, spec, NULL);
+        arena_reset(sending->relations->arena);
         txn_end_attempt(txn);
     }
     if (status == STATUS_LOCK_NOWAIT) {
@@ -722,32 +724,35 @@ static enum status try_row(const struct dml_sending *sending, const struct write
     return status;
 }
 
-/* DML-REFERENCE-7 */
-static enum status send_row_in_order(const struct dml_sending *sending,
-                                     const struct write_spec *spec) {
-    enum status status = try_row(sending, spec);
-    if (status == STATUS_LOCK_NOWAIT) {
-        status = parents_follow(sending->relations, sending, spec, NULL);
-        if (status == STATUS_OK) status = txn_write(sending->txn, spec, sending->arena);
-    }
-    arena_reset(sending->relations->arena);
-    return status;
-}
-
-static enum status send_children(const struct dml_sending *sending, const struct write_spec *spec) {
-    struct dml_relations *relations = sending->relations;
-    if (relations->parent_count > 0) txn_begin_optimism(sending->txn);
-    bool is_in_order = relations->parent_count > 0 && spec->count == 1 &&
-                       txn_is_row_by_row(sending->txn) && !txn_is_in_attempt(sending->txn) &&
-                       !dml_relations_are_own(relations);
-    if (is_in_order) return send_row_in_order(sending, spec);
+/* `unwritten` goes to the shards beside the first questions; NULL: nothing does. */
+static enum status parents_follow_all(const struct dml_sending *sending,
+                                      const struct write_spec *spec,
+                                      const struct write_spec *unwritten) {
     enum status status = STATUS_OK;
     for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
         const struct write_spec piece = piece_at(spec, at);
-        status = parents_follow(relations, sending, &piece, at == 0 ? spec : NULL);
-        arena_reset(relations->arena);
+        status = parents_follow(sending->relations, sending, &piece, at == 0 ? unwritten : NULL);
+        arena_reset(sending->relations->arena);
     }
     return status;
+}
+
+/* DML-REFERENCE-7 */
+static enum status send_children(const struct dml_sending *sending, const struct write_spec *spec) {
+    struct txn *txn = sending->txn;
+    if (sending->relations->parent_count == 0 || spec->count == 0 || txn_is_in_attempt(txn) ||
+        dml_relations_are_own(sending->relations))
+        return parents_follow_all(sending, spec, spec);
+    if (spec->count > 1 || spec->writes[0].kind == ROW_INSERT) txn_begin_optimism(txn);
+    if (spec->writes[0].kind == ROW_UPDATE) {
+        enum status status = parents_follow_all(sending, spec, NULL);
+        return status == STATUS_OK ? txn_write(txn, spec, sending->arena) : status;
+    }
+    if (spec->count > 1 || !txn_is_row_by_row(txn)) return parents_follow_all(sending, spec, spec);
+    enum status status = try_row(sending, spec);
+    if (status != STATUS_LOCK_NOWAIT) return status;
+    status = parents_follow_all(sending, spec, NULL);
+    return status == STATUS_OK ? txn_write(txn, spec, sending->arena) : status;
 }
 
 static enum status send_related(const struct dml_sending *sending, const struct write_spec *spec) {

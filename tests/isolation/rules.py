@@ -8,6 +8,7 @@ import re
 from typing import Callable
 
 from case import CONSTRAINT_ERRORS, DEADLOCK, Case, Trace, Wait
+from servers import has_cycle
 
 
 NOWAIT = "error 3572"
@@ -153,6 +154,9 @@ def no_index_locks(divergence):
         return True  # RESTRICT has locked the child's entry there, and the whole child here
     if divergence.steps == divergence.late and any(wait.index not in ("PRIMARY", "") and "GAP,INS" not in wait.mode for wait in divergence.waits):
         return True  # a statement queues for an entry there and for the row here, where later statements queue after it
+    if any(wait.index == "u" and divergence.actual.get(wait.step) in ("error 1062", "ok 0") for wait in divergence.waits) and any(
+            re.search(r"INDEX ?\((t `)?u", other.sql) for other in divergence.sent_by_others):
+        return True  # a scan has locked the entry there, and only the row here, which a duplicate does not need
     waiting = {steps[number].connection for number in divergence.mysql.blocked_after(divergence.at)}
     return any(wait.index not in ("PRIMARY", "") and (
         wait.holder in waiting or any("SKIP LOCKED" in step.sql or "NOWAIT" in step.sql for step in divergence.sent_by(wait.holder)))
@@ -189,7 +193,7 @@ def no_deleted_row_locks(divergence):
     ended = {case.steps[i].connection for i in sent if "COMMIT" in case.steps[i].sql or case.is_autocommit(case.steps[i].connection)}
     has_deletion = any(case.steps[i].connection in ended and re.match(r"DELETE|REPLACE|UPDATE \w SET (id|u|k|t_id)", case.steps[i].statement)
                        and re.fullmatch(r"ok [1-9]\d*", outcomes[i]) for i in sent if i in outcomes)
-    return has_deletion and any(is_gone(divergence.tessera, wait) for wait in divergence.waits if wait.step in divergence.early)
+    return has_deletion and any(is_gone(divergence.tessera, wait) for wait in divergence.waits if wait.step in divergence.early | divergence.late)
 
 
 def is_gone(trace, wait):
@@ -255,6 +259,14 @@ def prepared_branch(divergence):
         divergence.case.steps[step].statement.startswith("UPDATE") for step in divergence.late)
 
 
+def escalated_queue(divergence):
+    """A writer that waits for an escalated shared scan is in no row's queue, so a later reader does not queue after it."""
+    waiting = {divergence.case.steps[number].connection for number in divergence.mysql.blocked_after(divergence.at)}
+    waits = [wait for wait in divergence.waits if wait.step in divergence.early]
+    return "RECURSIVE" in divergence.case.rows[-1] and divergence.steps == divergence.early and bool(waits) and all(
+        wait.mode[0] == "S" and wait.holder in waiting for wait in waits)
+
+
 def ddl_snapshot(divergence):
     """MySQL refuses every use of a rebuilt table to an older snapshot. Tessera refuses only what would read that snapshot."""
     has_ddl = any(step.is_ddl for step in divergence.sent_by_others)
@@ -288,6 +300,7 @@ RULES = {
     "rejected-key-rows": rejected_key_rows,
     "ddl-queue": ddl_queue,
     "prepared-branch": prepared_branch,
+    "escalated-queue": escalated_queue,
     "ddl-snapshot": ddl_snapshot,
     "wake-order": wake_order,
     "first-error": first_error,
@@ -300,6 +313,9 @@ def is_deadlock_of_timing(divergence):
     that Tessera deliberately lacks, so that the histories had parted unseen. Or several statements were woken at once, and MySQL
     deadlocks too when one of them arrives a moment later."""
     case, at = divergence.case, divergence.at
+    if has_cycle({(case.steps[wait.step].connection, wait.holder) for wait in divergence.waits if wait.mode != "METADATA"
+                  and wait.step in divergence.mysql.blocked_after(at + 1) and wait.holder != case.steps[wait.step].connection}):
+        return "deadlock-victim"  # MySQL has the cycle too, and has not noticed it
     for name in "ddl-queue", "no-gap-locks", "no-next-key-locks", "no-index-locks":
         if RULES[name](dataclasses.replace(divergence, has_own_waits=False)):
             return name

@@ -11,6 +11,7 @@ from generate import GENERATED_ID_FIRST
 
 CONNECTIONS = "ABCD"
 ROWS_SHOWN_MAX = 24
+CYCLE_SECONDS = 3  # InnoDB follows one blocker of each waiter, so it misses some cycles until another holder has ended
 
 
 def rows_text(rows, is_ordered):
@@ -83,6 +84,7 @@ class Server:
 
 class MySQL(Server):
     name = "MySQL"
+    cycle_since = None
     # A row lock names the thread that created or moved it, which may be another transaction's. A table lock names its own.
     THREAD = "(SELECT MIN(thread_id) FROM performance_schema.data_locks WHERE engine_transaction_id = {} AND lock_type = 'TABLE')"
     ROW_WAITS = f"""
@@ -97,6 +99,10 @@ class MySQL(Server):
         FROM performance_schema.metadata_locks w JOIN performance_schema.metadata_locks h USING (object_type, object_schema, object_name)
         WHERE object_schema = DATABASE() AND object_type = 'TABLE' AND w.lock_status = 'PENDING' AND h.lock_status = 'GRANTED'
           AND NOT h.owner_thread_id <=> w.owner_thread_id"""
+
+    def prepare(self, case):
+        self.cycle_since = None
+        super().prepare(case)
 
     def connect(self):
         super().connect()
@@ -119,8 +125,13 @@ class MySQL(Server):
                 waits.append(Wait(running[waiter], table, index, mode, record, holder, holder_mode))
                 if mode != "METADATA":
                     edges.add((waiter, holder))
-        if {wait.step for wait in waits} != set(running.values()) or has_cycle(edges):  # InnoDB is about to pick a victim
+        if {wait.step for wait in waits} != set(running.values()):
             return None
+        if not has_cycle(edges):
+            self.cycle_since = None
+        elif time.monotonic() - (since := self.cycle_since or time.monotonic()) < CYCLE_SECONDS:
+            self.cycle_since = since
+            return None  # InnoDB is about to pick a victim
         return list(dict.fromkeys(waits))
 
 
