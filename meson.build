@@ -36,6 +36,20 @@ endif
 # Code that runs on fibers must have frames well below FIBER_STACK_GUARD_BYTES (base/limits.h).
 frame_args = ['-Wframe-larger-than=' + (get_option('b_sanitize') == 'none' ? '65536' : '262144')]
 
+# Hardening, which tests/live/hardening.py checks. These are explicit flags and not meson's b_pie, because
+# a default option does not reach a build directory that exists already.
+add_project_arguments(
+    '-fPIE', '-fstack-protector-strong', cc.get_supported_arguments('-fstack-clash-protection'),
+    language: 'c')
+add_project_link_arguments('-pie', '-Wl,-z,relro', '-Wl,-z,now', '-Wl,-z,noexecstack', language: 'c')
+# FORTIFY_SOURCE needs the optimiser, and it hides calls from the sanitizers. Some compilers predefine it.
+# Its check of longjmp would reject a jump between the stacks of fibers, but base/fiber_switch.S uses none.
+if get_option('b_sanitize') != 'none'
+    add_project_arguments('-U_FORTIFY_SOURCE', language: 'c')
+elif get_option('optimization') not in ['0', 'plain']
+    add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', language: 'c')
+endif
+
 root_dep = declare_dependency(include_directories: include_directories('.'))
 
 subdir('base')

@@ -76,7 +76,7 @@ def read_archive(path):
             continue
         flags, section, name = match.groups()
         if section == "*UND*":
-            undefined.add(name)
+            undefined.add(re.sub(r"^__(\w+)_chk$", r"\1", name))  # FORTIFY_SOURCE calls __memcpy_chk for memcpy.
         elif flags[0] in "gu" or flags[1] == "w":
             defined.add(name)
         is_variable = re.match(r"\.(data|bss|tdata|tbss)|\*COM\*", section)
