@@ -423,6 +423,12 @@ bool cluster_incarnation_is_over(const struct cluster *cluster, uint32_t incarna
     return configuration != NULL && configuration_has_ended(configuration, incarnation);
 }
 
+bool cluster_node_has_died(const struct cluster *cluster, uint16_t node, uint32_t incarnation) {
+    const struct configuration_node *now =
+        configuration_node_find(cluster_configuration(cluster), node);
+    return now != NULL && (!now->is_live || now->incarnation != incarnation);
+}
+
 uint32_t cluster_batch_rows(const struct cluster *cluster, uint32_t usual_rows) {
     uint32_t rows = cluster->options.batch_rows;
     return rows == 0 ? usual_rows : MIN(rows, usual_rows);

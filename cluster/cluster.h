@@ -67,6 +67,8 @@ const struct cluster_configuration *cluster_configuration(const struct cluster *
 /* Which life of this daemon it is, and whether a daemon's life is known to be over. */
 uint32_t cluster_incarnation(const struct cluster *cluster);
 bool cluster_incarnation_is_over(const struct cluster *cluster, uint32_t incarnation);
+/* The same for a node of any role, which was live in that incarnation of the configuration. */
+bool cluster_node_has_died(const struct cluster *cluster, uint16_t node, uint32_t incarnation);
 
 /* ---- the dictionary ---- */
 

@@ -66,11 +66,9 @@ static void note_live_nodes(struct event_guard *guard) {
 
 /* The incarnation of a node that has died since the run began; 0 if none has. */
 static uint32_t dead_incarnation(const struct event_guard *guard) {
-    const struct cluster_configuration *configuration = cluster_configuration(cluster_of(guard));
     for (uint32_t i = 0; i < guard->node_count; i++) {
         const struct event_guard_node *then = &guard->nodes[i];
-        const struct configuration_node *now = configuration_node_find(configuration, then->node);
-        if (now != NULL && (!now->is_live || now->incarnation != then->incarnation))
+        if (cluster_node_has_died(cluster_of(guard), then->node, then->incarnation))
             return then->incarnation;
     }
     return 0;
