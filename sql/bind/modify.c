@@ -266,7 +266,7 @@ enum status bind_update(struct binder *binder, const struct ast_update *ast) {
     bind_note_block(binder, modify->source, ast->hints, NULL);
     modify->ctes = ctes.ctes;
     modify->cte_count = ctes.count;
-    /* The targets among several tables are not known yet, so any privilege lets binding go on. */
+    /* The targets among several tables are not known yet, so SELECT or UPDATE is enough. */
     binder->target_privileges = is_multi_table(&ast->tables) ? 0 : NEED_UPDATE;
     if (status == STATUS_OK) status = bind_modify_from(binder, &parts, modify);
     uint32_t from_count = modify->source->row_subquery_count;

@@ -276,10 +276,13 @@ struct account_column *account_column_of(struct account_table *table, struct sli
     uint32_t count = table->column_count;
     struct account_column *columns = arena_array(arena, struct account_column, count + 1);
     if (count > 0) memcpy(columns, table->columns, count * sizeof *columns);
-    columns[count] = (struct account_column){.name = name};
+    uint32_t place = count; /* SHOW GRANTS lists the columns by name. */
+    for (; place > 0 && slice_compare(columns[place - 1].name, name) > 0; place--)
+        columns[place] = columns[place - 1];
+    columns[place] = (struct account_column){.name = name};
     table->columns = columns;
     table->column_count++;
-    return &columns[count];
+    return &columns[place];
 }
 
 struct account_routine *account_routine_find(const struct account *account, struct slice database,

@@ -189,7 +189,10 @@ void catalog_open(struct catalog *catalog, struct session *session) {
 static enum status authorize_table(const struct bind_catalog *base, const struct ast_name *name,
                                    uint32_t privileges) {
     struct session *session = catalog_of(base)->session;
-    if (privileges == 0) return privilege_check_any(session, name->schema, name->object);
+    if (privileges == 0) {
+        uint64_t held = privilege_column(session, name->schema, name->object, SLICE_EMPTY);
+        privileges = (held & NEED_UPDATE) != 0 ? NEED_UPDATE : NEED_SELECT;
+    }
     return privilege_check_columns(session, privileges, name, NULL, 0);
 }
 
@@ -236,6 +239,20 @@ enum status catalog_table(struct session *session, const struct ast_name *name,
     if (*table_out != NULL) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_NO_SUCH_TABLE,
                              arena_text(arena, database), arena_text(arena, name->object));
+}
+
+enum status catalog_base_table(struct session *session, const struct ast_name *name,
+                               const struct table **table_out) {
+    struct slice database, view;
+    struct arena *arena = session->frame->arena;
+    enum status status = catalog_database(session, name->schema, &database);
+    if (status != STATUS_OK) return status;
+    if (catalog_find(session, database, name->object) != NULL ||
+        !catalog_view(session, database, name->object, &view))
+        return catalog_table(session, name, table_out);
+    return diagnostics_error(session->frame->diagnostics, ER_WRONG_OBJECT,
+                             arena_text(arena, database), arena_text(arena, name->object),
+                             "BASE TABLE");
 }
 
 uint64_t catalog_counter(struct session *session, const struct table *table) {

@@ -47,6 +47,9 @@ MUST_USE enum status catalog_database(struct session *session, struct slice sche
 /* 1146 when there is none. */
 MUST_USE enum status catalog_table(struct session *session, const struct ast_name *name,
                                    const struct table **table_out);
+/* The same for statements that report a view as ER_WRONG_OBJECT instead of as a missing table. */
+MUST_USE enum status catalog_base_table(struct session *session, const struct ast_name *name,
+                                        const struct table **table_out);
 /* By the names of a session: its temporary tables come first. NULL: there is none. */
 const struct table *catalog_find(const struct session *session, struct slice database,
                                  struct slice name);

@@ -228,7 +228,7 @@ static enum status rows_of_place(struct info_row *row, const struct grant_place 
     enum status status = STATUS_OK;
     struct slice who = grantee(row, place->account);
     for (uint32_t i = 0; i <= PRIVILEGE_COUNT && status == STATUS_OK; i++) {
-        bool is_usage = i == PRIVILEGE_COUNT && privileges == 0;
+        bool is_usage = i == PRIVILEGE_COUNT && (privileges & ~PRIVILEGES_DYNAMIC) == 0;
         if (!is_usage && (i == PRIVILEGE_COUNT || (privileges >> i & 1) == 0)) continue;
         info_text(row, who);
         info_literal(row, "def");

@@ -85,11 +85,37 @@ static uint64_t best_grant(const struct account *account, struct slice name,
     return best != NULL ? best->privileges : 0;
 }
 
+static bool is_plain_name(struct slice pattern) {
+    return memchr(pattern.data, '%', pattern.size) == NULL &&
+           memchr(pattern.data, '_', pattern.size) == NULL;
+}
+
+/* With active roles, MySQL adds up the grants of all holders on the same pattern. Again only one
+ * pattern counts: a name without % and _, or else the first in byte order. */
+static uint64_t best_grant_with_roles(const struct holders *holders, struct slice name,
+                                      database_matcher *matches) {
+    struct account_database best = {0};
+    for (uint32_t h = 0; h < holders->count; h++) {
+        for (uint32_t i = 0; i < holders->items[h]->database_count; i++) {
+            const struct account_database *entry = &holders->items[h]->databases[i];
+            if (!matches(entry->pattern, name)) continue;
+            int order = best.pattern.size == 0
+                            ? -1
+                            : is_plain_name(best.pattern) - is_plain_name(entry->pattern);
+            if (order == 0) order = slice_compare(entry->pattern, best.pattern);
+            if (order < 0) best = *entry;
+            if (order == 0) best.privileges |= entry->privileges;
+        }
+    }
+    return best.privileges;
+}
+
 static uint64_t matching_privileges(const struct holders *holders, struct slice name,
                                     database_matcher *matches) {
-    uint64_t held = 0;
-    for (uint32_t i = 0; i < holders->count; i++)
-        held |= holders->items[i]->global | best_grant(holders->items[i], name, matches);
+    if (holders->count == 1)
+        return holders->items[0]->global | best_grant(holders->items[0], name, matches);
+    uint64_t held = best_grant_with_roles(holders, name, matches);
+    for (uint32_t i = 0; i < holders->count; i++) held |= holders->items[i]->global;
     return held;
 }
 
@@ -265,19 +291,14 @@ enum status privilege_check_table(struct session *session, uint64_t needed, stru
     return missing == 0 ? STATUS_OK : privilege_refuse_table(session, first_name(missing), table);
 }
 
-enum status privilege_check_any(struct session *session, struct slice database,
-                                struct slice table) {
-    if (privilege_any_on_table(session, database, table)) return STATUS_OK;
-    return privilege_check_table(session, PRIVILEGE(SELECT), database, table);
-}
-
 /* As in MySQL, SELECT is the only privilege that counts above the level of the table. */
 enum status privilege_check_describe(struct session *session, struct slice database,
                                      struct slice table) {
     const struct holders holders = holders_of(session);
     for (uint32_t i = 0; i < holders.count; i++)
-        if (table_entry(holders.items[i], database, table) != NULL)
-            return privilege_check_any(session, database, table);
+        if (table_entry(holders.items[i], database, table) != NULL &&
+            privilege_any_on_table(session, database, table))
+            return STATUS_OK;
     return privilege_check_table(session, PRIVILEGE(SELECT), database, table);
 }
 
@@ -341,7 +362,7 @@ static struct lack lack_of(const struct holders *holders, const struct bound_acc
     uint64_t of_table =
         missing & ~column_privileges_of(holders, access->schema, access->table, SLICE_EMPTY);
     /* MySQL names the column when a statement reads a column of the table that it changes. */
-    bool is_target = (access->privileges & ~missing & ~PRIVILEGE(SELECT)) != 0;
+    bool is_target = (access->privileges & ~of_table & ~PRIVILEGE(SELECT)) != 0;
     if (of_table != 0 && !(of_table == PRIVILEGE(SELECT) && is_target))
         return (struct lack){.privileges = of_table};
     for (uint32_t c = 0; access->columns != NULL && c < access->named->column_count; c++) {

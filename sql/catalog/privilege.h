@@ -90,9 +90,7 @@ MUST_USE enum status privilege_check_columns(struct session *session, uint64_t n
                                              const struct slice *columns, uint32_t column_count);
 MUST_USE enum status privilege_check_database(struct session *session, uint64_t needed,
                                               struct slice database);
-/* The checks that go with privilege_any_on_table and privilege_any_in_database. */
-MUST_USE enum status privilege_check_any(struct session *session, struct slice database,
-                                         struct slice table);
+/* The check that goes with privilege_any_in_database. */
 MUST_USE enum status privilege_check_use(struct session *session, struct slice database);
 /* For DESCRIBE, SHOW COLUMNS and SHOW INDEX. */
 MUST_USE enum status privilege_check_describe(struct session *session, struct slice database,

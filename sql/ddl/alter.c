@@ -253,7 +253,7 @@ static enum status alter_open(struct ddl_alter *alter, struct session *session,
                               const struct ast_name *name) {
     const struct table *old;
     *alter = (struct ddl_alter){0};
-    enum status status = catalog_table(session, name, &old);
+    enum status status = catalog_base_table(session, name, &old);
     if (status != STATUS_OK) return status;
     struct buffer bytes = buffer_of(session->frame->arena);
     struct table_definition *copy;

@@ -309,6 +309,8 @@ MUST_USE enum status grant_routine_to_creator(struct session *session, struct sl
 /* The grantor of a GRANT or REVOKE must hold the privileges, with GRANT OPTION. */
 MUST_USE enum status grant_check_grantor(struct session *session,
                                          const struct ast_statement *statement);
+/* Returns whether the statement revokes on all levels. As in MySQL 8.4, REVOKE ALL ON *.* does. */
+bool grant_revokes_everything(const struct ast_statement *statement);
 MUST_USE enum status ddl_check_definer(struct session *session, const struct ast_account *definer);
 
 /* SHOW GRANTS and SHOW CREATE USER (grant.c). */

@@ -20,7 +20,7 @@ struct grant {
     struct slice database, table; /* or the routine's name */
     uint8_t kind;                 /* enum ast_routine_kind */
     uint64_t privileges;          /* without those of columns */
-    bool revokes;
+    bool revokes, everything;
 };
 
 /* ---- what is meant ---- */
@@ -62,7 +62,7 @@ static enum status privileges_of(struct grant *grant) {
     const struct ast_grant *ast = grant->ast;
     struct session *session = grant->session;
     uint64_t of_level = privilege_of_level(grant->level);
-    if (ast->is_all || ast->everything) grant->privileges = of_level & ~PRIVILEGE(GRANT);
+    if (ast->is_all || grant->everything) grant->privileges = of_level & ~PRIVILEGE(GRANT);
     for (uint32_t i = 0; i < ast->privileges.count; i++) {
         const struct ast_privilege *privilege = &ast->privileges.items[i];
         if (is_collective(privilege, i)) continue;
@@ -81,7 +81,7 @@ static enum status privileges_of(struct grant *grant) {
             return diagnostics_error(session->frame->diagnostics, ER_ILLEGAL_GRANT_FOR_TABLE);
         if (!of_columns) grant->privileges |= bit;
     }
-    if (ast->with_grant || ast->everything) grant->privileges |= PRIVILEGE(GRANT);
+    if (ast->with_grant || grant->everything) grant->privileges |= PRIVILEGE(GRANT);
     return STATUS_OK;
 }
 
@@ -247,7 +247,7 @@ static void change_global(const struct grant *grant, struct account *account) {
 
 static void apply(const struct grant *grant, struct account *account) {
     struct arena *arena = grant->session->frame->arena;
-    if (grant->ast->everything) {
+    if (grant->everything) {
         account->global = 0;
         account_set_grantable(account, 0);
         account->database_count = account->table_count = account->routine_count = 0;
@@ -291,7 +291,7 @@ static bool holds_columns(const struct grant *grant, struct account_table *table
 static bool holds_revoked(const struct grant *grant, struct account *account) {
     struct arena *arena = grant->session->frame->arena;
     uint64_t held;
-    if (grant->level == PRIVILEGE_GLOBAL || grant->ast->everything) return true;
+    if (grant->level == PRIVILEGE_GLOBAL || grant->everything) return true;
     if (grant->level == PRIVILEGE_DATABASE) {
         held = account_database_of(account, grant->database, arena)->privileges;
     } else if (grant->level == PRIVILEGE_ROUTINE) {
@@ -327,8 +327,7 @@ static enum status check_grantee(const struct grant *grant, const struct ast_acc
         return diagnostics_error(diagnostics, ER_CANNOT_GRANT_SYSTEM_PRIV_TO_MANDATORY_ROLE, user,
                                  host, "SYSTEM_USER");
     }
-    if (found == NULL && grant->ast->everything)
-        return diagnostics_error(diagnostics, ER_REVOKE_GRANTS);
+    if (found == NULL && grant->everything) return diagnostics_error(diagnostics, ER_REVOKE_GRANTS);
     if (found != NULL && holds_revoked(grant, account_copy(found, arena))) return STATUS_OK;
     enum mysql_error error = grant->level == PRIVILEGE_TABLE     ? ER_NONEXISTING_TABLE_GRANT
                              : grant->level == PRIVILEGE_ROUTINE ? ER_NONEXISTING_PROC_GRANT
@@ -355,10 +354,18 @@ static enum status change_account(const struct grant *grant, const struct ast_ac
     return status;
 }
 
+bool grant_revokes_everything(const struct ast_statement *statement) {
+    const struct ast_grant *ast = statement->grant;
+    return ast->everything ||
+           (statement->kind == AST_REVOKE && ast->is_all && ast->level == AST_GRANT_GLOBAL);
+}
+
 static enum status grant_of(struct session *session, const struct ast_statement *statement,
                             struct grant *grant) {
-    *grant = (struct grant){
-        .session = session, .ast = statement->grant, .revokes = statement->kind == AST_REVOKE};
+    *grant = (struct grant){.session = session,
+                            .ast = statement->grant,
+                            .revokes = statement->kind == AST_REVOKE,
+                            .everything = grant_revokes_everything(statement)};
     enum status status = level_of(grant);
     if (status == STATUS_OK) status = ddl_name_fits(session, grant->database);
     if (status == STATUS_OK) status = ddl_name_fits(session, grant->table);

@@ -111,14 +111,10 @@ static enum status find_table(struct session *session, const struct ast_name *na
                               const struct table **table_out) {
     const uint64_t privileges =
         PRIVILEGE(ALTER) | PRIVILEGE(INSERT) | PRIVILEGE(CREATE) | PRIVILEGE(DROP);
-    struct slice database, view;
+    struct slice database;
     enum status status = ddl_name(session, name, privileges, &database);
     if (status != STATUS_OK) return status;
-    if (catalog_view(session, database, name->object, &view))
-        return diagnostics_error(session->frame->diagnostics, ER_WRONG_OBJECT,
-                                 arena_text(session->frame->arena, database),
-                                 arena_text(session->frame->arena, name->object), "BASE TABLE");
-    return catalog_table(session, name, table_out);
+    return catalog_base_table(session, name, table_out);
 }
 
 /* In the version that the session holds. */

@@ -363,7 +363,7 @@ static enum status create_definition(struct ddl_table *table,
 static enum status copy_definition(struct ddl_table *table, const struct ast_create_table *create) {
     const struct table *like;
     struct slice database = table->definition.database, name = table->definition.name;
-    enum status status = catalog_table(table->session, &create->like, &like);
+    enum status status = catalog_base_table(table->session, &create->like, &like);
     if (status != STATUS_OK) return status;
     const struct table_definition shown = table_without_coming(like->definition, table->arena);
     ddl_table_of(table, table->session, &shown);

@@ -186,7 +186,6 @@ static enum status create_view(struct session *session, const struct ast_stateme
     struct slice database;
     enum status status = catalog_database(session, ast->name.schema, &database);
     if (status == STATUS_OK && ast->has_definer) status = ddl_check_definer(session, &ast->definer);
-    if (status == STATUS_OK) status = check_name(session, statement, database);
     if (status != STATUS_OK) return status;
     static const enum bind_view_check checks[] = {[AST_VIEW_CHECK_NONE] = VIEW_CHECK_NONE,
                                                   [AST_VIEW_CHECK_LOCAL] = VIEW_CHECK_LOCAL,
@@ -203,6 +202,12 @@ static enum status create_view(struct session *session, const struct ast_stateme
                         .check = checks[ast->check],
                         .is_invoker = ast->is_invoker};
     const struct ast_name made = {.schema = database, .object = ast->name.object};
+    if (check_name(session, statement, database) != STATUS_OK) {
+        /* As in MySQL, a fault of the query is reported before a fault of the name. */
+        diagnostics_clear(session->frame->diagnostics);
+        status = check_query(session, &view);
+        return status == STATUS_OK ? check_name(session, statement, database) : status;
+    }
     status = check_view(session, &made, &view);
     if (status != STATUS_OK) return status;
     struct ddl_change change = {.kind = replaces ? DDL_PUT_OBJECT : DDL_ADD_OBJECT,

@@ -125,8 +125,7 @@ enum status needs_for_drop_user(struct session *session, const struct ast_statem
     for (uint32_t i = 0; i < users->count && status == STATUS_OK; i++) {
         const struct ast_account *name = &users->items[i].account;
         const struct account *account = user_find(session, name);
-        if (account == NULL) continue;
-        bool can_log_in = !account->is_locked;
+        bool can_log_in = account != NULL && !account->is_locked;
         status = may_orphan_or_adopt(session, ast_statement_name(statement), name);
         if (status == STATUS_OK && is_role && can_log_in)
             status = privilege_check_global(session, PRIVILEGE(CREATE_USER));
@@ -175,7 +174,7 @@ enum status needs_for_default_role(struct session *session, const struct ast_sta
 enum status needs_for_grant(struct session *session, const struct ast_statement *statement) {
     const struct ast_grant *grant = statement->grant;
     enum status status = STATUS_OK;
-    if (grant->everything)
+    if (grant_revokes_everything(statement))
         status = manages_accounts(session, PRIVILEGE(UPDATE));
     else if (grant->level != AST_GRANT_ROLE)
         status = grant_check_grantor(session, statement);

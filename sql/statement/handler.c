@@ -72,14 +72,7 @@ static enum status open_run(struct session *session, const struct ast_table_hand
     if (find(session, &alias) != NULL)
         return diagnostics_error(diagnostics, ER_NONUNIQ_TABLE,
                                  arena_text(session->frame->arena, alias.object));
-    struct slice database, view;
-    enum status status = catalog_database(session, ast->table.schema, &database);
-    if (status == STATUS_OK && catalog_find(session, database, ast->table.object) == NULL &&
-        catalog_view(session, database, ast->table.object, &view))
-        return diagnostics_error(
-            diagnostics, ER_WRONG_OBJECT, arena_text(session->frame->arena, database),
-            arena_text(session->frame->arena, ast->table.object), "BASE TABLE");
-    if (status == STATUS_OK) status = catalog_table(session, &ast->table, &table);
+    enum status status = catalog_base_table(session, &ast->table, &table);
     if (status != STATUS_OK) return status;
     if (session->open_tables->count == HANDLERS_MAX)
         return diagnostics_unsupported(diagnostics, "so many HANDLERs at once");
