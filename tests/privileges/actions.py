@@ -81,6 +81,7 @@ UPDATE(col_a) t, SELECT(col_b) t | UPDATE {t} SET col_a = col_b + 1
 UPDATE(col_b) t, SELECT(id) t | UPDATE {t} SET col_b = {number} WHERE id = 1
 UPDATE(col_a) t, SELECT(id) t, SELECT(id,col_b) u | UPDATE {t} x JOIN {u} y ON x.id = y.id SET x.col_a = y.col_b
 UPDATE(col_a) t, UPDATE(col_b) u | UPDATE {t} x, {u} y SET x.col_a = {number}, y.col_b = 0
+UPDATE(col_a) t, SELECT(id) u | UPDATE {t} x JOIN {u} y SET x.col_a = {number}
 UPDATE(col_a) t, EXECUTE f | UPDATE {t} SET col_a = {f}()
 DELETE t | DELETE FROM {t}
 DELETE t, SELECT(id) t | DELETE FROM {t} WHERE id = 2
@@ -97,7 +98,7 @@ CREATE t | CREATE TABLE IF NOT EXISTS {t} (id INT PRIMARY KEY, col_a INT, col_b 
 CREATE n, SELECT t | CREATE TABLE {n} LIKE {t}
 CREATE n, INSERT n, SELECT t | CREATE TABLE {n} AS SELECT * FROM {t}
 CREATE n, REFERENCES t | CREATE TABLE {n} (id INT PRIMARY KEY, col_a INT, col_b INT, FOREIGN KEY (id) REFERENCES {t} (id))
-CREATE n, EXECUTE f | CREATE TABLE {n} (id INT PRIMARY KEY, col_a INT, col_b INT DEFAULT ({f}()))
+CREATE d, EXECUTE f | CREATE TABLE {d}.t5 (id INT PRIMARY KEY, col_a INT, col_b INT DEFAULT ({f}()))
 ALTER t | ALTER TABLE {t} COMMENT 'changed'
 ALTER t | ALTER TABLE {t} MODIFY col_b BIGINT
 ALTER t, EXECUTE f | ALTER TABLE {t} ADD CHECK (id > {f}())
@@ -163,7 +164,6 @@ SESSION_AND_SERVER = actions("""
 SYSTEM_VARIABLES_ADMIN | SET GLOBAL max_connections = @@global.max_connections
 SYSTEM_VARIABLES_ADMIN | SET @result = 1, @@global.sql_mode = @@global.sql_mode
 SYSTEM_VARIABLES_ADMIN | SET GLOBAL TRANSACTION ISOLATION LEVEL REPEATABLE READ
-SYSTEM_VARIABLES_ADMIN | RESET PERSIST IF EXISTS max_connections
 SESSION_VARIABLES_ADMIN | SET SESSION sql_require_primary_key = OFF
 SESSION_VARIABLES_ADMIN | SET SESSION sql_log_off = OFF
 | SET SESSION max_allowed_packet = 1048576

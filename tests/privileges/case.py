@@ -24,6 +24,7 @@ SPARE_DATABASE = "app_2"
 OBJECT_NAME = re.compile(r"\b(?:[tvfpge]\d|col_\w)\b")  # tables, views, functions, procedures, triggers, events, columns
 
 OK, LOST = "ok", "lost"
+NO_SUCH_TABLE = 1146
 RECONNECT = "reconnect"
 READS = re.compile(r"(USE \w+; )?(SELECT|SHOW|DESCRIBE|EXPLAIN|TABLE|WITH|CHECK|CHECKSUM|HANDLER|LOCK|USE)\b")
 CALLS_PROGRAM = re.compile(r"\b[fpv]\d\b")

@@ -18,7 +18,8 @@ ROUTINE_PRIVILEGES = ("EXECUTE", "ALTER ROUTINE")
 DATABASE_PRIVILEGES = (*TABLE_PRIVILEGES, *ROUTINE_PRIVILEGES, "CREATE ROUTINE", "CREATE TEMPORARY TABLES", "LOCK TABLES", "EVENT")
 GLOBAL_PRIVILEGES = ("CREATE USER", "CREATE ROLE", "DROP ROLE", "PROCESS", "RELOAD", "SUPER", "SHOW DATABASES", "SYSTEM_USER", "ROLE_ADMIN",
                      "SET_ANY_DEFINER", "ALLOW_NONEXISTENT_DEFINER", "SHOW_ROUTINE", "SYSTEM_VARIABLES_ADMIN")
-PATTERNS = {"app_1": ("app_1", r"app\_1", "app%", r"app\_%"), "appx1": ("appx1", "app_1", "app%1"), "bank": ("bank", "b_nk", "ba%")}
+# The patterns of a database have their first wildcard in different places. MySQL's choice between equally specific ones is arbitrary.
+PATTERNS = {"app_1": ("app_1", r"app\_1", "ap%", r"app\_%"), "appx1": ("appx1", "app_1", "a%x1"), "bank": ("bank", "b_nk", "ba%")}
 PASSWORDS = ("", "", "", "", "other", "x" * 300)
 COLUMNS = "(id INT PRIMARY KEY, col_a INT, col_b INT)"
 
@@ -273,9 +274,10 @@ class Generator:
         return self.stored_routine("f", definer, self.action(WRITES), "SELECT {}()")
 
     def procedure(self, definer):
-        """The player must see each change of global privileges and each dropped account, so no procedure hides one."""
+        """The player must see each change of global privileges and each dropped account, so no procedure hides one.
+        Statements that MySQL's parser may refuse are left out too, because Tessera refuses them only when they run."""
         accounts = [action for action in ACCOUNTS if not action.sql.startswith(("REVOKE ALL", "DROP", "RENAME"))]
-        definitions = [action for action in DEFINITIONS if re.match(r"\w+ (TABLE|INDEX)", action.sql)]
+        definitions = [action for action in DEFINITIONS if re.match(r"\w+ (TABLE|INDEX) (?!IF EXISTS|.*{f})", action.sql)]
         return self.stored_routine("p", definer, self.action(WRITES, WRITES, definitions, accounts), "CALL {}(); SELECT @result")
 
     def trigger(self, definer):

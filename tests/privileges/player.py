@@ -2,7 +2,7 @@
 import re
 import time
 
-from case import ADMIN, DATABASES, LOST, OBJECT_NAME, OK, RECONNECT, ROLES, SPARE_ACCOUNTS, SPARE_DATABASE, USERS
+from case import ADMIN, DATABASES, LOST, NO_SUCH_TABLE, OBJECT_NAME, OK, RECONNECT, ROLES, SPARE_ACCOUNTS, SPARE_DATABASE, USERS
 from shared import Connection, SqlError
 
 EVENT_SECONDS_MAX = 60
@@ -16,12 +16,13 @@ def outcome_of_rows(rows, sql):
     columns = next((columns for start, columns in COLUMNS_COMPARED.items() if sql.startswith(start)), None)
     if columns == ():
         return OK
-    texts = ("|".join("NULL" if row[i] is None else row[i] for i in columns or range(len(row))) for row in rows)
+    texts = ("|".join("NULL" if row[i] is None else " ".join(row[i].split()) for i in columns or range(len(row))) for row in rows)
     return "rows " + " ; ".join(sorted(texts)) if rows else "no rows"
 
 
 def outcome_of_error(error, sql):
-    revealed = set(OBJECT_NAME.findall(str(error))) - set(OBJECT_NAME.findall(sql))
+    """The name of a missing table is left out, because it reveals no object."""
+    revealed = set() if error.number == NO_SUCH_TABLE else set(OBJECT_NAME.findall(str(error))) - set(OBJECT_NAME.findall(sql))
     return " ".join([f"error {error.number}", *sorted(revealed)])
 
 
@@ -32,7 +33,7 @@ class Server:
     def __init__(self, ports):
         self.ports, self.sessions = ports, {}
         self.root = Connection(ports[0])
-        self.root.query(f"CREATE USER IF NOT EXISTS {ADMIN}; GRANT ALL ON *.* TO {ADMIN} WITH GRANT OPTION")
+        self.root.query(f"SET foreign_key_checks = 0; CREATE USER IF NOT EXISTS {ADMIN}; GRANT ALL ON *.* TO {ADMIN} WITH GRANT OPTION")
 
     def close(self):
         self.disconnect(list(self.sessions))

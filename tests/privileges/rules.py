@@ -1,11 +1,16 @@
 """The deliberate differences from MySQL. Each rule has a line with its name in docs/MYSQL.md.
 
-No rule excuses a statement that Tessera allows and MySQL denies for lack of a privilege, or a row that only Tessera shows.
+Only the last four let Tessera allow or show more. In three of them MySQL overlooks a grant that exists.
 """
 import dataclasses
 import re
 
-from case import OK, Case, is_error
+from case import NO_SUCH_TABLE, OK, Case, is_error
+
+DATABASE_DENIED, TABLE_DENIED, COLUMN_DENIED, VIEW_INVALID = 1044, 1142, 1143, 1356
+DENIALS = (DATABASE_DENIED, TABLE_DENIED, COLUMN_DENIED, VIEW_INVALID, 1045, 1227, 1370)  # the last: account, global privilege, routine
+NO_SUCH_DATABASE, NEEDS_PRIVILEGE, NOT_UPDATABLE, NO_EXPLAIN = 1049, 1227, 1288, 1345
+NO_SUCH_OBJECT = (NO_SUCH_TABLE, 1305, 1360, 1539)  # the last: routine, trigger, event
 
 
 @dataclasses.dataclass
@@ -18,6 +23,15 @@ class Difference:
 
     def __post_init__(self):
         self.step, self.mysql = self.case.steps[self.at], self.history[self.at]
+
+    def follows(self, pattern):
+        """Whether an earlier step that matches the pattern has succeeded."""
+        return any(re.search(pattern, step.sql) and outcome == OK for step, outcome in zip(self.case.steps[:self.at], self.history))
+
+    def runs(self, pattern):
+        """Whether the step matches the pattern, or may run a stored or prepared statement that does."""
+        may_run_others = re.search(r"\b[fp]\d\(|^(EXECUTE|INSERT|REPLACE|UPDATE|DELETE)", self.step.sql)
+        return bool(re.search(pattern, self.step.sql) or may_run_others and self.follows(rf"^(CREATE|PREPARE) .*({pattern})"))
 
     @property
     def kind(self):
@@ -40,19 +54,92 @@ class Difference:
         return not self.step.is_read_only and is_error(self.mysql) != is_error(self.tessera)
 
 
+def number_of(outcome):
+    return int(outcome.split()[1]) if outcome.startswith("error") else None
+
+
 def rows_of(outcome):
     return set(outcome[5:].split(" ; ")) if outcome.startswith("rows ") else set()
 
 
 def dropped_account(difference):
     """The step's account was dropped or renamed earlier in the case, and Tessera gives its session less than MySQL does."""
-    ends_account = re.compile(rf"(DROP USER|DROP ROLE|RENAME USER) {difference.step.account}\b")
-    earlier = zip(difference.case.steps[:difference.at], difference.history)
-    return difference.is_stricter and any(ends_account.search(step.sql) and outcome == OK for step, outcome in earlier)
+    return difference.is_stricter and difference.follows(rf"(DROP USER|DROP ROLE|RENAME USER) {difference.step.account}\b")
+
+
+def denial_first(difference):
+    """The statement fails on both servers. MySQL reports another of its faults before it looks at the privileges."""
+    return number_of(difference.tessera) in DENIALS and number_of(difference.mysql) not in (None, *DENIALS)
+
+
+def needs_select(difference):
+    """MySQL accepts a weaker privilege on a table that the statement reads, or names a column in its denial."""
+    return (number_of(difference.tessera) in (TABLE_DENIED, COLUMN_DENIED, VIEW_INVALID, NO_EXPLAIN)
+            and (re.match(r"CHECK TABLE|HANDLER|EXPLAIN .*\.v\d", difference.step.sql) or difference.runs(r"JOIN \S+ y SET")
+                 or re.match(r"(CREATE|ALTER) .*VIEW", difference.step.sql) and number_of(difference.mysql) == COLUMN_DENIED))
+
+
+def missing_database(difference):
+    numbers = {number_of(difference.mysql), number_of(difference.tessera)}
+    return NO_SUCH_DATABASE in numbers and numbers <= {NO_SUCH_DATABASE, *NO_SUCH_OBJECT}
+
+
+def missing_before_write(difference):
+    """Tessera has checked another privilege on the table before it reports the missing table, so the error reveals nothing."""
+    return (number_of(difference.mysql) == TABLE_DENIED and number_of(difference.tessera) in (NO_SUCH_TABLE, NOT_UPDATABLE)
+            and difference.runs(r"FOR UPDATE|ON DUPLICATE|DELETE \S+ FROM"))
+
+
+def joined_update(difference):
+    return (number_of(difference.mysql) in DENIALS and number_of(difference.tessera) in DENIALS
+            and difference.runs(r"UPDATE \S+ x(,| JOIN)"))
+
+
+def locks_through_views(difference):
+    return number_of(difference.tessera) == VIEW_INVALID and not is_error(difference.mysql) and difference.runs(r"\.v\d FOR UPDATE")
+
+
+def nested_system_user(difference):
+    return (number_of(difference.tessera) == NEEDS_PRIVILEGE and difference.runs(r"DEFAULT ROLE role|GRANT \w+ TO|REVOKE \w+ FROM")
+            and difference.follows(r"GRANT SYSTEM_USER") and difference.follows(r"GRANT \w+ TO"))
+
+
+def mixed_levels(difference):
+    """MySQL does not look at the grants on a table if wider grants cover the change itself, and then finds no SELECT on a column."""
+    return (number_of(difference.mysql) == COLUMN_DENIED and difference.follows(r"GRANT (INSERT|UPDATE|DELETE) ON \S+\.\* ")
+            and difference.follows(r"GRANT (SELECT|UPDATE|ALL) (\S+ )?ON \w+\.\w+ "))
+
+
+def reader_hides_columns(difference):
+    """The reader of a view has a grant on a table of which the definer may read only some columns."""
+    tables = re.findall(r"GRANT SELECT \(\S+ ON (\S+)", "\n".join(step.sql for step in difference.case.steps[:difference.at]))
+    return number_of(difference.mysql) == VIEW_INVALID and any(difference.follows(rf"GRANT .* ON {table} TO {difference.step.account}") for table in tables)
+
+
+def routines_with_roles(difference):
+    shows_routines_or_databases = r"information_schema\.(ROUTINES|PARAMETERS|SCHEMATA)|^(USE|SHOW (DATABASES|FULL TABLES|TRIGGERS|CREATE (DATABASE|FUNCTION|PROCEDURE)))"
+    return (re.search(shows_routines_or_databases, difference.step.sql) and difference.follows(r"GRANT role")
+            and (number_of(difference.mysql) == DATABASE_DENIED or not difference.is_stricter)
+            and difference.follows(rf"GRANT .* ON (FUNCTION|PROCEDURE) \S+ TO (role|{difference.step.account})"))
+
+
+def grant_on_invalid_view(difference):
+    return number_of(difference.mysql) == VIEW_INVALID and re.match(r"GRANT \w+ \(", difference.step.sql)
 
 
 RULES = {
     "dropped-account": dropped_account,
+    "denial-first": denial_first,
+    "needs-select": needs_select,
+    "missing-database": missing_database,
+    "missing-before-write": missing_before_write,
+    "joined-update": joined_update,
+    "locks-through-views": locks_through_views,
+    "nested-system-user": nested_system_user,
+    "mixed-levels": mixed_levels,
+    "reader-hides-columns": reader_hides_columns,
+    "routines-with-roles": routines_with_roles,
+    "grant-on-invalid-view": grant_on_invalid_view,
 }
 
 

@@ -14,12 +14,13 @@ from generate import generate
 from player import MySQL, Server
 from shared import DEPLOYMENTS, launch
 
-PATH = os.path.join(os.path.dirname(os.path.abspath(__file__)), "sample.txt")
+HERE = os.path.dirname(os.path.abspath(__file__))
+PATH, REGRESSIONS = os.path.join(HERE, "sample.txt"), os.path.join(HERE, "regressions.txt")
 HEADER = "# Cases and the outcomes that MySQL 8.4.2 gave for them. sample.py wrote this file; case.py describes the format.\n"
 
 
-def load():
-    with open(PATH) as file:
+def load(path):
+    with open(path) as file:
         return list(parse(file.read()))
 
 
