@@ -39,12 +39,17 @@ static double distinct_in_sample(const struct table *table,
         if (row_stored_bytes(table->layout, sample[i], column, &values[count])) count++;
     if (count < SAMPLE_ROWS_FEW) return MAX(1.0, rows / 10);
     qsort(values, count, sizeof *values, slices_order);
-    uint32_t once = 0;
-    for (uint32_t i = 0, next; i < count; i = next) {
+    /* The estimator takes all values to be equally frequent, which NULL rarely is. */
+    uint32_t once = 0, first = 0;
+    while (first < count && values[first].size == 0) first++;
+    if (count - first < SAMPLE_ROWS_FEW) first = 0;
+    rows *= (double)(count - first) / count;
+    for (uint32_t i = first, next; i < count; i = next) {
         for (next = i + 1; next < count && slice_equal(values[i], values[next]);) next++;
         distinct++;
         once += next == i + 1;
     }
+    count -= first;
     double estimate = (double)count * distinct / (count - once + once * (count / MAX(rows, count)));
     return MAX(1.0, MIN(rows, estimate));
 }
