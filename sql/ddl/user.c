@@ -324,7 +324,8 @@ static enum status alter_once(struct session *session, const struct ast_user *as
                       user_find(session, &spec->account) == user_find(session, &self);
     if (is_changed) session->must_change_password = 0;
     if (status == STATUS_OK && empties_password(spec) &&
-        user_find(session, &spec->account) == role_client_account(session))
+        session_principal(session)->kind == PRINCIPAL_CLIENT &&
+        user_find(session, &spec->account) == user_find(session, &self))
         session->must_change_password = 1;
     return status;
 }

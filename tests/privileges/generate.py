@@ -293,9 +293,11 @@ class Generator:
         return creation, body.needs + creation.needs * bool(definer), [use, Action((), "SELECT @result")]
 
     def event(self, user):
-        """The player waits until the event has run, and the audit shows what it did."""
+        """The player waits until the event has run, and the audit shows what it did. The user gets EVENT globally, because
+        MySQL never drops the event of a definer who holds that privilege only through a role of the session."""
         body, database = self.action(WRITES), self.pick(*self.databases)
-        self.provide(user, [Need("EVENT", "", database), *body.needs])
+        self.add(ADMIN, f"GRANT EVENT ON *.* TO {user}")
+        self.provide(user, body.needs)
         self.add(user, f"CREATE EVENT {database}.e2 ON SCHEDULE AT CURRENT_TIMESTAMP DO {body.sql}")
 
     def audit(self):

@@ -31,7 +31,7 @@ class Server:
     with the last one. So most changes of privileges must reach another SQL daemon before the next step."""
 
     def __init__(self, ports):
-        self.ports, self.sessions = ports, {}
+        self.ports, self.sessions, self.case_name = ports, {}, None
         self.root = Connection(ports[0])
         self.root.query(f"SET foreign_key_checks = 0; CREATE USER IF NOT EXISTS {ADMIN}; GRANT ALL ON *.* TO {ADMIN} WITH GRANT OPTION")
 
@@ -51,7 +51,11 @@ class Server:
 
     def play(self, case):
         """Returns an outcome for each step. The list ends early with LOST if the server closes a connection or hangs."""
-        self.reset()
+        try:
+            self.reset()
+        except SqlError as error:
+            raise RuntimeError(f"root cannot remove the accounts and databases of case {self.case_name}") from error
+        self.case_name = case.name
         outcomes = []
         try:
             for step in case.steps:

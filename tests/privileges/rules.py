@@ -10,6 +10,7 @@ from case import NO_SUCH_TABLE, OK, Case, is_error
 DATABASE_DENIED, TABLE_DENIED, COLUMN_DENIED, VIEW_INVALID = 1044, 1142, 1143, 1356
 DENIALS = (DATABASE_DENIED, TABLE_DENIED, COLUMN_DENIED, VIEW_INVALID, 1045, 1227, 1370)  # the last: account, global privilege, routine
 NO_SUCH_DATABASE, NEEDS_PRIVILEGE, NOT_UPDATABLE, NO_EXPLAIN = 1049, 1227, 1288, 1345
+UNWRITABLE = (NOT_UPDATABLE, 1348, 1393, 1394, 1395, 1471)  # the reasons why a view cannot be changed
 NO_SUCH_OBJECT = (NO_SUCH_TABLE, 1305, 1360, 1539)  # the last: routine, trigger, event
 
 
@@ -95,6 +96,10 @@ def joined_update(difference):
             and difference.runs(r"UPDATE \S+ x(,| JOIN)"))
 
 
+def unwritable_view(difference):
+    return number_of(difference.mysql) in UNWRITABLE and number_of(difference.tessera) in UNWRITABLE
+
+
 def locks_through_views(difference):
     return number_of(difference.tessera) == VIEW_INVALID and not is_error(difference.mysql) and difference.runs(r"\.v\d FOR UPDATE")
 
@@ -118,8 +123,9 @@ def reader_hides_columns(difference):
 
 def routines_with_roles(difference):
     shows_routines_or_databases = r"information_schema\.(ROUTINES|PARAMETERS|SCHEMATA)|^(USE|SHOW (DATABASES|FULL TABLES|TRIGGERS|CREATE (DATABASE|FUNCTION|PROCEDURE)))"
-    return (re.search(shows_routines_or_databases, difference.step.sql) and difference.follows(r"GRANT role")
-            and (number_of(difference.mysql) == DATABASE_DENIED or not difference.is_stricter)
+    shows_more = re.search(shows_routines_or_databases, difference.step.sql) and not difference.is_stricter
+    enters_database = number_of(difference.mysql) == DATABASE_DENIED and re.search(r"^(USE|SHOW)|\b[fp]\d\(", difference.step.sql)
+    return ((shows_more or enters_database) and difference.follows(r"GRANT role")
             and difference.follows(rf"GRANT .* ON (FUNCTION|PROCEDURE) \S+ TO (role|{difference.step.account})"))
 
 
@@ -134,6 +140,7 @@ RULES = {
     "missing-database": missing_database,
     "missing-before-write": missing_before_write,
     "joined-update": joined_update,
+    "unwritable-view": unwritable_view,
     "locks-through-views": locks_through_views,
     "nested-system-user": nested_system_user,
     "mixed-levels": mixed_levels,
