@@ -191,7 +191,13 @@ static enum status create_view(struct session *session, const struct ast_stateme
                                                   [AST_VIEW_CHECK_LOCAL] = VIEW_CHECK_LOCAL,
                                                   [AST_VIEW_CHECK_CASCADED] = VIEW_CHECK_CASCADED};
     struct buffer definer = buffer_of(arena), text = buffer_of(arena);
-    append_account(&definer, ast, session);
+    struct view old;
+    /* ALTER VIEW keeps the definer, or the view would get the privileges of an administrator. */
+    if (statement->kind == AST_ALTER_VIEW && !ast->has_definer &&
+        view_find(session, database, ast->name.object, &old))
+        buffer_append(&definer, old.definer);
+    else
+        append_account(&definer, ast, session);
     ast_print_query(&text, ast->query);
     struct view view = {.definer = buffer_slice(&definer),
                         .database = session->frame->database,
