@@ -43,8 +43,8 @@ void tool_say_safe_mode(const struct plan *plan) {
     }
     if (safe_count == 0) return;
     printf(". No events run there, and persisted variables are ignored.\n"
-           "      Use RESET PERSIST, ALTER EVENT .. DISABLE or DROP EVENT as needed. Then run\n"
-           "      `tessera down` and `tessera up` to leave safe mode.\n");
+           "      Use RESET PERSIST, ALTER DEFINER = .. EVENT .. DISABLE or DROP EVENT as needed.\n"
+           "      Then run `tessera down` and `tessera up` to leave safe mode.\n");
 }
 
 static void end_unless_in_safe_mode(const struct plan *plan, const struct plan_node *node) {

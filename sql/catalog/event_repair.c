@@ -25,13 +25,17 @@ enum status event_disable(const struct event_change *how, struct slice database,
                           const struct stored_routine *event, const char *reason) {
     struct arena *arena = how->arena;
     struct stored_routine disabled = *event;
-    struct buffer bytes = buffer_of(arena), name = buffer_of(arena);
+    struct buffer bytes = buffer_of(arena), name = buffer_of(arena), definer = buffer_of(arena);
     disabled.schedule.status = AST_EVENT_DISABLED;
     disabled.altered_us = how->server->wall_us;
     routine_encode(&disabled, &bytes);
     quote_name(&name, database);
     buffer_append_byte(&name, '.');
     quote_name(&name, event->name);
+    /* Without DEFINER, the advice would make a tenant's code run as the administrator. */
+    quote_name(&definer, event->definer.user);
+    buffer_append_byte(&definer, '@');
+    quote_name(&definer, event->definer.host);
     const struct ddl_change change = {.kind = DDL_PUT_OBJECT,
                                       .database = database,
                                       .name = routine_key(arena, AST_EVENT, event->name),
@@ -46,8 +50,8 @@ enum status event_disable(const struct event_change *how, struct slice database,
              arena_printf(arena,
                           "Event Scheduler: event %s is disabled, because %s. Check it "
                           "with SHOW CREATE EVENT %s. To run it again, use "
-                          "ALTER EVENT %s ENABLE.",
-                          text, reason, text, text));
+                          "ALTER DEFINER = %s EVENT %s ENABLE.",
+                          text, reason, text, arena_text(arena, buffer_slice(&definer)), text));
     return STATUS_OK;
 }
 
