@@ -37,7 +37,7 @@
 #define KEPT_BYTES_MAX   (1 * MIB)
 #define UNSENT_BYTES_MAX (512 * MIB)
 
-enum { NODE_NUMBERS_MAX = 1024 };
+enum { NODE_NUMBERS_MAX = 1024, REJECTIONS_BEFORE_LOG = 5 };
 
 enum { CONNECTING, CHALLENGING, GREETING, OPEN, CLOSED };
 
@@ -77,6 +77,7 @@ struct neighbour {
     char address[SOCKET_ADDRESS_BYTES_MAX];
     struct link *link;
     uint64_t retry_at_us, retry_us;
+    uint64_t rejection_count; /* Handshakes in a row that the neighbour has broken off. */
 };
 
 struct peers {
@@ -260,6 +261,7 @@ static bool link_accept_hello(struct link *link, const struct message *message) 
     if (is_accepted) link_greet_back(link, hello->node);
     if (link->peer == NULL) return true;
     link->peer->retry_us = RETRY_US_MIN;
+    link->peer->rejection_count = 0;
     peers->options.changed(peers->options.context, hello->node, hello->incarnation,
                            PEER_OPEN); /* PEERS-3 */
     return true;
@@ -331,6 +333,18 @@ static void link_work(struct link *link) {
         link_close(link);
 }
 
+/* A single rejection is not logged, because a daemon that ends looks the same. The accepting side
+ * logs nothing, because a stranger could fill its log. */
+static void link_count_rejection(const struct link *link) {
+    struct neighbour *peer = link->peer;
+    if (link->machine.state == OPEN || peer == NULL) return;
+    if (++peer->rejection_count != REJECTIONS_BEFORE_LOG) return;
+    say("node %u at %s rejects this daemon, probably because it has %s. Stop all daemons of the "
+        "cluster, and start them with the same programs and the same secret",
+        peer->node, peer->address,
+        link->machine.state == GREETING ? "another secret" : "another release of Tessera");
+}
+
 static void link_on_readable(struct link *link) {
     if (list_holds(&link->backlog)) return; /* PEERS-7 */
     size_t got = 0;
@@ -340,10 +354,12 @@ static void link_on_readable(struct link *link) {
         channel_receive(&link->channel, room, link->in.capacity - link->in.end, &got);
     if (status == STATUS_BUSY) return;
     link->in.end += got;
-    if (status == STATUS_OK)
+    if (status == STATUS_OK) {
         link_work(link);
-    else
-        link_close(link);
+        return;
+    }
+    link_count_rejection(link);
+    link_close(link);
 }
 
 static void link_flush(struct link *link) {

@@ -207,6 +207,12 @@ enum status plan_read(const char *directory, struct plan *plan_out) {
     plan_path(plan_out, NULL, "cluster.conf", path);
     if (!ownership_check_entry(path)) return STATUS_DENIED;
     if (!file_exists(path)) return STATUS_NOT_FOUND;
+    if (access(path, R_OK) != 0) {
+        say("uid %u may not read %s. The owner of the directory must own all files in it: use "
+            "`chown -R`",
+            (unsigned)geteuid(), path);
+        return STATUS_DENIED;
+    }
     plan_settings(plan_out, &ports, settings);
     struct program program = {.name = "tessera",
                               .group = "cluster",

@@ -28,7 +28,9 @@ struct slice secret_read(const char *path) {
             "if they may have done so",
             path);
     while (secret.size > 0 && secret.data[secret.size - 1] == '\n') secret.size--;
-    if (secret.size == 0) die("the secret in %s is empty", path);
+    if (secret.size == 0)
+        die("the secret in %s is empty. Restore the file, or remove it while the cluster is down",
+            path);
     return secret;
 }
 

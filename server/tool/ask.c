@@ -68,19 +68,20 @@ static enum status ask_receive(struct ask *ask, size_t size_max, struct message 
     }
 }
 
-/* Returns DENIED if the daemon does not prove that it is `node` and knows the secret. */
+/* A daemon closes the connection at the first message that it does not accept, so the step at which
+ * it does so tells the reason. */
 static enum status ask_authenticate(struct ask *ask, uint16_t node, struct slice secret) {
     struct peer_auth handshake;
     peer_auth_open(&handshake, PEER_AUTH_CONNECTOR, NODE_TOOL_FIRST, secret);
     struct message message = peer_auth_challenge(&handshake);
     enum status status = ask_send(ask, &message);
     if (status == STATUS_OK) status = ask_receive(ask, PEER_AUTH_FRAME_BYTES_MAX, &message);
-    if (status != STATUS_OK) return status;
-    if (!peer_auth_take_challenge(&handshake, &message)) return STATUS_DENIED;
+    if (status != STATUS_OK) return status == STATUS_UNAVAILABLE ? STATUS_INVALID : status;
+    if (!peer_auth_take_challenge(&handshake, &message)) return STATUS_INVALID;
     message = peer_auth_hello(&handshake, ROLE_TOOL, 0, node);
     status = ask_send(ask, &message);
     if (status == STATUS_OK) status = ask_receive(ask, PEER_AUTH_FRAME_BYTES_MAX, &message);
-    if (status != STATUS_OK) return status;
+    if (status != STATUS_OK) return status == STATUS_UNAVAILABLE ? STATUS_DENIED : status;
     bool is_proved = peer_auth_verify(&handshake, &message) && message.hello.node == node;
     return is_proved ? STATUS_OK : STATUS_DENIED;
 }
@@ -121,7 +122,7 @@ enum status ask_state(const struct plan *plan, const struct plan_node *node, uin
     plan_socket(plan, node, "peer.sock", path);
     snprintf(address, sizeof address, "unix:%s", path);
     enum status status = socket_connect_daemon(address, &ask.fd);
-    if (status != STATUS_OK) return status;
+    if (status != STATUS_OK) return STATUS_UNAVAILABLE;
     status = ask_on_socket(plan, node->node, &ask, json_out);
     socket_close(ask.fd);
     free(ask.bytes);

@@ -21,7 +21,8 @@ struct node_state {
     struct plan_node node;
     int pid;
     const char *state;
-    struct slice told; /* its answer; empty: none */
+    struct slice told;    /* its answer; empty: none */
+    const char *mismatch; /* Why the daemon and this tool cannot talk, or NULL. */
     struct keeper_view keeper;
     char address[PLAN_PATH_BYTES_MAX];
     char note[NOTE_BYTES_MAX]; /* what a person should know; empty: nothing */
@@ -65,6 +66,12 @@ static const char *state_of(const struct status_report *report, const struct nod
                                                                                    : "starting";
 }
 
+static const char *mismatch_of(enum status status) {
+    if (status == STATUS_NOT_FOUND) return "runs with a secret whose file is missing";
+    if (status == STATUS_DENIED) return "runs with another secret than the one in the file";
+    return status == STATUS_INVALID ? "seems to run another release of Tessera" : NULL;
+}
+
 static void node_look(struct status_report *report, struct node_state *node) {
     char path[PLAN_PATH_BYTES_MAX];
     const struct plan *plan = &report->plan;
@@ -78,8 +85,10 @@ static void node_look(struct status_report *report, struct node_state *node) {
         snprintf(node->address, sizeof node->address, "unix:%.500s", path);
     }
     if (node->pid == 0 || process_is_paused(node->pid)) return;
-    if (ask_state(plan, &node->node, ASK_TIMEOUT_MS, &node->told) != STATUS_OK)
-        node->told = SLICE_EMPTY;
+    enum status status = ask_state(plan, &node->node, ASK_TIMEOUT_MS, &node->told);
+    if (status == STATUS_OK) return;
+    node->told = SLICE_EMPTY;
+    if (plan_node_serves(plan, &node->node)) node->mismatch = mismatch_of(status);
 }
 
 /* ---- notes ---- */
@@ -148,6 +157,8 @@ static void note_of_waiting(struct status_report *report, struct node_state *nod
     const struct node_state *meta = &report->nodes[0];
     if (meta->node.role == ROLE_META && meta != node && meta->pid == 0)
         node_note(node, "waits for meta1, which is down");
+    else if (meta->node.role == ROLE_META && meta->mismatch != NULL)
+        node_note(node, "cannot join meta1");
     else if (node->node.role == ROLE_STORAGE)
         note_of_storage(report, node);
     else if (node->node.role == ROLE_SQL && !report->plan.is_embedded)
@@ -165,6 +176,8 @@ static void report_note(struct status_report *report, struct node_state *node) {
     bool is_up = node->pid != 0;
     if (!is_up && node->keeper.words[0] != '\0')
         node_note(node, "%s", node->keeper.words);
+    else if (node->mismatch != NULL)
+        node_note(node, "%s. Run `tessera down`, then `tessera up`", node->mismatch);
     else if (is_up && !process_is_paused(node->pid) &&
              !plan_node_serves(&report->plan, &node->node))
         note_of_waiting(report, node);

@@ -486,6 +486,23 @@ static bool up_all_run(struct up *up) {
     return all_run;
 }
 
+/* A new secret would keep each daemon that restarts from joining those that run. */
+static bool up_check_secret(const struct up *up) {
+    char path[PLAN_PATH_BYTES_MAX];
+    plan_path(&up->plan, NULL, "secret", path);
+    if (file_exists(path)) return true;
+    for (uint32_t i = 0; i < up->node_count; i++) {
+        if (plan_node_pid(&up->plan, &up->nodes[i]) == 0) continue;
+        fprintf(stderr,
+                "tessera: %s is missing, and %s still runs with that secret. Restore the file, or "
+                "run `tessera down` first\n",
+                path, up->nodes[i].name);
+        return false;
+    }
+    printf("note: %s is missing, so the cluster gets a new secret\n", path);
+    return true;
+}
+
 static int up_again(struct up *up, struct plan *kept) {
     int outcome = up_compare(up, kept);
     if (outcome != 0) return outcome;
@@ -497,6 +514,7 @@ static int up_again(struct up *up, struct plan *kept) {
     if (up->gave_bind && !up_choose_layout(up)) return 1;
     up->node_count = plan_nodes(&up->plan, up->nodes);
     if (up_check_memory(up) != 0 || !plan_check_for_start(&up->plan) || !up_lock(up)) return 1;
+    if (!up_check_secret(up)) return 1;
     if (up_all_run(up)) {
         printf("the cluster in %s is running already\n", kept->directory);
         if (up->gave_memory || up->gave_bind)
