@@ -17,6 +17,7 @@ static const char usage[] =
     "  pause      stop a node (SIGSTOP)\n"
     "  resume     let it go on\n"
     "  pid        print a node's process number\n"
+    "  reset-root give root@localhost a new password, and unlock or recreate it\n"
     "  keep       run one node, and start it again whenever it ends\n"
     "\n"
     "tessera COMMAND --help says more.\n";
@@ -25,9 +26,10 @@ static const struct {
     const char *name;
     int (*run)(int argument_count, char **arguments);
 } commands[] = {
-    {"up", tool_up},       {"plan", tool_plan}, {"down", tool_down}, {"status", tool_status},
-    {"start", tool_start}, {"stop", tool_node}, {"kill", tool_node}, {"pause", tool_node},
-    {"resume", tool_node}, {"pid", tool_node},  {"keep", tool_keep},
+    {"up", tool_up},         {"plan", tool_plan},   {"down", tool_down},
+    {"status", tool_status}, {"start", tool_start}, {"stop", tool_node},
+    {"kill", tool_node},     {"pause", tool_node},  {"resume", tool_node},
+    {"pid", tool_node},      {"keep", tool_keep},   {"reset-root", tool_reset_root},
 };
 
 int main(int argument_count, char **arguments) {

@@ -61,6 +61,10 @@ void sql_server_close(struct sql_server *server);
 void sql_server_set_clock(struct sql_server *server, uint64_t wall_us);
 /* (fiber) Creates mysql.user and the root account if the cluster has none yet, reads accounts. */
 MUST_USE enum status sql_server_bootstrap(struct sql_server *server, struct waiter *waiter);
+/* (fiber, after the bootstrap) Gives root@localhost this password and all privileges, and removes
+ * its locks, limits and TLS requirement. Creates the account if it is missing. */
+MUST_USE enum status sql_server_reset_root(struct sql_server *server, struct waiter *waiter,
+                                           struct slice password);
 
 /* (fiber, one of the server) Answers what other SQL daemons ask about the clients here, until it is
  * cancelled. */

@@ -12,7 +12,9 @@
  */
 #include "server/front/front.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "server/front/connection.h"
 #include "server/front/door.h"
@@ -20,6 +22,7 @@
 #include "server/front/side.h"
 #include "server/front/spill.h"
 #include "server/front/zone.h"
+#include "server/process/secret.h"
 
 #define READY_TIMEOUT_US 1000000
 #define STOP_TIMEOUT_US  3000000
@@ -33,12 +36,32 @@ struct listener {
 
 /* ---- getting ready ---- */
 
+/* Only the owner of the data directory can place the file, and that user is trusted. */
+static enum status front_reset_root_if_asked(struct front *front, struct waiter *waiter) {
+    const char *directory = front->options.data_directory;
+    char path[4096];
+    if (directory == NULL) return STATUS_OK;
+    snprintf(path, sizeof path, "%.4000s/" SECRET_ROOT_PASSWORD_FILE, directory);
+    if (!file_exists(path)) return STATUS_OK;
+    struct slice password = secret_read(path);
+    enum status status = sql_server_reset_root(front->server, waiter, password);
+    secret_free(password);
+    if (status == STATUS_TOO_LARGE) die("the password in %s is too long. Remove the file", path);
+    if (status != STATUS_OK) return status;
+    /* A file that came back after a crash would undo later changes of the password. */
+    if (unlink(path) != 0 && file_exists(path)) die("cannot remove %s", path);
+    directory_sync(directory);
+    say("root@localhost was reset, and has the password that `tessera reset-root` printed");
+    return STATUS_OK;
+}
+
 static void front_get_ready(struct task *task, void *argument) {
     struct front *front = argument;
     enum status status = STATUS_UNAVAILABLE;
     while (status != STATUS_OK) {
         status = cluster_wait_ready(front->options.cluster, task->waiter, READY_TIMEOUT_US);
         if (status == STATUS_OK) status = sql_server_bootstrap(front->server, task->waiter);
+        if (status == STATUS_OK) status = front_reset_root_if_asked(front, task->waiter);
         if (status != STATUS_OK && status != STATUS_UNAVAILABLE)
             say("the accounts cannot be read yet: %s", status_text(status));
     }

@@ -4,6 +4,10 @@
 
 #include "io/io.h"
 
+/* `tessera reset-root` writes a new password for root to this file in a SQL daemon's directory. The
+ * daemon applies and removes it when it starts. The file has the same form as the secret. */
+#define SECRET_ROOT_PASSWORD_FILE "new-root-password"
+
 /* Writes a new random secret unless the file exists. Returns the statuses of file_write. */
 MUST_USE enum status secret_make(const char *path);
 /* Returns the secret without trailing newlines. The caller passes it to secret_free. Ends the

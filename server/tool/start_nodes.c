@@ -1,8 +1,11 @@
 /* tool/start_nodes.c: `tessera start`: what is down comes back, each node for itself. One that ends
- * again at once stays down and keeps nobody else from serving. */
+ * again at once stays down and keeps nobody else from serving. `tessera reset-root` is here too,
+ * because it is a start of all nodes with a request for the first SQL daemon. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
+#include "server/process/secret.h"
 #include "server/tool/keep.h"
 #include "server/tool/start.h"
 #include "server/tool/tool.h"
@@ -65,6 +68,22 @@ static int starts_finish(struct tool_start *all) {
     }
 }
 
+/* Starts one node, or all if `node` is NULL. Returns the exit status. */
+static int start_nodes(const struct plan *plan, const struct plan_node *node) {
+    struct plan_node nodes[PLAN_NODES_MAX];
+    struct tool_start *all = calloc(1, sizeof *all);
+    if (all == NULL) die("no memory");
+    all->plan = *plan;
+    uint32_t count = node != NULL ? 1 : plan_nodes(plan, nodes);
+    if (node != NULL) nodes[0] = *node;
+    starts_hold_signals();
+    for (uint32_t i = 0; i < count; i++) start_add(all, &nodes[i]);
+    int exit_status = starts_finish(all);
+    tool_say_safe_mode(&all->plan);
+    free(all);
+    return exit_status;
+}
+
 int tool_start(int argument_count, char **arguments) {
     bool is_safe_mode = false;
     struct node_call call = {
@@ -74,19 +93,55 @@ int tool_start(int argument_count, char **arguments) {
                  "stop`, `kill` or `down`.",
         .takes = CALL_WITH_ANY_NODE,
         .own = {tool_safe_mode_setting(&is_safe_mode)}};
-    struct plan_node nodes[PLAN_NODES_MAX];
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
     if (!plan_check_for_start(&call.plan)) return 1;
-    struct tool_start *all = calloc(1, sizeof *all);
-    if (all == NULL) die("no memory");
-    all->plan = call.plan;
-    all->plan.is_safe_mode = is_safe_mode;
-    uint32_t count = call.has_node ? 1 : plan_nodes(&call.plan, nodes);
-    if (call.has_node) nodes[0] = call.node;
+    call.plan.is_safe_mode = is_safe_mode;
+    return start_nodes(&call.plan, call.has_node ? &call.node : NULL);
+}
+
+/* Prints the password only if the daemon has removed the file, which it does after the change. */
+static int reset_root(const struct plan *plan, const struct plan_node *node) {
+    char path[PLAN_PATH_BYTES_MAX], socket_path[PLAN_PATH_BYTES_MAX];
+    plan_path(plan, node, SECRET_ROOT_PASSWORD_FILE, path);
+    (void)unlink(path); /* An interrupted call may have left it. */
+    enum status status = secret_make(path);
+    if (status != STATUS_OK) {
+        fprintf(stderr, "tessera: cannot write %s: %s\n", path, status_text(status));
+        return 1;
+    }
+    struct slice password = secret_read(path);
     starts_hold_signals();
-    for (uint32_t i = 0; i < count; i++) start_add(all, &nodes[i]);
-    int exit_status = starts_finish(all);
-    tool_say_safe_mode(&all->plan);
-    free(all);
+    printf("  restarting %s, which resets the account\n", node->name);
+    keeper_end(plan, node, KEEPER_END_NODE);
+    int exit_status = start_nodes(plan, NULL);
+    if (file_exists(path)) {
+        (void)unlink(path);
+        fprintf(stderr,
+                "tessera: the reset did not finish. Run it again when the cluster serves\n");
+        exit_status = 1;
+    } else {
+        plan_socket(plan, node, "mysql.sock", socket_path);
+        printf("the new password of root@localhost is %.*s\n"
+               "log in with: mysql --socket=%s --user=root --password\n",
+               (int)password.size, (const char *)password.data, socket_path);
+    }
+    secret_free(password);
     return exit_status;
+}
+
+int tool_reset_root(int argument_count, char **arguments) {
+    bool is_safe_mode = false;
+    struct node_call call = {
+        .name = "tessera reset-root",
+        .usage = "tessera reset-root [--data DIR]\n\nGives root@localhost a new random password "
+                 "and prints it. The account gets all privileges, and\nis unlocked or created if "
+                 "necessary. The command restarts sql1, and starts all nodes that are down.",
+        .takes = CALL_WITHOUT_NODE,
+        .own = {tool_safe_mode_setting(&is_safe_mode)}};
+    struct plan_node node;
+    if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
+    if (!plan_check_for_start(&call.plan) || !plan_find(&call.plan, "sql1", &node)) return 1;
+    call.plan.is_safe_mode =
+        is_safe_mode || process_is_in_safe_mode(plan_node_pid(&call.plan, &node));
+    return reset_root(&call.plan, &node);
 }

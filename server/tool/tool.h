@@ -12,6 +12,7 @@ int tool_plan(int argument_count, char **arguments);
 int tool_down(int argument_count, char **arguments);
 int tool_status(int argument_count, char **arguments);
 int tool_start(int argument_count, char **arguments);
+int tool_reset_root(int argument_count, char **arguments);
 /* One node: stop, kill, pause, resume, pid. */
 int tool_node(int argument_count, char **arguments);
 int tool_keep(int argument_count, char **arguments);

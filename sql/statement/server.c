@@ -126,18 +126,23 @@ static enum status put(struct sql_server *server, struct waiter *waiter,
     return status == STATUS_DUPLICATE ? STATUS_OK : status;
 }
 
-static enum status bootstrap_root(struct sql_server *server, struct waiter *waiter) {
+static struct account initial_root(void) {
+    return (struct account){.user = SLICE_LITERAL("root"),
+                            .host = SLICE_LITERAL("localhost"),
+                            .plugin = SLICE_LITERAL("caching_sha2_password"),
+                            .global = PRIVILEGES_ALL};
+}
+
+static enum status put_account(struct sql_server *server, struct waiter *waiter,
+                               const struct account *account) {
     struct arena arena;
     arena_open(&arena, server->source, 0);
-    const struct account root = {.user = SLICE_LITERAL("root"),
-                                 .host = SLICE_LITERAL("localhost"),
-                                 .plugin = SLICE_LITERAL("caching_sha2_password"),
-                                 .global = PRIVILEGES_ALL};
     struct buffer bytes = buffer_of(&arena);
-    account_encode(&root, &bytes);
+    account_encode(account, &bytes);
     const struct ddl_change change = {.kind = DDL_PUT_OBJECT,
                                       .database = SYSTEM_DATABASE,
-                                      .name = account_object_name(root.user, root.host, &arena),
+                                      .name =
+                                          account_object_name(account->user, account->host, &arena),
                                       .object = buffer_slice(&bytes)};
     enum status status = put(server, waiter, &change);
     arena_close(&arena);
@@ -161,9 +166,28 @@ enum status sql_server_bootstrap(struct sql_server *server, struct waiter *waite
     if (!is_there) status = put(server, waiter, &create);
     if (status != STATUS_OK) return status;
     accounts_renew(server);
-    if (account_list_at(server->accounts, 0) == NULL) status = bootstrap_root(server, waiter);
+    const struct account root = initial_root();
+    if (account_list_at(server->accounts, 0) == NULL) status = put_account(server, waiter, &root);
     if (status == STATUS_OK) accounts_renew(server);
     return status == STATUS_OK ? fellows_join(server, waiter) : status;
+}
+
+/* The account gets a new id, so open sessions of the old one, which may be an intruder's, lose
+ * their privileges. */
+enum status sql_server_reset_root(struct sql_server *server, struct waiter *waiter,
+                                  struct slice password) {
+    const struct sql_server_options *options = &server->options;
+    struct account root = initial_root();
+    struct arena arena;
+    arena_open(&arena, server->source, 0);
+    root.numbers[ACCOUNT_ID] = random_u64(&server->random);
+    root.numbers[ACCOUNT_PASSWORD_US] = root.numbers[ACCOUNT_UNLOCKED_US] = server->wall_us;
+    enum status status = options->password_make(options->password_context, root.plugin, password,
+                                                &arena, &root.stored);
+    if (status == STATUS_OK) status = put_account(server, waiter, &root);
+    if (status == STATUS_OK) accounts_renew(server);
+    arena_close(&arena);
+    return status;
 }
 
 static bool is_expired(const struct sql_server *server, const struct account *account) {

@@ -19,7 +19,7 @@ from live import BUILD, Cases, expect, wait_until  # noqa: E402
 
 OWNER, STRANGER = 65534, 65533
 DAEMONS = ("tessera-sqld", "tessera-stored", "tessera-metad")
-COMMANDS = (("up", "--background"), ("start",), ("down",), ("status",), ("keep", "sql1"),
+COMMANDS = (("up", "--background"), ("start",), ("down",), ("status",), ("reset-root",), ("keep", "sql1"),
             *((name, "sql1") for name in ("stop", "kill", "pause", "resume", "pid")))
 EMBEDDED = ("up", "--background", "--port", "0", "--embedded", "--memory", "256M")
 
@@ -287,6 +287,9 @@ def others_are_refused(m, data):
     expect(not os.listdir(m.path("of-root")), "root wrote through another user's link")
     os.chown(f"{data}/sql1/meta.sqlite", STRANGER, STRANGER)
     m.refuses("another user", data, "start")
+    os.chown(f"{data}/cluster.conf", 0, 0)  # as after a chown without -R
+    m.refuses("chown -R", data, "status")
+    os.chown(f"{data}/cluster.conf", OWNER, OWNER)
 
 
 def owner_cannot_use_root(m):

@@ -5,8 +5,10 @@ import glob
 import os
 import re
 import signal
+import socket
 import sqlite3
 import sys
+import threading
 
 import pymysql
 
@@ -62,7 +64,9 @@ def kill_during_run(c):
 
 def crashing_event(c):
     """`slow` is under way at every death. `quick` has the same schedule."""
-    ask(c, "CREATE EVENT d.slow ON SCHEDULE EVERY 1 SECOND DO IF (SELECT COUNT(*) FROM d.rest) = 0 THEN DO SLEEP(1000); END IF",
+    ask(c, "CREATE USER tenant", "GRANT ALL ON d.* TO tenant",
+        "CREATE DEFINER = tenant EVENT d.slow ON SCHEDULE EVERY 1 SECOND "
+        "DO IF (SELECT COUNT(*) FROM d.rest) = 0 THEN DO SLEEP(1000); END IF",
         "CREATE EVENT d.quick ON SCHEDULE EVERY 1 SECOND DO DO 1")
     await_run(c)
     first = ask(c, "SELECT MAX(daemon) FROM mysql.event_attempt")[0][0]
@@ -73,9 +77,11 @@ def crashing_event(c):
     for _ in range(3):
         kill_during_run(c)
     await_rows(c, status_of("slow"), (("DISABLED",),))
-    expect(wait_until(lambda: "ALTER EVENT `d`.`slow` ENABLE" in log_of(c)), log_of(c)[-1000:])
+    enable = "ALTER DEFINER = `tenant`@`%` EVENT `d`.`slow` ENABLE"
+    expect(wait_until(lambda: enable in log_of(c)), log_of(c)[-1000:])
     expect(ask(c, status_of("quick")) == (("ENABLED",),), "the harmless event was disabled")
-    ask(c, "DROP EVENT d.quick", "ALTER EVENT d.slow ENABLE")
+    ask(c, "DROP EVENT d.quick", enable)
+    expect(ask(c, "SELECT definer FROM information_schema.events") == (("tenant@%",),), "the advice changes the definer")
     await_run(c)
 
 
@@ -188,6 +194,67 @@ def large_definitions(c):
     expect(c.pid("meta1") == controller, "the controller has ended")
 
 
+def log_in(c, password):
+    return pymysql.connect(unix_socket=f"{c.data}/sql1/mysql.sock", user="root", password=password, autocommit=True)
+
+
+def reset_root(c, *options):
+    """Checks that the printed password is needed and gives full rights, and then removes it."""
+    said = c.tool("reset-root", *options)
+    password = re.search(r"password of root@localhost is (\w+)", said)[1]
+    expect(error_of(c, "DO 1") == 1045, "root needs no password")
+    expect(password not in log_of(c), "the log has the password")
+    with log_in(c, password) as connection, connection.cursor() as cursor:
+        for statement in ("CREATE USER probe", "GRANT ALL ON *.* TO probe", "DROP USER probe",
+                          "ALTER USER root@localhost IDENTIFIED BY ''"):
+            cursor.execute(statement)
+    return said
+
+
+def lost_root(c):
+    ask(c, "CREATE USER other", "CREATE DATABASE kept", "CREATE TABLE kept.t (n INT)", "CREATE VIEW kept.v AS SELECT n FROM kept.t",
+        "ALTER USER root@localhost IDENTIFIED BY 'lost' REQUIRE SSL PASSWORD EXPIRE ACCOUNT LOCK")
+    reset_root(c)
+    ask(c, "REVOKE ALL ON *.* FROM root@localhost")
+    c.tool("down")
+    expect("in safe mode" in reset_root(c, "--safe-mode"), "the option is ignored")
+    ask(c, "DROP USER root@localhost")
+    expect("in safe mode" in reset_root(c), "the reset has ended safe mode")
+    c.tool("down")
+    c.up()
+    ask(c, "DROP USER other", "SELECT * FROM kept.v")  # the restart has not repeated the reset, and root's view works
+
+
+def other_release(c):
+    """A daemon of an earlier release closes the connection at the first message."""
+    path = f"{c.data}/sql1/peer.sock"
+    os.rename(path, f"{path}.aside")
+    with socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(path)
+        listener.listen()
+        threading.Thread(target=lambda: listener.accept()[0].recv(4096), daemon=True).start()
+        said = c.tool("status")
+    os.rename(f"{path}.aside", path)
+    expect("sql1 seems to run another release" in said, said)
+
+
+def changed_secret(c):
+    path = f"{c.data}/secret"
+    with open(path, "a", encoding="utf8") as secret:
+        secret.write("0")
+    expect("meta1 runs with another secret" in c.tool("status"), c.tool("status"))
+    os.kill(c.pid("sql1"), signal.SIGKILL)
+    expect(wait_until(lambda: "because it has another secret" in log_of(c)), log_of(c)[-1000:])
+    expect("sql1 cannot join meta1" in c.tool("status"), c.tool("status"))
+    os.remove(path)
+    expect("secret whose file is missing" in c.tool("status"), c.tool("status"))
+    said = c.tool("up", "--background", check=False)
+    expect("Restore the file" in said and not os.path.exists(path), said)
+    c.tool("down")
+    expect("gets a new secret" in c.tool("up", "--background"), "the new secret is not mentioned")
+    ask(c, "DO 1")
+
+
 def main():
     cases = Cases()
     with Cluster("--embedded") as c:
@@ -200,6 +267,9 @@ def main():
     with Cluster("--storage", "1", "--replicas", "1") as c:
         cases.run("deaths of a storage daemon count against an event", storage_deaths, c)
         cases.run("oversized changes of the dictionary get an error", large_definitions, c)
+        cases.run("reset-root brings back a root that is locked, powerless or dropped", lost_root, c)
+        cases.run("a daemon of another release is named", other_release, c)
+        cases.run("a replaced or missing secret is named as the cause", changed_secret, c)
     cases.end()
 
 

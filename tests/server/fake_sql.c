@@ -56,6 +56,12 @@ enum status sql_server_bootstrap(struct sql_server *server, struct waiter *waite
     return STATUS_OK;
 }
 
+enum status sql_server_reset_root(struct sql_server *server, struct waiter *waiter,
+                                  struct slice password) {
+    (void)password;
+    return sql_server_bootstrap(server, waiter);
+}
+
 void sql_server_answer_fellows(struct sql_server *server, struct waiter *waiter) {
     (void)server;
     while (waiter_wait(waiter, WAIT_CLUSTER) == WAIT_WOKEN) continue;
