@@ -8,14 +8,20 @@
  *       it.
  *   (ACCOUNT-3) What an account has got since the format's first days follows in groups, each of
  *       which may be missing at the end.
+ *   (ACCOUNT-4) In earlier releases a definer could run, alter and drop its routines without a
+ *       grant. So that these routines keep working, the list adds the grants to each entry that
+ *       such a release wrote. The next change of the account stores them, because it starts from
+ *       the list's copy. From then on they are ordinary grants, so REVOKE works on them.
  */
 #include "sql/catalog/account.h"
 
 #include <stdlib.h>
 
+#include "base/grow.h"
 #include "base/hash.h"
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
+#include "sql/catalog/routine.h"
 
 #define ACCOUNT_FORMAT 1
 #define ACCOUNT_PREFIX SLICE_LITERAL("account/")
@@ -160,9 +166,9 @@ static void take_roles(struct reader *reader, struct arena *arena, struct accoun
     }
 }
 
-/* ACCOUNT-3 */
-static void take_policy(struct reader *reader, struct arena *arena, struct account *out) {
-    if (reader->failed || reader_left(reader) == 0) return;
+/* ACCOUNT-3. Returns how many numbers the entry has. */
+static uint32_t take_policy(struct reader *reader, struct arena *arena, struct account *out) {
+    if (reader->failed || reader_left(reader) == 0) return 0;
     uint32_t count = take_count(reader, 8);
     for (uint32_t i = 0; i < count; i++) {
         uint64_t number = reader_u64(reader);
@@ -175,9 +181,12 @@ static void take_policy(struct reader *reader, struct arena *arena, struct accou
         out->past[i].stored = take_slice(reader, arena);
         out->past[i].set_us = reader_u64(reader);
     }
+    return count;
 }
 
-enum status account_decode(struct slice bytes, struct arena *arena, struct account *out) {
+/* The releases of ACCOUNT-4 are those that stored no ACCOUNT_ID. */
+static enum status decode(struct slice bytes, struct arena *arena, struct account *out,
+                          bool *is_old_out) {
     struct reader reader = reader_of(bytes);
     *out = (struct account){0};
     if (reader_u8(&reader) != ACCOUNT_FORMAT) return STATUS_CORRUPT;
@@ -200,8 +209,13 @@ enum status account_decode(struct slice bytes, struct arena *arena, struct accou
     for (uint32_t i = 0; i < out->table_count; i++) take_table(&reader, arena, &out->tables[i]);
     take_routines(&reader, arena, out);
     take_roles(&reader, arena, out);
-    take_policy(&reader, arena, out);
+    *is_old_out = take_policy(&reader, arena, out) <= ACCOUNT_ID;
     return reader.failed ? STATUS_CORRUPT : STATUS_OK;
+}
+
+enum status account_decode(struct slice bytes, struct arena *arena, struct account *out) {
+    bool is_old;
+    return decode(bytes, arena, out, &is_old);
 }
 
 struct slice account_object_name(struct slice user, struct slice host, struct arena *arena) {
@@ -446,6 +460,85 @@ static void list_link(struct account_list *list) {
     }
 }
 
+/* ---- implicit grants (ACCOUNT-4) ---- */
+
+#define IMPLICIT_PRIVILEGES (PRIVILEGE(EXECUTE) | PRIVILEGE(ALTER_ROUTINE))
+
+/* An account that an earlier release wrote, while the list adds its grants. */
+struct old_account {
+    struct account *account;
+    struct account stored; /* without the added grants, which need not be searched */
+    uint32_t routine_capacity;
+    struct old_account *next;
+};
+
+/* Every matching pattern must have the privileges, because only one of them counts. */
+static bool holds_implicit_privileges(const struct account *account, struct slice database) {
+    bool has_match = false;
+    for (uint32_t i = 0; i < account->database_count; i++) {
+        const struct account_database *entry = &account->databases[i];
+        if (!collation_like(COLLATION_UTF8MB4_BIN, database, entry->pattern, '\\')) continue;
+        if ((IMPLICIT_PRIVILEGES & ~entry->privileges) != 0) return false;
+        has_match = true;
+    }
+    return has_match;
+}
+
+static void add_implicit_grant(struct old_account *old, struct slice database,
+                               const struct stored_routine *routine, struct arena *arena) {
+    struct account *account = old->account;
+    if (holds_implicit_privileges(account, database)) return;
+    const struct account_routine *stored =
+        account_routine_find(&old->stored, database, routine->kind, routine->name);
+    if (stored != NULL) {
+        account->routines[stored - old->stored.routines].privileges |= IMPLICIT_PRIVILEGES;
+        return;
+    }
+    account->routines = array_grow(arena, account->routines, account->routine_count,
+                                   &old->routine_capacity, sizeof *account->routines);
+    account->routines[account->routine_count++] =
+        (struct account_routine){.database = arena_copy(arena, database),
+                                 .name = arena_copy(arena, routine->name),
+                                 .kind = routine->kind,
+                                 .privileges = IMPLICIT_PRIVILEGES};
+}
+
+/* `by_place` has an item for each account of the list. */
+static void add_implicit_grants_in(struct account_list *list, const struct schema *schema,
+                                   struct slice database, struct old_account **by_place) {
+    struct schema_cursor cursor = {0};
+    struct slice key, bytes;
+    while (schema_next_object(schema, database, &cursor, &key, &bytes)) {
+        struct stored_routine routine;
+        if (!routine_peek(key, bytes, &routine) || !routine.has_implicit_grant) continue;
+        const struct account *definer =
+            account_list_find(list, routine.definer.user, routine.definer.host);
+        if (definer != NULL && by_place[definer->place] != NULL)
+            add_implicit_grant(by_place[definer->place], database, &routine, &list->arena);
+    }
+}
+
+static void add_implicit_grants(struct account_list *list, const struct schema *schema,
+                                struct old_account *first) {
+    struct old_account **by_place =
+        arena_alloc_zeroed(&list->arena, list->count * sizeof *by_place);
+    for (struct old_account *old = first; old != NULL; old = old->next)
+        by_place[old->account->place] = old;
+    struct schema_cursor cursor = {0};
+    struct slice database;
+    while (schema_next_database(schema, &cursor, &database))
+        add_implicit_grants_in(list, schema, database, by_place);
+}
+
+static struct old_account *old_account_new(struct account *account, struct old_account *next,
+                                           struct arena *arena) {
+    struct old_account *old = arena_new(arena, struct old_account);
+    *old = (struct old_account){account, *account, account->routine_count, next};
+    return old;
+}
+
+/* ---- reading the list ---- */
+
 static bool has_prefix(struct slice name) {
     return name.size >= ACCOUNT_PREFIX.size &&
            slice_equal(slice_part(name, 0, ACCOUNT_PREFIX.size), ACCOUNT_PREFIX);
@@ -463,15 +556,20 @@ void account_list_renew(struct account_list *list, const struct schema *schema) 
     list->has_password = list->has_lost_roles = false;
     list->version = schema_version(schema);
     cursor = (struct schema_cursor){0};
+    struct old_account *old_accounts = NULL;
     while (schema_next_object(schema, database, &cursor, &name, &bytes)) {
         struct account *account = arena_new(&list->arena, struct account);
-        if (!has_prefix(name) || account_decode(bytes, &list->arena, account) != STATUS_OK)
+        bool is_old;
+        if (!has_prefix(name) || decode(bytes, &list->arena, account, &is_old) != STATUS_OK)
             continue;
+        if (is_old && (IMPLICIT_PRIVILEGES & ~account->global) != 0)
+            old_accounts = old_account_new(account, old_accounts, &list->arena);
         list->accounts[list->count++] = account;
         list->has_password |= account->stored.size > 0;
     }
     if (list->count > 0) qsort(list->accounts, list->count, sizeof *list->accounts, by_rank);
     list_link(list);
+    if (old_accounts != NULL) add_implicit_grants(list, schema, old_accounts);
 }
 
 const struct account *account_list_at(const struct account_list *list, uint32_t place) {

@@ -12,7 +12,8 @@
 #include "sql/common/quote.h"
 #include "sql/parse/ast_print.h"
 
-#define ROUTINE_FORMAT 1
+/* Both formats have the same fields. The number only records has_implicit_grant. */
+enum { ROUTINE_FORMAT_IMPLICIT_GRANT = 1, ROUTINE_FORMAT = 2 };
 
 const char *routine_kind_name(enum ast_routine_kind kind) {
     static const char *const names[] = {[AST_PROCEDURE] = "PROCEDURE",
@@ -22,11 +23,17 @@ const char *routine_kind_name(enum ast_routine_kind kind) {
     return names[kind];
 }
 
+static const char *const prefixes[] = {[AST_PROCEDURE] = "procedure/",
+                                       [AST_FUNCTION] = "function/",
+                                       [AST_TRIGGER] = "triggers/",
+                                       [AST_EVENT] = "event/"};
+
+static bool key_is_of_kind(struct slice key, enum ast_routine_kind kind) {
+    struct slice prefix = slice_of_text(prefixes[kind]);
+    return key.size > prefix.size && slice_equal(slice_part(key, 0, prefix.size), prefix);
+}
+
 struct slice routine_key(struct arena *arena, enum ast_routine_kind kind, struct slice name) {
-    static const char *const prefixes[] = {[AST_PROCEDURE] = "procedure/",
-                                           [AST_FUNCTION] = "function/",
-                                           [AST_TRIGGER] = "triggers/",
-                                           [AST_EVENT] = "event/"};
     struct buffer key = buffer_of(arena);
     buffer_append(&key, slice_of_text(prefixes[kind]));
     buffer_append(&key, kind == AST_TRIGGER ? name
@@ -86,8 +93,10 @@ static void take_schedule(struct reader *reader, struct stored_schedule *out) {
 }
 
 void routine_encode(const struct stored_routine *routine, struct buffer *out) {
+    const uint8_t format =
+        routine->has_implicit_grant ? ROUTINE_FORMAT_IMPLICIT_GRANT : ROUTINE_FORMAT;
     const uint8_t fixed[] = {
-        ROUTINE_FORMAT,  routine->kind, routine->is_invoker, routine->is_deterministic,
+        format,          routine->kind, routine->is_invoker, routine->is_deterministic,
         routine->access, routine->time, routine->event};
     const struct slice slices[] = {routine->definer.user,
                                    routine->definer.host,
@@ -130,9 +139,10 @@ static void take_parameters(struct reader *reader, struct arena *arena,
     }
 }
 
-bool routine_decode(struct reader *reader, struct arena *arena, struct stored_routine *out) {
+/* Returns false for an unknown format. */
+static bool take_head(struct reader *reader, struct stored_routine *out) {
     uint8_t format = reader_u8(reader);
-    *out = (struct stored_routine){0};
+    *out = (struct stored_routine){.has_implicit_grant = format == ROUTINE_FORMAT_IMPLICIT_GRANT};
     uint8_t *const fixed[] = {&out->kind,   &out->is_invoker, &out->is_deterministic,
                               &out->access, &out->time,       &out->event};
     struct slice *const slices[] = {&out->definer.user,
@@ -150,10 +160,21 @@ bool routine_decode(struct reader *reader, struct arena *arena, struct stored_ro
     for (size_t i = 0; i < ARRAY_COUNT(slices); i++) *slices[i] = take_slice(reader);
     out->created_us = reader_u64(reader);
     out->altered_us = reader_u64(reader);
+    return format == ROUTINE_FORMAT || out->has_implicit_grant;
+}
+
+bool routine_peek(struct slice key, struct slice bytes, struct stored_routine *out) {
+    struct reader reader = reader_of(bytes);
+    bool is_routine = key_is_of_kind(key, AST_PROCEDURE) || key_is_of_kind(key, AST_FUNCTION);
+    return is_routine && take_head(&reader, out) && !reader.failed;
+}
+
+bool routine_decode(struct reader *reader, struct arena *arena, struct stored_routine *out) {
+    bool is_known = take_head(reader, out);
     take_parameters(reader, arena, out);
     if (out->kind == AST_FUNCTION) column_type_decode(reader, arena, &out->returns);
     if (out->kind == AST_EVENT) take_schedule(reader, &out->schedule);
-    return format == ROUTINE_FORMAT && !reader->failed;
+    return is_known && !reader->failed;
 }
 
 bool routine_find(struct session *session, enum ast_routine_kind kind, const struct ast_name *name,
@@ -200,12 +221,10 @@ bool table_has_triggers(struct session *session, struct slice database, struct s
 bool trigger_find(struct session *session, struct slice database, struct slice name,
                   struct stored_triggers *all_out, uint32_t *place_out) {
     struct arena *arena = session->frame->arena;
-    struct slice prefix = routine_key(arena, AST_TRIGGER, SLICE_EMPTY), key, bytes;
+    struct slice key, bytes;
     struct schema_cursor cursor = {0};
     while (schema_next_object(session->schema, database, &cursor, &key, &bytes)) {
-        bool is_list =
-            key.size > prefix.size && slice_equal(slice_part(key, 0, prefix.size), prefix);
-        if (!is_list) continue;
+        if (!key_is_of_kind(key, AST_TRIGGER)) continue;
         triggers_decode(arena_copy(arena, bytes), arena, all_out);
         for (*place_out = 0; *place_out < all_out->count; ++*place_out)
             if (slice_equal_nocase(all_out->items[*place_out].name, name)) return true;

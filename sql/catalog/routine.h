@@ -42,6 +42,8 @@ struct stored_routine {
     struct column_type returns; /* of a function */
     struct stored_parameter *parameters;
     uint32_t parameter_count;
+    /* It dates from the releases in which a definer needed no grant on its own routines. */
+    bool has_implicit_grant;
     /* triggers */
     uint8_t time, event; /* enum ast_trigger_time, enum ast_trigger_event */
     struct slice table;
@@ -62,6 +64,9 @@ void routine_encode(const struct stored_routine *routine, struct buffer *out);
 /* Slices are those of the bytes. */
 MUST_USE bool routine_decode(struct reader *reader, struct arena *arena,
                              struct stored_routine *out);
+/* Decodes the fields before the parameters, which needs no memory. Returns false unless `key` is
+ * that of a procedure or a function. */
+MUST_USE bool routine_peek(struct slice key, struct slice bytes, struct stored_routine *out);
 /* A procedure, function or event, in the statement's arena. `bytes_out`: the whole object, or
  * NULL. */
 bool routine_find(struct session *session, enum ast_routine_kind kind, const struct ast_name *name,
