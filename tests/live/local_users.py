@@ -15,7 +15,7 @@ import tempfile
 import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import BUILD, Cases, expect, wait_until  # noqa: E402
+from live import BUILD, ROOT, Cases, expect, wait_until  # noqa: E402
 
 OWNER, STRANGER = 65534, 65533
 DAEMONS = ("tessera-sqld", "tessera-stored", "tessera-metad")
@@ -300,6 +300,42 @@ def owner_cannot_use_root(m):
         os.unlink(f"{data}/{name}")
 
 
+def quickstart_directory(m, name, parent=(0o755, -1), tree=(0o755, -1)):
+    """Makes a source tree in a parent directory, each with a mode and an owner. Returns the directory that
+    ./quickstart chooses there, after a cluster has started in it."""
+    path, home = m.path(name, "tree"), m.path("home")
+    os.makedirs(f"{path}/build/server")
+    os.makedirs(home, 0o700, exist_ok=True)
+    for program in ("tessera", *DAEMONS):
+        os.link(m.path(program), f"{path}/build/server/{program}")
+    for directory, (bits, owner) in ((m.path(name), parent), (path, tree), (f"{path}/build", (0o755, -1)), (f"{path}/build/server", (0o755, -1))):
+        os.chmod(directory, bits)
+        os.chown(directory, owner, owner)
+
+    def call(function):
+        return subprocess.check_output(["bash", "-euc", f'. "$0"; {function}', f"{ROOT}/etc/data_directory.sh"], cwd=path, text=True,
+                                       env={"PATH": os.environ["PATH"], "HOME": home}).strip()
+
+    chosen = call("data_directory_choose build/server/tessera")
+    data = m.data(os.path.join(path, chosen))
+    m.tool(data, *EMBEDDED)
+    m.tool(data, "down")
+    os.chmod(m.path(name), 0o755)
+    expect(call("data_directory_find") == chosen, f"a later run must find {chosen}, although the tree may be safe by then")
+    return chosen
+
+
+def quickstart_avoids_writable_tree(m):
+    expect(quickstart_directory(m, "safe") == "tessera-data", "a safe tree holds its own data")
+    expect(quickstart_directory(m, "open", parent=(0o777, -1)).startswith(m.path("home")), "below an open directory")
+
+
+def quickstart_as_root(m):
+    expect(quickstart_directory(m, "theirs", tree=(0o755, OWNER)) == "tessera-data", "another user's tree holds that user's data")
+    for name, parent, tree in (("unreachable", (0o700, 0), (0o755, OWNER)), ("below", (0o755, OWNER), (0o755, 0))):
+        expect(quickstart_directory(m, name, parent, tree).startswith(m.path("home")), f"the tree '{name}' cannot hold the data")
+
+
 def several_users(m):
     """Returns the number of failures. Passes are not counted, because tests/count must also hold without root."""
     cases, data = Cases(), m.data("owned", OWNER)
@@ -307,6 +343,7 @@ def several_users(m):
     cases.run("a daemon that root starts runs as the owner", daemon_runs_as_owner, m)
     cases.run("directories, links and files of other users are refused", others_are_refused, m, data)
     cases.run("the owner's links do not make root write elsewhere", owner_cannot_use_root, m)
+    cases.run("quickstart finds a place for root in and below directories of another user", quickstart_as_root, m)
     return cases.failed
 
 
@@ -323,6 +360,7 @@ def main():
             cases.run("so does a SQL daemon for its client socket", client_socket_directory, m)
             cases.run("links and FIFOs in a cluster's directory are refused", planted_entries, m)
             cases.run("the short directory for sockets is checked", short_socket_directory, m)
+            cases.run("quickstart keeps the data out of a tree that others can replace", quickstart_avoids_writable_tree, m)
             if os.geteuid() == 0:
                 cases.failed += several_users(m)
             else:
