@@ -112,7 +112,7 @@ def will_not_start(c):
     """Its socket's place is taken, so the daemon ends at once, again and again."""
     place, pid = os.path.join(c.data, "store2", "peer.sock"), c.pid("store2")
     os.unlink(place)
-    os.mkdir(place)
+    os.mkdir(place, 0o700)
     os.kill(pid, signal.SIGKILL)
     within(20, lambda: "4 times in a row" in c.tool("status"), lambda: c.tool("status"))
     status = c.tool("status")
