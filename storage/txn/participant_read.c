@@ -31,6 +31,7 @@ struct read_answer {
     size_t arena_bytes_max; /* PARTICIPANT-READ-5: the arena holds what is collected */
     size_t probed_bytes;    /* that the rows of a probe would take */
     bool is_collected, is_keys_only, is_with_keys, has_stubs;
+    bool has_prefixes; /* a key or a lock hash comes before each row */
 };
 
 static void read_refuse(struct run *run, enum status status, uint32_t detail) {
@@ -144,25 +145,30 @@ static void read_put_key(struct position_scan *scan, struct slice key, struct sl
     store_le16(rows->data + at, (uint16_t)(rows->size - at - 2));
 }
 
+/* Most rows have no prefix, so this stays out of their path. */
+__attribute__((noinline)) static void read_put_prefixes(struct position_scan *scan,
+                                                        struct slice key, struct slice row) {
+    struct read_answer *answer = scan->context;
+    if (answer->is_with_keys) read_put_key(scan, key, row, &answer->rows);
+    if ((scan->lock_flags & READ_WITH_LOCK_HASH) == 0) return;
+    uint8_t hash[sizeof(uint64_t)];
+    store_le64(hash, hash_bytes(key));
+    buffer_append(&answer->rows, slice_of(hash, sizeof hash));
+}
+
 /* Opens a row of the answer with the prefixes that the request asks for. */
-static size_t read_open_row(struct position_scan *scan, struct slice key, struct slice row) {
+static inline size_t read_open_row(struct position_scan *scan, struct slice key, struct slice row) {
     struct read_answer *answer = scan->context;
     size_t opened = pack_row_open(&answer->rows, answer->is_collected ? 0 : scan->position);
-    if (answer->is_with_keys) read_put_key(scan, key, row, &answer->rows);
-    if ((scan->lock_flags & READ_WITH_LOCK_HASH) != 0) {
-        uint8_t hash[sizeof(uint64_t)];
-        store_le64(hash, hash_bytes(key));
-        buffer_append(&answer->rows, slice_of(hash, sizeof hash));
-    }
+    if (answer->has_prefixes) read_put_prefixes(scan, key, row);
     return opened;
 }
 
 /* A row into the answer, through the program's outputs. BUSY: the answer is as it was. */
-static enum status read_put(struct position_scan *scan, struct slice key, struct slice row) {
+static inline enum status read_put(struct position_scan *scan, struct slice key, struct slice row) {
     CHECK(!((struct read_answer *)scan->context)->is_collected);
     struct read_answer *answer = scan->context;
-    bool is_bare = !answer->is_with_keys && (scan->lock_flags & READ_WITH_LOCK_HASH) == 0;
-    if (scan->program_run == NULL && is_bare && !answer->is_keys_only) {
+    if (scan->program_run == NULL && !answer->has_prefixes && !answer->is_keys_only) {
         pack_row(&answer->rows, scan->position, row);
         answer->row_count++;
         return STATUS_OK;
@@ -366,6 +372,8 @@ struct run_end participant_read(struct run *run) {
                                .byte_limit = read->byte_limit,
                                .is_keys_only = (read->flags & READ_KEYS_ONLY) != 0,
                                .is_with_keys = (read->flags & READ_WITH_KEYS) != 0};
+    rows.has_prefixes = rows.is_with_keys || (read->lock_mode != LOCK_NONE &&
+                                              (read->lock_flags & READ_WITH_LOCK_HASH) != 0);
     scan.context = &rows;
     enum status status = read_view(run, &scan.view);
     if (status == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, scan.view.writer};
