@@ -8,7 +8,8 @@
  *       under way in the job. So a daemon may ask again after anything was lost.
  *   (DICTIONARY-2) One request a decision, in the order of arrival. While a job is under way only
  *       objects may go: one may be the table lock of a session for which others wait, whose
- *       transactions the job waits for.
+ *       transactions the job waits for. Accounts may also be written, because a job can wait
+ *       without end for the statements of an account that an administrator wants to lock.
  *   (DICTIONARY-4) A dropped table's rows go once no SQL daemon uses a version that still has it;
  *       nobody waits for that.
  *   (DICTIONARY-5) Who gives up, or has waited long enough for his turn, is taken out of the queue.
@@ -21,6 +22,7 @@
 #include <inttypes.h>
 
 #include "meta/controller_private.h"
+#include "row/object_name.h"
 #include "wire/pack.h"
 
 #define LOCKED_QUEUE_US 100000 /* DICTIONARY-8 */
@@ -173,12 +175,20 @@ static bool kind_is_job(uint8_t kind) {
            kind == DDL_REBUILD_TABLE || kind == DDL_EXCHANGE_PARTITION;
 }
 
+/* (DICTIONARY-2) No job reads or writes an account, so their order does not matter. */
+static bool may_pass_job(const struct ddl *ddl) {
+    const struct slice prefix = SLICE_LITERAL(ACCOUNT_OBJECT_PREFIX);
+    if (ddl->ddl_kind == DDL_DROP_OBJECT) return true;
+    return (ddl->ddl_kind == DDL_PUT_OBJECT || ddl->ddl_kind == DDL_ADD_OBJECT) &&
+           ddl->name.size > prefix.size &&
+           slice_equal(slice_part(ddl->name, 0, prefix.size), prefix);
+}
+
 /* (DICTIONARY-2) NULL: nobody's turn has come. */
 static struct matter *queue_first(const struct changes *changes) {
     LIST_EACH(link, &changes->queue) {
         struct matter *matter = CONTAINER_OF(link, struct matter, link);
-        if (changes->job.kind == 0 || matter->message->ddl.ddl_kind == DDL_DROP_OBJECT)
-            return matter;
+        if (changes->job.kind == 0 || may_pass_job(&matter->message->ddl)) return matter;
     }
     return NULL;
 }

@@ -19,12 +19,13 @@
 
 #include "base/grow.h"
 #include "base/hash.h"
+#include "row/object_name.h"
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
 
 #define ACCOUNT_FORMAT 1
-#define ACCOUNT_PREFIX SLICE_LITERAL("account/")
+#define ACCOUNT_PREFIX SLICE_LITERAL(ACCOUNT_OBJECT_PREFIX)
 
 struct account_list {
     struct arena arena; /* ACCOUNT-2 */

@@ -97,6 +97,23 @@ def later_statements_queue_until_a_kill(ports):
     holder.do("COMMIT")
 
 
+def accounts_change_while_a_table_change_waits(ports):
+    sleeper, changer, watcher = fresh(ports)
+    slept = sleeper.start("DO SLEEP(60)")
+    expect(wait_until(lambda: watcher.rows("SELECT 1 FROM information_schema.processlist WHERE info = 'DO SLEEP(60)'")), "it does not run")
+    changed = changer.start("ALTER TABLE t ADD KEY (v, id)")
+    watcher.do("SET lock_wait_timeout = 1")
+    try:
+        expect(wait_until(lambda: watcher.error("CREATE OR REPLACE VIEW queued AS SELECT 1") == 1205), "no change is under way")
+        error = watcher.error("SET lock_wait_timeout = 10", "CREATE USER intruder", "GRANT ALL ON d.* TO intruder",
+                              "ALTER USER intruder ACCOUNT LOCK", "REVOKE ALL ON d.* FROM intruder", "DROP USER intruder")
+        expect(error is None and not changed.done(), f"the accounts cannot be changed: {error}")
+    finally:
+        watcher.do(f"KILL QUERY {sleeper.id}")
+        slept.result()
+    expect(changed.result() is None, f"the change fails with {changed.result()}")
+
+
 def no_cycle_through_a_waiting_change(ports):
     """The awaited transaction needs a row of a second one, which then wants the table."""
     holder, changer, second = fresh(ports)
@@ -175,6 +192,7 @@ def main():
         cluster.mysql("CREATE DATABASE d")
         ports = cluster.sql_ports()
         for case in (no_update_is_lost, transactions_stay_whole, later_statements_queue_until_a_kill,
+                     accounts_change_while_a_table_change_waits,
                      no_cycle_through_a_waiting_change, table_locks_exclude_each_other, errors_mean_not_committed):
             cases.run(case.__name__.replace("_", " "), case, ports)
         cases.run("a dead daemon commits nothing", a_dead_daemon_commits_nothing, cluster, ports)
