@@ -29,5 +29,6 @@ sources = files(
     'storage_option.c',
     'system_table.c',
     'temporary.c',
+    'variable_privilege.c',
     'view.c',
 )

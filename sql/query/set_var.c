@@ -6,6 +6,7 @@
  */
 #include "base/text.h"
 #include "row/text/collation.h"
+#include "sql/catalog/variable_privilege.h"
 #include "sql/parse/hint.h"
 #include "sql/query/query.h"
 
@@ -79,12 +80,14 @@ static struct value value_of_item(const struct hint_item *item) {
     return is_number ? value_of_uint(number) : value_of_string(item->text, COLLATION_DEFAULT);
 }
 
-/* An error becomes a warning. */
-static enum status put(struct session *session, enum variable variable, const struct value *value) {
+/* An error becomes a warning. One of the privileges `needed` must be held, unless it is 0. */
+static enum status put(struct session *session, enum variable variable, const struct value *value,
+                       uint64_t needed) {
     struct diagnostics *heard = session->frame->diagnostics, own;
     diagnostics_open(&own, session->frame->arena, 1);
     session->frame->diagnostics = &own;
-    enum status status = settings_put(session, variable, value);
+    enum status status = needed == 0 ? STATUS_OK : privilege_check_global(session, needed);
+    if (status == STATUS_OK) status = settings_put(session, variable, value);
     session->frame->diagnostics = heard;
     if (status == STATUS_OK || own.error.number == 0) return status;
     diagnostics_warn_text(heard, (enum mysql_error)own.error.number, "%s",
@@ -109,7 +112,8 @@ static void set_one(struct session *session, const struct hint *hint,
     struct value value = value_of_item(&hint->items[1]);
     struct variable_before *kept = arena_new(session->frame->arena, struct variable_before);
     *kept = (struct variable_before){variable, value_copy(&old, session->frame->arena), *before};
-    if (put(session, variable, &value) == STATUS_OK) *before = kept;
+    if (put(session, variable, &value, variable_session_privileges(variable)) == STATUS_OK)
+        *before = kept;
 }
 
 struct variable_before *set_var_begin(struct session *session, struct slice hints) {
@@ -122,7 +126,7 @@ struct variable_before *set_var_begin(struct session *session, struct slice hint
 
 void set_var_end(struct session *session, struct variable_before *before) {
     for (; before != NULL; before = before->next) {
-        enum status status = put(session, before->variable, &before->value);
+        enum status status = put(session, before->variable, &before->value, 0);
         CHECK(status == STATUS_OK); /* it had the value */
     }
 }
