@@ -9,6 +9,7 @@
 #include <float.h>
 #include <math.h>
 
+#include "base/effort.h"
 #include "base/text.h"
 #include "row/json.h"
 #include "row/temporal.h"
@@ -238,8 +239,10 @@ static struct slice trim_spaces_behind(struct slice text) {
 }
 
 /* 0: no such member. */
-static uint32_t member_of(const struct column_type *type, struct slice name) {
+static uint32_t member_of(const struct conversion *c, struct slice name) {
+    const struct column_type *type = c->type;
     for (uint16_t i = 0; i < type->member_count; i++) {
+        waiter_count(c->options->waiter, EFFORT_ITEM + name.size);
         if (collation_equal(type->collation, type->members[i], name)) return i + UINT32_C(1);
     }
     return 0;
@@ -257,7 +260,7 @@ static enum status to_enum(const struct conversion *c, struct value *out) {
     struct slice text;
     if (c->value->kind == VALUE_ENUM || value_is_number(c->value)) return enum_of_number(c, out);
     enum status status = text_of(c, &text);
-    uint32_t member = member_of(c->type, trim_spaces_behind(text));
+    uint32_t member = member_of(c, trim_spaces_behind(text));
     if (member != 0) {
         *out = (struct value){.kind = VALUE_ENUM, .u = member};
         return status;
@@ -268,13 +271,18 @@ static enum status to_enum(const struct conversion *c, struct value *out) {
     return enum_of_number(&as_number, out);
 }
 
-static enum status set_of_text(const struct column_type *type, struct slice text, uint64_t *out) {
+/* A SET has at most 64 members, so a text with more names than this only repeats them. The rest of
+ * it is cut off, because a conversion cannot be killed. */
+#define SET_NAMES_MAX 4096
+
+static enum status set_of_text(const struct conversion *c, struct slice text, uint64_t *out) {
     enum status status = STATUS_OK;
     *out = 0;
-    while (text.size > 0) {
+    for (uint32_t count = 0; text.size > 0; count++) {
+        if (count == SET_NAMES_MAX) return STATUS_TRUNCATED;
         const uint8_t *comma = memchr(text.data, ',', text.size);
         size_t size = comma == NULL ? text.size : (size_t)(comma - text.data);
-        uint32_t member = member_of(type, trim_spaces_behind(slice_part(text, 0, size)));
+        uint32_t member = member_of(c, trim_spaces_behind(slice_part(text, 0, size)));
         if (member == 0) {
             status = STATUS_TRUNCATED;
         } else {
@@ -295,7 +303,7 @@ static enum status to_set(const struct conversion *c, struct value *out) {
     } else {
         struct slice text;
         status = text_of(c, &text);
-        enum status members = set_of_text(c->type, text, &bits);
+        enum status members = set_of_text(c, text, &bits);
         uint64_t number; /* '3' is the first two members, unless it is one */
         if (bits == 0 && text_parse_u64(text, &number) == STATUS_OK && (number & ~known) == 0)
             bits = number;

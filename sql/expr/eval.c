@@ -300,7 +300,7 @@ static enum status like_escape(const struct expr *expr, struct eval_context *con
 static enum status like_matches(const struct expr *expr, struct eval_context *context,
                                 const struct value texts[2], uint32_t escape, bool *matches_out) {
     struct slice text = value_slice(&texts[0]), pattern = value_slice(&texts[1]);
-    if (text.size <= LIKE_BYTES_SHORT) {
+    if (text.size <= LIKE_BYTES_SHORT && pattern.size <= LIKE_BYTES_SHORT) {
         struct effort effort = {.waiter = context->waiter};
         *matches_out = collation_like_long(expr->collation, text, pattern, escape, &effort);
         return STATUS_OK;

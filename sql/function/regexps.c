@@ -13,6 +13,10 @@
  *   (FUNCTION-REGEXPS-4) ICU allocates with malloc, partly on another thread, so its memory is
  *       charged to the connection by estimate: the compiled pattern before it is compiled, and the
  *       backtracking stack as the search takes steps.
+ *   (FUNCTION-REGEXPS-5) One step of ICU, such as a back reference, can read the whole text,
+ *       and ICU calls back only after 10,000 steps. So it gets a long text in chunks, and others
+ *       run when it moves to another chunk. After KILL, every move forward ends at the end of the
+ *       text. ICU then reaches its callback soon, and a match that it reports is discarded.
  *   - A search has a bounded number of steps and a bounded stack (regexp_time_limit,
  *     regexp_stack_limit of MySQL): errors 3699 and 3698.
  */
@@ -23,6 +27,7 @@
 
 #include <unicode/uregex.h>
 #include <unicode/ustring.h>
+#include <unicode/utext.h>
 
 #define REGEXP_TIME_LIMIT   32
 #define REGEXP_STACK_BYTES  8000000
@@ -220,6 +225,77 @@ static void take_turns(const struct search *search) {
     CHECK(U_SUCCESS(code));
 }
 
+/* ---- long texts (FUNCTION-REGEXPS-5) ---- */
+
+#define CHUNK_UNITS 2048
+
+/* The following is a provider of ICU's UText. `context` is the units, `a` is their count, and `p`
+ * is the waiter. */
+static int64_t U_CALLCONV chunks_length(UText *text) { return text->a; }
+
+static UBool U_CALLCONV chunks_access(UText *text, int64_t index, UBool is_forward) {
+    const UChar *units = text->context;
+    struct waiter *waiter = (struct waiter *)(uintptr_t)text->p;
+    waiter_count(waiter, CHUNK_UNITS);
+    index = is_forward && waiter_must_stop(waiter) ? text->a : MAX(0, MIN(index, text->a));
+    int64_t start = MAX(0, index - CHUNK_UNITS / 2), limit = MIN(text->a, index + CHUNK_UNITS / 2);
+    if (start > 0 && U16_IS_TRAIL(units[start])) start--; /* No surrogate pair is divided. */
+    if (limit < text->a && U16_IS_TRAIL(units[limit])) limit++;
+    text->chunkContents = units + start;
+    text->chunkNativeStart = start;
+    text->chunkNativeLimit = limit;
+    text->chunkLength = text->nativeIndexingLimit = (int32_t)(limit - start);
+    text->chunkOffset = (int32_t)(index - start);
+    return is_forward ? index < text->a : index > 0;
+}
+
+/* shape fixed by ICU */
+static int32_t U_CALLCONV chunks_extract(UText *text, int64_t start, int64_t limit, UChar *to,
+                                         int32_t capacity, UErrorCode *code) {
+    UText whole = UTEXT_INITIALIZER;
+    utext_openUChars(&whole, text->context, text->a, code);
+    int32_t size = U_FAILURE(*code) ? 0 : utext_extract(&whole, start, limit, to, capacity, code);
+    utext_close(&whole);
+    (void)chunks_access(text, limit, true);
+    return size;
+}
+
+/* The units are never copied, because they outlive the search. */
+static UText *U_CALLCONV chunks_clone(UText *to, const UText *from, UBool is_deep,
+                                      UErrorCode *code) {
+    if (is_deep) *code = U_UNSUPPORTED_ERROR;
+    to = utext_setup(to, 0, code);
+    if (U_FAILURE(*code)) return to;
+    to->pFuncs = from->pFuncs;
+    to->context = from->context;
+    to->a = from->a;
+    to->p = from->p;
+    (void)chunks_access(to, from->chunkNativeStart + from->chunkOffset, true);
+    return to;
+}
+
+static enum status set_text(const struct search *search) {
+    static const UTextFuncs chunks = {.tableSize = sizeof chunks,
+                                      .clone = chunks_clone,
+                                      .nativeLength = chunks_length,
+                                      .access = chunks_access,
+                                      .extract = chunks_extract};
+    UErrorCode code = U_ZERO_ERROR;
+    if (search->text.size <= 2 * CHUNK_UNITS) {
+        uregex_setText(search->regex, search->text.units, search->text.size, &code);
+    } else {
+        UText text = UTEXT_INITIALIZER;
+        utext_setup(&text, 0, &code);
+        text.pFuncs = &chunks;
+        text.context = search->text.units;
+        text.a = search->text.size;
+        text.p = search->context->waiter;
+        uregex_setUText(search->regex, &text, &code); /* ICU keeps a clone. */
+        utext_close(&text);
+    }
+    return U_FAILURE(code) ? tell(search, code, NULL) : STATUS_OK;
+}
+
 /* ---- compiling (FUNCTION-REGEXPS-3) ---- */
 
 struct compilation {
@@ -291,8 +367,7 @@ static enum status open_regex(struct search *search) {
     uregex_setTimeLimit(search->regex, REGEXP_TIME_LIMIT, &code);
     uregex_setStackLimit(search->regex, REGEXP_STACK_BYTES, &code);
     take_turns(search);
-    uregex_setText(search->regex, search->text.units, search->text.size, &code);
-    return U_FAILURE(code) ? tell(search, code, NULL) : STATUS_OK;
+    return U_FAILURE(code) ? tell(search, code, NULL) : set_text(search);
 }
 
 /* ---- patterns that are kept ---- */
@@ -333,13 +408,11 @@ static enum status take_kept(struct search *search, bool *is_kept_out) {
     *is_kept_out = false;
     for (uint32_t i = 0; regexps != NULL && i < regexps->count; i++) {
         if (regexps->items[i].expr != search->expr) continue;
-        UErrorCode code = U_ZERO_ERROR;
         search->regex = regexps->items[i].regex;
         search->charge = &regexps->items[i].charge;
         *is_kept_out = true;
         take_turns(search);
-        uregex_setText(search->regex, search->text.units, search->text.size, &code);
-        return U_FAILURE(code) ? tell(search, code, NULL) : STATUS_OK;
+        return set_text(search);
     }
     return open_regex(search);
 }
@@ -367,13 +440,21 @@ static enum status with_pattern(struct search *search, search_function *function
     return status;
 }
 
+/* (FUNCTION-REGEXPS-5) Returns ICU's answer to a search, unless the statement has been killed. */
+static bool has_found(const struct search *search, UBool answer, UErrorCode *code) {
+    if (!waiter_must_stop(search->context->waiter)) return answer != 0;
+    *code = U_REGEX_STOPPED_BY_CALLER;
+    return false;
+}
+
 /* The n-th match from the place on. */
 static enum status find(struct search *search, bool *is_found_out) {
     UErrorCode code = U_ZERO_ERROR;
-    *is_found_out = uregex_find(search->regex, (int32_t)search->place, &code) != 0;
+    *is_found_out =
+        has_found(search, uregex_find(search->regex, (int32_t)search->place, &code), &code);
     for (int64_t i = 1; i < search->occurrence && *is_found_out && U_SUCCESS(code); i++) {
         waiter_count(search->context->waiter, MATCH_CHARS + (uint64_t)search->pattern.size);
-        *is_found_out = uregex_findNext(search->regex, &code) != 0;
+        *is_found_out = has_found(search, uregex_findNext(search->regex, &code), &code);
     }
     return U_FAILURE(code) ? tell(search, code, NULL) : STATUS_OK;
 }
@@ -470,7 +551,8 @@ static enum status replace_once(struct search *search, struct wide *made, int32_
     uregex_setRegion(search->regex, (int32_t)search->place, search->text.size, &code);
     uregex_useAnchoringBounds(search->regex, 0, &code); /* ^ is where the text begins */
     uregex_useTransparentBounds(search->regex, 1, &code);
-    for (int64_t number = 1; uregex_findNext(search->regex, &code) != 0; number++) {
+    for (int64_t number = 1; has_found(search, uregex_findNext(search->regex, &code), &code);
+         number++) {
         function_count(search->context, &count, MATCH_CHARS + (size_t)more);
         int32_t from = copied; /* ICU copies from the last match's end only */
         copied = uregex_end(search->regex, 0, &code);

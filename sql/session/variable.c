@@ -278,6 +278,7 @@ static enum status accept_set(const struct accept *accept, const struct value *v
     const char *words = accept->info->words;
     uint64_t bits = 0;
     if (value->kind == VALUE_STRING) {
+        if (value->size > VARIABLE_SET_BYTES_MAX) return refuse_value(accept, value);
         struct slice rest = value_slice(value), word;
         while (word_next(&rest, &word)) {
             if (word.size == 0) continue;

@@ -155,18 +155,38 @@ struct show {
 /* From the source's row to SHOW's. */
 struct projection {
     const struct show *show;
+    struct slice like; /* from name_pattern */
     struct value *values;
     enum status (*emit)(void *to, const struct value *values);
     void *to;
 };
 
-static bool is_like(const struct ast_show *show, const struct value *value) {
+#define NAME_PATTERN_BYTES_MAX 2048
+
+/* Returns a short pattern that matches the same names, because every name is compared with it
+ * without yielding. A run of % becomes one. If the pattern is still too long, it needs more
+ * characters than any name has, and so does the part that is kept. */
+static struct slice name_pattern(struct session *session, struct slice pattern) {
+    struct buffer kept = buffer_of(session->frame->arena);
+    bool is_escaped = false, follows_any = false;
+    if (pattern.size <= NAME_PATTERN_BYTES_MAX) return pattern;
+    for (size_t i = 0; i < pattern.size && kept.size < NAME_PATTERN_BYTES_MAX; i++) {
+        bool is_any = pattern.data[i] == '%' && !is_escaped;
+        if (!is_any || !follows_any) buffer_append_byte(&kept, pattern.data[i]);
+        follows_any = is_any;
+        is_escaped = pattern.data[i] == '\\' && !is_escaped;
+        waiter_count(session->waiter, 1);
+    }
+    return buffer_slice(&kept);
+}
+
+static bool is_like(const struct projection *projection, const struct value *value) {
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
-    if (!show->has_like) return true;
+    if (!projection->show->ast->has_like) return true;
     if (value_is_null(value)) return false;
     struct slice text =
         value->kind == VALUE_STRING ? value_slice(value) : value_text(value, memory);
-    return collation_like(COLLATION_UTF8MB3_GENERAL_CI, text, show->like, '\\');
+    return collation_like(COLLATION_UTF8MB3_GENERAL_CI, text, projection->like, '\\');
 }
 
 static bool is_wanted(const struct projection *projection, const struct value *values) {
@@ -212,7 +232,7 @@ static enum status projection_emit(void *context, const struct value *values) {
     for (uint32_t i = 0; i < list->column_count; i++)
         projection->values[i] = values[list->columns[i].source];
     cut_info(show, &projection->values[list->column_count - 1]);
-    if (!is_like(show, &projection->values[like_column(list)])) return STATUS_OK;
+    if (!is_like(projection, &projection->values[like_column(list)])) return STATUS_OK;
     return projection->emit(projection->to, projection->values);
 }
 
@@ -231,6 +251,7 @@ static enum status projection_rows(struct projection *projection) {
                            .to = projection,
                            .database = show->database,
                            .table = show->table};
+    if (show->ast->has_like) projection->like = name_pattern(show->session, show->ast->like);
     projection->values =
         arena_array(show->session->frame->arena, struct value, show->list->column_count);
     for (uint32_t i = 0; i < show->list->column_count; i++)
@@ -410,6 +431,7 @@ void session_field_list(struct session *session, struct slice table, struct slic
         uint32_t all = definition->index_count > 0 ? table_visible_column_count(definition)
                                                    : definition->column_count;
         uint32_t count = 0;
+        wildcard = name_pattern(session, wildcard);
         struct result_column *columns =
             arena_array(session->frame->arena, struct result_column, all);
         for (uint32_t i = 0; i < all; i++) {

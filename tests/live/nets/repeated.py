@@ -235,7 +235,18 @@ DOUBLING = {
     "nested EXISTS": lambda n: f"SELECT 1 FROM t WHERE {nested('EXISTS (SELECT 1 FROM u WHERE u.a = t.a AND ...)', '1', 30)}",
 }
 
-STATEMENTS = {**QUERIES, **CONDITIONS, **CHANGES, **PROGRAMS, **DOUBLING}
+LONG_VALUES = {
+    "members in a value of a SET column": lambda n: [
+        f"""CREATE TEMPORARY TABLE members (a SET({each(64, "'m#'")}))""", f"INSERT INTO members VALUES (REPEAT('m63,', {n * 100}))"],
+    "modes in sql_mode": lambda n: f"SET sql_mode = REPEAT('ANSI,', {n * 500})",
+    "wildcards of SHOW": lambda n: f"SHOW VARIABLES LIKE '{'%' * n * 100}x'",
+    "wildcards of LIKE": lambda n: f"SELECT COUNT(*) FROM information_schema.collations WHERE collation_name LIKE '{'%' * n * 500}x'",
+    "long arguments of GREATEST": lambda n: [f"SET @long = REPEAT('é', {n * 200})", f"DO GREATEST({each(n, '@long')})"],
+    "long back references": lambda n: f"DO REGEXP_LIKE(REPEAT('a', {n * 150}), '(a{{1,100000}})\\\\1\\\\1b', 'i')",
+    "long runs in a lookahead": lambda n: f"DO REGEXP_REPLACE(REPEAT('a', {n * 100}), '^(?:(?=[a-z]*)a)*b', '')",
+}
+
+STATEMENTS = {**QUERIES, **CONDITIONS, **CHANGES, **PROGRAMS, **DOUBLING, **LONG_VALUES}
 
 REPLACED = nested("REPLACE(..., 'q', 'z')", "a", 190)
 DEEP = {
@@ -265,6 +276,11 @@ ANSWERS = {
     "127 keys of ROLLUP": ([QUERIES["ROLLUP items"](127)], 1),
     "128 keys of ROLLUP": ([QUERIES["ROLLUP items"](128)], 6034),
     "a repeated SET_VAR": (["SELECT /*+ SET_VAR(sort_buffer_size = 100000) SET_VAR(sort_buffer_size = 200000) */ @@sort_buffer_size"], 100000),
+    "a long pattern of SHOW": ([f"SHOW VARIABLES LIKE '{'%' * 5000}utocommi{'%' * 5000}_'"], "autocommit"),
+    "an escaped wildcard in a long pattern of SHOW": ([f"SHOW VARIABLES LIKE '{'%' * 5000}\\%%'"], None),
+    "a match across chunks": ([f"SELECT REGEXP_INSTR(CONCAT(REPEAT('x😀', 5000), 'a', REPEAT('😀', 3000), 'b'), '(?<=😀)a😀+b$')"], 10001),
+    "groups across chunks": (["SELECT REGEXP_REPLACE(CONCAT('<', REPEAT('a😀', 3000), '=', REPEAT('A😀', 3000), '>'), '([^<=]+)=\\\\1', '$1') "
+                              "= CONCAT('<', REPEAT('a😀', 3000), '>')"], 1),
     "a name among many": ([f"SELECT X77 FROM (SELECT {each(100, '# x#')}) d"], 77),
     "a duplicate among many names": ([f"SELECT 1 FROM (SELECT {each(100, '# x#')}, 0 X50) d"], 1060),
     "a duplicate among many common tables": ([f"WITH {each(100, 'c# AS (SELECT 1)')}, c50 AS (SELECT 1) SELECT 1"], 1066),
