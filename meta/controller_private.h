@@ -305,6 +305,9 @@ struct stored_change {
     uint8_t make, alter; /* enum schema_change */
 };
 void stored_enter(struct schema_run *run, const struct stored_change *change);
+/* Returns the size of the definitions that stored_enter would make in one shard. It stops counting
+ * once they are too large. */
+uint64_t stored_bytes(const struct table_definition *definition, struct arena *arena);
 /* Returns false if the definitions that stored_enter would make are too large together. */
 bool stored_fit(const struct table_definition *definition, struct arena *arena);
 /* Nothing but partitions is different. */

@@ -1,5 +1,5 @@
 /* owner.c: the ledger of the dictionary's owners. The rules are in owner.h. */
-#include "meta/state.h"
+#include "meta/controller_private.h"
 
 /* An entry costs more than its own bytes: it has index nodes in each daemon and pairs in the store.
  * This amount also bounds the number of an account's entries, which one DROP DATABASE must be able
@@ -35,6 +35,19 @@ static uint64_t cost_of(struct slice key, struct slice bytes) {
     return ENTRY_OVERHEAD_BYTES + 2 * key.size + bytes.size;
 }
 
+/* A shard repeats a table's columns for each partition and unique index. The table costs as much as
+ * those copies, if they are larger than its definition. */
+static uint64_t table_cost(const struct meta_state *state, struct slice key, struct slice bytes) {
+    struct arena scratch;
+    struct table_definition *definition;
+    uint64_t copies = 0;
+    arena_open(&scratch, state->source, 0);
+    if (table_decode(bytes, &scratch, &definition) == STATUS_OK)
+        copies = stored_bytes(definition, &scratch);
+    arena_close(&scratch);
+    return cost_of(key, SLICE_EMPTY) + MAX(copies, (uint64_t)bytes.size);
+}
+
 /* Returns 0 if there is no such entry. */
 static uint64_t entry_cost(const struct meta_state *state, enum owner_kind kind, struct slice key) {
     const struct meta_dictionary *dictionary = &state->dictionary;
@@ -44,7 +57,7 @@ static uint64_t entry_cost(const struct meta_state *state, enum owner_kind kind,
     }
     if (kind == OWNER_OF_TABLE) {
         const struct meta_table *table = slice_map_find(&dictionary->by_name, key);
-        return table == NULL ? 0 : cost_of(key, table->definition_bytes);
+        return table == NULL ? 0 : table_cost(state, key, table->definition_bytes);
     }
     const struct meta_object *object = slice_map_find(&dictionary->objects, key);
     return object == NULL ? 0 : cost_of(key, object->bytes);
@@ -172,7 +185,9 @@ static bool growth_of(const struct decision *decision, const struct ddl *ddl,
     growth_out->key = growth_out->kind == OWNER_OF_DATABASE
                           ? ddl->database
                           : object_key(decision->arena, ddl->database, ddl->name);
-    growth_out->cost = cost_of(growth_out->key, ddl->definition);
+    growth_out->cost = growth_out->kind == OWNER_OF_TABLE
+                           ? table_cost(decision->state, growth_out->key, ddl->definition)
+                           : cost_of(growth_out->key, ddl->definition);
     return growth_out->cost > entry_cost(decision->state, growth_out->kind, growth_out->key);
 }
 

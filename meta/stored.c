@@ -193,7 +193,7 @@ static void enter_one(struct schema_run *run, const struct table_definition *def
 
 /* Every partition and every unique index repeats columns of the definition, so a small request can
  * stand for gigabytes. Partitions differ only in their names and ids: one is measured for all. */
-bool stored_fit(const struct table_definition *definition, struct arena *arena) {
+uint64_t stored_bytes(const struct table_definition *definition, struct arena *arena) {
     uint64_t count = definition->partitioning == NULL ? 1 : definition->partitioning->count;
     struct table_definition own = *definition;
     own.partitioning = NULL;
@@ -203,7 +203,11 @@ bool stored_fit(const struct table_definition *definition, struct arena *arena) 
         if (own.indexes[i].kind != INDEX_UNIQUE) continue;
         bytes += job_definition_bytes(table_of_unique_index(&own, i, arena, &columns), arena).size;
     }
-    return bytes * count <= STORED_BYTES_MAX;
+    return bytes * count;
+}
+
+bool stored_fit(const struct table_definition *definition, struct arena *arena) {
+    return stored_bytes(definition, arena) <= STORED_BYTES_MAX;
 }
 
 /* STORED-2 */

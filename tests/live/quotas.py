@@ -387,6 +387,11 @@ def dropping_always_works(world):
         run(greedy, sql)
         before, last = world.use("dictionary_bytes"), before
         expect(before < last, f"{sql} frees nothing")
+    run(world.root, f"SET GLOBAL tessera_account_max_dictionary_bytes = {before + 50000}")
+    wide = f"CREATE TABLE wide (id INT COMMENT '{'c' * 1000}') PARTITION BY HASH (id) PARTITIONS "
+    expect_refusal("dictionary_bytes", run, greedy, wide + "100")
+    run(greedy, wide + "20")
+    expect(world.use("dictionary_bytes") > before + 20000, "the partitions are not charged")
     run(world.root, "SET GLOBAL tessera_account_max_dictionary_bytes = DEFAULT, GLOBAL tessera_max_dictionary_bytes = 1")
     expect_refusal("dictionary_bytes of all accounts", run, greedy, "CREATE TABLE more (id INT)")
     run(world.root, "CREATE TABLE greedy.by_root (id INT)")
