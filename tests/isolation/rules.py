@@ -136,6 +136,8 @@ def no_next_key_locks(divergence):
         if len(counts) == 2 and all(counts) and int(counts[0][1]) < int(counts[1][1]):
             return True  # the scan had read ahead in the next partition before it waited, and misses a row that came meanwhile
     if divergence.skips_fewer_rows:  # MySQL shows no wait, so any row that it has not returned may be the locked one
+        if NOWAIT in divergence.expected.values() and (" DESC" in divergence.step.sql or "PARTITION" in case.schema[0]):
+            return True  # the statement itself has met the lock of a row after its range
         records = [Wait(0, "t", "PRIMARY", "", key, "", "") for key in divergence.further_ids]
         return any(reaches_past_range(case, step, record) for record in records for step in divergence.sent_by_others)
     return any(reaches_past_range(case, step, wait) or checks_next_unique_key(step, wait)

@@ -79,7 +79,9 @@ class Server:
             self.level = case.level
 
     def final_rows(self, case):
-        return {table: rows_text(self.monitors[0].query(f"SELECT * FROM {table}"), False) for table in case.tables}
+        names = {row[0] for row in self.monitors[0].query("SHOW TABLES")} if self.schema is None else case.tables
+        return {table: rows_text(self.monitors[0].query(f"SELECT * FROM {table if table in names else 'renamed'}"), False)
+                for table in case.tables}
 
 
 class MySQL(Server):
