@@ -87,32 +87,45 @@ static void change_rule(struct ddl_client *client) {
 
 /* ---- the tally (DDL-CLIENT-2, DDL-CLIENT-3) ---- */
 
-static bool read_tally(struct ddl_client *client, struct answer *answer, const char *suffix) {
-    uint64_t acknowledged = client->history->increment_count;
-    if (!say(answer, "SELECT n FROM tally WHERE id = 1 %s", suffix) || answer->row_count != 1)
-        return false;
-    told_of(client)->reads++;
-    if ((uint64_t)answer->numbers[0] < acknowledged)
+static void check_tally(struct ddl_client *client, int64_t tally, uint64_t acknowledged) {
+    if ((uint64_t)tally < acknowledged)
         history_violation(told_of(client), FOUND_TABLE_LOCK,
-                          "sql: the tally is %ld after %lu increments", (long)answer->numbers[0],
+                          "sql: the tally is %ld after %lu increments", (long)tally,
                           (unsigned long)acknowledged);
+}
+
+static bool read_tally(struct ddl_client *client, struct answer *answer) {
+    uint64_t acknowledged = client->history->increment_count;
+    if (!say(answer, "SELECT n FROM tally WHERE id = 1") || answer->row_count != 1) return false;
+    told_of(client)->reads++;
+    check_tally(client, answer->numbers[0], acknowledged);
     return true;
 }
 
-static bool increment(struct ddl_client *client, struct answer *answer, const char *suffix) {
-    if (!read_tally(client, answer, suffix)) return false;
+/* Writes the number after the one that `answer` has read. */
+static bool increment(struct ddl_client *client, struct answer *answer) {
     long next = (long)answer->numbers[0] + 1;
     hold(client);
     return say(answer, "UPDATE tally SET n = %ld WHERE id = 1", next);
 }
 
+/* A deposed primary may answer a locking read, and only the commit finds that out (T10). So the
+ * value counts only if the transaction commits. */
 static void increment_under_row_lock(struct ddl_client *client) {
     struct answer answer = answer_to(&client->talker);
-    if (!say(&answer, "BEGIN") || !increment(client, &answer, "FOR UPDATE")) {
+    bool is_whole = say(&answer, "BEGIN");
+    uint64_t acknowledged = client->history->increment_count;
+    is_whole = is_whole && say(&answer, "SELECT n FROM tally WHERE id = 1 FOR UPDATE") &&
+               answer.row_count == 1;
+    int64_t tally = answer.numbers[0];
+    if (!is_whole || !increment(client, &answer)) {
         give_up(&answer);
         return;
     }
-    client->history->increment_count += say(&answer, "COMMIT");
+    if (say(&answer, "COMMIT")) {
+        check_tally(client, tally, acknowledged);
+        client->history->increment_count++;
+    }
     note(&client->talker, fate_of(&answer));
 }
 
@@ -120,7 +133,7 @@ static void increment_under_table_lock(struct ddl_client *client) {
     struct answer answer = answer_to(&client->talker);
     if (!say(&answer, "LOCK TABLES tally WRITE")) return;
     client->history->lock_count++;
-    client->history->increment_count += increment(client, &answer, "");
+    client->history->increment_count += read_tally(client, &answer) && increment(client, &answer);
     (void)say(&answer, "UNLOCK TABLES");
 }
 
@@ -129,10 +142,10 @@ static void read_twice(struct ddl_client *client) {
     bool is_global = random_chance(&client->talker.random, 0.3);
     if (!say(&answer, is_global ? "FLUSH TABLES WITH READ LOCK" : "LOCK TABLES tally READ")) return;
     client->history->lock_count++;
-    bool is_read = read_tally(client, &answer, "");
+    bool is_read = read_tally(client, &answer);
     int64_t first = answer.numbers[0];
     hold(client);
-    is_read = is_read && read_tally(client, &answer, "");
+    is_read = is_read && read_tally(client, &answer);
     int64_t second = answer.numbers[0];
     if (say(&answer, "UNLOCK TABLES") && is_read && first != second)
         history_violation(told_of(client), FOUND_TABLE_LOCK,
