@@ -319,7 +319,6 @@ void txn_restart_attempt(struct txn *txn);
  * LOCK_TIMEOUT instead, and txn_has_conflict becomes true. The caller takes the statement back, and
  * runs it again after txn_lock_row_by_row. Inner statements share the state of the outermost
  * one. */
-#define ROW_BY_ROW_STEPS_MAX 2000 /* rows and inner statements, after which batches return */
 void txn_allow_restart(struct txn *txn);
 /* Called before the statement does something that cannot be undone. It waits in place from now. */
 void txn_forbid_restart(struct txn *txn);
@@ -395,6 +394,7 @@ struct txn_error {
     uint32_t index;   /* DUPLICATE: place in definition->indexes */
     uint32_t op;      /* ordinal of the write op */
     uint32_t column;  /* conversion statuses: column of the table */
+    bool is_at_range; /* LOCK_NOWAIT of a write: it has met a range, not a row */
     struct slice row; /* DUPLICATE: the row that was to be written; in the statement's arena */
 };
 const struct txn_error *txn_error(const struct txn *txn);

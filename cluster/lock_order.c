@@ -24,6 +24,11 @@
 #include "cluster/cluster_private.h"
 #include "cluster/txn.h"
 
+/* Steps are locked rows and inner statements. Each takes several round trips in a restart. An
+ * optimistic statement counts further, because many of its rows still wait in later batches. */
+#define ROW_BY_ROW_STEPS_MAX 500
+#define OPTIMISTIC_STEPS_MAX 4000
+
 void txn_allow_restart(struct txn *txn) {
     if (!txn->cluster->options.waits_in_batches) txn->lock_order = LOCK_ORDER_RESTARTABLE;
 }
@@ -51,8 +56,7 @@ enum status txn_admit_wait(struct txn *txn) {
 
 void txn_count_lock_steps(struct txn *txn, uint32_t count) {
     if (!txn_is_optimistic(txn) && !txn_is_row_by_row(txn)) return;
-    /* An optimistic statement counts rows that still wait in the batches of its later steps. */
-    uint32_t count_max = txn_is_optimistic(txn) ? 2 * ROW_BY_ROW_STEPS_MAX : ROW_BY_ROW_STEPS_MAX;
+    uint32_t count_max = txn_is_optimistic(txn) ? OPTIMISTIC_STEPS_MAX : ROW_BY_ROW_STEPS_MAX;
     txn->lock_order_steps += MIN(count, count_max);
     if (txn->lock_order_steps >= count_max) txn->lock_order = LOCK_ORDER_BATCHED; /* LOCK-ORDER-4 */
 }

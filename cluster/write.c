@@ -473,6 +473,7 @@ static enum status batch_fail(struct write_batch *batch, const struct write_grou
     const struct write_spec *spec = batch->spec;
     struct txn_error error = {
         .status = status, .table = spec->table, .index = origin.index, .op = origin.write};
+    error.is_at_range = status == STATUS_LOCK_NOWAIT && group->ask.answer.written.is_at_range;
     if (status == STATUS_DUPLICATE) error.row = spec->writes[origin.write].row;
     txn_set_error(batch->txn, &error);
     txn_undo_from(batch->txn, batch->statement_first); /* WRITE-1 */

@@ -703,19 +703,35 @@ static enum status lock_key(const struct dml_sending *sending, const struct writ
     return status == STATUS_END ? STATUS_OK : status;
 }
 
+/* Writes the row. It waits for its keys, but returns LOCK_NOWAIT instead of waiting for a range,
+ * because InnoDB checks a parent before it enters the foreign key's index. */
+static enum status write_outside_ranges(const struct dml_sending *sending,
+                                        const struct write_spec *spec) {
+    struct txn *txn = sending->txn;
+    txn_begin_attempt(txn);
+    enum status status = txn_write(txn, spec, sending->arena);
+    if (status != STATUS_LOCK_NOWAIT) {
+        txn_end_attempt(txn);
+        return status;
+    }
+    txn_undo_attempt(txn);
+    return txn_error(txn)->is_at_range ? status : txn_write(txn, spec, sending->arena);
+}
+
 /* Writes the row, and checks its parents without waiting. Returns LOCK_NOWAIT if one is locked; the
  * write is undone then, but its key stays locked. */
 static enum status try_row(const struct dml_sending *sending, const struct write_spec *spec) {
     struct txn *txn = sending->txn;
     const struct txn_outer outer = txn_enter_statement(txn);
-    enum status status = txn_write(txn, spec, sending->arena);
-    if (status == STATUS_OK) {
+    enum status status = write_outside_ranges(sending, spec);
+    bool is_written = status == STATUS_OK;
+    if (is_written) {
         txn_begin_attempt(txn);
         status = parents_follow(sending->relations, sending, spec, NULL);
         arena_reset(sending->relations->arena);
         txn_end_attempt(txn);
     }
-    if (status == STATUS_LOCK_NOWAIT) {
+    if (is_written && status == STATUS_LOCK_NOWAIT) {
         status = txn_fail_statement(txn);
         if (status == STATUS_OK) status = lock_key(sending, spec);
         if (status == STATUS_OK) status = STATUS_LOCK_NOWAIT;

@@ -119,7 +119,8 @@ def reaches_past_range(case, step, wait):
 def no_gap_locks(divergence):
     """MySQL makes an insert wait for a lock on the whole gap. If the key lies in a range that was really read, and Tessera
     lets it in, the serial replay shows the phantom. Under READ COMMITTED only a duplicate check locks a gap."""
-    return any("INSERT_INTENTION" in wait.mode and (divergence.case.locks_ranges or wait.index == "u") for wait in divergence.waits)
+    return any("INSERT_INTENTION" in wait.mode and (divergence.case.locks_ranges or wait.index == "u" or any(
+        re.search(r"^REPLACE|^INSERT IGNORE|ON DUPLICATE", step.statement) for step in divergence.sent_by(wait.holder))) for wait in divergence.waits)
 
 
 def checks_next_unique_key(step, wait):
@@ -159,6 +160,9 @@ def no_index_locks(divergence):
     if any(wait.index == "u" and divergence.actual.get(wait.step) in ("error 1062", "ok 0") for wait in divergence.waits) and any(
             re.search(r"INDEX ?\((t `)?u", other.sql) for other in divergence.sent_by_others):
         return True  # a scan has locked the entry there, and only the row here, which a duplicate does not need
+    if any(wait.index == "u" and wait.holder_mode[0] == "S" and wait.step in divergence.early and any(
+            re.search(r"^INSERT (IGNORE )?INTO t |SET u", step.statement) for step in divergence.sent_by(wait.holder)) for wait in divergence.waits):
+        return True  # the reverse: a duplicate has locked the entry, which a scan does not need here
     waiting = {steps[number].connection for number in divergence.mysql.blocked_after(divergence.at)}
     return any(wait.index not in ("PRIMARY", "") and (
         wait.holder in waiting or any("SKIP LOCKED" in step.sql or "NOWAIT" in step.sql for step in divergence.sent_by(wait.holder)))
