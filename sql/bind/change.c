@@ -339,6 +339,11 @@ static void open_source(struct binder *binder, const struct bound_query *query) 
     }
 }
 
+uint8_t bind_insert_privileges(const struct ast_insert *ast) {
+    return NEED_INSERT | (ast->is_replace ? NEED_DELETE : 0) |
+           (ast->on_duplicate.count > 0 ? NEED_UPDATE : 0);
+}
+
 /* The name as FROM of an UPDATE has it, so that a view is merged. */
 static enum status bind_named(struct binder *binder, const struct ast_insert *ast,
                               struct bound_insert *insert) {
@@ -352,8 +357,7 @@ static enum status bind_named(struct binder *binder, const struct ast_insert *as
     scope.select = arena_new(binder->arena, struct bound_select);
     scope.views = VIEWS_ARE_MERGED;
     binder->names_a_target = 1;
-    binder->target_privileges = NEED_INSERT | (ast->is_replace ? NEED_DELETE : 0) |
-                                (ast->on_duplicate.count > 0 ? NEED_UPDATE : 0);
+    binder->target_privileges = bind_insert_privileges(ast);
     enum status status = bind_from(binder, &refs, &from);
     binder->names_a_target = 0;
     scope_close(binder, &scope);
@@ -368,6 +372,9 @@ static enum status check_named(struct binder *binder, const struct ast_insert *a
     bool is_view = named->kind == BOUND_VIEW || named->kind == BOUND_DERIVED;
     if (!is_view && named->kind != BOUND_BASE) return bind_tell_not_updatable(binder, named, what);
     if (!is_view) return STATUS_OK;
+    /* The lack of a privilege is reported before a reason why the view takes no rows. */
+    if (named->kind == BOUND_VIEW && named->view->select->table_count == 1)
+        bind_need_target(binder, named, named->view->select->tables[0], NEED_INSERT);
     if (named->kind == BOUND_DERIVED || !bind_view_is_insertable(named))
         return diagnostics_error(binder->diagnostics, ER_NON_INSERTABLE_TABLE,
                                  bind_text(binder, named->alias), what);

@@ -239,14 +239,14 @@ static enum status bind_partitions(struct binder *binder, const struct ast_table
 
 /* Runs before the lookup, so that a refusal does not depend on whether the table exists. The tables
  * inside a view are checked after binding, as the view's definer. */
-static enum status authorize(struct binder *binder, const struct ast_name *written) {
+enum status bind_authorize(struct binder *binder, const struct ast_name *written,
+                           uint32_t privileges) {
     const struct bind_catalog *catalog = binder->input->catalog;
     const struct ast_name name = {.schema = schema_of(binder, written), .object = written->object};
     if (catalog->authorize_table == NULL || binder->view_depth > 0 || name.schema.size == 0 ||
         written->table_id != 0 || bind_temporary(binder, written) != NULL)
         return STATUS_OK;
-    return catalog->authorize_table(
-        catalog, &name, binder->names_a_target ? binder->target_privileges : NEED_SELECT);
+    return catalog->authorize_table(catalog, &name, privileges);
 }
 
 static enum status bind_named(struct binder *binder, const struct ast_table_ref *ref,
@@ -259,7 +259,8 @@ static enum status bind_named(struct binder *binder, const struct ast_table_ref 
         return diagnostics_unsupported(binder->diagnostics, "a query in a table's definition");
     if (cte != NULL && ref->partitions.count > 0) return bind_partitions(binder, ref, NULL);
     if (cte != NULL) return bind_cte_table(binder, ref, cte, out);
-    enum status status = authorize(binder, &ref->name);
+    enum status status = bind_authorize(
+        binder, &ref->name, binder->names_a_target ? binder->target_privileges : NEED_SELECT);
     if (status != STATUS_OK) return status;
     bool is_view = schema.size > 0 && catalog->find_view != NULL && ref->name.table_id == 0 &&
                    bind_temporary(binder, &ref->name) == NULL &&

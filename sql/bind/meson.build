@@ -1,5 +1,6 @@
 sources = files(
     'array.c',
+    'authorize.c',
     'bind.c',
     'bound.c',
     'call.c',

@@ -56,11 +56,11 @@ static enum status bind_assignment(struct binder *binder, const struct ast_assig
     status = check_column(binder, named, ast->target, column);
     if (status != STATUS_OK) return status;
     struct bound_table *table = (struct bound_table *)column->table;
+    bind_need_written(binder, (struct column_place){named, named_column},
+                      (struct column_place){table, column->column}, NEED_UPDATE);
     status = bind_assigned(binder, table, column->column, ast->value, &value);
     if (status == STATUS_OK) status = bind_check_generated(binder, table, column->column, value);
     if (status != STATUS_OK) return status;
-    bind_need_written(binder, (struct column_place){named, named_column},
-                      (struct column_place){table, column->column}, NEED_UPDATE);
     struct bound_target *target = target_of(binder, modify, named, table);
     struct bound_assignment *assignment =
         BIND_PUSH(binder->arena, &target->assignments, &target->assignment_count);
@@ -256,6 +256,11 @@ static enum status finish_target(struct binder *binder, struct bound_modify *mod
                            &modify->set_subquery_count);
 }
 
+/* The targets among several tables are not known yet, so SELECT or UPDATE is enough. */
+uint8_t bind_update_privileges(const struct ast_update *ast) {
+    return is_multi_table(&ast->tables) ? 0 : NEED_UPDATE;
+}
+
 enum status bind_update(struct binder *binder, const struct ast_update *ast) {
     struct scope scope;
     struct cte_scope ctes;
@@ -266,8 +271,7 @@ enum status bind_update(struct binder *binder, const struct ast_update *ast) {
     bind_note_block(binder, modify->source, ast->hints, NULL);
     modify->ctes = ctes.ctes;
     modify->cte_count = ctes.count;
-    /* The targets among several tables are not known yet, so SELECT or UPDATE is enough. */
-    binder->target_privileges = is_multi_table(&ast->tables) ? 0 : NEED_UPDATE;
+    binder->target_privileges = bind_update_privileges(ast);
     if (status == STATUS_OK) status = bind_modify_from(binder, &parts, modify);
     uint32_t from_count = modify->source->row_subquery_count;
     for (uint32_t i = 0; i < ast->set.count && status == STATUS_OK; i++) {
@@ -294,6 +298,9 @@ static enum status delete_target(struct binder *binder, struct bound_modify *mod
     struct bound_table *table = named;
     if (named->kind == BOUND_VIEW) {
         const struct bound_select *select = named->view->select;
+        /* The lack of a privilege is reported before the reason why the view is unfit. */
+        for (uint32_t i = 0; i < select->table_count; i++)
+            bind_need_target(binder, named, select->tables[i], NEED_DELETE);
         if (select->table_count > 1)
             return diagnostics_error(binder->diagnostics, ER_VIEW_DELETE_MERGE_VIEW,
                                      bind_text(binder, named->schema),

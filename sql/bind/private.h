@@ -320,6 +320,12 @@ MUST_USE enum status bind_column_names(struct binder *binder, const struct bound
 
 MUST_USE enum status bind_from(struct binder *binder, const struct ast_table_refs *refs,
                                struct bound_from **out);
+/* Checks `privileges` on a table that the statement itself names; 0 means SELECT or UPDATE. */
+MUST_USE enum status bind_authorize(struct binder *binder, const struct ast_name *written,
+                                    uint32_t privileges);
+/* These return the privileges that bind_authorize checks on the statement's targets. */
+uint8_t bind_insert_privileges(const struct ast_insert *ast);
+uint8_t bind_update_privileges(const struct ast_update *ast);
 /* The session's own table that the name means, or NULL. */
 const struct table *bind_temporary(const struct binder *binder, const struct ast_name *name);
 MUST_USE enum status bind_named_table(struct binder *binder, const struct ast_name *name,

@@ -554,8 +554,9 @@ static void lock_table(struct binder *binder, struct bound_table *table,
     if (table->lock_mode == LOCK_EXCLUSIVE && table->kind == BOUND_BASE &&
         !bound_is_temporary(table))
         binder->statement->locks_for_update = 1;
-    if (table->kind != BOUND_DERIVED || !table->is_see_through) return;
+    if (table->kind != BOUND_DERIVED) return;
     bind_need_whole(binder, table, privileges);
+    if (!table->is_see_through) return;
     const struct bound_security *outer = binder->security;
     const struct bound_select *select = table->view->select;
     binder->security = table->view->security;

@@ -189,6 +189,11 @@ void catalog_open(struct catalog *catalog, struct session *session) {
 static enum status authorize_table(const struct bind_catalog *base, const struct ast_name *name,
                                    uint32_t privileges) {
     struct session *session = catalog_of(base)->session;
+    if (privileges == (NEED_SELECT | NEED_UPDATE)) { /* Other privileges allow FOR UPDATE too. */
+        const struct bound_access locking = {
+            .schema = name->schema, .table = name->object, .privileges = privileges};
+        return privilege_check_accesses(session, &locking, 1);
+    }
     if (privileges == 0) {
         uint64_t held = privilege_column(session, name->schema, name->object, SLICE_EMPTY);
         privileges = (held & NEED_UPDATE) != 0 ? NEED_UPDATE : NEED_SELECT;

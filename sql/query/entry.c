@@ -16,6 +16,7 @@
  */
 #include "sql/query/private.h"
 
+#include "sql/bind/authorize.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/definer.h"
 #include "sql/catalog/privilege.h"
@@ -258,11 +259,15 @@ static enum status check_privileges(struct session *session, const struct bound_
 /* QUERY-ENTRY-3. The binder may have stopped halfway, with an error about a column or a view's
  * table that the principal may not see. A refusal therefore replaces all that binding reported. */
 static enum status check_bound(struct session *session, const struct query *query,
-                               const struct bound_statement *bound, enum status bind_status) {
+                               struct bind_input input, const struct plan_entry *entry,
+                               enum status bind_status) {
+    const struct bound_statement *bound = entry->bound;
     struct diagnostics *reported = session->frame->diagnostics, refusal;
     diagnostics_open(&refusal, session->frame->arena, 1);
-    session->frame->diagnostics = &refusal;
-    enum status status = check_privileges(session, bound);
+    session->frame->diagnostics = input.diagnostics = &refusal;
+    enum status status =
+        bind_status == STATUS_OK ? STATUS_OK : bind_authorize_tables(&input, entry->ast);
+    if (status == STATUS_OK) status = check_privileges(session, bound);
     if (status == STATUS_OK && bind_status != STATUS_OK &&
         (query->is_explained | query->is_analyzed))
         status = privilege_check_explain(session, bound);
@@ -282,7 +287,7 @@ static enum status entry_bind(struct session *session, const struct query *query
     const struct bind_input input = query_bind_input(query, &entry->arena, catalog);
     enum status status = bind_statement(&input, entry->ast, &entry->bound);
     if (!is_checked || (status != STATUS_OK && status != STATUS_INVALID)) return status;
-    return check_bound(session, query, entry->bound, status);
+    return check_bound(session, query, input, entry, status);
 }
 
 /* *is_lasting_out: the same text may be answered by this plan. */

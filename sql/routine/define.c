@@ -138,11 +138,11 @@ enum status define_check_body(struct session *session, const struct ast_routine 
 static enum status create_once(struct session *session, const struct ast_routine *ast) {
     struct slice database;
     enum status status = catalog_database(session, ast->name.schema, &database);
+    if (status == STATUS_OK && ast->has_definer) status = ddl_check_definer(session, &ast->definer);
     if (status == STATUS_OK && !schema_has_database(session->schema, database))
         status = diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                                    text_of(session, database));
     if (status == STATUS_OK) status = ddl_name_fits(session, ast->name.object);
-    if (status == STATUS_OK && ast->has_definer) status = ddl_check_definer(session, &ast->definer);
     if (status != STATUS_OK || is_there(session, ast, &status)) return status;
     uint16_t collation = database_collation(session, database);
     struct stored_routine stored = define_stored(session, ast, collation);

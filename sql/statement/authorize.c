@@ -68,6 +68,19 @@ static enum status on_some_column(struct session *session, uint64_t needed,
 
 /* ---- tables and views ---- */
 
+/* The parents' columns are checked when the keys are made. */
+static enum status on_parents(struct session *session, const struct ast_create_table *create) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < create->elements.keys.count && status == STATUS_OK; i++) {
+        const struct ast_reference *reference = create->elements.keys.items[i]->reference;
+        if (reference == NULL) continue;
+        struct ast_name parent = reference->table;
+        if (parent.schema.size == 0) parent.schema = create->table.schema;
+        status = on_some_column(session, PRIVILEGE(REFERENCES), &parent);
+    }
+    return status;
+}
+
 enum status needs_for_create_table(struct session *session, const struct ast_statement *statement) {
     const struct ast_create_table *create = statement->create_table;
     uint64_t needed = PRIVILEGE(CREATE) | (create->query != NULL ? PRIVILEGE(INSERT) : 0);
@@ -75,8 +88,9 @@ enum status needs_for_create_table(struct session *session, const struct ast_sta
         create->is_temporary
             ? on_database(session, PRIVILEGE(CREATE_TEMPORARY_TABLES), create->table.schema)
             : on_stored(session, needed, &create->table);
-    if (status != STATUS_OK || !create->is_like) return status;
-    return on_table(session, PRIVILEGE(SELECT), &create->like);
+    if (status != STATUS_OK) return status;
+    return create->is_like ? on_table(session, PRIVILEGE(SELECT), &create->like)
+                           : on_parents(session, create);
 }
 
 static enum status for_alter_action(struct session *session, const struct ast_name *table,
