@@ -48,11 +48,14 @@ enum status definer_hide_error(struct session *session, const struct bound_secur
 }
 
 /* As in MySQL, only an administrator learns which account is missing. */
-static enum status check_view(struct session *session, const struct bound_security *view) {
-    const struct account_name definer = {view->user, view->host};
-    if (exists(session, &definer) || (privilege_global(session) & PRIVILEGE(SUPER)) != 0)
-        return definer_check_exists(session, &definer);
+enum status definer_check_of_view(struct session *session, const struct account_name *definer) {
+    if (exists(session, definer) || (privilege_global(session) & PRIVILEGE(SUPER)) != 0)
+        return definer_check_exists(session, definer);
     return privilege_refuse_account(session);
+}
+
+static enum status check_view(struct session *session, const struct bound_security *view) {
+    return definer_check_of_view(session, &(struct account_name){view->user, view->host});
 }
 
 static enum status check_execute(struct session *session, const struct bound_call *call) {

@@ -12,6 +12,9 @@
 /* Fails with ER_NO_SUCH_USER (1449) if the account does not exist. */
 MUST_USE enum status definer_check_exists(struct session *session,
                                           const struct account_name *definer);
+/* The same for a view's definer, but ER_ACCESS_DENIED_ERROR (1045) for an account without SUPER. */
+MUST_USE enum status definer_check_of_view(struct session *session,
+                                           const struct account_name *definer);
 /* Pushes a frame with the authority of the view: its definer's, or the current principal's if the
  * view and all views around it have SQL SECURITY INVOKER. *storage must outlive the frame. */
 void definer_push_view(struct session *session, const struct bound_security *view,

@@ -182,12 +182,17 @@ uint64_t privilege_column(struct session *session, struct slice database, struct
            column_privileges_of(&holders, database, table, column);
 }
 
-/* GRANT OPTION alone allows no operation, so it reveals nothing. */
+/* GRANT OPTION alone allows no operation, so it reveals nothing in a database. */
 static uint64_t operations_of(enum privilege_level level) {
     return privilege_of_level(level) & ~PRIVILEGE(GRANT);
 }
 
 bool privilege_any_on_table(struct session *session, struct slice database, struct slice table) {
+    const struct holders holders = holders_of(session);
+    for (uint32_t i = 0; i < holders.count; i++) {
+        const struct account_table *entry = table_entry(holders.items[i], database, table);
+        if (entry != NULL && entry->privileges != 0) return true; /* even GRANT OPTION alone */
+    }
     uint64_t held = privilege_column(session, database, table, SLICE_EMPTY);
     return (held & operations_of(PRIVILEGE_TABLE)) != 0;
 }
@@ -246,8 +251,10 @@ bool privilege_any_in_database(struct session *session, struct slice database) {
 }
 
 bool privilege_sees_database(struct session *session, struct slice database) {
-    return holds_in_database(session, database,
-                             privilege_of_level(PRIVILEGE_DATABASE) | PRIVILEGE(SHOW_DATABASES));
+    /* As in MySQL, GRANT OPTION counts on the database, but not if it is global. */
+    uint64_t option = PRIVILEGE(GRANT) & ~privilege_global(session);
+    return holds_in_database(
+        session, database, operations_of(PRIVILEGE_DATABASE) | PRIVILEGE(SHOW_DATABASES) | option);
 }
 
 /* ---- checks ---- */

@@ -6,6 +6,7 @@
  * Who grants must hold what is granted, with GRANT OPTION, on that level or above.
  */
 #include "row/text/collation.h"
+#include "sql/catalog/definer.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
@@ -167,13 +168,26 @@ static enum status refuse_missing_table(const struct grant *grant) {
                              arena_text(arena, grant->database), arena_text(arena, grant->table));
 }
 
+static enum status check_view_definer(const struct grant *grant) {
+    struct session *session = grant->session;
+    struct account_name definer;
+    struct view view;
+    if (!view_find(session, grant->database, grant->table, &view) || view.is_invoker)
+        return STATUS_OK;
+    view_definer(&view, session->frame->arena, &definer.user, &definer.host);
+    return definer_check_of_view(session, &definer);
+}
+
 static enum status check_columns(const struct grant *grant) {
     struct arena *arena = grant->session->frame->arena;
     if (grant->level != PRIVILEGE_TABLE || grant->revokes) return STATUS_OK;
     const struct table_definition *table = definition_of(grant);
     for (uint32_t i = 0; i < grant->ast->privileges.count; i++) {
         const struct ast_identifiers *columns = &grant->ast->privileges.items[i].columns;
-        if (columns->count > 0 && table == NULL) return refuse_missing_table(grant);
+        if (columns->count == 0) continue;
+        if (table == NULL) return refuse_missing_table(grant);
+        enum status status = check_view_definer(grant);
+        if (status != STATUS_OK) return status;
         for (uint32_t c = 0; c < columns->count; c++)
             if (table_find_column(table, columns->items[c]) < 0)
                 return diagnostics_error(grant->session->frame->diagnostics, ER_BAD_FIELD_ERROR,
@@ -234,14 +248,15 @@ static void change_columns(const struct grant *grant, struct account_table *tabl
     }
 }
 
-/* WITH GRANT OPTION covers the privileges that the statement names. Granting the privilege GRANT
- * OPTION by name covers all the dynamic ones that the account holds. */
+/* WITH GRANT OPTION covers the privileges that the statement names. Granting or revoking the
+ * privilege GRANT OPTION by name covers all the dynamic ones that the account holds. */
 static void change_global(const struct grant *grant, struct account *account) {
     uint64_t privileges = grant->privileges, grantable = account_grantable(account);
     if (names_only_dynamic(grant)) privileges &= ~PRIVILEGE(GRANT);
     change(&account->global, privileges, grant->revokes ? GRANT_REVOKES : GRANT_GIVES);
-    if (!grant->revokes && (grant->privileges & PRIVILEGE(GRANT)) != 0)
-        grantable |= grant->ast->with_grant ? privileges : account->global;
+    if ((grant->privileges & PRIVILEGE(GRANT)) != 0)
+        change(&grantable, grant->ast->with_grant ? privileges : account->global,
+               grant->revokes ? GRANT_REVOKES : GRANT_GIVES);
     account_set_grantable(account, grantable);
 }
 

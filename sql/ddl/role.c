@@ -281,13 +281,15 @@ enum status set_role_run(struct session *session, const struct ast_statement *st
     const struct ast_account self = {.is_current = true};
     enum status status = STATUS_OK;
     const struct account *account = user_find(session, &self);
+    const struct account_name *name = &session_principal(session)->account;
     struct role_set set = {0};
+    if (account == NULL && ast->choice == AST_ROLES_LISTED) /* The account was dropped. */
+        return role_refuse_not_granted(session, &ast->roles.items[0], name->user, name->host);
     if (account != NULL && ast->choice != AST_ROLES_NONE)
         set = role_granted(session, account, session->frame->arena);
     if (account != NULL && ast->choice == AST_ROLES_DEFAULT)
         status = choose_default(session, account, &set);
-    if (account != NULL && ast->choice == AST_ROLES_LISTED)
-        status = check_named(session, account, &set, &ast->roles);
+    if (ast->choice == AST_ROLES_LISTED) status = check_named(session, account, &set, &ast->roles);
     if (status != STATUS_OK) return status;
     if (ast->choice == AST_ROLES_LISTED || ast->choice == AST_ROLES_ALL_EXCEPT)
         set = choose(session, &set, ast);

@@ -45,7 +45,13 @@ static enum status check_other_definer(struct session *session, struct slice use
         return STATUS_OK;
     enum status status =
         privilege_check_global(session, PRIVILEGE(SUPER) | PRIVILEGE(SET_ANY_DEFINER));
-    return status == STATUS_OK ? privilege_check_system_user(session, user, host) : status;
+    if (status != STATUS_OK) return status;
+    /* A role counts here, because a stored program can activate any role of its definer. */
+    struct account_list *list = session->server->accounts;
+    const struct account *account = account_list_find(list, user, host);
+    if (account == NULL || !privilege_reaches_system_user(list, account, session->frame->arena))
+        return STATUS_OK;
+    return privilege_check_global(session, PRIVILEGE(SYSTEM_USER));
 }
 
 /* Naming another account as the definer lends its privileges to the object. */

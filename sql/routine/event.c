@@ -224,7 +224,7 @@ static enum status forget_deaths(struct session *session, uint64_t event) {
 enum status event_drop(struct session *session, const struct ast_routine *ast) {
     struct slice database;
     struct stored_routine stored;
-    enum status status = find_database(session, &ast->name, &database);
+    enum status status = catalog_database(session, ast->name.schema, &database);
     if (status != STATUS_OK) return status;
     if (!routine_find(session, AST_EVENT, &ast->name, &stored, NULL)) {
         if (!ast->if_exists) return unknown(session, ast->name.object);

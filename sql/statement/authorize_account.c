@@ -101,9 +101,21 @@ static enum status may_keep_two_passwords(struct session *session) {
                                   PRIVILEGE(CREATE_USER) | PRIVILEGE(APPLICATION_PASSWORD_ADMIN));
 }
 
+static bool sets_own_password(struct session *session, const struct ast_user *ast) {
+    for (uint32_t i = 0; i < ast->users.count; i++) {
+        const struct ast_user_spec *spec = &ast->users.items[i];
+        bool sets_password = spec->password_kind != AST_PASSWORD_NONE || spec->plugin.size > 0;
+        if (sets_password && is_own(session, &spec->account)) return true;
+    }
+    return false;
+}
+
 enum status needs_for_alter_user(struct session *session, const struct ast_statement *statement) {
     const struct ast_user *ast = statement->user;
     enum status status = STATUS_OK;
+    /* An expired password must be replaced before it gives power over any account. */
+    if (session->must_change_password && !sets_own_password(session, ast))
+        return diagnostics_error(session->frame->diagnostics, ER_MUST_CHANGE_PASSWORD);
     for (uint32_t i = 0; i < ast->users.count && status == STATUS_OK; i++) {
         const struct ast_user_spec *spec = &ast->users.items[i];
         if (!is_self_service(session, ast, spec))
@@ -155,6 +167,8 @@ enum status needs_for_set_password(struct session *session, const struct ast_sta
     bool is_client = !set->has_account && session_principal(session)->kind == PRINCIPAL_CLIENT;
     if (is_client || is_own(session, name))
         return set->retain_current ? may_keep_two_passwords(session) : STATUS_OK;
+    if (session->must_change_password)
+        return diagnostics_error(session->frame->diagnostics, ER_MUST_CHANGE_PASSWORD);
     enum status status = privilege_check_database(session, PRIVILEGE(UPDATE), SYSTEM_DATABASE);
     return status == STATUS_OK ? may_change(session, name) : status;
 }
