@@ -39,6 +39,15 @@ def wrong_outcomes_are_faults():
     expect(judge(alive, [OK] * 4 + ["error 1142"], [OK] * 4 + ["error 1142 t1"]).faults, "an error may reveal a name")
 
 
+def only_harmless_errors_are_excused():
+    (case, _), = parse("case refused\nann: DELETE FROM bank.v1")
+    for mysql, tessera, is_fault in (("1143", "1142", False), ("1050", "1146", False), ("1146", "1142", False), ("1356", "1288", False),
+                                     ("1142", "1146", True), ("1142", "1288", True), ("1142", "1356", True), ("1356", "1146", True),
+                                     ("1142", "1143 col_a", True), ("1146", "1054 col_a", True)):
+        verdict = judge(case, [f"error {mysql}"], [f"error {tessera}"])
+        expect(bool(verdict.faults) == is_fault, f"error {tessera} where MySQL gives {mysql}")
+
+
 def the_shrinker_keeps_the_cause():
     def verdict_of(case):
         is_granted = any(step.sql.startswith("GRANT") for step in case.steps)
@@ -60,6 +69,7 @@ def main():
     cases, recorded = launch.live.Cases(), sample.load(sample.REGRESSIONS) + sample.load(sample.PATH)
     cases.run("each rule has a line in the compatibility page", rules_are_documented)
     cases.run("wrong outcomes are faults", wrong_outcomes_are_faults)
+    cases.run("only harmless errors are excused", only_harmless_errors_are_excused)
     cases.run("the shrinker keeps the cause", the_shrinker_keeps_the_cause)
     for deployment in DEPLOYMENTS:
         with launch.tessera(Server, deployment) as server:

@@ -47,7 +47,8 @@ class Server:
     def reset(self):
         self.disconnect(list(self.sessions))
         self.root.query("".join(f"DROP DATABASE IF EXISTS {name}; " for name in (*DATABASES, SPARE_DATABASE))
-                        + f"DROP USER IF EXISTS {', '.join(USERS + ROLES + SPARE_ACCOUNTS)}")
+                        + f"DROP USER IF EXISTS {', '.join(USERS + ROLES + SPARE_ACCOUNTS)}; "
+                        + f"ALTER USER {ADMIN} IDENTIFIED BY ''")  # An INVOKER procedure may have set it.
 
     def play(self, case):
         """Returns an outcome for each step. The list ends early with LOST if the server closes a connection or hangs."""

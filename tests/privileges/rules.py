@@ -1,17 +1,18 @@
 """The deliberate differences from MySQL. Each rule has a line with its name in docs/MYSQL.md.
 
-Only the last four let Tessera allow or show more. In three of them MySQL overlooks a grant that exists.
+Only the rules from `temporary-tables` on let Tessera allow or show more. In all but the first and the last of these, MySQL
+overlooks a grant that exists.
 """
 import dataclasses
 import re
 
-from case import NO_SUCH_TABLE, OK, Case, is_error
+from case import ADMIN, OK, Case, is_error
 
-DATABASE_DENIED, TABLE_DENIED, COLUMN_DENIED, VIEW_INVALID = 1044, 1142, 1143, 1356
-DENIALS = (DATABASE_DENIED, TABLE_DENIED, COLUMN_DENIED, VIEW_INVALID, 1045, 1227, 1370)  # the last: account, global privilege, routine
-NO_SUCH_DATABASE, NEEDS_PRIVILEGE, NOT_UPDATABLE, NO_EXPLAIN = 1049, 1227, 1288, 1345
+DATABASE_DENIED, ACCOUNT_DENIED, TABLE_DENIED, COLUMN_DENIED, NEEDS_PRIVILEGE, ROUTINE_DENIED = 1044, 1045, 1142, 1143, 1227, 1370
+DENIALS = (DATABASE_DENIED, ACCOUNT_DENIED, TABLE_DENIED, COLUMN_DENIED, NEEDS_PRIVILEGE, ROUTINE_DENIED)
+NO_SUCH_DATABASE, CANNOT_REOPEN, NOT_UPDATABLE, NO_SUCH_ROUTINE, NO_EXPLAIN, VIEW_INVALID = 1049, 1137, 1288, 1305, 1345, 1356
+NAMED_TWICE, NO_SUCH_GRANT, WRONG_OBJECT, ACCOUNT_FAULT = 1066, 1147, 1347, 1396
 UNWRITABLE = (NOT_UPDATABLE, 1348, 1393, 1394, 1395, 1471)  # the reasons why a view cannot be changed
-NO_SUCH_OBJECT = (NO_SUCH_TABLE, 1305, 1360, 1539)  # the last: routine, trigger, event
 
 
 @dataclasses.dataclass
@@ -31,8 +32,11 @@ class Difference:
 
     def runs(self, pattern):
         """Whether the step matches the pattern, or may run a stored or prepared statement that does."""
-        may_run_others = re.search(r"\b[fp]\d\(|^(EXECUTE|INSERT|REPLACE|UPDATE|DELETE)", self.step.sql)
-        return bool(re.search(pattern, self.step.sql) or may_run_others and self.follows(rf"^(CREATE|PREPARE) .*({pattern})"))
+        return bool(re.search(pattern, self.step.sql) or self.may_run_others and self.follows(rf"^(CREATE|PREPARE) .*({pattern})"))
+
+    @property
+    def may_run_others(self):
+        return bool(re.search(r"\b[fp]\d\(|^(EXECUTE|INSERT|REPLACE|UPDATE|DELETE)", self.step.sql))
 
     @property
     def kind(self):
@@ -59,45 +63,123 @@ def number_of(outcome):
     return int(outcome.split()[1]) if outcome.startswith("error") else None
 
 
+def names_of(error):
+    """Returns the objects that the message names and the statement does not."""
+    return set(error.split()[2:])
+
+
 def rows_of(outcome):
     return set(outcome[5:].split(" ; ")) if outcome.startswith("rows ") else set()
 
 
 def dropped_account(difference):
     """The step's account was dropped or renamed earlier in the case, and Tessera gives its session less than MySQL does."""
-    return difference.is_stricter and difference.follows(rf"(DROP USER|DROP ROLE|RENAME USER) {difference.step.account}\b")
+    has_lost_roles = "CURRENT_ROLE" in difference.step.sql and difference.tessera == difference.mysql.split("|")[0] + "|NONE"
+    return (difference.is_stricter or has_lost_roles) and difference.follows(rf"(DROP USER|DROP ROLE|RENAME USER) {difference.step.account}\b")
 
 
-def denial_first(difference):
-    """The statement fails on both servers. MySQL reports another of its faults before it looks at the privileges."""
-    return number_of(difference.tessera) in DENIALS and number_of(difference.mysql) not in (None, *DENIALS)
+def both_refuse(difference):
+    """The statement fails on both servers, and Tessera's error tells the account nothing that MySQL withholds.
+
+    Where MySQL denies access, this never excuses an error about the existence or the structure of an object."""
+    mysql, tessera = number_of(difference.mysql), number_of(difference.tessera)
+    if mysql is None or tessera is None:
+        return False
+    names_no_more = names_of(difference.tessera) <= names_of(difference.mysql)
+    if mysql == VIEW_INVALID:  # It hides what the view contains, so Tessera may only deny access, or refuse to change the view.
+        return names_no_more and tessera in (*DENIALS, *UNWRITABLE)
+    if mysql not in DENIALS:
+        return names_no_more or tessera in (*DENIALS, VIEW_INVALID) or mysql in UNWRITABLE and tessera in UNWRITABLE
+    if tessera == VIEW_INVALID:  # It confirms the view, so MySQL must have looked into the view too.
+        return names_no_more and (mysql in (COLUMN_DENIED, ROUTINE_DENIED) or bool(names_of(difference.mysql)))
+    return names_no_more and tessera in DENIALS
 
 
 def needs_select(difference):
-    """MySQL accepts a weaker privilege on a table that the statement reads, or names a column in its denial."""
-    return (number_of(difference.tessera) in (TABLE_DENIED, COLUMN_DENIED, VIEW_INVALID, NO_EXPLAIN)
-            and (re.match(r"CHECK TABLE|HANDLER|EXPLAIN .*\.v\d", difference.step.sql) or difference.runs(r"JOIN \S+ y SET")
-                 or re.match(r"(CREATE|ALTER) .*VIEW", difference.step.sql) and number_of(difference.mysql) == COLUMN_DENIED))
+    """MySQL accepts a weaker privilege on a table that the statement reads."""
+    if (query := re.match(r"SELECT \* FROM (\S+)$", difference.step.sql)) and not is_error(difference.tessera):
+        return not is_error(difference.mysql) and difference.follows(rf"EVENT .* UPDATE {query[1]} x JOIN \S+ y SET")  # shows the event's effect
+    if number_of(difference.tessera) not in (TABLE_DENIED, COLUMN_DENIED, VIEW_INVALID, NO_EXPLAIN):
+        return False
+    if re.match(r"(CREATE|ALTER) .*VIEW", difference.step.sql):
+        return difference.follows(r"GRANT (?!SELECT|CREATE VIEW|role)\w+ .*ON ")
+    if difference.runs(r"(CHECKSUM|ANALYZE|OPTIMIZE) TABLE|CREATE TABLE \S+ LIKE|NATURAL JOIN|USING \(id"):
+        return difference.follows(r"GRANT SELECT \(")
+    return re.match(r"CHECK TABLE|HANDLER|EXPLAIN .*\.v\d", difference.step.sql) or difference.runs(r"JOIN \S+ y SET")
 
 
-def missing_database(difference):
-    numbers = {number_of(difference.mysql), number_of(difference.tessera)}
-    return NO_SUCH_DATABASE in numbers and numbers <= {NO_SUCH_DATABASE, *NO_SUCH_OBJECT}
+def revoke_beyond_columns(difference):
+    revoke = re.match(r"REVOKE (\w+) ON (\S+) ", difference.step.sql)
+    return revoke and number_of(difference.tessera) == TABLE_DENIED and difference.follows(rf"GRANT {revoke[1]} \(\S+ ON {re.escape(revoke[2])} ")
 
 
-def missing_before_write(difference):
-    """Tessera has checked another privilege on the table before it reports the missing table, so the error reveals nothing."""
-    return (number_of(difference.mysql) == TABLE_DENIED and number_of(difference.tessera) in (NO_SUCH_TABLE, NOT_UPDATABLE)
-            and difference.runs(r"FOR UPDATE|ON DUPLICATE|DELETE \S+ FROM"))
+def unread_view_columns(difference):
+    return (number_of(difference.tessera) == VIEW_INVALID and not is_error(difference.mysql) and difference.runs(r"FROM .*\.v\d")
+            and difference.follows(r"GRANT SELECT \(\S+ ON \w+\.t\d|VIEW .*\.f\d\(\) AS col_a"))
 
 
-def joined_update(difference):
-    return (number_of(difference.mysql) in DENIALS and number_of(difference.tessera) in DENIALS
-            and difference.runs(r"UPDATE \S+ x(,| JOIN)"))
+def revoked_role(difference):
+    """The account has lost a role. MySQL still lists it, and may choose another one of two grants on patterns."""
+    account = difference.step.account
+    if not difference.follows(rf"REVOKE role\d FROM {account}|DROP ROLE role"):
+        return False
+    if re.search("CURRENT_ROLE|ENABLED_ROLES", difference.step.sql):
+        return difference.tessera.count("role") < difference.mysql.count("role")
+    granted = "\n".join(step.sql for step in difference.case.steps[:difference.at])
+    patterns = set(re.findall(rf"GRANT .* ON `(\S+)`\.\* TO {account}", granted))
+    overlap = len({pattern[0] for pattern in patterns}) < len(patterns)
+    is_denied = {number_of(difference.mysql), number_of(difference.tessera)} & {DATABASE_DENIED, TABLE_DENIED, ROUTINE_DENIED}
+    return overlap and is_denied and difference.follows(rf"GRANT role\d TO {account}")
 
 
-def unwritable_view(difference):
-    return number_of(difference.mysql) in UNWRITABLE and number_of(difference.tessera) in UNWRITABLE
+def trigger_rights_at_once(difference):
+    """The statement fires a trigger that has run before, and a privilege was revoked in between."""
+    is_repeated = any(step.sql == difference.step.sql for step in difference.case.steps[:difference.at])
+    return (number_of(difference.tessera) == COLUMN_DENIED and difference.runs(r"^(INSERT|REPLACE|UPDATE|DELETE)")
+            and difference.follows(r"TRIGGER .*(NEW|OLD)\.") and is_repeated and difference.follows(r"^REVOKE"))
+
+
+def own_definer_roles(difference):
+    """The account has activated roles, and runs a program of which it is the definer itself."""
+    account = difference.step.account
+    steps = difference.case.steps[:difference.at]
+    is_definer = any(re.match(rf"CREATE (DEFINER = {account} {'|' if step.account == account else ''})(TRIGGER|PROCEDURE|FUNCTION)", step.sql) for step in steps)
+    return (number_of(difference.tessera) in DENIALS and is_definer and difference.may_run_others
+            and any(step.account == account and re.match("SET ROLE (ALL|role)", step.sql) for step in steps))
+
+
+def password_in_procedure(difference):
+    return difference.tessera == f"login error {ACCOUNT_DENIED}" and difference.follows(r"CREATE .*PROCEDURE .*(PASSWORD|IDENTIFIED BY) .*'\w")
+
+
+def missing_account(difference):
+    return difference.mysql == OK and number_of(difference.tessera) == ACCOUNT_FAULT and difference.runs("DEFAULT ROLE NONE")
+
+
+def dropped_routine(difference):
+    return number_of(difference.tessera) == NO_SUCH_ROUTINE and re.match("GRANT .* ON (FUNCTION|PROCEDURE)", difference.step.sql) and difference.follows("DROP DATABASE")
+
+
+def temporary_tables(difference):
+    """This is no matter of privileges: the statement names the session's own temporary table."""
+    if view := re.match(r"ALTER VIEW \w+\.t\d .* FROM (\S+)", difference.step.sql):
+        return number_of(difference.tessera) == WRONG_OBJECT and difference.follows(f"CREATE TEMPORARY TABLE {view[1]}")
+    table = re.match(r"(?:UPDATE|ALTER TABLE|CREATE TABLE) (\S+)", difference.step.sql)
+    is_refused = number_of(difference.mysql) in (CANNOT_REOPEN, NO_SUCH_DATABASE, NAMED_TWICE)
+    return is_refused and table and difference.follows(f"CREATE TEMPORARY TABLE {table[1]}")
+
+
+def grant_option_alone(difference):
+    return (number_of(difference.tessera) == DATABASE_DENIED and re.match("USE|SHOW", difference.step.sql) and difference.follows(r"GRANT role")
+            and difference.follows(r"\.\* TO \w+ WITH GRANT OPTION") and difference.follows(r"REVOKE .* ON \S+\.\* "))
+
+
+def multi_table_update(difference):
+    """This is no matter of privileges, but the generator makes such statements."""
+    if number_of(difference.tessera) == NOT_UPDATABLE:
+        return difference.runs(r"UPDATE \S+\.v\d x|, \S+\.v\d y SET") and difference.follows(r"VIEW .* FROM ((\S+) y\) AS col_b FROM \2|\S+\.v\d x JOIN|\S+ x JOIN \S+\.v\d)")
+    return (difference.step.sql == "SELECT @result" and difference.follows(r"^UPDATE (\S+) x, \1 y")
+            and difference.follows(r"TRIGGER .* SET @result = OLD"))
 
 
 def locks_through_views(difference):
@@ -121,31 +203,76 @@ def reader_hides_columns(difference):
     return number_of(difference.mysql) == VIEW_INVALID and any(difference.follows(rf"GRANT .* ON {table} TO {difference.step.account}") for table in tables)
 
 
+def reader_with_roles(difference):
+    """MySQL checks the columns in a condition of a definer's view against the reader, who has a role, instead of the definer."""
+    names_inner_table = number_of(difference.mysql) == COLUMN_DENIED and any(name[0] == "t" for name in names_of(difference.mysql))
+    condition = "JOIN" if names_inner_table else "WHERE" if number_of(difference.mysql) == VIEW_INVALID else None
+    return (condition and difference.follows(rf"GRANT role\d TO {difference.step.account}")
+            and difference.runs(r"\.v\d") and difference.follows(rf"^CREATE (?!.*INVOKER).*VIEW .* {condition} "))
+
+
+def patterns_in_programs(difference):
+    """A definer with default roles holds a grant on a pattern, and its routine or event lies in a database that may match."""
+    steps = difference.case.steps[:difference.at]
+    for step in steps:
+        program = re.match(r"CREATE (?:DEFINER = (\w+) )?(EVENT|PROCEDURE|FUNCTION) (\w+)\.(\w+)(?!.*INVOKER)", step.sql)
+        if not program:
+            continue
+        definer, kind, database, name = program[1] or step.account, *program.groups()[1:]
+        patterns = re.findall(rf"ON `(\S+)`\.\* TO (?:{definer}|role)", "\n".join(other.sql for other in steps))
+        if not difference.follows(f"DEFAULT ROLE ALL TO {definer}") or not any(one != database and one[0] == database[0] for one in patterns):
+            continue
+        if kind == "EVENT":  # Its effect shows only in a later query of a table that it names.
+            query = re.match(r"SELECT \* FROM (\S+)$", difference.step.sql)
+            if query and query[1] in step.sql and not is_error(difference.mysql) and not is_error(difference.tessera):
+                return True
+        elif number_of(difference.mysql) in DENIALS and f"{database}.{name}(" in difference.step.sql:
+            return True
+    return False
+
+
 def routines_with_roles(difference):
     shows_routines_or_databases = r"information_schema\.(ROUTINES|PARAMETERS|SCHEMATA)|^(USE|SHOW (DATABASES|FULL TABLES|TRIGGERS|CREATE (DATABASE|FUNCTION|PROCEDURE)))"
     shows_more = re.search(shows_routines_or_databases, difference.step.sql) and not difference.is_stricter
     enters_database = number_of(difference.mysql) == DATABASE_DENIED and re.search(r"^(USE|SHOW)|\b[fp]\d\(", difference.step.sql)
     return ((shows_more or enters_database) and difference.follows(r"GRANT role")
-            and difference.follows(rf"GRANT .* ON (FUNCTION|PROCEDURE) \S+ TO (role|{difference.step.account})"))
+            and difference.follows(rf"GRANT .* ON (FUNCTION|PROCEDURE) \S+ TO (role|{difference.step.account})|^CREATE (FUNCTION|PROCEDURE)"))
+
+
+def revoke_references(difference):
+    revoke = re.match(r"REVOKE REFERENCES ON (\S+) ", difference.step.sql)
+    return revoke and number_of(difference.mysql) == NO_SUCH_GRANT and difference.follows(rf"GRANT REFERENCES \(\S+ ON {re.escape(revoke[1])} ")
 
 
 def grant_on_invalid_view(difference):
-    return number_of(difference.mysql) == VIEW_INVALID and re.match(r"GRANT \w+ \(", difference.step.sql)
+    mysql = number_of(difference.mysql)
+    is_invalid = mysql == VIEW_INVALID or mysql == COLUMN_DENIED and difference.step.account == ADMIN
+    return is_invalid and re.match(r"GRANT \w+ \(\S+ ON \w+\.v", difference.step.sql)
 
 
 RULES = {
     "dropped-account": dropped_account,
-    "denial-first": denial_first,
+    "both-refuse": both_refuse,
     "needs-select": needs_select,
-    "missing-database": missing_database,
-    "missing-before-write": missing_before_write,
-    "joined-update": joined_update,
-    "unwritable-view": unwritable_view,
+    "revoke-beyond-columns": revoke_beyond_columns,
+    "unread-view-columns": unread_view_columns,
+    "trigger-rights-at-once": trigger_rights_at_once,
+    "own-definer-roles": own_definer_roles,
+    "password-in-procedure": password_in_procedure,
+    "missing-account": missing_account,
+    "dropped-routine": dropped_routine,
+    "grant-option-alone": grant_option_alone,
+    "multi-table-update": multi_table_update,
     "locks-through-views": locks_through_views,
     "nested-system-user": nested_system_user,
+    "temporary-tables": temporary_tables,
+    "revoked-role": revoked_role,
     "mixed-levels": mixed_levels,
     "reader-hides-columns": reader_hides_columns,
+    "reader-with-roles": reader_with_roles,
+    "patterns-in-programs": patterns_in_programs,
     "routines-with-roles": routines_with_roles,
+    "revoke-references": revoke_references,
     "grant-on-invalid-view": grant_on_invalid_view,
 }
 
