@@ -136,7 +136,7 @@ def trigger_rights_at_once(difference):
     """The statement fires a trigger that has run before, and a privilege was revoked in between."""
     is_repeated = any(step.sql == difference.step.sql for step in difference.case.steps[:difference.at])
     return (number_of(difference.tessera) == COLUMN_DENIED and difference.runs(r"^(INSERT|REPLACE|UPDATE|DELETE)")
-            and difference.follows(r"TRIGGER .*(NEW|OLD)\.") and is_repeated and difference.follows(r"^REVOKE"))
+            and difference.follows(r"TRIGGER .*(NEW|OLD)\.") and is_repeated and difference.follows(r"^(REVOKE|DROP ROLE)"))
 
 
 def own_definer_roles(difference):
@@ -164,6 +164,12 @@ def temporary_tables(difference):
     """This is no matter of privileges: the statement names the session's own temporary table."""
     if view := re.match(r"ALTER VIEW \w+\.t\d .* FROM (\S+)", difference.step.sql):
         return number_of(difference.tessera) == WRONG_OBJECT and difference.follows(f"CREATE TEMPORARY TABLE {view[1]}")
+    if number_of(difference.mysql) == number_of(difference.tessera) == CANNOT_REOPEN:
+        return True
+    if shown := re.match(r"SHOW COLUMNS FROM (\S+)", difference.step.sql):
+        own = f"CREATE TEMPORARY TABLE {shown[1]} "
+        return not is_error(difference.mysql) and any(step.account == difference.step.account and step.sql.startswith(own) and outcome == OK
+                                                      for step, outcome in zip(difference.case.steps[:difference.at], difference.history))
     table = re.match(r"(?:UPDATE|ALTER TABLE|CREATE TABLE) (\S+)", difference.step.sql)
     is_refused = number_of(difference.mysql) in (CANNOT_REOPEN, NO_SUCH_DATABASE, NAMED_TWICE)
     return is_refused and table and difference.follows(f"CREATE TEMPORARY TABLE {table[1]}")
@@ -174,10 +180,10 @@ def grant_option_alone(difference):
             and difference.follows(r"\.\* TO \w+ WITH GRANT OPTION") and difference.follows(r"REVOKE .* ON \S+\.\* "))
 
 
-def multi_table_update(difference):
+def update_semantics(difference):
     """This is no matter of privileges, but the generator makes such statements."""
     if number_of(difference.tessera) == NOT_UPDATABLE:
-        return difference.runs(r"UPDATE \S+\.v\d x|, \S+\.v\d y SET") and difference.follows(r"VIEW .* FROM ((\S+) y\) AS col_b FROM \2|\S+\.v\d x JOIN|\S+ x JOIN \S+\.v\d)")
+        return difference.runs(r"UPDATE \S+\.v\d |, \S+\.v\d y SET") and difference.follows(r"VIEW .* FROM ((\S+) y\) AS col_b FROM \2|\S+\.v\d x JOIN|\S+ x JOIN \S+\.v\d)")
     return (difference.step.sql == "SELECT @result" and difference.follows(r"^UPDATE (\S+) x, \1 y")
             and difference.follows(r"TRIGGER .* SET @result = OLD"))
 
@@ -262,7 +268,7 @@ RULES = {
     "missing-account": missing_account,
     "dropped-routine": dropped_routine,
     "grant-option-alone": grant_option_alone,
-    "multi-table-update": multi_table_update,
+    "update-semantics": update_semantics,
     "locks-through-views": locks_through_views,
     "nested-system-user": nested_system_user,
     "temporary-tables": temporary_tables,
