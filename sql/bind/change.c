@@ -372,9 +372,10 @@ static enum status check_named(struct binder *binder, const struct ast_insert *a
     bool is_view = named->kind == BOUND_VIEW || named->kind == BOUND_DERIVED;
     if (!is_view && named->kind != BOUND_BASE) return bind_tell_not_updatable(binder, named, what);
     if (!is_view) return STATUS_OK;
-    /* The lack of a privilege is reported before a reason why the view takes no rows. */
-    if (named->kind == BOUND_VIEW && named->view->select->table_count == 1)
-        bind_need_target(binder, named, named->view->select->tables[0], NEED_INSERT);
+    /* As in MySQL, all tables of a join need INSERT. Its lack is reported before a reason why the
+     * view takes no rows. */
+    for (uint32_t i = 0; named->kind == BOUND_VIEW && i < named->view->select->table_count; i++)
+        bind_need_target(binder, named, named->view->select->tables[i], NEED_INSERT);
     if (named->kind == BOUND_DERIVED || !bind_view_is_insertable(named))
         return diagnostics_error(binder->diagnostics, ER_NON_INSERTABLE_TABLE,
                                  bind_text(binder, named->alias), what);
