@@ -310,13 +310,10 @@ static enum status alter_change(struct ddl_alter *alter, struct ddl_change *chan
     return ddl_change_locked(alter->table.session, kind, change->name, change);
 }
 
-/* A change in place that is given up takes back its new indexes and constraints. Its other changes
- * stay if they were published with the first step, and the client must not be told otherwise. */
-static void note_leftovers(const struct ddl_alter *alter) {
-    struct session *session = alter->table.session;
-    const struct table *table = schema_table_by_id(session->schema, alter->old->id);
-    if (table == NULL) return;
-    struct table_definition rest = table_without_coming(table->definition, alter->table.arena);
+/* Whether the definition differs from the old one in more than new indexes and constraints. */
+static bool has_other_changes(const struct ddl_alter *alter,
+                              const struct table_definition *definition) {
+    struct table_definition rest = table_without_coming(definition, alter->table.arena);
     struct index_definition *kept =
         arena_array(alter->table.arena, struct index_definition, rest.index_count);
     uint16_t count = 0;
@@ -327,7 +324,26 @@ static void note_leftovers(const struct ddl_alter *alter) {
     rest.index_count = count;
     rest.schema_version = alter->old->schema_version;
     rest.partitioning = alter->old->partitioning;
-    if (!is_same(alter, &rest)) session->frame->answer->has_changed_dictionary = 1;
+    return !is_same(alter, &rest);
+}
+
+static bool adds_index(const struct table_definition *wanted) {
+    for (uint32_t i = 1; i < wanted->index_count; i++)
+        if (wanted->indexes[i].id == 0) return true;
+    return false;
+}
+
+/* A change in place that is given up takes back its new indexes and constraints. Its other changes
+ * stay if they were published with the first step, and the client must not be told otherwise. A
+ * change of only one of these kinds leaves nothing, whatever an earlier change has done to the
+ * table meanwhile. */
+static void note_leftovers(const struct ddl_alter *alter, const struct table_definition *wanted) {
+    struct session *session = alter->table.session;
+    const struct table *table = schema_table_by_id(session->schema, alter->old->id);
+    bool has_coming = adds_index(wanted) || table_has_coming(wanted);
+    if (table == NULL || !has_coming || !has_other_changes(alter, wanted)) return;
+    if (has_other_changes(alter, table->definition))
+        session->frame->answer->has_changed_dictionary = 1;
 }
 
 /* What an answer of meta's means to the client. */
@@ -432,7 +448,7 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_wish *
     if (!is_copy) {
         struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, &coming);
         status = alter_change(alter, &change);
-        if (status == STATUS_CANCELLED || status == STATUS_TIMEOUT) note_leftovers(alter);
+        if (status == STATUS_CANCELLED || status == STATUS_TIMEOUT) note_leftovers(alter, &coming);
         bool is_copied = status == STATUS_UNSUPPORTED || status == STATUS_DUPLICATE; /* ALTER-2 */
         if (!is_copied) return alter_refused(session, &change, status);
     }
