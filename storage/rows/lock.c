@@ -319,6 +319,7 @@ static enum lock_outcome acquire_upgrade(struct lock_table *table, uint32_t lock
     struct lock_holding *granted = holding_at(table, held);
     CHECK(granted->owner == wanted->owner);
     if (granted->origin == HOLDING_NEW) granted->origin = HOLDING_REQUESTED;
+    if (granted->origin == HOLDING_UNCLAIMED) granted->origin = HOLDING_NEW;
     if (granted->mode == LOCK_EXCLUSIVE || wanted->mode == LOCK_SHARED) return LOCK_GRANTED;
     if (!granted->is_lone && lock_at(table, lock)->granted_count > 1)
         return acquire_wait(table, lock, held, wanted);
@@ -434,6 +435,20 @@ void lock_release_unneeded(struct lock_table *table, struct lock_name name, uint
     uint32_t lock = lock_find(table, name), held = MEMORY_NONE;
     if (lock != MEMORY_NONE) held = granted_find(table, lock, owner);
     if (held != MEMORY_NONE && holding_at(table, held)->origin == HOLDING_NEW)
+        release_held(table, held);
+}
+
+void lock_forget_wait(struct lock_table *table, struct lock_name name, uint32_t owner) {
+    uint32_t lock = lock_find(table, name), held = MEMORY_NONE;
+    if (lock != MEMORY_NONE) held = granted_find(table, lock, owner);
+    if (held != MEMORY_NONE && holding_at(table, held)->origin == HOLDING_NEW)
+        holding_at(table, held)->origin = HOLDING_UNCLAIMED;
+}
+
+void lock_release_unclaimed(struct lock_table *table, struct lock_name name, uint32_t owner) {
+    uint32_t lock = lock_find(table, name), held = MEMORY_NONE;
+    if (lock != MEMORY_NONE) held = granted_find(table, lock, owner);
+    if (held != MEMORY_NONE && holding_at(table, held)->origin == HOLDING_UNCLAIMED)
         release_held(table, held);
 }
 

@@ -104,6 +104,11 @@ MUST_USE enum status lock_release_one(struct lock_table *table, struct lock_name
 /* Releases a lock that the owner has asked for only once, because it does not need the row after
  * all. Any other lock stays. The owner must not be waiting. */
 void lock_release_unneeded(struct lock_table *table, struct lock_name name, uint32_t owner);
+/* After lock_forget_wait, the next request for a lock that a wait was granted counts as the first,
+ * so that lock_release_unneeded can release it. lock_release_unclaimed releases it if no such
+ * request has come. */
+void lock_forget_wait(struct lock_table *table, struct lock_name name, uint32_t owner);
+void lock_release_unclaimed(struct lock_table *table, struct lock_name name, uint32_t owner);
 /* Releases the lock on the key of an undone insert. If the owner had a shared lock on the key
  * before, it keeps that. */
 void lock_release_vacated(struct lock_table *table, struct lock_name name, uint32_t owner);

@@ -14,6 +14,7 @@
 enum holding_origin {
     HOLDING_NEW,       /* one request has asked for it */
     HOLDING_REQUESTED, /* a second request has asked for it, and may rely on it */
+    HOLDING_UNCLAIMED, /* a wait has been granted it, and the request has yet to ask again */
     HOLDING_UPGRADED,  /* it was shared until a tentative request made it exclusive */
 };
 

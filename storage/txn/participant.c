@@ -194,7 +194,8 @@ enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock) {
         outcome = lock_acquire(shard->locks, &request);
     }
     if (outcome == LOCK_QUEUED)
-        run->txn->awaited = (struct awaited_lock){lock->name, lock->mode, run->txn->request_count};
+        run->txn->awaited = (struct awaited_lock){lock->name, lock->mode, run->txn->request_count,
+                                                  txn_lock_ending_us(shard, &request) != 0};
     return outcome;
 }
 

@@ -58,6 +58,7 @@ struct awaited_lock {
     struct lock_name name;
     enum lock_mode mode;
     uint32_t request_number; /* 0: there is none that may be given back */
+    bool is_for_ending;      /* its holders were ending, so their clients have seen no conflict */
 };
 struct transaction {
     struct machine machine; /* enum transaction_state */

@@ -608,13 +608,27 @@ static bool scan_take_awaited(const struct position_scan *scan, struct lock_name
            lock_held(scan->run->shard->locks, *name_out, txn->slot) != LOCK_NONE;
 }
 
+/* As in InnoDB, a row that the scan has waited for stays locked even if the filter rejects it. A
+ * wait for a transaction that was ending does not count, because InnoDB would not have had it. */
+static enum scan_stop scan_resume_positions(struct position_scan *scan, struct lock_name awaited) {
+    struct lock_table *locks = scan->run->shard->locks;
+    const uint32_t owner = scan->run->txn->slot;
+    const bool is_for_ending = scan->run->txn->awaited.is_for_ending;
+    if (is_for_ending) lock_forget_wait(locks, awaited, owner);
+    enum scan_stop stop = scan_positions(scan);
+    if (is_for_ending)
+        lock_release_unclaimed(locks, awaited, owner);
+    else
+        lock_release_unneeded(locks, awaited, owner);
+    return stop;
+}
+
 enum scan_stop position_scan_run(struct position_scan *scan) {
     CHECK(scan->lock_mode == LOCK_NONE || scan_is_probe(scan) || scan->run->txn != NULL);
     scan->covers_rows = scan_escalates(scan);
     struct lock_name awaited;
     bool has_awaited = scan_take_awaited(scan, &awaited) && !scan->covers_rows;
-    enum scan_stop stop = scan_positions(scan);
-    if (has_awaited) lock_release_unneeded(scan->run->shard->locks, awaited, scan->run->txn->slot);
+    enum scan_stop stop = has_awaited ? scan_resume_positions(scan, awaited) : scan_positions(scan);
     uint32_t *left = &scan->run->shard->participants->work_left;
     if (scan->effort != NULL) /* as rows, for the other requests of this turn */
         *left -=
