@@ -335,7 +335,11 @@ static void scan_choose_locks(struct scan *scan) {
             scan->locks_absent_key = !txn_is_autocommit(txn) || spec->lock_mode == LOCK_SHARED;
     }
     const uint8_t previews = READ_SEMI_CONSISTENT | READ_WITH_LOCK_HASH;
-    bool has_rounds = scan->part_count > 1 || spec->locks_on_demand ||
+    /* A shard that waits resumes after its last row. Without a range lock, new rows may have come
+     * between that one and the locked one, and they must not be locked after it. */
+    bool has_open_gaps =
+        (spec->flags & READ_RELEASE_FILTERED) != 0 && spec->position_kind == POSITION_RANGES;
+    bool has_rounds = scan->part_count > 1 || has_open_gaps || spec->locks_on_demand ||
                       (scan->lock_flags & previews) == previews ||
                       txn->lock_order == LOCK_ORDER_ROW_BY_ROW;
     scan->locking.lock_round = txn->attempt_round;
