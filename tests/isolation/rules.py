@@ -322,9 +322,16 @@ def is_deadlock_of_timing(divergence):
     if has_cycle({(case.steps[wait.step].connection, wait.holder) for wait in divergence.waits if wait.mode != "METADATA"
                   and wait.step in divergence.mysql.blocked_after(at + 1) and wait.holder != case.steps[wait.step].connection}):
         return "deadlock-victim"  # MySQL has the cycle too, and has not noticed it
-    for name in "ddl-queue", "no-gap-locks", "no-next-key-locks", "no-index-locks":
-        if RULES[name](dataclasses.replace(divergence, has_own_waits=False)):
+    earlier = dataclasses.replace(divergence, has_own_waits=False)
+    for name in "ddl-queue", "no-next-key-locks", "no-index-locks":
+        if RULES[name](earlier):
             return name
+    # Upserts of one key queue at a gap lock on MySQL, and must queue here too. So a gap lock needs proof: MySQL has to
+    # deadlock without one of its holder's statements.
+    holders = {wait.holder for wait in earlier.waits}
+    causes = [number for number, step in enumerate(case.steps) if step.connection in holders and not step.is_control]
+    if no_gap_locks(earlier) and any(divergence.deadlocks_on_mysql(case.without_steps({number})) for number in causes):
+        return "no-gap-locks"
     blocked = divergence.mysql.blocked_after(at)
     sent = [event.step for event in divergence.mysql.events[:at + 1]]
     for late in blocked if len(blocked) > 1 and divergence.steps <= blocked else ():
