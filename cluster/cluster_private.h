@@ -44,7 +44,7 @@ struct cluster {
     struct list change_waiters; /* fibers that wait for a new configuration, dictionary or peer */
     struct list consultations;  /* what other SQL daemons ask, until it is taken */
     uint32_t consultation_count;
-    struct waiter *consulted;  /* who takes them; NULL: nobody waits */
+    struct waiter *consulted;  /* the fiber that takes them, or NULL */
     struct map statistics;     /* table id -> struct statistics_entry */
     uint32_t statistics_asked; /* shards that have not answered yet, of all tables */
     uint64_t statistics_hand;  /* where the next one of a dropped table is looked for */

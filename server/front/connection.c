@@ -61,7 +61,7 @@ static void connection_watch(struct connection *connection, unsigned write_inter
 
 /* ---- bytes out ---- */
 
-/* What the socket is to get next. With TLS a piece of the unsent bytes is encrypted first. The
+/* Returns the socket's next bytes. With TLS a piece of the unsent bytes is encrypted first. The
  * piece is small because the meter does not see the buffers of TLS. */
 static struct slice connection_unsent(struct connection *connection) {
     struct slice unsent = protocol_unsent(connection->protocol);

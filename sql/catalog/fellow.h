@@ -51,7 +51,7 @@ struct kill_order {
     uint64_t connection_id;
     enum kill_kind kind;
     struct account_name by;
-    uint8_t is_admin;  /* may end others' connections */
+    uint8_t is_admin;  /* The account may end other accounts' connections. */
     uint8_t is_system; /* An administrator with SYSTEM_USER may end those of system accounts too. */
 };
 /* (fiber) Wherever the connection is. OK, DENIED; NOT_FOUND, also when its daemon does not

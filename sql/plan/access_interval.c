@@ -16,7 +16,7 @@
  *       index's order. Text must be compared in the column's own collation, a TIMESTAMP in UTC, as
  *       it is beside constants (expr/coerce.c).
  *   (ACCESS-INTERVAL-2) Of several conjuncts about one part, points win over ranges; two half-open
- *       ranges are joined into one. What is not taken stays a filter.
+ *       ranges are joined into one. The other conjuncts stay filters.
  *   (ACCESS-INTERVAL-3) A constant arm of an OR is how forms leave a search field out. It is taken
  *       for the first part only, no array (ACCESS-6), where nothing else is said, and of a table so
  *       large that a plan is weighed for its values (plan/range.c).
