@@ -10,6 +10,7 @@ directories and .def files are data: neither is read. Every finding has the name
 them all.
 """
 import concurrent.futures
+import glob
 import os
 import re
 import subprocess
@@ -105,7 +106,7 @@ PARTS = {"storage/state/times.h": re.compile(r"\btimes(?:\.|->)\w+\s*(?:[-+|&]?=
 # A rule of one file: " *   (REDO-1) Lsns grow by one." in an essay, REDO-1 wherever it is cited.
 LABEL = re.compile(r"(?<![\w-])([A-Z][A-Z0-9]*(?:-[A-Z][A-Z0-9]*)*)-(\d+)(?![\w-])")
 LABEL_DEFINED = re.compile(r"^ \*  +\(([A-Z][A-Z0-9-]*-\d+)\) ", re.MULTILINE)
-LABEL_NAMELESS = re.compile(r"(^ \*  +)?\(([A-Z]{1,3}\d{1,2})\)", re.MULTILINE)  # unless docs/CORE.md has it
+LABEL_NAMELESS = re.compile(r"(^ \*  +)?\(([A-Z]{1,3}\d{1,2})\)", re.MULTILINE)  # unless docs/internals/protocol.md has it
 STANDARDS = {"AES", "CRC", "HMAC-SHA", "P", "SHA", "UTF"}  # look like labels and are none
 
 # In a document: `storage/log/redo.c` (`redo_append`, `redo_flush`).
@@ -396,7 +397,7 @@ def check_source(source, table):
 
 def check_labels(texts):
     """Findings in {path: text}: every label that a comment or document cites is defined once."""
-    core = re.findall(r"^### (\w+):", texts.get("docs/CORE.md", ""), re.MULTILINE)
+    core = re.findall(r"^### (\w+):", texts.get("docs/internals/protocol.md", ""), re.MULTILINE)
     defined, cited = {}, []
     for path, text in texts.items():
         name = label_name(path)
@@ -503,7 +504,7 @@ def check_tree(directories):
     headers = [s.path for s in sources if s.is_header]
     findings += check_headers(headers)
     if not directories:  # a rule may be cited from anywhere
-        names = ["ARCHITECTURE.md"] + [f"docs/{name}" for name in sorted(os.listdir(f"{ROOT}/docs"))]
+        names = ["ARCHITECTURE.md"] + sorted(glob.glob("docs/**/*.md", root_dir=ROOT, recursive=True))
         documents = {path: load(path) for path in names}
         findings += check_labels({source.path: source.text for source in sources} | grammars | documents)
         findings += check_cited(documents)

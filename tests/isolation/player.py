@@ -119,7 +119,7 @@ class Player:
 
 
 def play(server, case, expected=None):
-    """Tessera aborts a commit if one of its shards is silent for 200 ms (X4 in docs/CORE.md), which happens on an
+    """Tessera aborts a commit if one of its shards is silent for 200 ms (X4 in docs/internals/protocol.md), which happens on an
     overloaded machine. The case is then played once more."""
     trace = Player(server, case, expected).play()
     was_aborted = any(outcome == DEADLOCK and case.steps[number].is_control for number, outcome in trace.outcomes.items())

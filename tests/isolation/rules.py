@@ -1,4 +1,4 @@
-"""The deliberate differences from MySQL. Each rule has a line with its name in docs/MYSQL.md.
+"""The deliberate differences from MySQL. Each rule has a line with its name in docs/reference/mysql-locking.md.
 
 A rule looks at the first event in which the two traces differ, and at the lock waits that MySQL has shown until then.
 It excuses only that event. The rest of the history must still pass the checks in compare.py.

@@ -66,9 +66,9 @@ def a_rule_excuses_no_fault(server):
 
 
 def rules_are_documented():
-    with open(os.path.join(launch.live.ROOT, "docs", "MYSQL.md")) as file:
+    with open(os.path.join(launch.live.ROOT, "docs", "reference", "mysql-locking.md")) as file:
         text = file.read()
-    expect(not (missing := [name for name in RULES if f"| `{name}` |" not in text]), f"docs/MYSQL.md lacks {missing}")
+    expect(not (missing := [name for name in RULES if f"| `{name}` |" not in text]), f"docs/reference/mysql-locking.md lacks {missing}")
 
 
 def main():

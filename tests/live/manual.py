@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Walks the statements, functions, types and variables of MySQL's manual (nets/manual.txt) against docs/MYSQL.md.
+"""Walks the statements, functions, types and variables of MySQL's manual (nets/manual.txt) against docs/reference/mysql-compatibility.md.
 
 Each one is carried out, unless the table "What is refused" names it: then it must answer the error that stands there. That
 table names nothing that the list lacks, and each test that the document cites exists."""
@@ -73,7 +73,7 @@ def cited_tests_exist(document):
 
 
 def main():
-    cases, document, items = Cases(), text_of("docs/MYSQL.md"), listed()
+    cases, document, items = Cases(), text_of("docs/reference/mysql-compatibility.md"), listed()
     cases.run("cited tests exist", cited_tests_exist, document)
     with Cluster("--embedded") as cluster:
         cursor = pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", autocommit=True, read_timeout=20).cursor()

@@ -60,9 +60,9 @@ def the_shrinker_keeps_the_cause():
 
 
 def rules_are_documented():
-    with open(os.path.join(launch.live.ROOT, "docs", "MYSQL.md")) as file:
+    with open(os.path.join(launch.live.ROOT, "docs", "reference", "mysql-privileges.md")) as file:
         text = file.read()
-    expect(not (missing := [name for name in RULES if f"| `{name}` |" not in text]), f"docs/MYSQL.md lacks {missing}")
+    expect(not (missing := [name for name in RULES if f"| `{name}` |" not in text]), f"docs/reference/mysql-privileges.md lacks {missing}")
 
 
 def main():

@@ -2,7 +2,7 @@
 """quotas.py: one account exhausts its share of each shared resource, on a cluster with two SQL daemons.
 
 Each case checks that the account gets a clear error, that another account is still served quickly and can use the same
-resource, and that root can log in, see the use and end it (docs/resource-limits.md). memory.py tries more ways to
+resource, and that root can log in, see the use and end it (docs/operating/resource-limits.md). memory.py tries more ways to
 take memory.
 """
 import contextlib

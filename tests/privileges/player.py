@@ -88,7 +88,7 @@ class Server:
     @staticmethod
     def stale_sessions(step):
         """A session of MySQL keeps a copy of its global privileges and of those on its current database, while Tessera applies
-        each change at once (`privileges-at-once` in docs/MYSQL.md). The player ends the sessions whose copy may be stale."""
+        each change at once (`privileges-at-once` in docs/reference/mysql-privileges.md). The player ends the sessions whose copy may be stale."""
         if CHANGES_GLOBAL_PRIVILEGES.match(step.sql):
             return re.findall(r"\w+", step.sql)
         return [step.account] if step.sql.startswith("USE") else []

@@ -1,4 +1,4 @@
-"""The deliberate differences from MySQL. Each rule has a line with its name in docs/MYSQL.md.
+"""The deliberate differences from MySQL. Each rule has a line with its name in docs/reference/mysql-privileges.md.
 
 Only the rules from `temporary-tables` on let Tessera allow or show more. In all but the first and the last of these, MySQL
 overlooks a grant that exists.
