@@ -11,7 +11,7 @@
  *       its depth measured and limited where it is built, and the reserve covers the deepest one.
  *       The evaluator, the printers and the rewrite rules rely on this.
  *
- * tests/recursion.py finds the recursions in the source and lists the kinds of trees.
+ * tests/lint/recursion.py finds the recursions in the source and lists the kinds of trees.
  */
 #ifndef SQL_COMMON_STACK_H
 #define SQL_COMMON_STACK_H

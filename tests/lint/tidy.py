@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """tidy.py: the rules of our C that a compiler does not check.
 
-    tests/tidy.py [DIR]...      checks the tree, or these directories of it (row, tests/row, ...)
-    tests/tidy.py --self-test   checks the checks on the fixtures in tests/tidy/
+    tests/lint/tidy.py [DIR]...      checks the tree, or these directories of it (row, tests/row, ...)
+    tests/lint/tidy.py --self-test   checks the checks on the fixtures in tests/lint/fixtures/
 
 It reads C with a scanner, not a parser: comments and strings are blanked, then functions are found by
 their braces at depth 0. That is enough because clang-format keeps the layout. Generated code is in the build
@@ -17,7 +17,7 @@ import subprocess
 import sys
 from collections import namedtuple
 
-ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 FILE_LINES_MAX = 1000
 FUNCTION_LINES_MAX = 70
 COLUMNS_MAX = 100
@@ -471,7 +471,7 @@ def tree_files(table):
         for base, inner, names in os.walk(os.path.join(ROOT, directory)):
             inner[:] = sorted(d for d in inner if d != "node_modules")
             relative = os.path.relpath(base, ROOT)
-            if relative == "tests/tidy":
+            if relative == "tests/lint/fixtures":
                 inner[:] = []
                 continue
             for name in sorted(names):
@@ -520,16 +520,16 @@ def check_tree(directories):
 
 
 # --------------------------------------------------------------------------------------------------
-# The fixtures: tests/tidy/*.c begin with a line "as <path>: <rule>..." saying where the file would be and
+# The fixtures: tests/lint/fixtures/*.c begin with a line "as <path>: <rule>..." saying where the file would be and
 # which rules it breaks, each named as often as it is broken.
 
 
 def self_test():
     table = read_table(load("ARCHITECTURE.md"))
     passed, failed, covered = 0, 0, set()
-    directory = os.path.join(ROOT, "tests/tidy")
+    directory = os.path.join(ROOT, "tests/lint/fixtures")
     for name in sorted(os.listdir(directory)):
-        text = load(f"tests/tidy/{name}")
+        text = load(f"tests/lint/fixtures/{name}")
         path, expected = re.match(r"/[/*] as (\S+):([^*\n]*)", text).groups()
         expected = sorted(expected.split())
         covered.update(expected)
@@ -539,12 +539,12 @@ def self_test():
         if "cited" in expected:
             findings += check_cited({path: text})
         if "header-alone" in expected:
-            findings += check_headers([f"tests/tidy/{name}"])
+            findings += check_headers([f"tests/lint/fixtures/{name}"])
         if sorted(f.rule for f in findings) == expected:
             passed += 1
             continue
         failed += 1
-        print(f"tests/tidy/{name}: expected {expected}, found {sorted(findings)}")
+        print(f"tests/lint/fixtures/{name}: expected {expected}, found {sorted(findings)}")
     for rule in sorted(set(RULES) - covered - {"file-size"}):
         failed += 1
         print(f"no fixture breaks {rule}")

@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
 """symbols.py: what decides is pure. Proved on the archives, not promised.
 
-    tests/symbols.py BUILD_DIR    checks <BUILD_DIR>/<dir>/libtessera_<dir>.a of every pure directory, and
+    tests/lint/symbols.py BUILD_DIR    checks <BUILD_DIR>/<dir>/libtessera_<dir>.a of every pure directory, and
                                   libtessera_<dir>_<room>.a of every room that has one
-    tests/symbols.py --self-test  checks the check on a few lines that break it
+    tests/lint/symbols.py --self-test  checks the check on a few lines that break it
 
 Every undefined symbol of an archive is defined in the archive of a directory that it may include, in a
 library that the table in ARCHITECTURE.md gives it (and there among the calls that LIBRARIES admits), or
-named in tests/symbols.allow with a reason. No clock, socket, file, thread or random call can be: those
+named in tests/lint/symbols.allow with a reason. No clock, socket, file, thread or random call can be: those
 names are refused in symbols.allow too. And no archive has a variable outside functions.
 
 symbols.allow: a line "<dir> <dir>: <reason>" or "all: <reason>", then indented lines of names. `*` at the end
@@ -58,11 +58,11 @@ def read_allow(text):
             head, _, reason = line.partition(":")
             directories = PURE if head == "all" else head.split()
             if not reason.strip() or not set(directories) <= set(PURE):
-                errors.append(f"tests/symbols.allow:{number}: a group is <dirs>: <reason>")
+                errors.append(f"tests/lint/symbols.allow:{number}: a group is <dirs>: <reason>")
             continue
         for name in line.split():
             if is_forbidden(name):
-                errors.append(f"tests/symbols.allow:{number}: {name} is not pure, whatever the reason")
+                errors.append(f"tests/lint/symbols.allow:{number}: {name} is not pure, whatever the reason")
             groups += [(directory, name) for directory in directories]
     return groups, errors
 
@@ -186,7 +186,7 @@ def main(argument):
     table = tidy.read_table(tidy.load("ARCHITECTURE.md"))
     if argument == "--self-test":
         return self_test(table)
-    allow, errors = read_allow(tidy.load("tests/symbols.allow"))
+    allow, errors = read_allow(tidy.load("tests/lint/symbols.allow"))
     clean, complaints = check(argument, table, allow)
     for line in errors + complaints:
         print(line)
