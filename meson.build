@@ -36,7 +36,7 @@ endif
 # Code that runs on fibers must have frames well below FIBER_STACK_GUARD_BYTES (base/limits.h).
 frame_args = ['-Wframe-larger-than=' + (get_option('b_sanitize') == 'none' ? '65536' : '262144')]
 
-# Hardening, which tests/live/hardening.py checks. These are explicit flags and not meson's b_pie, because
+# Hardening, which tests/live/security/test_hardening.py checks. These are explicit flags and not meson's b_pie, because
 # a default option does not reach a build directory that exists already.
 add_project_arguments(
     '-fPIE', '-fstack-protector-strong', cc.get_supported_arguments('-fstack-clash-protection'),

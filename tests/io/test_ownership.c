@@ -1,5 +1,5 @@
 /* test_ownership.c: tests of the checks on directories and files, as a single user.
- * tests/live/local_users.py has the tests that need a second user. */
+ * tests/live/security/test_local_users.py has the tests that need a second user. */
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <fcntl.h>

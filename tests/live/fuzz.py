@@ -12,7 +12,7 @@
     tenant     the same for an account that has ALL on one database
 
 All but `sizes` and `heavy` run on daemons under ASan and UBSan; `kills` and `beside` on storage daemons with two replicas. What is random comes
-from the seed and the number of the case: --net NAME --case N runs one again. A fault has a kind (nets/watched.py); those in
+from the seed and the number of the case: --generator NAME --case N runs one again. A fault has a kind (nets/watched.py); those in
 nets/fuzz.known are passed over, and must still be there. The last line is "N passed, N failed"."""
 import argparse
 import os
@@ -80,7 +80,7 @@ class Run:
         self.met[fault.kind] = self.met.get(fault.kind, 0) + 1
         if fault.kind in self.known or self.met[fault.kind] > 1:
             return 0
-        print(f"\n{fault.kind}\n  --seed {self.options.seed} --net {net.name} --case {number}", flush=True)
+        print(f"\n{fault.kind}\n  --seed {self.options.seed} --generator {net.name} --case {number}", flush=True)
         if fault.steps:
             for step in lab.shortest(fault) or ["(it did not come again)"]:
                 print("  ", str(step)[:1000], flush=True)

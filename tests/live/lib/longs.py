@@ -1,4 +1,4 @@
-"""Values of a given size on their ways in and out, for tests/live/long_values.py and tests/long/gibibyte.py.
+"""Values of a given size on their ways in and out, for tests/live/limits/test_long_values.py and tests/long/gibibyte.py.
 
 A value is a block of a prime length, again and again, so that parts in a wrong order show. No client holds it whole but for a literal:
 what is read is compared by its digest as it comes."""

@@ -30,7 +30,7 @@ def text_of(path):
 
 def listed():
     items, kind = collections.defaultdict(list), None
-    for line in text_of("tests/live/nets/manual.txt").splitlines():
+    for line in text_of("tests/live/sql/manual.txt").splitlines():
         if line.startswith("["):
             kind = line.strip("[]")
         elif line and not line.startswith("#"):

@@ -10,7 +10,7 @@
     large    queries over thousands of rows, without each rule that made their plan (nets/large.py)
 
 Every third round has so little memory that rows go to files. A difference is made as small as it can be, and printed. What is random
-comes from the seed and the number of the round: --net NAME --case N runs one again.
+comes from the seed and the number of the round: --generator NAME --case N runs one again.
 Those that nets/differ.known describes are passed over, and must still be there. The last line is "N passed,
 N failed"."""
 import argparse
@@ -81,7 +81,7 @@ def net(make, options, cluster, known, seconds):
             each.case(cursor, number)
         except Difference as difference:
             found += 1
-            print(f"\n--seed {options.seed} --net {each.name} --case {number}\n  {tmp_table_size(number)}\n{difference}", flush=True)
+            print(f"\n--seed {options.seed} --generator {each.name} --case {number}\n  {tmp_table_size(number)}\n{difference}", flush=True)
             print(f"  gives {difference.got}\n  not   {difference.expected}", flush=True)
         if options.case is not None:
             break

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # plan.sh: `tessera plan` says for machines of 1 to 256 processors what plan.txt says, `tessera up` does so here, and a daemon
-# runs where it is told. `tests/live/plan.sh write` writes plan.txt anew.
+# runs where it is told. `tests/live/cluster/test_deployment.py write` writes plan.txt anew.
 . "$(dirname "$(readlink -f "$0")")/lib/facts.sh"
-expected=tests/live/plan.txt
+expected=tests/live/cluster/deployments.txt
 
 # Its lines "$ tessera plan ..", each with what is printed now.
 plans() {
