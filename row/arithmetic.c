@@ -1,11 +1,11 @@
-/* arithmetic.c: MySQL's operators on values.
+/* arithmetic.c: MySQL's arithmetic and bit operators on values.
  *
- * An operand first becomes a number of one of four classes; the operation runs in the wider class
- * of the two: integers (unsigned when one is), decimals, doubles. A short way goes before, for
- * signed integers and inline decimals (int64 coefficients), which is what tables mostly hold.
+ * Each operand belongs to one of four classes: signed integer, unsigned integer, decimal or double.
+ * The operation runs in the wider class of its two operands. A fast path comes first for signed
+ * integers and for decimals of up to 18 digits, because most columns hold such values.
  *
- * Integer results are made in 128 bits and checked against the result's range, so that 1 - 2 of
- * unsigned operands is out of range as in MySQL, not 2^64 - 1.
+ * Integer results are computed in 128 bits and then checked against the range of the result type.
+ * So 1 - 2 with unsigned operands is out of range, as in MySQL, and does not wrap to 2^64 - 1.
  */
 #include "row/arithmetic.h"
 
@@ -15,10 +15,10 @@ enum number_class { CLASS_INT, CLASS_UINT, CLASS_DECIMAL, CLASS_DOUBLE };
 
 struct number {
     enum number_class class;
-    int64_t i; /* INT; UINT as its bits */
+    int64_t i; /* the integer; CLASS_UINT stores its unsigned bits here */
     double d;
     struct decimal decimal;
-    enum status status; /* of the conversion: a warning */
+    enum status status; /* the warning from converting the operand, or OK */
 };
 
 static const int8_t classes[VALUE_KIND_COUNT] = {
@@ -47,14 +47,14 @@ static enum number_class class_of(const struct value *value) {
     return whole_temporal ? CLASS_INT : (enum number_class)classes[value->kind];
 }
 
-/* As the class that the operation runs in; status is the worst of the conversions. */
+/* Converts an operand to the class in which the operation runs. */
 static struct number number_as(const struct value *value, enum number_class class) {
     struct number number;
     number.class = class;
     switch (class) {
     case CLASS_INT: number.status = value_to_int(value, &number.i); return number;
     case CLASS_UINT:
-        number.i = value->i; /* bits; wide_of looks at the sign */
+        number.i = value->i; /* wide_of decides whether these bits are signed */
         number.status = STATUS_OK;
         if (class_of(value) == CLASS_INT) number.status = value_to_int(value, &number.i);
         return number;
@@ -68,7 +68,8 @@ static __int128 wide_of(const struct value *value, const struct number *number) 
     return class_of(value) == CLASS_INT ? (__int128)number->i : (__int128)(uint64_t)number->i;
 }
 
-/* `class` is CLASS_UINT for an unsigned result. */
+/* Stores a 128-bit result as a BIGINT, which is unsigned if `class` is CLASS_UINT. Returns
+ * OUT_OF_RANGE if the result does not fit. */
 static enum status int_result(__int128 wide, enum number_class class, struct value *out) {
     if (class == CLASS_UINT) {
         if (wide < 0 || wide > (__int128)UINT64_MAX) return STATUS_OUT_OF_RANGE;
@@ -86,7 +87,7 @@ static enum status double_result(double d, struct value *out) {
     return STATUS_OK;
 }
 
-/* --- by class --- */
+/* --- operations on each class of number --- */
 
 static enum status int_operate(enum arithmetic_op op, __int128 a, __int128 b,
                                enum number_class class, struct value *out) {
@@ -156,7 +157,8 @@ static enum status decimal_operate(enum arithmetic_op op, const struct decimal *
     UNREACHABLE();
 }
 
-/* Places that the result type has no room for go away in silence. */
+/* Stores the result of a decimal operation. As in MySQL, rounding off fractional digits that do not
+ * fit raises no warning. */
 static enum status decimal_result(enum status status, const struct decimal *decimal,
                                   struct arena *arena, struct value *out) {
     if (status != STATUS_OK && status != STATUS_TRUNCATED) return status;
@@ -169,7 +171,8 @@ static enum status worse(enum status result, const struct number *a, const struc
     return a->status != STATUS_OK ? a->status : b->status;
 }
 
-/* a DIV b of decimals and doubles: the exact quotient, cut. */
+/* Computes a DIV b where an operand is a decimal or a double. The exact quotient is truncated to an
+ * integer. */
 static enum status int_divide(const struct value *a, const struct value *b, enum number_class class,
                               struct value *out) {
     bool is_unsigned = class == CLASS_UINT;
@@ -188,7 +191,7 @@ static enum status int_divide(const struct value *a, const struct value *b, enum
     return worse(STATUS_OK, &x, &y);
 }
 
-/* Numbers as 64 bits: negative ones in two's complement. */
+/* Converts a value to 64 bits for a bit operator. Negative numbers use two's complement. */
 static enum status bits_of(const struct value *value, uint64_t *out) {
     if (class_of(value) == CLASS_UINT) {
         *out = value->u;
@@ -220,13 +223,13 @@ static enum status bit_operate(enum arithmetic_op op, const struct value *a, con
     return x_status != STATUS_OK ? x_status : y_status;
 }
 
-/* --- the whole --- */
+/* --- entry points --- */
 
 static bool is_bit_op(enum arithmetic_op op) {
     return op >= ARITHMETIC_BIT_AND && op <= ARITHMETIC_SHIFT_RIGHT;
 }
 
-/* Is a whole result unsigned? */
+/* Returns whether an integer result is unsigned. A remainder follows its dividend only. */
 static bool is_unsigned_result(enum arithmetic_op op, enum number_class a, enum number_class b) {
     if (op == ARITHMETIC_SUB_SIGNED) return false;
     return a == CLASS_UINT || (b == CLASS_UINT && op != ARITHMETIC_MOD);
@@ -241,12 +244,13 @@ static bool operate_wrapped(enum arithmetic_op op, int64_t a, int64_t b, int64_t
     }
 }
 
-/* A signed integer or an inline decimal. */
+/* Returns whether the value is a signed integer or a decimal whose coefficient is stored in `i`. */
 static bool is_small(const struct value *value) {
     return value->kind == VALUE_INT || (value->kind == VALUE_DECIMAL && value->size == 0);
 }
 
-/* The coefficient with more places; false: there is no room for them. */
+/* Multiplies a decimal coefficient by 10^places. Returns false on overflow or if `places` exceeds
+ * 9. */
 static bool with_places(int64_t *coefficient, uint32_t places) {
     static const int64_t powers[] = {1,      10,      100,      1000,      10000,
                                      100000, 1000000, 10000000, 100000000, 1000000000};
@@ -254,7 +258,8 @@ static bool with_places(int64_t *coefficient, uint32_t places) {
            !__builtin_mul_overflow(*coefficient, powers[places], coefficient);
 }
 
-/* Signed integers and inline decimals, as long as the result is one: true when it is made. */
+/* Tries the fast path: +, - and * in 64 bits on signed integers and decimals of up to 18 digits.
+ * Returns false if the operator, an operand or the result needs the general path. */
 static bool operate_quickly(enum arithmetic_op op, const struct value *a, const struct value *b,
                             struct value *out) {
     int64_t x = a->i, y = b->i, result;
@@ -342,7 +347,8 @@ enum status value_bit_not(const struct value *a, struct value *out) {
     return status;
 }
 
-/* Halves go to the even neighbour, as MySQL rounds doubles. */
+/* Rounds or truncates a double to `places` decimal places. Ties round to even, because MySQL rounds
+ * doubles that way. */
 static double double_round(double d, int64_t places, enum decimal_rounding rounding) {
     if (places > 308 || !isfinite(d)) return d;
     if (places < -308) return 0;

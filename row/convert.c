@@ -1,8 +1,9 @@
-/* convert.c: values into columns.
+/* convert.c: conversion of a value to a column's type.
  *
- * One function per family of column: integers, approximate numbers, decimals, strings, dates and
- * times, BIT, ENUM and SET. Each answers the value that MySQL stores in non-strict mode, and says
- * with its status what was wrong; whether that is an error or a warning is sql's to decide.
+ * Each family of column types has one function: integers, floating-point numbers, decimals,
+ * strings, dates and times, BIT, ENUM, SET and JSON. The function produces the value that MySQL
+ * stores in non-strict mode and returns a status that describes the problem, if any. The SQL layer
+ * decides whether that status is an error or a warning.
  */
 #include "row/convert.h"
 
@@ -17,7 +18,7 @@
 
 #define DECIMAL_INLINE_PRECISION 18
 
-/* What all of them take. */
+/* The arguments that every conversion function takes. */
 struct conversion {
     const struct value *value;
     const struct column_type *type;
@@ -78,7 +79,7 @@ static enum status to_integer(const struct conversion *c, struct value *out) {
     return i > max || i < min ? STATUS_OUT_OF_RANGE : status;
 }
 
-/* FLOAT(7, 2) rounds to 2 places. */
+/* Rounds to the scale of a FLOAT(M,D) or DOUBLE(M,D) column. Without a scale, returns `d`. */
 static double real_round(const struct column_type *type, double d) {
     if (type->scale >= SCALE_NOT_FIXED) return d;
     double power = pow(10, type->scale), scaled = rint(d * power);
@@ -121,13 +122,13 @@ static enum status to_decimal(const struct conversion *c, struct value *out) {
     enum status fit = decimal_fit(&decimal, c->type->precision, c->type->scale, &decimal);
     *out = value_of_decimal(&decimal, c->arena);
     if (fit == STATUS_OUT_OF_RANGE || read == STATUS_OUT_OF_RANGE) return STATUS_OUT_OF_RANGE;
-    return read; /* rounding is a note in MySQL, no error in any mode */
+    return read; /* MySQL reports rounding as a note, never as an error. */
 }
 
 static enum status to_bit(const struct conversion *c, struct value *out) {
     uint64_t bits = 0, max = UINT64_MAX >> (64 - c->type->length);
     enum status status = STATUS_OK;
-    if (c->value->kind == VALUE_STRING) { /* its bytes, big endian */
+    if (c->value->kind == VALUE_STRING) { /* A string is read as a big-endian integer. */
         struct slice bytes = value_slice(c->value);
         while (bytes.size > 0 && bytes.data[0] == 0)
             bytes = slice_of(bytes.data + 1, bytes.size - 1);
@@ -138,7 +139,7 @@ static enum status to_bit(const struct conversion *c, struct value *out) {
             for (size_t i = 0; i < bytes.size; i++) bits = bits << 8 | bytes.data[i];
         }
     } else if (c->value->kind == VALUE_INT) {
-        bits = c->value->u; /* the bits of -1 are all ones */
+        bits = c->value->u; /* -1 becomes all ones */
     } else {
         status = value_to_uint(c->value, &bits);
     }
@@ -152,7 +153,8 @@ static enum status to_bit(const struct conversion *c, struct value *out) {
 
 /* --- strings --- */
 
-/* The value's text in the column's character set. */
+/* Converts the value to a string in the column's character set. Returns INVALID if the string is
+ * ill-formed or has a character that the set lacks. */
 static enum status text_of(const struct conversion *c, struct slice *out) {
     uint8_t to = collation_charset(c->type->collation)->id, from = CHARSET_BINARY;
     if (c->value->kind == VALUE_STRING) {
@@ -170,7 +172,7 @@ static enum status text_of(const struct conversion *c, struct slice *out) {
         enum status status = charset_convert_passing(from, to, *out, work, out);
         return status == STATUS_OK ? STATUS_OK : STATUS_INVALID;
     }
-    /* bytes become text up to the first that cannot */
+    /* The bytes need no conversion. Keep them up to the first ill-formed one. */
     size_t valid = charset_check_passing(to, *out, work.waiter);
     bool is_text = valid == out->size;
     out->size = valid;
@@ -184,7 +186,8 @@ static bool only_spaces(struct slice text) {
     return true;
 }
 
-/* To the column's length; spaces may go in silence (a note in MySQL). */
+/* Truncates a string to the column's length. Returns TOO_LARGE unless only trailing spaces were
+ * removed from a non-binary string, which MySQL reports as a mere note. */
 static enum status cut_to_length(const struct column_type *type, struct slice *text) {
     uint8_t charset = collation_charset(type->collation)->id;
     size_t kept;
@@ -207,7 +210,8 @@ static struct slice padded_binary(struct slice bytes, uint32_t length, struct ar
     return slice_of(padded, length);
 }
 
-/* A number that is too long is rounded until it has room; false when it never has. */
+/* Prints a FLOAT or DOUBLE with fewer digits so that it fits a short string column. Returns false
+ * for other values, and if not even one digit fits. */
 static bool narrow_number(const struct conversion *c, struct slice *text) {
     bool is_real = c->value->kind == VALUE_DOUBLE || c->value->kind == VALUE_FLOAT;
     if (!is_real || column_kind_is_blob(c->type->kind)) return false;
@@ -238,7 +242,7 @@ static struct slice trim_spaces_behind(struct slice text) {
     return text;
 }
 
-/* 0: no such member. */
+/* Returns the 1-based number of the ENUM or SET member with this name, or 0 if there is none. */
 static uint32_t member_of(const struct conversion *c, struct slice name) {
     const struct column_type *type = c->type;
     for (uint16_t i = 0; i < type->member_count; i++) {
@@ -271,8 +275,9 @@ static enum status to_enum(const struct conversion *c, struct value *out) {
     return enum_of_number(&as_number, out);
 }
 
-/* A SET has at most 64 members, so a text with more names than this only repeats them. The rest of
- * it is cut off, because a conversion cannot be killed. */
+/* The most names that are read from a string for a SET column. A SET has at most 64 members, so a
+ * longer list only repeats names. The rest is dropped because KILL cannot interrupt a conversion.
+ */
 #define SET_NAMES_MAX 4096
 
 static enum status set_of_text(const struct conversion *c, struct slice text, uint64_t *out) {
@@ -304,7 +309,8 @@ static enum status to_set(const struct conversion *c, struct value *out) {
         struct slice text;
         status = text_of(c, &text);
         enum status members = set_of_text(c, text, &bits);
-        uint64_t number; /* '3' is the first two members, unless it is one */
+        /* If no member is named '3', then '3' is a bit mask that selects the first two members. */
+        uint64_t number;
         if (bits == 0 && text_parse_u64(text, &number) == STATUS_OK && (number & ~known) == 0)
             bits = number;
         else if (status == STATUS_OK)
@@ -316,7 +322,7 @@ static enum status to_set(const struct conversion *c, struct value *out) {
 
 /* --- dates and times --- */
 
-/* A number's integer part and microseconds; doubles and decimals have both. */
+/* Splits a number into its integer part and its fraction in microseconds. */
 static enum status split_number(const struct value *value, int64_t *whole_out, int64_t *us_out) {
     struct decimal decimal, whole, fraction;
     enum status status = value_to_decimal(value, &decimal);
@@ -334,7 +340,8 @@ static enum status split_number(const struct value *value, int64_t *whole_out, i
     return STATUS_OK;
 }
 
-/* Of the values in a document, only strings and dates convert to a date. */
+/* Returns whether a JSON document can be converted to a date. Only JSON strings, dates and
+ * datetimes can. */
 static bool is_json_date(const struct value *value) {
     enum json_kind kind = json_root_kind(value_slice(value));
     return json_kind_is_quoted((uint8_t)kind) && kind != JSON_TIME && kind != JSON_OPAQUE;
@@ -345,7 +352,7 @@ static bool is_json_time(const struct value *value) {
     return kind == JSON_STRING || kind == JSON_TIME;
 }
 
-/* Any value as a packed date-time, at most 6 places of fraction. */
+/* Converts any value to a packed datetime (temporal_pack) with microsecond precision. */
 static enum status date_time_of(const struct conversion *c, int64_t *packed_out) {
     uint32_t flags = c->options->temporal_flags;
     *packed_out = 0;
@@ -356,7 +363,7 @@ static enum status date_time_of(const struct conversion *c, int64_t *packed_out)
         return temporal_date_legal(c->value->i, flags) ? STATUS_OK : STATUS_INVALID;
     case VALUE_TIMESTAMP:
         return c->value->i == 0 ? STATUS_OK : temporal_from_epoch_us(c->value->i, packed_out);
-    case VALUE_TIME: { /* on today's date */
+    case VALUE_TIME: { /* A TIME is added to the current date. */
         int64_t today;
         enum status status = temporal_from_epoch_us(c->options->now_epoch_us, &today);
         struct interval time = {0, 0, c->value->i};
@@ -392,7 +399,7 @@ static enum status to_date(const struct conversion *c, struct value *out) {
     enum status status = date_time_of(c, &packed);
     if (status != STATUS_OK && status != STATUS_TRUNCATED) packed = 0;
     *out = value_of_temporal(VALUE_DATE, temporal_date_of(packed), 0);
-    return status; /* a time part goes in silence (a note in MySQL) */
+    return status; /* The time of day is dropped without a warning. MySQL reports it as a note. */
 }
 
 static enum status to_date_time(const struct conversion *c, struct value *out) {
@@ -476,7 +483,8 @@ static enum status to_year(const struct conversion *c, struct value *out) {
 
 /* --- JSON --- */
 
-/* A text is a document's; numbers and other values are one by themselves. */
+/* Converts a value for a JSON column. A string is parsed as JSON text, and any other value becomes
+ * a scalar document. */
 static enum status to_json(const struct conversion *c, struct value *out) {
     *out = *c->value;
     if (c->value->kind == VALUE_JSON) return STATUS_OK;
@@ -498,7 +506,7 @@ static enum status to_json(const struct conversion *c, struct value *out) {
     return STATUS_OK;
 }
 
-/* --- the whole --- */
+/* --- entry points --- */
 
 enum status value_convert(const struct value *value, const struct column_type *type,
                           const struct convert_options *options, struct arena *arena,
@@ -536,7 +544,7 @@ bool column_takes_names(const struct column_type *to, const struct column_type *
     return false;
 }
 
-/* --- is it one already? --- */
+/* --- testing whether a value needs no conversion --- */
 
 static bool integer_fits(const struct value *value, const struct column_type *type) {
     if (value->kind == VALUE_UINT) return value->u <= column_type_int_max(type);
@@ -576,7 +584,7 @@ static bool decimal_fits(const struct value *value, const struct column_type *ty
            decimal_digits(value->decimal) <= type->precision;
 }
 
-/* Are the bytes what they would be in the column's character set? */
+/* Returns whether the string has the same bytes in `charset` as in its own character set. */
 static bool charset_fits(const struct value *value, uint8_t charset) {
     uint8_t given = collation_charset(value->collation)->id;
     if (given == charset) return true;
@@ -595,7 +603,8 @@ static bool string_fits(const struct value *value, const struct column_type *typ
     if (column_kind_is_blob(type->kind))
         return charset_size(charset, value_slice(value)) <= column_type_bytes_max(type);
     bool has_space = value->size > 0 && value->bytes[value->size - 1] == ' ';
-    if (type->kind == COLUMN_CHAR && has_space) return false; /* CHAR stores none behind */
+    /* CHAR columns store no trailing spaces. */
+    if (type->kind == COLUMN_CHAR && has_space) return false;
     if (value->size <= type->length) return true;
     return charset_length(charset, value_slice(value)) <= type->length;
 }

@@ -1,13 +1,15 @@
-/* decimal.c: DECIMAL arithmetic on stack limbs.
+/* decimal.c: DECIMAL arithmetic on fixed-size binary integers.
  *
- * A coefficient has four limbs (10^65 < 2^216). Whatever is made on the way lives in a `wide` of
- * eight: the widest products are 65 + 65 digits, the widest shifted dividends 65 + 60, all below
- * 10^154 < 2^512. GMP's mpn layer does the limbs; it takes no memory at these sizes.
+ * A coefficient has four 64-bit limbs, because 10^65 < 2^216. Intermediate results use a `struct
+ * wide` of eight limbs on the stack. The largest product has 65 + 65 digits and the largest scaled
+ * dividend has 65 + 60, so both are below 10^154 < 2^512. GMP's low-level mpn functions do the limb
+ * arithmetic, and they allocate no heap memory at these sizes.
  *
- *   - A wide is normalised: its top limb is not 0, and zero has size 0 (mpn asks for that).
- *   (DECIMAL-1) Every decimal given out is below 10^65, and zero is not negative. wide_finish is
- *       the one way out: it drops places when digits are too many, and refuses when there is no
- *       place left to drop.
+ *   - A wide is normalised: its top limb is not 0, and zero has size 0. The mpn functions need
+ *     this.
+ *   (DECIMAL-1) Every decimal returned is below 10^65, and zero is not negative. wide_finish
+ *       enforces this for all computed results. It rounds off fractional digits if there are too
+ *       many digits, and fails if the integer part alone is too long.
  */
 #include "row/decimal.h"
 
@@ -53,7 +55,7 @@ static const uint64_t pow10_table[POW10_LIMB_DIGITS + 1] = {
     UINT64_C(10000000000000000000),
 };
 
-/* --- wides --- */
+/* --- 512-bit intermediate results --- */
 
 static void wide_normalise(struct wide *wide) {
     while (wide->size > 0 && wide->limbs[wide->size - 1] == 0) wide->size--;
@@ -104,7 +106,7 @@ static int wide_compare(const struct wide *a, const struct wide *b) {
     return a->size == 0 ? 0 : mpn_cmp(a->limbs, b->limbs, a->size);
 }
 
-/* a / b, the remainder in *rest; b is not 0. */
+/* Returns a / b and stores the remainder in *rest. `b` must not be 0. */
 static struct wide wide_divide(const struct wide *a, const struct wide *b, struct wide *rest) {
     struct wide quotient = {.size = 0};
     CHECK(b->size > 0);
@@ -120,14 +122,14 @@ static struct wide wide_divide(const struct wide *a, const struct wide *b, struc
     return quotient;
 }
 
-/* Is 2 * rest >= divisor? */
+/* Returns whether a remainder is at least half of the divisor. */
 static bool wide_is_half(const struct wide *rest, const struct wide *divisor) {
     struct wide twice = *rest;
     wide_mul_limb(&twice, 2);
     return wide_compare(&twice, divisor) >= 0;
 }
 
-/* Takes digits off the end. True when one of them was not 0. */
+/* Divides by 10^digits with the given rounding. Returns whether a non-zero digit was dropped. */
 static bool wide_scale_down(struct wide *wide, uint32_t digits, enum decimal_rounding rounding) {
     if (digits == 0 || wide->size == 0) return false;
     struct wide power = wide_pow10(digits), rest = {.size = 0};
@@ -141,7 +143,7 @@ static uint32_t wide_digits(const struct wide *wide) {
     uint32_t bits =
         (uint32_t)wide->size * 64 - (uint32_t)__builtin_clzl(wide->limbs[wide->size - 1]);
     uint32_t digits =
-        (bits - 1) * 30103 / 100000; /* a number of `bits` bits has that many or more */
+        (bits - 1) * 30103 / 100000; /* a lower bound, since log10(2) is about 0.30103 */
     struct wide power = wide_pow10(digits);
     while (wide_compare(wide, &power) >= 0) {
         wide_mul_limb(&power, 10);
@@ -162,12 +164,14 @@ static bool wide_fits(const struct wide *wide, uint32_t digits) {
     if (wide->size == 0) return true;
     uint32_t bits =
         (uint32_t)wide->size * 64 - (uint32_t)__builtin_clzl(wide->limbs[wide->size - 1]);
-    if (bits * 30103 / 100000 + 1 <= digits) return true; /* surely */
+    /* The bit count alone proves that the number fits. */
+    if (bits * 30103 / 100000 + 1 <= digits) return true;
     struct wide power = wide_pow10(digits);
     return wide_compare(wide, &power) < 0;
 }
 
-/* DECIMAL-1 */
+/* Turns an intermediate result into a decimal of at most 65 digits (DECIMAL-1). Returns TRUNCATED
+ * if it rounded off fractional digits, and OUT_OF_RANGE if the integer part is too long. */
 static enum status wide_finish(struct wide *wide, uint32_t scale, enum sign sign,
                                struct decimal *out) {
     enum status status = STATUS_OK;
@@ -187,7 +191,7 @@ static enum status wide_finish(struct wide *wide, uint32_t scale, enum sign sign
     return status;
 }
 
-/* --- making --- */
+/* --- construction and parsing --- */
 
 struct decimal decimal_from_uint(uint64_t integer, uint8_t scale) {
     return (struct decimal){.limbs = {integer}, .scale = scale};
@@ -213,11 +217,11 @@ enum status decimal_from_double(double number, struct decimal *out) {
     return status == STATUS_TRUNCATED ? STATUS_OK : status;
 }
 
-/* A number's text, cut into its parts; digits are text[digits ..], the point not counted. */
+/* The parts of a number that decimal_scan found in a string. */
 struct decimal_scan {
-    const uint8_t *digits, *end; /* from the first digit or point to behind the last */
-    int64_t point;               /* how many digits stand before the point, exponent included */
-    int64_t count;               /* digits in all */
+    const uint8_t *digits, *end; /* the range of the digits, including the point */
+    int64_t point;               /* digits before the point, after applying the exponent */
+    int64_t count;               /* total number of digits */
     bool negative, rubbish_follows;
 };
 
@@ -239,7 +243,7 @@ static const uint8_t *scan_exponent(const uint8_t *at, const uint8_t *end, int64
 
 static bool is_space(uint8_t byte) { return byte == ' ' || (byte >= '\t' && byte <= '\r'); }
 
-/* False when there is no digit at all. */
+/* Finds the sign, digits and exponent of a number. Returns false if there is no digit. */
 static bool decimal_scan(struct slice text, struct decimal_scan *scan) {
     const uint8_t *at = text.data, *end = text.data + text.size;
     while (at < end && is_space(*at)) at++;
@@ -268,14 +272,15 @@ static bool decimal_scan(struct slice text, struct decimal_scan *scan) {
     return true;
 }
 
-/* The next digit of the scan, the point skipped; 0 past the end. */
+/* Consumes the next digit and returns its value, skipping the point. Returns 0 after the last
+ * digit. */
 static uint32_t scan_next_digit(const uint8_t **at, const uint8_t *end) {
     if (*at < end && **at == '.') (*at)++;
     if (*at >= end) return 0;
     return (uint32_t)(*(*at)++ - '0');
 }
 
-/* Reads `digits` digits into the wide. */
+/* Appends the next `digits` digits of the string to `wide`, 18 at a time. */
 static void scan_digits(const uint8_t **at, const uint8_t *end, int64_t digits, struct wide *wide) {
     uint64_t chunk = 0;
     uint32_t chunk_digits = 0;
@@ -295,14 +300,14 @@ enum status decimal_from_text(struct slice text, struct decimal *out) {
     *out = decimal_from_uint(0, 0);
     if (!decimal_scan(text, &scan)) return STATUS_INVALID;
     const uint8_t *at = scan.digits;
-    while (at < scan.end && (*at == '0' || *at == '.')) { /* leading zeros have no weight */
+    while (at < scan.end && (*at == '0' || *at == '.')) { /* Skip leading zeros. */
         if (*at == '0') {
             scan.count--;
             scan.point--;
         }
         at++;
     }
-    if (scan.count == 0) { /* zero keeps its places: 0.00 */
+    if (scan.count == 0) { /* Zero keeps its scale, as in 0.00. */
         int64_t places = MAX(-scan.point, 0);
         *out = decimal_from_uint(0, (uint8_t)MIN(places, DECIMAL_SCALE_MAX));
         return scan.rubbish_follows ? STATUS_TRUNCATED : STATUS_OK;
@@ -313,7 +318,8 @@ enum status decimal_from_text(struct slice text, struct decimal *out) {
     }
     int64_t places = MAX(scan.count - scan.point, 0);
     int64_t places_kept = MIN(places, DECIMAL_SCALE_MAX);
-    int64_t digits = scan.point + places_kept; /* negative: below the last place */
+    /* This count is negative if the number is too small to reach the last kept place. */
+    int64_t digits = scan.point + places_kept;
     struct wide wide = {.size = 0};
     if (digits >= 0) {
         scan_digits(&at, scan.end, digits, &wide);
@@ -324,7 +330,7 @@ enum status decimal_from_text(struct slice text, struct decimal *out) {
     return scan.rubbish_follows || places > places_kept ? STATUS_TRUNCATED : status;
 }
 
-/* --- asking --- */
+/* --- inspection and conversion --- */
 
 bool decimal_is_zero(const struct decimal *decimal) {
     return (decimal->limbs[0] | decimal->limbs[1] | decimal->limbs[2] | decimal->limbs[3]) == 0;
@@ -335,7 +341,8 @@ uint32_t decimal_digits(const struct decimal *decimal) {
     return wide_digits(&wide);
 }
 
-/* The coefficient's digits without leading zeros ("0" for 0). */
+/* Prints the coefficient without leading zeros and returns the number of digits. Zero prints as
+ * "0". */
 static size_t coefficient_to_text(const struct decimal *decimal, uint8_t *memory) {
     struct wide wide = wide_of(decimal);
     if (wide.size <= 1) return uint_to_text(decimal->limbs[0], memory);
@@ -370,7 +377,8 @@ double decimal_to_double(const struct decimal *decimal) {
                                          1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22};
     bool is_small = (decimal->limbs[1] | decimal->limbs[2] | decimal->limbs[3]) == 0 &&
                     decimal->limbs[0] <= UINT64_C(1) << 53;
-    if (is_small && decimal->scale < ARRAY_COUNT(pow10_exact)) { /* one rounding: exact */
+    /* Both operands are exact doubles, so the one division is correctly rounded. */
+    if (is_small && decimal->scale < ARRAY_COUNT(pow10_exact)) {
         double magnitude = (double)decimal->limbs[0] / pow10_exact[decimal->scale];
         return decimal->negative ? -magnitude : magnitude;
     }
@@ -424,7 +432,7 @@ struct decimal decimal_negate(const struct decimal *decimal) {
     return negated;
 }
 
-/* The larger minus the smaller magnitude; true when `a` was the smaller. */
+/* Stores the absolute difference of `a` and `b`. Returns whether `a` was the smaller one. */
 static bool wide_difference(const struct wide *a, const struct wide *b, struct wide *out) {
     bool swapped = wide_compare(a, b) < 0;
     const struct wide *large = swapped ? b : a, *small = swapped ? a : b;
@@ -486,8 +494,8 @@ enum status decimal_mul(const struct decimal *a, const struct decimal *b, struct
     return wide_finish(&product, scale, sign, out);
 }
 
-/* MySQL counts places in words of nine digits, and gives the quotient all places of its last
- * word. */
+/* Rounds a count of places up to a multiple of nine. MySQL stores decimals in words of nine digits
+ * and computes every digit of a quotient's last word. */
 static uint32_t whole_words(uint32_t places) { return (places + 8) / 9 * 9; }
 
 static uint32_t quotient_scale(uint32_t a, uint32_t b, uint32_t increment) {
@@ -557,10 +565,11 @@ enum status decimal_fit(const struct decimal *decimal, uint8_t precision, uint8_
     return lost ? STATUS_TRUNCATED : STATUS_OK;
 }
 
-/* --- bytes of columns --- */
+/* --- the stored form --- */
 
 uint32_t decimal_bytes(uint8_t precision) {
-    uint32_t bits = (uint32_t)precision * 33220 / 10000 + 2; /* with the sign's */
+    /* log2(10) bits per digit, rounded up, and a sign bit */
+    uint32_t bits = (uint32_t)precision * 33220 / 10000 + 2;
     return (bits + 7) / 8;
 }
 

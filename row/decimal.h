@@ -1,12 +1,14 @@
-/* row/decimal.h: exact decimal numbers, 65 digits, 30 of them behind the point.
+/* decimal.h: exact decimal numbers of up to 65 digits, at most 30 of them after the point.
  *
- * The number is (negative ? -1 : 1) * coefficient / 10^scale, the coefficient 256 bits, below 10^65
- * in every decimal that leaves this module. Zero is never negative. Two decimals of one number may
- * differ in scale (1.0, 1.00): scale is what is printed.
+ * A decimal's value is coefficient / 10^scale, with a separate sign. The coefficient has 256 bits
+ * and is below 10^65 in every decimal that this module returns. Zero is never negative. Equal
+ * numbers may differ in scale (1.0 and 1.00), and the scale decides how many places are printed.
  *
- * Statuses: OUT_OF_RANGE when the result has more than 65 digits (MySQL 1690), TRUNCATED when
- * digits were rounded off (the result stands), DIVISION_BY_ZERO (the result is NULL for the
- * caller), INVALID when a text holds no number at all (the result is 0).
+ * The functions return OK or one of these statuses:
+ *   - OUT_OF_RANGE: the result needs more than 65 digits. This is ER_DATA_OUT_OF_RANGE (1690).
+ *   - TRUNCATED: digits were rounded off. The result is valid.
+ *   - DIVISION_BY_ZERO: there is no result, and the caller uses NULL.
+ *   - INVALID: a string does not begin with a number. The result is 0.
  */
 #ifndef ROW_DECIMAL_H
 #define ROW_DECIMAL_H
@@ -16,14 +18,15 @@
 #define DECIMAL_LIMBS 4
 
 struct decimal {
-    uint64_t limbs[DECIMAL_LIMBS]; /* least first */
+    uint64_t limbs[DECIMAL_LIMBS]; /* the coefficient, least significant word first */
     uint8_t scale;
     bool negative;
 };
 
-/* '-', '0', '.', 65 digits, rounded up. */
+/* The buffer size for decimal_to_text. It covers a sign, "0." and 65 digits. */
 #define DECIMAL_TEXT_BYTES_MAX 72
-/* Digits that division adds to the dividend's scale (MySQL's div_precision_increment). */
+/* The digits that division adds to the dividend's scale. This is the default of MySQL's
+ * div_precision_increment. */
 #define DECIMAL_DIV_INCREMENT 4
 
 enum decimal_rounding {
@@ -33,29 +36,38 @@ enum decimal_rounding {
 
 struct decimal decimal_from_int(int64_t integer, uint8_t scale);
 struct decimal decimal_from_uint(uint64_t integer, uint8_t scale);
-/* The shortest decimal text of the double, rounded to 30 places; OUT_OF_RANGE gives 65 nines. */
+/* Converts a double through its shortest decimal representation, rounded to 30 places. If it is too
+ * large, returns OUT_OF_RANGE and stores 65 nines. */
 MUST_USE enum status decimal_from_double(double number, struct decimal *out);
-/* A MySQL number: spaces, sign, digits, point, exponent. TRUNCATED when something else follows,
- * or more than 30 places are given; OUT_OF_RANGE gives 65 nines. */
+/* Parses a number in MySQL's syntax: spaces, sign, digits, point, exponent. Returns TRUNCATED if
+ * other characters follow or the number has more than 30 places. If it is too large, returns
+ * OUT_OF_RANGE and stores 65 nines. */
 MUST_USE enum status decimal_from_text(struct slice text, struct decimal *out);
 
-/* Writes DECIMAL_TEXT_BYTES_MAX bytes at most, always with `scale` places; no NUL. */
+/* Prints the decimal with exactly `scale` places and returns the number of bytes written, which is
+ * at most DECIMAL_TEXT_BYTES_MAX. No NUL is appended. */
 size_t decimal_to_text(const struct decimal *decimal, uint8_t *memory);
 double decimal_to_double(const struct decimal *decimal);
-/* Rounded half away from zero; OUT_OF_RANGE clamps. */
+/* These two round to an integer, half away from zero. They clamp a result that does not fit and
+ * return OUT_OF_RANGE. */
 MUST_USE enum status decimal_to_int(const struct decimal *decimal, int64_t *out);
 MUST_USE enum status decimal_to_uint(const struct decimal *decimal, uint64_t *out);
 
 bool decimal_is_zero(const struct decimal *decimal);
-/* Significant digits of the coefficient, 1 for zero. */
+/* Returns the number of significant digits in the coefficient. Zero has one digit. */
 uint32_t decimal_digits(const struct decimal *decimal);
-/* By number: 1.0 equals 1.00. <0, 0, >0. */
+/* Compares by numeric value, so 1.0 equals 1.00. Returns a negative number, 0 or a positive number.
+ */
 int decimal_compare(const struct decimal *a, const struct decimal *b);
 struct decimal decimal_negate(const struct decimal *decimal);
 
-/* Scale of sums: the larger; of products: the sum, 30 at most (rounded); of remainders: the larger,
- * sign of a; of quotients, which are cut: a's scale and `increment` and what is left of the last
- * nine places that MySQL computes at once, 30 at most. `out` may be an argument. */
+/* The arithmetic operations. `out` may point to an operand. The scale of the result is at most 30:
+ *   - A sum, difference or remainder has the larger scale of the operands. A remainder has the sign
+ *     of `a`.
+ *   - A product has the sum of the scales, and is rounded if that exceeds 30.
+ *   - A quotient is truncated. It has at least the scale of `a` plus `increment`, rounded up to a
+ *     multiple of nine, because MySQL computes nine digits at a time.
+ */
 MUST_USE enum status decimal_add(const struct decimal *a, const struct decimal *b,
                                  struct decimal *out);
 MUST_USE enum status decimal_sub(const struct decimal *a, const struct decimal *b,
@@ -67,21 +79,23 @@ MUST_USE enum status decimal_div(const struct decimal *a, const struct decimal *
 MUST_USE enum status decimal_mod(const struct decimal *a, const struct decimal *b,
                                  struct decimal *out);
 
-/* To `places` behind the point (negative: before it, as ROUND(x, -2)); the result's scale is
- * places, or 0. TRUNCATED when a digit other than 0 went away. OUT_OF_RANGE above 65 digits. */
+/* Rounds to `places` digits after the point. A negative count rounds before the point, as in
+ * ROUND(x, -2), and gives scale 0. Returns TRUNCATED if a non-zero digit was dropped, and
+ * OUT_OF_RANGE if the result exceeds 65 digits. */
 MUST_USE enum status decimal_round(const struct decimal *decimal, int32_t places,
                                    enum decimal_rounding rounding, struct decimal *out);
-/* Into a column of (precision, scale): rounded (TRUNCATED) or clamped to nines (OUT_OF_RANGE). */
+/* Fits a decimal to the type DECIMAL(precision, scale). Returns TRUNCATED if it was rounded, and
+ * OUT_OF_RANGE if it was clamped to the largest magnitude of the type. */
 MUST_USE enum status decimal_fit(const struct decimal *decimal, uint8_t precision, uint8_t scale,
                                  struct decimal *out);
 
-/* --- fixed bytes of a column DECIMAL(precision, scale): two's complement, little endian --- */
+/* --- the stored form of a DECIMAL column: its coefficient in little-endian two's complement --- */
 
-/* 1 to 28 bytes; at most 8 up to precision 18. */
+/* Returns the stored size of a DECIMAL column: 1 to 28 bytes, and at most 8 up to precision 18. */
 uint32_t decimal_bytes(uint8_t precision);
-/* The decimal's scale must be the column's, and it must fit (decimal_fit). */
+/* Writes the coefficient as `size` bytes. The decimal must already fit the column (decimal_fit). */
 void decimal_store(const struct decimal *decimal, uint8_t *memory, uint32_t size);
-/* Any bytes give a decimal of at most 65 digits: CORRUPT otherwise. */
+/* Reads a stored coefficient. Returns CORRUPT if it has more than 65 digits. */
 MUST_USE enum status decimal_load(const uint8_t *memory, uint32_t size, uint8_t scale,
                                   struct decimal *out);
 

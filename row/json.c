@@ -1,10 +1,10 @@
-/* row/json.c: a recursive descent over JSON's grammar.
+/* json.c: a recursive descent parser for JSON (RFC 8259).
  *
  *   document -> value;  value -> literal | number | string | array | object
  *
- * Each read_* function stands at its first byte and leaves the parser behind its last one. The
- * first fault ends all: it is noted with its place, and everybody returns. The way back to text is
- * in json_print.c, the order of documents in json_order.c.
+ * Each read_* function starts at the first byte of its construct and leaves the parser after the
+ * last one. Parsing stops at the first syntax error, which is recorded with its offset.
+ * json_print.c turns a tree back into text, and json_order.c compares documents.
  */
 #include "row/json.h"
 
@@ -14,15 +14,15 @@
 #include "base/text.h"
 #include "base/utf8.h"
 
-#define PIECE_BYTES ((size_t)65536) /* are read between two pauses */
+#define PIECE_BYTES ((size_t)65536) /* the input that is parsed between two yields */
 
 struct json_parser {
     const uint8_t *start, *at, *end;
     const uint8_t *paused_at;
     struct arena *arena;
     struct json_reading *reading;
-    struct slice tags;   /* of the values from `at` on */
-    struct json *unkept; /* one for each depth, when nothing is kept */
+    struct slice tags;   /* the type tags of the values from `at` on */
+    struct json *unkept; /* When only validating: one reused node for each nesting depth. */
     uint32_t depth;
 };
 
@@ -61,7 +61,7 @@ static int hex_digit(uint8_t byte) {
     return byte >= 'a' && byte <= 'f' ? byte - 'a' + 10 : -1;
 }
 
-/* Four digits behind \u. */
+/* Reads the four hexadecimal digits of a \u escape. */
 static enum status read_unit(struct json_parser *p, uint32_t *unit_out) {
     *unit_out = 0;
     for (int i = 0; i < 4; i++) {
@@ -109,7 +109,8 @@ static enum status read_escape(struct json_parser *p, struct buffer *out) {
 
 static bool is_plain(uint8_t byte) { return byte != '"' && byte != '\\' && byte >= 0x20; }
 
-/* Some bytes that stand for themselves: whole characters, or all there are. */
+/* Skips up to PIECE_BYTES of string content without escapes and validates it as UTF-8. A piece ends
+ * on a character boundary. */
 static enum status read_piece(struct json_parser *p) {
     const uint8_t *start = p->at;
     const uint8_t *limit = start + MIN((size_t)(p->end - start), PIECE_BYTES);
@@ -121,7 +122,7 @@ static enum status read_piece(struct json_parser *p) {
     return pause_sometimes(p);
 }
 
-/* All bytes that stand for themselves. */
+/* Reads string content up to the next quote, backslash or control character. */
 static enum status read_plain(struct json_parser *p, struct slice *out) {
     const uint8_t *start = p->at;
     enum status status;
@@ -155,9 +156,9 @@ static enum status read_string(struct json_parser *p, struct slice *out) {
     return STATUS_OK;
 }
 
-/* ---- numbers and words ---- */
+/* ---- numbers and literals ---- */
 
-/* Not all of them when they are too many for a number. */
+/* Skips digits and returns their count. It stops early in a run that is too long to be a number. */
 static size_t skip_digits(struct json_parser *p) {
     const uint8_t *start = p->at;
     const uint8_t *limit =
@@ -166,7 +167,7 @@ static size_t skip_digits(struct json_parser *p) {
     return (size_t)(p->at - start);
 }
 
-/* The number's text; says whether it has neither point nor exponent. */
+/* Skips a number. Sets *is_integer_out if the number has neither a point nor an exponent. */
 static enum status read_digits(struct json_parser *p, bool *is_integer_out) {
     if (next_is(p, '-')) p->at++;
     *is_integer_out = true;
@@ -189,8 +190,9 @@ static enum status read_digits(struct json_parser *p, bool *is_integer_out) {
     return STATUS_OK;
 }
 
-/* Is the text of a number with a point a DECIMAL's? A double's has no zeros behind, and the fewest
- * digits that read back. This recognises decimals in rows that were written before tags existed. */
+/* Returns whether a number with a point must have been printed from a DECIMAL. A double prints
+ * without trailing zeros and with the fewest digits that identify it. This recognises decimals in
+ * stored documents that have no type tags. */
 static bool has_own_digits(struct slice text, double d) {
     const uint8_t *last = text.data + text.size - 1;
     if (*last == '0' && last[-1] != '.') return true;
@@ -244,7 +246,7 @@ static enum status read_word(struct json_parser *p, const char *word, enum json_
     return STATUS_OK;
 }
 
-/* ---- members in order ---- */
+/* ---- sorting object members ---- */
 
 #define MEMBERS_SORTED_AT_ONCE 4096
 
@@ -291,7 +293,8 @@ void json_sort_members(struct json *object) {
 
 static enum status read_value(struct json_parser *p, struct json *out);
 
-/* A power of two, or none. */
+/* Returns whether the list must grow before it takes another item. Its capacity is implicit: a list
+ * is full when its count is 0 or a power of two. */
 static bool is_full(const struct json *list) { return (list->count & (list->count - 1)) == 0; }
 
 static struct json *twice_the_room(const struct json *list, struct arena *arena) {
@@ -380,7 +383,8 @@ static enum status read_member(struct json_parser *p, struct json *object) {
     return status;
 }
 
-/* A long list gives way; what is in order already, as all normal texts are, needs nothing. */
+/* Sorts the members of a parsed object. A large unsorted object uses a sort that yields. Stored
+ * documents are already sorted, so they take the simple path. */
 static enum status sort_members(struct json_parser *p, struct json *object) {
     struct paced_sort sort = {.count = object->count,
                               .compare = member_order,
@@ -399,7 +403,8 @@ static enum status sort_members(struct json_parser *p, struct json *object) {
     if (status != STATUS_OK) return status;
     for (uint32_t i = 0; i < object->count; i++)
         object->items[i] = *(const struct json *)sort.items[i];
-    json_sort_members(object); /* in order: it drops those that are replaced */
+    /* The members are sorted now, so this call only drops duplicate keys. */
+    json_sort_members(object);
     return STATUS_OK;
 }
 
@@ -477,7 +482,7 @@ enum status json_parse(struct slice text, struct arena *arena, struct json *out,
     return status;
 }
 
-/* ---- values ---- */
+/* ---- SQL values in documents ---- */
 
 struct json json_of_value(const struct value *value, struct arena *arena) {
     struct json json = {0};
@@ -497,7 +502,8 @@ struct json json_of_value(const struct value *value, struct arena *arena) {
     default: json.kind = JSON_STRING; break;
     }
     struct value shown = *value;
-    if (json.kind >= JSON_TIME) shown.scale = FSP_MAX; /* so that equal times have one text */
+    /* Always print six fractional digits, so that equal times have equal texts. */
+    if (json.kind >= JSON_TIME) shown.scale = FSP_MAX;
     json.text = value_text(&shown, arena_alloc(arena, VALUE_TEXT_BYTES_MAX));
     return json;
 }

@@ -1,14 +1,14 @@
-/* row/json_order.c: which of two documents is the smaller one?
+/* json_order.c: comparison and hashing of JSON documents.
  *
- * Documents are compared as trees, which functions work on, or as normal texts, which rows hold.
- * Two texts are walked side by side: as long as all is equal, both stand at the same place of the
- * same structure, so nothing is kept but how deep that is.
+ * JSON functions work on trees, while rows hold normalised texts, so both forms can be compared.
+ * Two texts are scanned side by side without building a tree. Until the first difference both
+ * cursors are at the same position in the same structure, so the only state is the nesting depth.
  *
- *   (JSON-ORDER-1) Equal numbers are equal in whatever kind and text they stand: 1, 1.0, 1.00. So
- *       a hash takes numbers by their value and everything else by its bytes. All digits count; a
- *       double stands for its shortest decimal text.
- *   (JSON-ORDER-2) Rows may come from a damaged disk: each step of a walk looks for the text's end
- *       and moves on, whatever the bytes are.
+ *   (JSON-ORDER-1) Numbers with the same value are equal, whatever their type and spelling: 1, 1.0
+ *       and 1.00. So the hash uses the value of a number and the bytes of everything else. All
+ *       digits are significant, and a double stands for its shortest decimal representation.
+ *   (JSON-ORDER-2) A stored text may be corrupt. Every step of a scan checks for the end of the
+ *       text and makes progress, whatever the bytes are.
  */
 #include "base/hash.h"
 #include "base/text.h"
@@ -54,7 +54,7 @@ static enum json_class class_of(const struct json *json) {
 
 struct number {
     struct value value;
-    struct slice text; /* of a DOUBLE that may be rounded; else empty */
+    struct slice text; /* the exact digits if `value` is a DOUBLE that may be rounded; else empty */
 };
 
 static void number_of_text(struct slice text, struct number *out) {
@@ -85,14 +85,15 @@ static void number_of(const struct json *json, struct number *out) {
         number_of_text(json->text, out);
 }
 
-/* False: no decimal holds it. */
+/* Converts a number to an exact decimal. Returns false if it does not fit one. */
 static bool number_decimal(const struct number *number, struct decimal *out) {
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
     struct slice text = number->text.size > 0 ? number->text : value_text(&number->value, memory);
     return decimal_from_text(text, out) == STATUS_OK;
 }
 
-/* Rounding keeps the order, so digits are looked at only where the doubles are equal. */
+/* Compares two JSON numbers exactly. Rounding to a double never reverses an order, so the exact
+ * digits are needed only if the doubles are equal. */
 static int compare_numbers(const struct number *a, const struct number *b) {
     int order;
     enum status status = value_compare(&a->value, &b->value, &order);
@@ -121,15 +122,16 @@ struct value json_number_value(const struct json *json, struct arena *arena) {
     return value_of_decimal(&decimal, arena);
 }
 
-/* ---- times and bytes ---- */
+/* ---- times and opaque values ---- */
 
 static int64_t microseconds_of(const struct json *time) {
     int64_t us = 0;
     return temporal_parse_time(time->text, FSP_MAX, 0, &us) == STATUS_OK ? us : 0;
 }
 
-/* Base 64 keeps the order of the bytes when digits are compared by their values. Padding ranks
- * lowest. Line breaks, escaped or not, stand at the same places in all texts. */
+/* Returns the sort rank of a Base64 character. Comparing digits by value gives the order of the
+ * encoded bytes, and padding ranks lowest. Line breaks, escaped or not, do not affect the order,
+ * because they are at the same offsets in all texts. */
 static int digit_rank(uint8_t digit) {
     static const char order[] =
         "\n\\ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -137,7 +139,7 @@ static int digit_rank(uint8_t digit) {
     return place == NULL ? -1 : (int)(place - order);
 }
 
-/* MySQL orders bytes by their SQL type first. */
+/* Compares two opaque (binary) values. As in MySQL, the SQL type decides first, then the bytes. */
 static int compare_opaque(const struct json *a, const struct json *b) {
     struct slice x, y;
     uint32_t left = json_opaque_type(a, &x), right = json_opaque_type(b, &y);
@@ -148,11 +150,13 @@ static int compare_opaque(const struct json *a, const struct json *b) {
     return (x.size > y.size) - (x.size < y.size);
 }
 
-/* ---- trees ---- */
+/* ---- comparing trees ---- */
 
 static int compare_items(const struct json *a, const struct json *b) {
     for (uint32_t i = 0; i < MIN(a->count, b->count); i++) {
-        int order = 0; /* an array's item may have been a member elsewhere */
+        /* An array element may have a stale key from an object that it was taken from, so only
+         * objects compare keys. */
+        int order = 0;
         if (a->kind == JSON_OBJECT) order = json_key_compare(a->items[i].key, b->items[i].key);
         if (order == 0) order = json_compare(&a->items[i], &b->items[i]);
         if (order != 0) return order;
@@ -172,7 +176,7 @@ int json_compare(const struct json *a, const struct json *b) {
         return compare_numbers(&x, &y);
     }
     case CLASS_STRING:
-    case CLASS_DATE: /* the texts of dates have a fixed width, so they sort in time order */
+    case CLASS_DATE: /* Dates print with a fixed width, so their texts sort in time order. */
     case CLASS_DATETIME: return slice_compare(a->text, b->text);
     case CLASS_TIME: {
         int64_t x = microseconds_of(a), y = microseconds_of(b);
@@ -186,15 +190,15 @@ int json_compare(const struct json *a, const struct json *b) {
     UNREACHABLE();
 }
 
-/* ---- texts ---- */
+/* ---- comparing stored texts ---- */
 
 struct cursor {
     const uint8_t *start, *at, *end;
-    struct slice tags;     /* of the values from `at` on */
-    struct waiter *waiter; /* counts the work of comparing; or NULL */
+    struct slice tags;     /* the type tags of the values from `at` on */
+    struct waiter *waiter; /* if not NULL, the fiber yields during a long comparison */
 };
 
-#define VALUE_EFFORT 16 /* base/effort.h */
+#define VALUE_EFFORT 16 /* the work that is charged for each compared value, in bytes */
 
 static struct cursor cursor_of(struct slice text) {
     return (struct cursor){
@@ -208,7 +212,7 @@ static struct cursor cursor_of_stored(struct slice stored) {
     return cursor;
 }
 
-/* 0 at the end; a normal text has none. */
+/* Returns the byte at the cursor, or 0 at the end. A normalised text contains no 0 byte. */
 static uint8_t byte_at(const struct cursor *cursor) {
     return cursor->at < cursor->end ? *cursor->at : 0;
 }
@@ -230,7 +234,7 @@ static enum json_class class_at(const struct cursor *cursor) {
     }
 }
 
-/* Up to what stands behind a number or a word. */
+/* Consumes a number or a literal such as true, and returns its text. */
 static struct slice take_scalar(struct cursor *cursor) {
     const uint8_t *start = cursor->at;
     while (cursor->at < cursor->end && *cursor->at != ',' && *cursor->at != ']' &&
@@ -240,7 +244,7 @@ static struct slice take_scalar(struct cursor *cursor) {
     return slice_of(start, (size_t)(cursor->at - start));
 }
 
-/* With its quotes. */
+/* Consumes a string and returns it with its quotes. */
 static struct slice take_string(struct cursor *cursor) {
     const uint8_t *start = cursor->at;
     skip(cursor, 1);
@@ -250,7 +254,8 @@ static struct slice take_string(struct cursor *cursor) {
     return slice_of(start, (size_t)(cursor->at - start));
 }
 
-/* The next byte that the string stands for; -1 at its end. */
+/* Consumes one byte of a string's content and returns it, resolving escapes. Returns -1 at the end
+ * of the string. */
 static int take_byte(struct cursor *cursor) {
     static const char names[] = "bfnrt", codes[] = "\b\f\n\r\t";
     uint8_t byte = byte_at(cursor);
@@ -262,7 +267,7 @@ static int take_byte(struct cursor *cursor) {
     const char *name = byte == 0 ? NULL : strchr(names, byte);
     if (name != NULL) return codes[name - names];
     if (byte != 'u') return byte;
-    int code = 0; /* \u00xx: normal texts have no others */
+    int code = 0; /* In a normalised text, every \u escape has the form \u00xx. */
     for (int i = 0; i < 4; i++) {
         uint8_t digit = byte_at(cursor);
         code = code << 4 | (digit <= '9' ? digit & 15 : (digit & 15) + 9);
@@ -285,7 +290,8 @@ static int compare_strings(struct cursor *a, struct cursor *b) {
     return 0;
 }
 
-/* Returns the kind of the quoted value at the cursor, or JSON_STRING for any other value. */
+/* Returns the kind that the type tag gives to the quoted value at the cursor. Returns JSON_STRING
+ * if the value has no tag or is not quoted. */
 static uint8_t take_quoted_kind(struct cursor *cursor) {
     if (cursor->tags.size == 0 || byte_at(cursor) != '"') return JSON_STRING;
     size_t offset = (size_t)(cursor->at - cursor->start);
@@ -310,7 +316,8 @@ static int compare_keys(struct cursor *a, struct cursor *b) {
 static int compare_lists(struct cursor *a, struct cursor *b, uint32_t depth) {
     bool is_object = byte_at(a) == '{';
     uint8_t close = is_object ? '}' : ']';
-    if (depth > JSON_DEPTH_MAX) return 0; /* JSON-ORDER-2 */
+    /* Only a corrupt text nests this deeply (JSON-ORDER-2). */
+    if (depth > JSON_DEPTH_MAX) return 0;
     skip(a, 1);
     skip(b, 1);
     for (;;) {
@@ -364,18 +371,19 @@ static uint64_t hash_number(struct slice text, uint64_t seed) {
     struct number number;
     struct decimal decimal;
     number_of_text(text, &number);
+    /* Hash the exact digits, because compare_numbers compares them. */
     if (number.value.kind == VALUE_DOUBLE && number_decimal(&number, &decimal))
-        return value_hash_decimal(&decimal, seed); /* as compare_numbers tells them apart */
+        return value_hash_decimal(&decimal, seed);
     return value_hash(&number.value, seed);
 }
 
-/* Of a longer document these bytes are hashed, of which a number is one: equal ones have them in
- * common, too. */
+/* The hash covers only this many bytes of a document, which bounds its cost. A number counts as one
+ * byte, so equal documents stop at the same point even if they spell a number differently. */
 #define HASHED_BYTES_MAX 131072
 
 uint64_t json_text_hash(struct slice text, uint64_t seed) {
     struct cursor cursor = cursor_of_stored(text);
-    const uint8_t *start = cursor.at; /* of what is not hashed yet */
+    const uint8_t *start = cursor.at; /* the first byte that is not yet hashed */
     for (size_t left = HASHED_BYTES_MAX; cursor.at < cursor.end && left > 0; left--) {
         uint8_t byte = *cursor.at;
         if (byte == '"') {
@@ -383,7 +391,8 @@ uint64_t json_text_hash(struct slice text, uint64_t seed) {
                 cursor_of(slice_of(cursor.at, MIN(left, (size_t)(cursor.end - cursor.at))));
             left -= take_string(&some).size - 1;
             cursor.at = some.at;
-        } else if (byte == '-' || (byte >= '0' && byte <= '9')) { /* JSON-ORDER-1 */
+            /* Numbers are hashed by value (JSON-ORDER-1). */
+        } else if (byte == '-' || (byte >= '0' && byte <= '9')) {
             if (cursor.at > start)
                 seed = hash_bytes_seeded(slice_of(start, (size_t)(cursor.at - start)), seed);
             seed = hash_number(take_scalar(&cursor), seed);

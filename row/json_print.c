@@ -1,7 +1,7 @@
-/* row/json_print.c: the normal text of a document, and the one that people read.
+/* json_print.c: printing of JSON documents, in normalised or pretty form.
  *
- * A writer has a status that stays: once the text is too long, the document too deep or the fiber
- * cancelled, nothing more is written, and who asked is told at the end.
+ * A writer's error status is sticky. Once the text is too long, the document is too deep or the
+ * fiber is cancelled, no further value is written. The caller checks the status at the end.
  */
 #include "base/text.h"
 #include "row/json.h"
@@ -21,9 +21,9 @@ static const char *escape_of(uint8_t byte) {
     }
 }
 
-/* Without the quotes. */
+/* Appends a string's content with JSON escapes, but without the quotes. */
 static void print_inside(struct slice text, struct buffer *out) {
-    size_t plain = 0; /* where what stands for itself begins */
+    size_t plain = 0; /* the start of the current run that needs no escape */
     for (size_t i = 0; i < text.size; i++) {
         uint8_t byte = text.data[i];
         if (byte >= 0x20 && byte != '"' && byte != '\\') continue;
@@ -55,9 +55,10 @@ size_t json_double_text(char *out, double d) {
     return size;
 }
 
-/* ---- a writer ---- */
+/* ---- the writer ---- */
 
-/* Before each value. */
+/* Enforces the size limit and yields after every PAUSE_BYTES of output. Returns false once the
+ * writer has failed. */
 static bool may_go_on(struct json_writer *writer) {
     size_t size = writer->text->size;
     if (writer->status == STATUS_OK && size > writer->bytes_max) writer->status = STATUS_TOO_LARGE;
@@ -69,7 +70,7 @@ static bool may_go_on(struct json_writer *writer) {
     return false;
 }
 
-/* In pieces, so that a long one gives way. */
+/* Writes a quoted string in pieces, so that the fiber can yield during a long one. */
 static void write_string(struct json_writer *writer, struct slice text) {
     buffer_append_byte(writer->text, '"');
     for (size_t at = 0; at < text.size && may_go_on(writer); at += PAUSE_BYTES) {
@@ -78,7 +79,7 @@ static void write_string(struct json_writer *writer, struct slice text) {
     buffer_append_byte(writer->text, '"');
 }
 
-/* PRETTY: each item on a line of its own. */
+/* Starts a new indented line in the pretty layout. It does nothing in the normalised layout. */
 static void begin_line(struct json_writer *writer) {
     if (writer->layout == JSON_NORMAL) return;
     buffer_append_byte(writer->text, '\n');

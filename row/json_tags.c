@@ -1,4 +1,4 @@
-/* row/json_tags.c: reading and writing the type tags of a stored JSON document. */
+/* json_tags.c: reading and writing the type tags of a stored JSON document. */
 #include "row/json_tags.h"
 
 #define TAG_BYTES     5

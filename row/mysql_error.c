@@ -1,8 +1,7 @@
-/* mysql_error.c: what belongs to a MySQL error number?
+/* mysql_error.c: the table of MySQL's errors, and message formatting.
  *
- * One table, in the order of the numbers, made from row/mysql_error.def and searched by halves:
- * errors are rare, and the table is the documentation. Numbers ascend, so the search is right;
- * test_mysql_error walks the table.
+ * The table is built from mysql_error.def and searched by binary search, which is fast enough
+ * because errors are rare. The search needs ascending numbers, and the unit test checks that.
  */
 #include "row/mysql_error.h"
 
@@ -49,7 +48,8 @@ const char *mysql_error_name(unsigned number) {
     return entry == NULL ? "ER_UNKNOWN_ERROR" : entry->name;
 }
 
-/* The size without the pieces of a character that was cut in the middle. */
+/* Returns the length of a truncated string without the incomplete UTF-8 character at its end, if it
+ * has one. */
 static size_t whole_characters(const char *text, size_t size) {
     size_t start = size;
     while (start > 0 && size - start < 3 && ((uint8_t)text[start - 1] & 0xC0) == 0x80) start--;

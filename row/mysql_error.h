@@ -1,7 +1,7 @@
-/* row/mysql_error.h: MySQL's error numbers, their SQLSTATEs and texts.
+/* mysql_error.h: MySQL's error numbers, SQLSTATEs and messages.
  *
- * Here because sql/ raises them and protocol/ sends them, and the two do not know each other. The
- * list is row/mysql_error.def.
+ * These live in row/ because sql/ raises errors and protocol/ sends them, and neither may include
+ * the other. mysql_error.def has the list.
  */
 #ifndef ROW_MYSQL_ERROR_H
 #define ROW_MYSQL_ERROR_H
@@ -17,18 +17,19 @@ enum mysql_error {
 };
 #undef E
 
-/* MySQL cuts an error's message to this, NUL included. */
+/* MySQL truncates an error message to this many bytes, including the NUL. */
 #define MYSQL_ERROR_TEXT_MAX ((size_t)512)
 
-/* Five characters; "HY000" for a number that is not in the list. */
+/* Returns the five-character SQLSTATE of an error, or "HY000" for an unknown number. */
 const char *mysql_error_sqlstate(unsigned number);
-/* The printf format; that of ER_UNKNOWN_ERROR for a number that is not in the list. */
+/* Returns the printf format of an error's message, or "Unknown error" for an unknown number. */
 const char *mysql_error_format(unsigned number);
-/* "ER_DUP_ENTRY"; "ER_UNKNOWN_ERROR" for a number that is not in the list. */
+/* Returns an error's name, such as "ER_DUP_ENTRY", or "ER_UNKNOWN_ERROR" for an unknown number. */
 const char *mysql_error_name(unsigned number);
 
-/* The message with its arguments, in `memory`, cut at `size` - 1 bytes, never within a UTF-8
- * character. The arguments must be those of the format: look it up in the list. */
+/* Formats an error message into `memory` and returns it. A long message is truncated to `size` - 1
+ * bytes, at a UTF-8 character boundary. The arguments must match the error's format in
+ * mysql_error.def, and the compiler cannot check that. */
 struct slice mysql_error_print(enum mysql_error error, char *memory, size_t size, ...);
 struct slice mysql_error_print_list(enum mysql_error error, char *memory, size_t size,
                                     va_list args);

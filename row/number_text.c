@@ -1,7 +1,8 @@
-/* number_text.c: numbers and their texts, as MySQL prints them and reads them out of strings.
+/* number_text.c: conversion between numbers and strings, by MySQL's rules.
  *
- * base/text.h does the digits. Here is what SQL adds: doubles with a fixed count of places, and
- * strings that only begin with a number, whose rest is a warning and not a refusal.
+ * base/text.h does the basic formatting and parsing. This file adds what SQL needs: doubles with a
+ * fixed number of decimal places, and strings that only begin with a number. The rest of such a
+ * string causes a warning, not an error.
  */
 #include <float.h>
 #include <math.h>
@@ -21,9 +22,10 @@ size_t int_to_text(int64_t integer, uint8_t *memory) {
     return text_format_i64((char *)memory, integer);
 }
 
-/* --- doubles to text --- */
+/* --- formatting doubles --- */
 
-/* Places behind the point that the shortest text of the number has; 0 for whole ones. */
+/* Returns the number of decimal places in the shortest representation of the number. An integer has
+ * 0. */
 static int places_of(double number) {
     char text[40];
     for (int places = 0; places < DBL_DECIMAL_DIG; places++) {
@@ -35,7 +37,9 @@ static int places_of(double number) {
     return DECIMAL_SCALE_MAX;
 }
 
-/* Zeros follow the digits that the number is known by, not those of its binary fraction. */
+/* Prints a double with `scale` decimal places. If the scale exceeds a double's precision, the
+ * shortest representation is padded with zeros, so that 0.1 does not show its binary rounding
+ * error. */
 static size_t fixed_to_text(double number, uint8_t scale, uint8_t *memory) {
     char text[VALUE_TEXT_BYTES_MAX];
     int wanted = MIN(scale, DECIMAL_SCALE_MAX);
@@ -59,7 +63,7 @@ size_t double_to_text(double number, uint8_t scale, uint8_t *memory) {
     return text_format_double((char *)memory, number);
 }
 
-/* 1.20e-05 as 1.2e-5. */
+/* Shortens printf's exponent notation, so that 1.20e-05 becomes 1.2e-5. Returns the new length. */
 static size_t with_exponent(const char *text, uint8_t *memory) {
     const char *exponent = strchr(text, 'e');
     size_t digits = (size_t)(exponent - text);
@@ -92,12 +96,13 @@ size_t float_to_text(double number, uint8_t scale, uint8_t *memory) {
     return text_format_float((char *)memory, (float)number);
 }
 
-/* --- texts to numbers --- */
+/* --- parsing numbers --- */
 
 static bool is_space(uint8_t byte) { return byte == ' ' || (byte >= '\t' && byte <= '\r'); }
 static bool is_digit(uint8_t byte) { return byte >= '0' && byte <= '9'; }
 
-/* Where the longest number at the start of the text ends; from points behind the spaces. */
+/* Returns the end of the longest number that starts at `at`. The caller has skipped leading spaces.
+ */
 static const uint8_t *number_end(const uint8_t *at, const uint8_t *end) {
     if (at < end && (*at == '-' || *at == '+')) at++;
     const uint8_t *digits = at;
@@ -125,10 +130,10 @@ static bool has_digit(const uint8_t *at, const uint8_t *end) {
     return at < end;
 }
 
-#define DIGITS_KEPT 800 /* digits beyond these cannot change a double */
+#define DIGITS_KEPT 800 /* further digits cannot change a double */
 
-/* A number of more than a thousand digits: the first ones, and the exponent that the rest stands
- * for. */
+/* Parses a number that has too many digits for text_parse_double. It keeps the first DIGITS_KEPT
+ * characters and adds the count of dropped integer digits to the exponent. */
 static enum status long_double_of(const uint8_t *at, const uint8_t *end, double *out) {
     char text[DIGITS_KEPT + 64];
     const uint8_t *mark = at;
@@ -161,7 +166,7 @@ enum status text_to_double(struct slice text, double *out) {
     return stop == end ? STATUS_OK : STATUS_TRUNCATED;
 }
 
-/* The plain case, "123": true when the whole text was that and fits. */
+/* Tries the fast path for a string of 1 to 18 digits. Returns false for any other string. */
 static bool text_plain_uint(const uint8_t *at, const uint8_t *end, uint64_t *out) {
     uint64_t integer = 0;
     if (at == end || end - at > 18) return false;

@@ -1,8 +1,8 @@
-/* row/object_name.h: the names of dictionary objects that both meta and SQL daemons interpret. */
+/* object_name.h: names of dictionary objects that the controller and the SQL daemons both use. */
 #ifndef ROW_OBJECT_NAME_H
 #define ROW_OBJECT_NAME_H
 
-/* The name of an account's object is this prefix, the user, '@' and the host. */
+/* An account's dictionary object is named by this prefix, the user name, '@' and the host. */
 #define ACCOUNT_OBJECT_PREFIX "account/"
 
 #endif

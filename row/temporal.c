@@ -1,10 +1,10 @@
-/* temporal.c: the calendar, packed date-times, rounding and intervals.
+/* temporal.c: calendar arithmetic, packed datetimes, rounding and intervals.
  *
- * Day numbers are MySQL's TO_DAYS: 0000-01-01 of the proleptic Gregorian calendar is day 1,
- * 1970-01-01 is 719528, and year 0 is no leap year.
+ * Day numbers are those of MySQL's TO_DAYS. 0000-01-01 in the proleptic Gregorian calendar is day
+ * 1, 1970-01-01 is day 719528, and year 0 is not a leap year.
  *
- * All sums of intervals are made in int64 with checks before them: INTERVAL 9223372036854775807
- * YEAR must answer OUT_OF_RANGE, not wrap.
+ * Interval arithmetic uses int64 and checks for overflow, because INTERVAL 9223372036854775807 YEAR
+ * must give OUT_OF_RANGE instead of wrapping around.
  */
 #include "row/temporal.h"
 
@@ -69,7 +69,7 @@ int64_t temporal_day_number(uint32_t year, uint32_t month, uint32_t day) {
     return days + y / 4 - (y / 100 + 1) * 3 / 4;
 }
 
-/* Day numbers of real dates, 0000-01-01 included. */
+/* Returns the date of a day number. Unlike FROM_DAYS, it also handles year 0. */
 static struct date_time date_of_day_number(int64_t day_number) {
     CHECK(day_number > 0 && day_number <= DAY_NUMBER_MAX);
     uint32_t year = (uint32_t)(day_number * 100 / 36525);
@@ -97,9 +97,13 @@ uint32_t temporal_day_of_year(const struct date_time *date) {
                       temporal_day_number(date->year, 1, 1) + 1);
 }
 
-/* Bits of WEEK's mode: 1 weeks begin on Monday; 2 weeks count from 1 (the days before the first
- * week are of the last year); 4 week 1 is the first with its first weekday in the year, else with
- * four days. */
+/* The function first rewrites WEEK's mode as three independent bits:
+ *   - 1: weeks begin on Monday instead of Sunday.
+ *   - 2: there is no week 0, so the days before week 1 belong to the last week of the previous
+ *     year.
+ *   - 4: week 1 is the first week that begins in the year. Without this bit, it is the first week
+ *     with at least four days in the year.
+ */
 uint32_t temporal_week(const struct date_time *date, uint32_t mode, uint32_t *year_out) {
     mode &= 7;
     if ((mode & 1) == 0) mode ^= 4;
@@ -112,13 +116,13 @@ uint32_t temporal_week(const struct date_time *date, uint32_t mode, uint32_t *ye
     if (date->month == 1 && date->day <= 7 - weekday) {
         bool before_first = by_weekday ? weekday != 0 : weekday >= 4;
         if (!from_one && before_first) return 0;
-        if (before_first) { /* in the last week of the year before */
+        if (before_first) { /* The date is in the last week of the previous year. */
             year = year == 0 ? 0 : year - 1;
             *year_out = year;
             days_in_year = is_leap_year(year) ? 366 : 365;
             first -= days_in_year;
             weekday = (weekday + 53 * 7 - days_in_year) % 7;
-            from_one = false; /* its weeks are counted to the end */
+            from_one = false; /* skip the wrap to week 1 below */
         }
     }
     bool starts_late = by_weekday ? weekday != 0 : weekday >= 4;
@@ -148,7 +152,7 @@ static void set_time_of_day(struct date_time *t, int64_t us) {
     t->hour = (uint32_t)(seconds / 3600);
 }
 
-/* Since day number 0. */
+/* Returns a datetime as microseconds since the start of day number 0. */
 static int64_t linear_us(const struct date_time *t) {
     return temporal_day_number(t->year, t->month, t->day) * US_PER_DAY + time_of_day_us(t);
 }
@@ -190,7 +194,8 @@ enum status temporal_round_date_time(int64_t packed, uint8_t fsp, uint32_t flags
     }
     struct date_time t = temporal_unpack(packed);
     int64_t time = time_of_day_us(&t) - rest + unit;
-    if (time < US_PER_DAY) { /* stays on its day, zero dates too */
+    /* The carry stays within the day, so this also works for zero dates. */
+    if (time < US_PER_DAY) {
         set_time_of_day(&t, time);
         *packed_out = temporal_pack(&t);
         return STATUS_OK;
@@ -201,14 +206,14 @@ enum status temporal_round_date_time(int64_t packed, uint8_t fsp, uint32_t flags
 }
 
 int64_t temporal_round_time(int64_t us, uint8_t fsp, uint32_t flags) {
-    int64_t unit = fsp_unit_us(fsp), rest = us % unit; /* the sign of us */
+    int64_t unit = fsp_unit_us(fsp), rest = us % unit; /* `rest` has the sign of `us`. */
     int64_t cut = us - rest;
     if ((flags & TEMPORAL_TRUNCATE_FRACTION) || (rest < 0 ? -rest : rest) * 2 < unit) return cut;
     int64_t rounded = us < 0 ? cut - unit : cut + unit;
     return MAX(MIN(rounded, TIME_US_MAX), -TIME_US_MAX);
 }
 
-/* --- numbers: 20240131235959 --- */
+/* --- dates as numbers, such as 20240131235959 --- */
 
 int64_t temporal_date_number(int64_t packed) {
     struct date_time t = temporal_unpack(packed);
@@ -227,7 +232,7 @@ int64_t temporal_time_number(int64_t us) {
     return us < 0 ? -number : number;
 }
 
-/* YYMMDD is 2000 to 2069 and 1970 to 1999. */
+/* Expands a two-digit year: 00 to 69 mean 2000 to 2069, and 70 to 99 mean 1970 to 1999. */
 static int64_t full_year(int64_t two_digits) {
     return two_digits < 70 ? two_digits + 2000 : two_digits + 1900;
 }
@@ -235,7 +240,9 @@ static int64_t full_year(int64_t two_digits) {
 enum status temporal_from_number(int64_t number, uint32_t flags, int64_t *packed_out) {
     *packed_out = 0;
     if (number == 0) return flags & TEMPORAL_NO_ZERO_DATE ? STATUS_INVALID : STATUS_OK;
-    bool is_below = number < 101 || (number > 99991231 && number < 101000000); /* 2000-01-01 */
+    /* 101 (YYMMDD) and 101000000 (YYMMDDHHMMSS) both mean 2000-01-01, the smallest number of each
+     * form. */
+    bool is_below = number < 101 || (number > 99991231 && number < 101000000);
     if (is_below) return STATUS_INVALID;
     int64_t date = number, time = 0;
     if (number > 99991231) {
@@ -287,7 +294,7 @@ enum status temporal_time_from_number(int64_t number, int64_t *us_out) {
     if (n > 8385959) {
         int64_t packed;
         if (number > 0 && temporal_from_number(number, 0, &packed) == STATUS_OK &&
-            number > INT64_C(10000000000)) { /* a date-time's time */
+            number > INT64_C(10000000000)) { /* The number is a datetime, so use its time of day. */
             struct date_time t = temporal_unpack(packed);
             *us_out = time_of_day_us(&t);
             return STATUS_OK;
@@ -344,7 +351,7 @@ bool interval_unit_has_time(enum interval_unit unit) {
     return false;
 }
 
-/* What one number of a (composite) unit counts: months, days or microseconds. */
+/* One field of an interval unit. It counts `factor` months, days or microseconds. */
 struct interval_field {
     uint8_t is_months, is_days;
     int64_t factor;
@@ -362,7 +369,8 @@ static const struct interval_field field_year = {1, 0, 12};
 #define INTERVAL_FIELD_COUNT_MAX 5
 struct interval_unit_fields {
     uint8_t count;
-    bool ends_with_fraction; /* the last number is microseconds, written as a fraction's digits */
+    /* The last field is microseconds written as a fraction, so '1.5' has 500000 of them. */
+    bool ends_with_fraction;
     const struct interval_field *fields[INTERVAL_FIELD_COUNT_MAX];
 };
 static const struct interval_unit_fields unit_fields[INTERVAL_UNIT_COUNT] = {
@@ -389,7 +397,8 @@ static const struct interval_unit_fields unit_fields[INTERVAL_UNIT_COUNT] = {
     [INTERVAL_YEAR_MONTH] = {2, false, {&field_year, &field_month}},
 };
 
-/* OUT_OF_RANGE stays with the interval as a value that no date survives. */
+/* Adds one field to an interval. On overflow the interval saturates at a size that takes every date
+ * out of range, so temporal_add_interval reports the error. */
 static void interval_add_field(struct interval *interval, const struct interval_field *field,
                                int64_t number) {
     int64_t *sum = field->is_months ? &interval->months
@@ -412,7 +421,7 @@ struct interval_scan {
     bool negative;
 };
 
-/* All numbers of the text, whatever stands between them. */
+/* Extracts the numbers from an interval string such as '1 2:30'. Any non-digits separate them. */
 static void interval_scan(struct slice text, struct interval_scan *scan) {
     *scan = (struct interval_scan){.count = 0};
     size_t at = 0;
@@ -436,9 +445,9 @@ static enum status interval_of_text(const struct interval_unit_fields *fields, s
                                     struct interval *out) {
     struct interval_scan scan;
     interval_scan(text, &scan);
-    if (scan.count == 0) return STATUS_OK; /* MySQL takes it as 0 */
+    if (scan.count == 0) return STATUS_OK; /* MySQL treats this as 0. */
     if (scan.count > fields->count) return STATUS_INVALID;
-    uint32_t missing = fields->count - scan.count; /* the leftmost ones */
+    uint32_t missing = fields->count - scan.count; /* A short string omits the leftmost fields. */
     for (uint32_t i = 0; i < scan.count; i++) {
         int64_t number = scan.numbers[i];
         if (fields->ends_with_fraction && i + 1 == scan.count) {
@@ -457,10 +466,10 @@ enum status interval_of(enum interval_unit unit, const struct value *value, stru
         uint8_t memory[VALUE_TEXT_BYTES_MAX];
         return interval_of_text(fields, value_text(value, memory), out);
     }
-    if (unit == INTERVAL_SECOND) { /* keeps its fraction */
+    if (unit == INTERVAL_SECOND) { /* Only SECOND keeps a fraction. */
         struct decimal seconds, micros = decimal_from_uint(US_PER_SECOND, 0);
         enum status status = value_to_decimal(value, &seconds);
-        if (status == STATUS_INVALID) return STATUS_OK; /* '' and 'x' are 0 */
+        if (status == STATUS_INVALID) return STATUS_OK; /* '' and 'x' count as 0. */
         if (status == STATUS_OK || status == STATUS_TRUNCATED) {
             status = decimal_mul(&seconds, &micros, &micros);
         }
@@ -470,7 +479,8 @@ enum status interval_of(enum interval_unit unit, const struct value *value, stru
         return STATUS_OK;
     }
     int64_t number;
-    if (value->kind == VALUE_STRING) { /* '1.9' is 1; a number 1.9 is 2 */
+    /* As in MySQL, the string '1.9' is truncated to 1, while the number 1.9 is rounded to 2. */
+    if (value->kind == VALUE_STRING) {
         struct decimal decimal;
         enum status read = decimal_from_text(value_slice(value), &decimal);
         if (read == STATUS_OK || read == STATUS_TRUNCATED) {
@@ -517,7 +527,7 @@ enum status temporal_add_interval(int64_t packed, const struct interval *interva
     return from_linear_us(days * US_PER_DAY + us, packed_out);
 }
 
-/* Whole months between two date-times, toward zero. */
+/* Returns the number of whole months between two datetimes, rounded toward zero. */
 static int64_t months_between(int64_t from, int64_t to) {
     bool negative = to < from;
     struct date_time a = temporal_unpack(negative ? to : from);

@@ -1,13 +1,13 @@
-/* temporal_text.c: dates and times as texts.
+/* temporal_text.c: parsing and formatting of dates and times.
  *
- * A date-time's text is up to six numbers and a fraction. Two spellings: with separators (any
- * punctuation between the numbers, spaces or a T before the time), and without, where the count of
- * digits says which numbers are there:
+ * A datetime string has up to six numbers and a fraction. In the delimited form, any punctuation
+ * separates the numbers, and spaces or a T may precede the time. In the compact form, the count of
+ * digits determines the fields:
  *
  *   14 YYYYMMDDHHMMSS | 12 YYMMDDHHMMSS | 10 YYMMDDHHMM | 8 YYYYMMDD | 6 YYMMDD | 5 YYMMD
  *
- * A time's text is [-][D ]HH:MM:SS[.f], HH:MM, HHMMSS, SS. A text that looks like a date-time is
- * one, and its time counts.
+ * A TIME string is [-][D ]HH:MM:SS[.f], HH:MM, HHMMSS or SS. If it looks like a datetime, it is
+ * parsed as one and its time of day is used.
  */
 #include "row/temporal.h"
 
@@ -38,20 +38,20 @@ static uint32_t number_at(struct slice text, size_t at, size_t digits) {
     return number;
 }
 
-/* What was read so far. */
+/* The state of the date and time parser: the input position and the fields read so far. */
 struct scan {
     struct slice text;
     size_t at;
     uint32_t parts[PART_COUNT];
     uint32_t part_count;
     uint32_t year_digits;
-    uint32_t us; /* of the fraction's first six digits */
+    uint32_t us; /* the first six digits of the fraction, as microseconds */
     uint32_t fraction_digits;
-    bool round_up; /* the seventh digit was 5 or more */
+    bool round_up; /* the seventh fractional digit was 5 or more */
     int32_t offset_minutes;
 };
 
-/* ".123456" at the place: any number of digits. */
+/* Reads fractional seconds such as ".123456", if present. Any number of digits is accepted. */
 static void scan_fraction(struct scan *scan) {
     if (scan->at >= scan->text.size || scan->text.data[scan->at] != '.') return;
     size_t digits = digits_at(scan->text, scan->at + 1);
@@ -65,7 +65,8 @@ static void scan_fraction(struct scan *scan) {
     scan->at += 1 + digits;
 }
 
-/* "+05:30" at the very end. */
+/* Reads a time zone offset such as "+05:30", which must end the string. Returns whether there is
+ * one. */
 static bool scan_offset(struct scan *scan) {
     struct slice text = scan->text;
     size_t at = scan->at;
@@ -83,7 +84,8 @@ static bool scan_offset(struct scan *scan) {
     return true;
 }
 
-/* All numbers in one run of digits. False when the count of digits fits no form. */
+/* Reads a datetime in the compact form, without separators. Returns false if no form has this many
+ * digits. */
 static bool scan_run(struct scan *scan, size_t digits) {
     bool long_year = digits == 8 || digits >= 14;
     size_t at = scan->at, end = at + MIN(digits, 14);
@@ -101,8 +103,8 @@ static bool scan_run(struct scan *scan, size_t digits) {
     return scan->part_count >= 3;
 }
 
-/* What stands between two numbers: punctuation within date and time, spaces or T before the hour.
- */
+/* Skips the separator between two fields and returns whether a digit follows it. Any punctuation is
+ * a separator, and so are spaces and T before the hour. */
 static bool scan_separator(struct scan *scan) {
     struct slice text = scan->text;
     size_t start = scan->at;
@@ -147,7 +149,7 @@ static bool scan_date_time(struct scan *scan) {
     if (!read) return false;
     if (digits > 4 && scan->part_count == 3 && scan->at < scan->text.size &&
         (scan->text.data[scan->at] == 'T' || scan->text.data[scan->at] == ' ')) {
-        /* 'YYYYMMDDTHHMMSS' or 'YYYYMMDD HH:MM:SS' */
+        /* A time may follow a compact date: 'YYYYMMDDTHHMMSS' or 'YYYYMMDD HH:MM:SS'. */
         struct scan date = *scan;
         if (scan_separator(scan)) {
             for (uint32_t part = PART_HOUR; part < PART_COUNT; part++) {
@@ -196,7 +198,8 @@ enum status temporal_parse_date_time(struct slice text, uint8_t fsp, uint32_t fl
 
 /* --- times --- */
 
-/* Is there a date: two punctuation marks other than ':' between numbers, or 12 digits and more? */
+/* Returns whether a TIME string begins with a date. It does if it starts with 12 or more digits, or
+ * if its first two separators are punctuation other than ':' (and the first is not '.'). */
 static bool looks_like_date_time(struct slice text) {
     size_t digits = digits_at(text, 0);
     if (digits >= 12) return true;
@@ -230,7 +233,7 @@ static void scan_time_fields(struct time_scan *t) {
     struct scan *s = &t->scan;
     uint64_t first = time_number(s);
     size_t mark = s->at;
-    if (at_byte(s, ' ')) { /* 'D HH' */
+    if (at_byte(s, ' ')) { /* The form 'D HH' begins with a count of days. */
         while (at_byte(s, ' ')) s->at++;
         if (s->at < s->text.size && is_digit(s->text.data[s->at])) {
             t->days = first;

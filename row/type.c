@@ -1,6 +1,7 @@
-/* type.c: what is to know of each column kind: names, limits, sizes, and how clients see it.
+/* type.c: the names, limits, sizes and protocol codes of the column types.
  *
- * One table by kind holds the constants; functions add what depends on length, precision and flags.
+ * One table holds the constants of each type. The functions compute the properties that also depend
+ * on the length, precision and flags.
  */
 #include "row/type.h"
 
@@ -13,9 +14,9 @@
 struct kind_facts {
     const char *name;
     uint8_t mysql_type;  /* enum mysql_type */
-    uint8_t int_bits;    /* integer kinds */
-    uint8_t display;     /* display length of signed integers and fixed kinds */
-    uint32_t blob_bytes; /* TEXT and BLOB kinds: the most bytes */
+    uint8_t int_bits;    /* the width of an integer type, in bits */
+    uint8_t display;     /* the default display width, including the sign of a number */
+    uint32_t blob_bytes; /* the maximum size of a TEXT, BLOB or JSON value */
 };
 
 static const struct kind_facts kinds[COLUMN_KIND_COUNT] = {
@@ -73,7 +74,7 @@ struct column_type column_type_double(void) {
     return (struct column_type){
         .kind = COLUMN_DOUBLE, .scale = SCALE_NOT_FIXED, .collation = COLLATION_BINARY};
 }
-/* 15 digits that a double keeps, a sign and a point. */
+/* The display width of a DOUBLE beyond its scale: 15 significant digits, a sign and a point. */
 #define REAL_LENGTH_MORE 17
 struct column_type column_type_real(uint32_t scale) {
     struct column_type type = column_type_double();
@@ -113,7 +114,7 @@ static bool length_legal(const struct column_type *type) {
     case COLUMN_BIT: return type->length >= 1 && type->length <= BIT_LENGTH_MAX;
     case COLUMN_VARCHAR:
     case COLUMN_VARBINARY:
-        return type->length <= (1u << 24); /* expressions are wider than columns */
+        return type->length <= (1u << 24); /* An expression's type may be longer than a column's. */
     case COLUMN_DECIMAL:
         return type->precision >= 1 && type->precision <= DECIMAL_PRECISION_MAX &&
                type->scale <= DECIMAL_SCALE_MAX && type->scale <= type->precision;
@@ -231,7 +232,7 @@ uint64_t column_type_int_max(const struct column_type *type) {
     return UINT64_MAX >> (64 - bits + !column_type_is_unsigned(type));
 }
 
-/* --- as clients see it --- */
+/* --- types in the client protocol --- */
 
 enum mysql_type column_type_mysql(const struct column_type *type) {
     if (column_type_is_spatial(type)) return MYSQL_TYPE_GEOMETRY;
@@ -281,7 +282,7 @@ uint8_t column_type_decimals(const struct column_type *type) {
     }
 }
 
-/* 'it''s' */
+/* Appends a SQL string literal, doubling each quote, as in 'it''s'. */
 static void print_quoted(struct slice text, struct buffer *out) {
     buffer_append_byte(out, '\'');
     for (size_t i = 0; i < text.size; i++) {
@@ -346,7 +347,7 @@ void column_type_print(const struct column_type *type, struct buffer *out) {
     }
 }
 
-/* --- codec: seven numbers, the SRID if there is one, then the members --- */
+/* --- serialisation: seven numbers, the SRID if there is one, then the member names --- */
 
 void column_type_encode(const struct column_type *type, struct buffer *out) {
     uint8_t head[] = {type->kind, type->flags, type->precision, type->scale};

@@ -1,8 +1,8 @@
-/* row/type.h: the types of columns and expressions, as MySQL names and shows them.
+/* type.h: the SQL types of columns and expressions.
  *
- * A column_type says how a value is stored (row/row.h), ordered (row/key.h), converted
- * (row/convert.h) and announced to clients. It is a plain value; only the member names of ENUM and
- * SET are borrowed, from the table definition or the statement.
+ * A column_type determines how a value is stored (row.h), ordered (key.h), converted (convert.h)
+ * and described to clients. It can be copied freely. Only the member names of an ENUM or SET are
+ * borrowed, from the table definition or the statement.
  */
 #ifndef ROW_TYPE_H
 #define ROW_TYPE_H
@@ -11,7 +11,7 @@
 #include "base/limits.h"
 #include "base/status.h"
 
-/* The numbers are stored in the dictionary: they never change. */
+/* The SQL data types. These numbers are stored in the dictionary, so they never change. */
 enum column_kind {
     COLUMN_NULL = 0, /* the type of the literal NULL; no stored column has it */
     COLUMN_TINYINT = 1,
@@ -69,9 +69,10 @@ enum geometry_type {
 };
 
 #define DECIMAL_PRECISION_MAX 65
-#define FSP_MAX               6   /* digits of a second's fraction */
-#define SCALE_NOT_FIXED       31  /* FLOAT, DOUBLE without (M,D): print the shortest text */
-#define CHAR_LENGTH_MAX       255 /* characters or bytes */
+#define FSP_MAX               6 /* the most fractional digits of a second */
+/* The scale of a FLOAT or DOUBLE without (M,D), which prints in its shortest form. */
+#define SCALE_NOT_FIXED       31
+#define CHAR_LENGTH_MAX       255 /* characters for CHAR, bytes for BINARY */
 #define VARCHAR_LENGTH_MAX    65535
 #define ENUM_MEMBER_COUNT_MAX 65535
 #define SET_MEMBER_COUNT_MAX  64
@@ -81,17 +82,20 @@ struct column_type {
     uint8_t kind;  /* enum column_kind */
     uint8_t flags; /* enum column_flag */
     union {
-        uint8_t precision; /* DECIMAL: digits in all, 1 to 65 */
+        uint8_t precision; /* DECIMAL: the total number of digits, 1 to 65 */
         uint8_t geometry;  /* COLUMN_SPATIAL: enum geometry_type */
     };
-    uint8_t scale;      /* DECIMAL: digits behind the point, 0 to 30; temporal kinds: fsp, 0 to 6;
-                           FLOAT, DOUBLE: digits behind the point or SCALE_NOT_FIXED */
-    uint16_t collation; /* id (row/text/collation.h); COLLATION_BINARY for all that is not text */
-    uint16_t member_count;       /* ENUM, SET */
-    uint32_t length;             /* characters (text), bytes (binary strings), bits (BIT), display
-                                    width (integers, FLOAT, DOUBLE; 0: none given) */
+    /* Digits after the point: 0 to 30 for DECIMAL, and 0 to 6 for the fractional seconds of a
+     * temporal type. A FLOAT or DOUBLE may also have SCALE_NOT_FIXED. */
+    uint8_t scale;
+    /* the collation id; COLLATION_BINARY for types that are not character strings */
+    uint16_t collation;
+    uint16_t member_count; /* ENUM, SET: the number of members */
+    /* The declared length: characters for character strings, bytes for binary strings, and bits for
+     * BIT. For integers, FLOAT and DOUBLE it is the display width, or 0 if none was declared. */
+    uint32_t length;
     uint32_t srid;               /* COLUMN_HAS_SRID: the spatial reference system; otherwise 0 */
-    const struct slice *members; /* ENUM, SET: names, borrowed */
+    const struct slice *members; /* ENUM, SET: the member names, borrowed */
 };
 
 static inline bool column_kind_is_integer(uint8_t kind) {
@@ -103,16 +107,18 @@ static inline bool column_kind_is_real(uint8_t kind) {
 static inline bool column_kind_is_numeric(uint8_t kind) {
     return kind >= COLUMN_TINYINT && kind <= COLUMN_DECIMAL;
 }
-/* CHAR to LONGBLOB: values are VALUE_STRING. */
+/* Returns true for the character and binary string types, whose values are VALUE_STRING. */
 static inline bool column_kind_is_string(uint8_t kind) {
     return kind >= COLUMN_CHAR && kind <= COLUMN_LONGBLOB;
 }
-/* Strings with a character set; the other strings have COLLATION_BINARY. */
+/* Returns true for the string types that have a character set. The other string types use
+ * COLLATION_BINARY. */
 static inline bool column_kind_is_text(uint8_t kind) {
     return kind == COLUMN_CHAR || kind == COLUMN_VARCHAR ||
            (kind >= COLUMN_TINYTEXT && kind <= COLUMN_LONGTEXT);
 }
-/* TINYTEXT to LONGBLOB: what MySQL flags as BLOB and refuses in a key without a prefix length. */
+/* Returns true for the TEXT and BLOB types. MySQL flags them as BLOB and indexes them only by a
+ * prefix. */
 static inline bool column_kind_is_blob(uint8_t kind) {
     return kind >= COLUMN_TINYTEXT && kind <= COLUMN_LONGBLOB;
 }
@@ -129,32 +135,36 @@ static inline bool column_type_is_spatial(const struct column_type *type) {
     return (type->flags & COLUMN_SPATIAL) != 0;
 }
 
-/* Types of expressions and of result columns that the server itself makes. */
+/* These constructors build the types of expressions and of result columns that the server
+ * generates. */
 struct column_type column_type_bigint(uint8_t flags);
 struct column_type column_type_double(void);
-/* DOUBLE of an expression that prints so many places, or SCALE_NOT_FIXED and above. */
+/* Returns the type of a DOUBLE expression that prints `scale` decimal places. A scale of
+ * SCALE_NOT_FIXED or more gives a plain DOUBLE. */
 struct column_type column_type_real(uint32_t scale);
 struct column_type column_type_decimal(uint8_t precision, uint8_t scale);
 struct column_type column_type_varchar(uint32_t length_chars, uint16_t collation);
 struct column_type column_type_spatial(enum geometry_type geometry);
 
-/* Checks kind, flags, precision, scale, length, collation and members against their limits: INVALID
- * for what no column can be. For types that came from foreign bytes and from the grammar. */
+/* Checks a type's kind, flags, precision, scale, length, collation and members against their
+ * limits. Returns INVALID if one is illegal. Call it for types from the SQL parser or from
+ * untrusted bytes. */
 MUST_USE enum status column_type_check(const struct column_type *type);
-/* Bytes that a value of the type may have at most: MySQL's octet length. UINT32_MAX for LONGTEXT.
- */
+/* Returns the maximum size of a value in bytes, which is MySQL's octet length. For LONGTEXT this is
+ * UINT32_MAX. */
 uint32_t column_type_bytes_max(const struct column_type *type);
-/* Of a value in a key of MySQL's, whose limit is 3,072 bytes; of a text's prefix, if it has one. */
+/* Returns the bytes that a value, or its first `prefix_chars` characters, would take in a MySQL
+ * index key. This size counts toward MySQL's key limit of 3,072 bytes. */
 uint32_t column_type_key_bytes(const struct column_type *type, uint32_t prefix_chars);
-/* Least and greatest integer of an integer kind. */
+/* These two return the smallest and the largest value of an integer type. */
 int64_t column_type_int_min(const struct column_type *type);
 uint64_t column_type_int_max(const struct column_type *type);
 
-/* --- as clients see it --- */
+/* --- types in the client protocol --- */
 
 /* Type codes of the MySQL protocol. */
 enum mysql_type {
-    MYSQL_TYPE_DECIMAL = 0, /* never sent by servers since 5.0 */
+    MYSQL_TYPE_DECIMAL = 0, /* not sent by servers since MySQL 5.0 */
     MYSQL_TYPE_TINY = 1,
     MYSQL_TYPE_SHORT = 2,
     MYSQL_TYPE_LONG = 3,
@@ -168,12 +178,12 @@ enum mysql_type {
     MYSQL_TYPE_TIME = 11,
     MYSQL_TYPE_DATETIME = 12,
     MYSQL_TYPE_YEAR = 13,
-    MYSQL_TYPE_NEWDATE = 14, /* never sent */
-    MYSQL_TYPE_VARCHAR = 15, /* accepted in parameters, never sent */
+    MYSQL_TYPE_NEWDATE = 14, /* internal to MySQL, never sent to clients */
+    MYSQL_TYPE_VARCHAR = 15, /* accepted as a parameter type, never sent to clients */
     MYSQL_TYPE_BIT = 16,
     MYSQL_TYPE_JSON = 245,
     MYSQL_TYPE_NEWDECIMAL = 246,
-    MYSQL_TYPE_ENUM = 247, /* columns say STRING with the ENUM flag */
+    MYSQL_TYPE_ENUM = 247, /* result columns use STRING with the ENUM flag instead */
     MYSQL_TYPE_SET = 248,
     MYSQL_TYPE_TINY_BLOB = 249,
     MYSQL_TYPE_MEDIUM_BLOB = 250,
@@ -184,25 +194,31 @@ enum mysql_type {
     MYSQL_TYPE_GEOMETRY = 255,
 };
 
-/* Code of a result column's definition packet; all TEXT and BLOB kinds say BLOB, as MySQL does. */
+/* Returns the type code for a column definition packet. As in MySQL, all TEXT and BLOB types are
+ * reported as BLOB. */
 enum mysql_type column_type_mysql(const struct column_type *type);
-/* The length field of a column definition, in bytes of a character set of `bytes_per_char` at most
- * (4 for utf8mb4): text counts characters times that, everything else its display width. */
+/* Returns the length field of a column definition packet. For character strings it is the length
+ * times `bytes_per_char`, the widest character of the result character set (4 for utf8mb4). For
+ * other types it is the display width. */
 uint32_t column_type_display_length(const struct column_type *type, uint32_t bytes_per_char);
-/* The decimals field of a column definition: scale, fsp, 31 for FLOAT and DOUBLE. */
+/* Returns the decimals field of a column definition packet. This is the type's scale, which is 31
+ * for a FLOAT or DOUBLE without (M,D). */
 uint8_t column_type_decimals(const struct column_type *type);
-/* As SHOW CREATE TABLE and information_schema print it: "int unsigned", "varchar(20)",
- * "enum('a','b')"; without character set, NULL and default. */
+/* Prints a type as SHOW CREATE TABLE and information_schema do, such as "int unsigned",
+ * "varchar(20)" or "enum('a','b')". The character set, nullability and default are not included. */
 void column_type_print(const struct column_type *type, struct buffer *out);
-/* DATA_TYPE of information_schema: "int", "varchar"; never NULL. */
+/* Returns the DATA_TYPE that information_schema shows, such as "int" or "varchar". It is never
+ * NULL. */
 const char *column_kind_name(uint8_t kind);
-/* As column_kind_name, but a spatial type has its own name: "point", "geomcollection". */
+/* Works like column_kind_name, but gives a spatial type its own name, such as "point" or
+ * "geomcollection". */
 const char *column_type_name(const struct column_type *type);
 
-/* --- codec, for the dictionary and for programs --- */
+/* --- serialisation, for the dictionary and for pushed-down programs --- */
 
 void column_type_encode(const struct column_type *type, struct buffer *out);
-/* What fails column_type_check fails the reader. Member names are copied into the arena. */
+/* Decodes a type and copies its member names into `arena`. A type that column_type_check rejects
+ * marks the reader as failed. */
 void column_type_decode(struct reader *reader, struct arena *arena, struct column_type *out);
 
 #endif

@@ -1,10 +1,12 @@
-/* value.c: order, equality and hash of values, their texts as numbers, their bytes in messages.
+/* value.c: comparison, hashing, numeric conversion and serialisation of values.
  *
- *   (VALUE-1) Numbers of different kinds compare by number. INT, UINT and DECIMAL exactly; with a
- *       FLOAT or DOUBLE as doubles.
- *   (VALUE-2) A decimal is inline when its coefficient is below 10^18, whatever made it.
- *   (VALUE-3) A number hashes as its nearest double if that tells it from its neighbours, else by
- *       its digits: a billion ids of 25 digits in a row have one nearest double.
+ *   (VALUE-1) Numbers of different kinds compare by value. INT, UINT and DECIMAL compare exactly.
+ *       If either number is a FLOAT or DOUBLE, both are compared as doubles.
+ *   (VALUE-2) A decimal is always stored inline, in the value itself, if its coefficient is below
+ *       10^18.
+ *   (VALUE-3) A number is hashed as its nearest double if a double represents it precisely enough,
+ *       and otherwise by its digits. Without the second case, a billion consecutive 25-digit ids
+ *       would have the same hash.
  */
 #include "row/value.h"
 
@@ -23,7 +25,7 @@ static_assert(VALUE_KIND_COUNT <= 256, "kind is a byte");
 struct value value_of_decimal(const struct decimal *decimal, struct arena *arena) {
     struct value value = {.kind = VALUE_DECIMAL, .scale = decimal->scale};
     bool is_small = (decimal->limbs[1] | decimal->limbs[2] | decimal->limbs[3]) == 0 &&
-                    decimal->limbs[0] < (uint64_t)INLINE_DECIMAL_LIMIT; /* VALUE-2 */
+                    decimal->limbs[0] < (uint64_t)INLINE_DECIMAL_LIMIT; /* see VALUE-2 */
     if (is_small) {
         value.i = decimal->negative ? -(int64_t)decimal->limbs[0] : (int64_t)decimal->limbs[0];
         return value;
@@ -98,7 +100,7 @@ void values_copy_passing(const struct value *values, uint32_t count, struct valu
     }
 }
 
-/* --- order --- */
+/* --- comparison --- */
 
 enum number_class { NUMBER_NONE, NUMBER_INT, NUMBER_UINT, NUMBER_DECIMAL, NUMBER_DOUBLE };
 static const uint8_t number_classes[VALUE_KIND_COUNT] = {
@@ -130,8 +132,8 @@ static struct decimal number_decimal(const struct value *value) {
     }
 }
 
-/* The coefficient of a signed integer or an inline decimal at no smaller a scale than its own;
- * false: it is neither, or the result is too large. */
+/* Stores the coefficient of a signed integer or inline decimal, scaled up to `scale` places.
+ * Returns false for other values and on overflow. */
 static bool coefficient_at(const struct value *value, uint8_t scale, int64_t *out) {
     if (value->kind != VALUE_INT && (value->kind != VALUE_DECIMAL || value->size != 0))
         return false;
@@ -214,7 +216,8 @@ int value_compare_passing(const struct value *a, const struct value *b, uint16_t
 
 /* --- hashes --- */
 
-#define DOUBLE_WHOLE_MAX (INT64_C(1) << DBL_MANT_DIG) /* up to which each has its own */
+/* Every integer up to this limit is an exact double. */
+#define DOUBLE_WHOLE_MAX (INT64_C(1) << DBL_MANT_DIG)
 
 static uint64_t hash_of_double(double number, uint64_t seed) {
     uint64_t bits;
@@ -223,7 +226,7 @@ static uint64_t hash_of_double(double number, uint64_t seed) {
     return hash_pair(seed, bits);
 }
 
-/* VALUE-3 */
+/* Hashes an integer as a double if that is exact, so that it matches an equal DOUBLE (VALUE-3). */
 static uint64_t hash_of_uint(uint64_t integer, uint64_t seed) {
     return integer <= DOUBLE_WHOLE_MAX ? hash_of_double((double)integer, seed)
                                        : hash_pair(seed, integer);
@@ -302,7 +305,8 @@ struct slice value_scalar_text(const struct value *value) {
     return value->kind == VALUE_JSON ? json_number_text(text) : text;
 }
 
-/* A date or bytes in a document are no number, although their text may begin with digits. */
+/* Returns the string to parse when a STRING or JSON value is used as a number. A date or binary
+ * value inside JSON gives the empty string, although its text may begin with digits. */
 static struct slice number_text(const struct value *value) {
     if (value->kind == VALUE_JSON && json_root_kind(value_slice(value)) > JSON_STRING)
         return SLICE_EMPTY;
@@ -337,9 +341,9 @@ int value_truth(const struct value *value) {
     UNREACHABLE();
 }
 
-/* --- as numbers --- */
+/* --- conversion to numbers --- */
 
-/* The microseconds of a temporal value, with its sign. */
+/* Returns the fractional seconds of a temporal value in microseconds, with the value's sign. */
 static int64_t temporal_fraction(const struct value *value) {
     switch (value->kind) {
     case VALUE_TIME: return value->i % US_PER_SECOND;
@@ -363,7 +367,7 @@ static int64_t temporal_whole(const struct value *value) {
     }
 }
 
-/* 20240131235959.500 with the value's fsp. */
+/* Returns a temporal value as a decimal such as 20240131235959.500, with the value's own scale. */
 static struct decimal temporal_decimal(const struct value *value) {
     struct decimal whole = decimal_from_int(temporal_whole(value), 0), sum;
     struct decimal fraction = decimal_from_int(temporal_fraction(value), FSP_MAX);
@@ -431,12 +435,13 @@ static enum status double_to_uint(double number, uint64_t *out) {
     return STATUS_OK;
 }
 
-/* A rounded fraction is no warning in numeric contexts. */
+/* Turns TRUNCATED into OK, because rounding a fraction raises no warning in a numeric context. */
 static enum status rounded_is_ok(enum status status) {
     return status == STATUS_TRUNCATED ? STATUS_OK : status;
 }
 
-/* As a whole number a time has whole seconds: 12:59:59.9 is 130000. */
+/* Rounds a TIME or DATETIME to whole seconds before it becomes a number, so that 12:59:59.9 gives
+ * 130000 and not 125960. */
 static struct decimal temporal_rounded(const struct value *value) {
     struct value whole = *value;
     if (value->kind == VALUE_TIME) whole.i = temporal_round_time(value->i, 0, 0);
@@ -492,12 +497,15 @@ enum status value_to_uint(const struct value *value, uint64_t *out) {
     }
 }
 
-/* --- codec --- */
+/* --- serialisation --- */
 
-/* kind u8 | scale u8 | by kind: nothing, u64, 32 bytes of a large decimal, or collation u16 and
- * bytes. A decimal's sign and form are in the high bits of its scale byte. */
+/* A serialised value is its kind (u8), its scale (u8) and its content. NULL has no content. A
+ * STRING or JSON has a collation (u16), a size (u32) and the bytes. A large decimal has 32 bytes,
+ * and the high bits of its scale byte mark it as large and hold its sign. Every other kind has a
+ * u64, before which a BIT has its size (u8). */
 #define CODE_DECIMAL_SPARE 0x20
-#define ANY_DATE_US_MAX    (INT64_C(10000) * 366 * US_PER_DAY) /* from 1970 */
+/* This bounds the distance of any date from 1970, in microseconds. */
+#define ANY_DATE_US_MAX (INT64_C(10000) * 366 * US_PER_DAY)
 
 #define CODE_DECIMAL_LARGE    0x40
 #define CODE_DECIMAL_NEGATIVE 0x80
@@ -558,7 +566,8 @@ static struct value decode_decimal(struct reader *reader, uint8_t scale, struct 
     bool scale_legal = decimal.scale <= DECIMAL_SCALE_MAX && (scale & CODE_DECIMAL_SPARE) == 0;
     struct value value = value_null();
     if (fits && scale_legal) value = value_of_decimal(&decimal, arena);
-    if (value.size == 0) { /* none, or one that has a shorter form */
+    /* The decimal is illegal, or should have been encoded inline (VALUE-2). */
+    if (value.size == 0) {
         reader_fail(reader);
         return value_null();
     }
@@ -573,7 +582,8 @@ static bool decoded_legal(const struct value *value) {
     case VALUE_DATETIME: return temporal_packed_valid(value->i) && value->scale <= FSP_MAX;
     case VALUE_TIME:
         return value->i >= -TIME_US_MAX && value->i <= TIME_US_MAX && value->scale <= FSP_MAX;
-    case VALUE_TIMESTAMP: /* a column is compared with any date, not only those that it holds */
+    /* A TIMESTAMP column may be compared with any date, even one outside its range. */
+    case VALUE_TIMESTAMP:
         return value->i >= -ANY_DATE_US_MAX && value->i <= ANY_DATE_US_MAX &&
                value->scale <= FSP_MAX;
     case VALUE_YEAR: return value->u == 0 || (value->u >= YEAR_MIN && value->u <= YEAR_MAX);

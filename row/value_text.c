@@ -1,7 +1,7 @@
-/* value_text.c: values as the texts that clients see.
+/* value_text.c: formatting of values as the strings that clients see.
  *
- * value_text serves result sets and string contexts of every kind that needs no type; ENUM and SET
- * names and ZEROFILL need the column's type (value_text_typed).
+ * value_text formats a value for a result set or a string context without knowing its column type.
+ * ENUM and SET member names and ZEROFILL depend on that type, so they need value_text_typed.
  */
 #include "row/json_tags.h"
 #include "row/temporal.h"
