@@ -1,15 +1,16 @@
-/* bind/array.c: CAST(document AS type ARRAY), the key part of a multi-valued index.
+/* array.c: binding of multi-valued indexes, whose key part is CAST(document AS type ARRAY).
  *
- * It stands nowhere but at the top of a key part. Who writes a row computes its list of keys. To
- * who reads, the list is nothing: a condition stays as it is written, and the table is told the
- * documents of its indexes, which the planner compares with those that conditions search.
+ * This cast is allowed only as a whole key part. A statement that writes a row evaluates it to get
+ * the row's list of index keys. A statement that reads never sees that list, and its conditions
+ * stay as they were written. The binder only attaches each index's document expression to the
+ * table, and the planner compares it with the documents that the conditions search.
  */
 #include "sql/bind/private.h"
 #include "sql/expr/json/array_key.h"
 #include "sql/expr/json/column.h"
 #include "sql/parse/parse.h"
 
-#define ELEMENT_CHARS_MAX 512 /* what is longer is a BLOB to MySQL */
+#define ELEMENT_CHARS_MAX 512 /* MySQL treats a longer element as a BLOB. */
 
 enum status bind_refuse_array(struct diagnostics *diagnostics) {
     return diagnostics_unsupported(diagnostics,
@@ -35,7 +36,7 @@ static const char *type_refusal(const struct ast_type *ast) {
     return NULL;
 }
 
-/* Texts compare as in JSON: by their bytes, and without padding. */
+/* String elements compare as JSON strings do: byte by byte, without padding. */
 enum status bind_array_type(const struct ast_type *ast, struct arena *arena,
                             struct diagnostics *diagnostics, struct column_type *type_out) {
     const char *refusal = type_refusal(ast);
@@ -115,7 +116,8 @@ static const struct expr *first_column(const struct expr *expr) {
     return column;
 }
 
-/* The stored table that a document comes from, also through what the planner may merge; or NULL. */
+/* Returns the base table that a JSON document comes from, or NULL. It looks through derived tables
+ * and CTEs, because the planner may merge them. */
 static struct bound_table *table_of(const struct expr *document) {
     while (document != NULL) {
         const struct expr *column = first_column(document);
@@ -135,12 +137,13 @@ static bool has_parameter(const struct expr *expr) {
     return expr->kind == EXPR_PARAMETER;
 }
 
-/* The index's own expression, where the statement's differs only by its lifted literals. Their
- * values choose the index, so the plan is not kept, even if these choose none. */
+/* Returns the searched document with constants in place of its lifted literals (parameters of the
+ * plan cache), if that makes it equal to an index's expression. The literals' values decide whether
+ * an index applies, so the plan is not cached even if these values match none. */
 static struct expr *document_for(struct binder *binder, struct bound_table *table,
                                  struct expr *document) {
     const struct table_definition *definition = table->base->definition;
-    if (bound_is_temporary(table)) return document; /* cluster/local.h has one entry a row */
+    if (bound_is_temporary(table)) return document; /* one index entry per row */
     for (uint32_t i = 1; i < definition->index_count; i++)
         if (index_is_multi_valued(&definition->indexes[i])) array_add(binder, table, i);
     if (table->arrays != NULL && has_parameter(document)) binder->statement->is_for_values = 1;

@@ -1,19 +1,9 @@
-/* bind.c: a parsed statement as a bound one: where each kind of statement begins, and what all of
- * the binder uses.
+/* bind.c: the binder's entry points, and the helpers that all its files use.
  *
- *   bind/change.c    INSERT, REPLACE               bind/modify.c   UPDATE, DELETE
- *   bind/view.c      views, also as what is changed
- *   bind/generated.c what a row computes of itself
- *   bind/query.c     WITH, unions, LIMIT           bind/select.c   one query block
- *   bind/from.c      tables, joins                 bind/group.c    what may stand above a grouping
- *   bind/subquery.c  subqueries in expressions     bind/scope.c    what a name means
- *   bind/expr.c      expressions                   bind/literal.c  literals, parameters
- *   bind/operator.c  operators                     bind/call.c     functions, aggregates
- *   bind/type.c      types that are written        coerce.c        types that follow
- *   bind/window.c    window functions
- *   bind/hint.c      optimizer hints
+ * The helpers limit the size of expressions, yield during long statements, and collect the
+ * privileges that a statement needs. sql/bind/README.md lists the other files.
  *
- * A failure is in the diagnostics as soon as it is found; every function gives up at the first.
+ * An error is put into the diagnostics where it is found, and binding stops at the first one.
  */
 #include "base/hash.h"
 #include "sql/bind/private.h"
@@ -40,8 +30,9 @@ enum status bind_pause(struct binder *binder) {
     return stack_check(waiter, binder->diagnostics);
 }
 
-/* A part that is used twice at each level makes a short text into a tree of exponential size. With
- * this limit every walk of a statement's expressions is linear in the length of its text. */
+/* A subexpression that is used twice at each level turns a short text into a tree of exponential
+ * size. This limit keeps every traversal of a statement's expressions linear in the length of its
+ * text. */
 enum { EXPANDED_NODES_FREE = 1 << 18, EXPANDED_NODES_PER_WRITTEN = 16 };
 
 enum status bind_admit(struct binder *binder, struct expr *expr, uint64_t expanded_before) {
@@ -96,13 +87,15 @@ const char *bind_clause_name(const struct binder *binder) {
     return names[binder->scope->clause];
 }
 
-/* The address decides only the bucket, so the order of the accesses does not depend on it. */
+/* Hashing an address is deterministic enough here. The address chooses only the hash bucket, and
+ * not the order of the accesses. */
 static uint64_t hash_access(const void *key) {
     const struct bound_access *access = key;
     return hash_bytes_seeded(access->table, (uintptr_t)access->security);
 }
 
-/* What the statement needs of the table, as whoever the view around it reads as. */
+/* Returns the entry that collects the privileges needed on the table in the current security
+ * context, and creates it on first use. */
 static struct bound_access *access_of(struct binder *binder, const struct bound_table *table) {
     struct bound_statement *statement = binder->statement;
     const struct bound_access key = {.security = binder->security, .table = table->name};
@@ -132,8 +125,8 @@ void bind_need(struct binder *binder, const struct bound_table *table, uint32_t 
     access_of(binder, table)->privileges |= privileges;
 }
 
-/* Of a table without a name of its own nobody is asked; a view that stays a derived table has
- * one. */
+/* Adds `privileges` to the table's entry and returns the entry. Returns NULL for tables that have
+ * no privileges: temporary tables, CTEs, JSON_TABLE, and derived tables that are not views. */
 static struct bound_access *column_access(struct binder *binder, const struct bound_table *table,
                                           uint32_t privileges) {
     bool is_named = table->kind == BOUND_BASE || table->kind == BOUND_VIRTUAL ||
@@ -172,7 +165,7 @@ void bind_need_unknown(struct binder *binder, const struct ast_expr *column) {
     }
 }
 
-/* A plan that was made with another number than the usual one is not kept. */
+/* A non-default div_precision_increment makes the bound statement depend on the session. */
 uint32_t bind_quotient_places(const struct binder *binder) {
     if (binder->input->quotient_places_more != 0) binder->statement->is_deterministic = 0;
     return (uint32_t)(DECIMAL_DIV_INCREMENT + binder->input->quotient_places_more);

@@ -1,32 +1,32 @@
-/* sql/bind/bind.h: from the parser's tree to the bound statement: names, types, collations.
- */
+/* bind.h: the binder, which resolves the names, types and collations of a parsed statement. */
 #ifndef SQL_BIND_BIND_H
 #define SQL_BIND_BIND_H
 
 #include "sql/bind/bound.h"
 
-/* WITH CHECK OPTION; as stored. */
+/* A view's WITH CHECK OPTION. These values are stored in the dictionary. */
 enum bind_view_check { VIEW_CHECK_NONE, VIEW_CHECK_LOCAL, VIEW_CHECK_CASCADED };
 
 struct bind_view {
-    struct slice text;              /* of its query */
-    struct ast_identifiers columns; /* their names; none: the query's */
-    struct slice database;          /* of names without one */
-    struct slice user, host;        /* the definer; empty: SQL SECURITY INVOKER */
+    struct slice text;              /* the SQL text of the view's query */
+    struct ast_identifiers columns; /* the view's column names, or empty to use the query's */
+    struct slice database;          /* the default database for unqualified names in the text */
+    struct slice user, host;        /* the definer, or empty for SQL SECURITY INVOKER */
     enum bind_view_check check;
-    uint16_t collation;   /* its literals'; 0: the connection's */
+    uint16_t collation;   /* the collation of its literals, or 0 for the connection's */
     uint8_t is_temptable; /* ALGORITHM = TEMPTABLE */
 };
 
 /* A stored function. */
 struct bind_routine {
-    struct slice name; /* that it is called by: struct routine_call */
+    struct slice name; /* the name that evaluation passes in struct routine_call */
     struct column_type returns;
     uint32_t parameter_count;
     uint8_t is_deterministic, may_use_tables;
 };
 
-/* Where names are looked up; sql/session implements it over the dictionary, tests over a list. */
+/* The interface through which the binder looks up names. The server implements it over the
+ * dictionary, and unit tests over a list. */
 struct bind_catalog {
     /* These two are called for each table and stored function that the statement itself names,
      * before the name is looked up. A refusal leaves its error in the diagnostics. They are NULL
@@ -35,91 +35,100 @@ struct bind_catalog {
                                    uint32_t privileges);
     enum status (*authorize_function)(const struct bind_catalog *catalog,
                                       const struct ast_name *name);
-    /* One of the two is set on OK. NOT_FOUND. */
+    /* Looks up a table, and sets either *base_out or *virtual_out. Returns STATUS_NOT_FOUND if
+     * there is none. */
     enum status (*find_table)(const struct bind_catalog *catalog, struct slice schema,
                               struct slice name, const struct table **base_out,
                               const struct virtual_table **virtual_out);
-    /* The same for a name that carries a table id. May be NULL if no name does. */
+    /* Works like find_table for a name that carries a table id. May be NULL if no name does. */
     enum status (*find_by_id)(const struct bind_catalog *catalog, const struct ast_name *name,
                               const struct table **base_out,
                               const struct virtual_table **virtual_out);
-    /* A table of the session alone, which hides others of its name, or NULL. May be NULL. */
+    /* Returns the session's temporary table with this name, or NULL. A temporary table hides a base
+     * table or view of the same name. This callback may be NULL. */
     const struct table *(*find_temporary)(const struct bind_catalog *catalog, struct slice schema,
                                           struct slice name);
-    /* A view's query, or NOT_FOUND. */
+    /* Looks up a view's definition. Returns STATUS_NOT_FOUND if there is none. */
     enum status (*find_view)(const struct bind_catalog *catalog, struct slice schema,
                              struct slice name, struct bind_view *view_out);
     bool (*has_schema)(const struct bind_catalog *catalog, struct slice schema);
-    /* @@x: its value now and its type (a statement constant, so the plan is not to be cached).
-     * NOT_FOUND: 1193; or another status with an error in the diagnostics. */
+    /* Returns the current value and the type of @@name. The value is bound as a constant, so the
+     * plan must not be cached. The binder reports STATUS_NOT_FOUND as ER_UNKNOWN_SYSTEM_VARIABLE
+     * (1193). Any other failure must leave its error in the diagnostics. */
     enum status (*system_variable)(const struct bind_catalog *catalog, enum ast_scope scope,
                                    struct slice name, struct value *value_out,
                                    struct column_type *type_out);
-    /* NOT_FOUND. May be NULL. */
+    /* Looks up a stored function, or returns STATUS_NOT_FOUND. This callback may be NULL. */
     enum status (*find_function)(const struct bind_catalog *catalog, const struct ast_name *name,
                                  struct arena *arena, struct bind_routine *out);
-    /* Of which type @x is now; NOT_FOUND: it is not set. May be NULL. */
+    /* Returns the current type of @name, or STATUS_NOT_FOUND if it is not set. This callback may be
+     * NULL. */
     enum status (*user_variable)(const struct bind_catalog *catalog, struct slice name,
                                  struct column_type *type_out);
 };
 
 struct bind_input {
-    struct arena *arena; /* of the bound statement */
+    struct arena *arena; /* receives the bound statement */
     const struct bind_catalog *catalog;
     struct diagnostics *diagnostics;
-    struct slice database; /* default; may be empty */
+    struct slice database; /* the default database, which may be empty */
     uint32_t sql_mode;     /* enum sql_mode of sql/common/sql_mode.h */
-    uint64_t inserted_id;  /* that `id IS NULL` asks for (sql_auto_is_null); 0: none */
+    uint64_t inserted_id;  /* the id that `id IS NULL` finds under sql_auto_is_null, or 0 */
     uint16_t connection_collation;
-    uint8_t client_charset;      /* of the bytes in _x'..'; BINARY: as they stand there */
-    int8_t quotient_places_more; /* than DECIMAL_DIV_INCREMENT: div_precision_increment */
-    /* Types of lifted literals and ? as this execution has them: part of the plan cache's key. */
-    const struct value *parameters;          /* NULL while preparing: types are guessed from use */
+    /* The client's character set, used to recover the original bytes of a literal such as _gbk'..'.
+     * With CHARSET_BINARY the bytes are taken unchanged. */
+    uint8_t client_charset;
+    int8_t quotient_places_more; /* div_precision_increment minus DECIMAL_DIV_INCREMENT */
+    /* The values of the parameters in this execution: ? placeholders, and literals that were lifted
+     * out of the text for the plan cache. Their types are part of the plan cache's key. */
+    const struct value *parameters;          /* NULL during PREPARE */
     uint32_t literal_count, parameter_count; /* lifted literals come first */
-    /* Of the parameters, when they are variables with types of their own; COLUMN_NULL: as its
-     * value. NULL: ? */
+    /* The declared types of the placeholders, if they stand for variables of a stored program.
+     * COLUMN_NULL means that the value decides the type. This is NULL for ordinary placeholders. */
     const struct column_type *parameter_types;
-    /* Of the caller's fiber, which gives way now and then; NULL: bound in one go. Meanwhile all
-     * stays that the binder looks at: the dictionary's version is held by the statement, the tree
-     * and the arena are the caller's, and no cache knows of the plan yet. */
+    /* The caller's fiber, which yields during long binding, or NULL to bind without yielding.
+     * Yielding is safe because the statement holds its dictionary version, the caller owns the tree
+     * and the arena, and the plan is not in a cache yet. */
     struct waiter *waiter;
 };
 
-/* SELECT and kin, INSERT, REPLACE, UPDATE, DELETE, VALUES, TABLE, DO. Errors are in the
- * diagnostics. */
+/* Binds a SELECT, VALUES, TABLE, DO, INSERT, REPLACE, UPDATE or DELETE. An error is left in the
+ * diagnostics. *bound_out is set even then, and lists the privileges needed so far. */
 MUST_USE enum status bind_statement(const struct bind_input *input,
                                     const struct ast_statement *statement,
                                     struct bound_statement **bound_out);
-/* What becomes of a view in a statement: its rows are kept, or its tables are read and perhaps
- * changed (bind/view.c). */
+/* How a view can be used: only materialized, merged into a query, or also written through
+ * (sql/bind/view.c). */
 enum bind_view_use { VIEW_IS_KEPT, VIEW_IS_MERGED, VIEW_IS_UPDATABLE };
-/* For CREATE VIEW: also its text as it is to be kept, with names for its stars. */
+/* Binds the definition of CREATE VIEW. Returns the text to store, with each * expanded to column
+ * names, and how the view can be used. */
 MUST_USE enum status bind_view_made(const struct bind_input *input, const struct bind_view *view,
                                     struct slice *text_out, enum bind_view_use *use_out);
-/* An expression alone (SET @x = .., DEFAULT (..), LIMIT ?, KILL expr); no tables in scope. Who
- * evaluates it gives its RAND(n) so many states. */
+/* Binds a standalone expression without tables or subqueries, as in SET @x = .. or KILL expr. The
+ * caller must provide *rand_state_count_out states for RAND(n) when it evaluates the result. */
 MUST_USE enum status bind_expression(const struct bind_input *input, const struct ast_expr *ast,
                                      struct expr **expr_out, uint32_t *rand_state_count_out);
-/* A CHECK or generated column, kept as text, of a table that need not be there yet: as INSERT will
- * bind it. A column is read from the slot that has its place. */
+/* Binds the stored text of a CHECK constraint or generated column as INSERT would. The table need
+ * not exist yet. The result reads column c from slot c. */
 MUST_USE enum status bind_row_expression(const struct bind_input *input,
                                          const struct table_definition *definition,
                                          struct slice text, struct expr **expr_out);
-/* The elements' type of CAST(.. AS type ARRAY); 1235 for one that no index takes. */
+/* Resolves the element type of CAST(.. AS type ARRAY). Raises ER_NOT_SUPPORTED_YET (1235) for a
+ * type that a multi-valued index cannot hold. */
 MUST_USE enum status bind_array_type(const struct ast_type *ast, struct arena *arena,
                                      struct diagnostics *diagnostics, struct column_type *type_out);
-/* 1235 for such a cast that is no key part. */
+/* Raises ER_NOT_SUPPORTED_YET (1235) for a cast to an array outside an index definition. */
 MUST_USE enum status bind_refuse_array(struct diagnostics *diagnostics);
-/* The value of a literal: digits or the string's bytes in `text`, borrowed. For lifted ones: what
- * the parameter is. */
+/* Returns the value of a literal. `text` holds its digits or its bytes, and the result may borrow
+ * from it. The values of lifted literals, which are passed as parameters, are also made here. */
 struct value bind_literal_value(enum ast_literal_kind kind, uint64_t integer, struct slice text,
                                 uint16_t collation, struct arena *arena);
-/* A column type as CREATE TABLE or CAST writes it. */
+/* Resolves a column type as it is written in CREATE TABLE, and checks its limits. */
 MUST_USE enum status bind_type(const struct ast_type *ast, uint16_t default_collation,
                                struct arena *arena, struct diagnostics *diagnostics,
                                struct column_type *type_out);
 
-/* The same with the column's name in errors. */
+/* Works like bind_type, and names the column in error messages. */
 MUST_USE enum status bind_column_type(const struct ast_column *column, uint16_t default_collation,
                                       struct arena *arena, struct diagnostics *diagnostics,
                                       struct column_type *type_out);

@@ -1,4 +1,4 @@
-/* bound.c: look-ups in a bound table. */
+/* bound.c: accessors for the columns and indexes of a bound table. */
 #include "sql/bind/bound.h"
 
 struct slice bound_column_name(const struct bound_table *table, uint32_t column) {

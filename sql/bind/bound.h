@@ -1,26 +1,33 @@
-/* sql/bind/bound.h: a statement whose names are columns and whose expressions have types.
+/* bound.h: the bound statement, in which names are resolved and expressions have types.
  *
- * The binder makes it from the tree of sql/parse/ast.h; the planner reads it. Everything lives in
- * one arena, which becomes the plan's when the plan is cached. Nothing points back into the
- * statement's text.
+ * The binder builds it from the syntax tree (sql/parse/ast.h), and the planner reads it. Everything
+ * is allocated in one arena, which stays with the plan when the plan is cached. No pointer leads
+ * back into the SQL text, except for the long literals and packed rows of plans that are not
+ * cached.
+ *
+ * A slot is an index into the array of values that operators fill and expressions read. A query
+ * block is one SELECT, an item is an entry of its select list, and an arm is an operand of UNION,
+ * EXCEPT or INTERSECT. "Above the grouping" means evaluated after GROUP BY, once per group.
  *
  *   (BOUND-1) Only referenced columns have slots: bound_table.columns[c] is NULL for a column that
- *       nothing reads. Slots are numbered in one space per statement, subqueries included, so an
- *       inner query reads an outer row's slots.
- *   (BOUND-2) A subquery in an expression is an EXPR_SLOT node; its bound_subquery is in the list
- *       of the query block that must run it, with the outer slots it reads. Planning makes it a
- *       semi-join, anti-join, or apply.
- *   (BOUND-3) Expressions above the grouping read group keys and aggregates by their slots. A key
- *       that is a plain column keeps the column's slot, and so does a column that depends on the
- *       keys: it is an ANY_VALUE aggregate with that slot. So a subquery above the grouping reads
- *       outer columns as one below it does.
- *   (BOUND-4) An item that is a plain column (no TIMESTAMP) or slot of its own block has that
- *       slot; any other one of its own.
- *   (BOUND-5) Windows are above HAVING. Their keys and args that are more than a column are
- *       computed once a row, below all windows, into slots of their own: bound_select.window_items.
- *   - ORDER BY of a query reads items: each expr is an EXPR_SLOT of an item, visible or hidden, of
- *     the one arm, or of bound_query.items when there are several arms. Items of the arms go to
- *     bound_query.items by place.
+ *       the statement does not read. One numbering of slots covers the whole statement, including
+ *       its subqueries, so a correlated subquery reads the outer row's slots directly.
+ *   (BOUND-2) A subquery in an expression is an EXPR_SLOT node. Its bound_subquery lists the outer
+ *       slots that it reads, and belongs to the query block that must run it. The planner turns it
+ *       into a semi-join, an anti-join or an apply operator.
+ *   (BOUND-3) Expressions above the grouping read group keys and aggregates from slots. A key that
+ *       is a plain column keeps the column's slot. A column that is functionally dependent on the
+ *       keys becomes an ANY_VALUE aggregate with the column's slot. A subquery therefore finds an
+ *       outer column in the same slot above and below the grouping.
+ *   (BOUND-4) A select item that only reads a column or slot of its own block shares that slot.
+ *       Every other item gets a new slot. So does a TIMESTAMP column, because it is converted to
+ *       the session's time zone.
+ *   (BOUND-5) Window functions are evaluated after HAVING. Window keys and arguments that need
+ *       computing are computed once per row, before any window, into slots of their own
+ *       (bound_select.window_items).
+ *   - The ORDER BY of a query with one block reads that block's visible or hidden items through
+ *     EXPR_SLOT nodes. With several arms it reads bound_query.items, into which each arm's items
+ *     are copied by position.
  */
 #ifndef SQL_BIND_BOUND_H
 #define SQL_BIND_BOUND_H
@@ -36,36 +43,38 @@ struct json_table;
 
 /* ---- tables ---- */
 
-/* To whom a virtual table's rows go. */
+/* The consumer of a virtual table's rows. */
 struct virtual_reader {
     void *session;
     enum status (*emit)(void *to, const struct value *values);
     void *to;
-    uint64_t columns; /* bit i: column i is read; what is not may have any value */
-    /* Could a row be asked for that has these values in the columns of `known`? Whoever makes rows
-     * may leave the others out. NULL: all are. */
+    uint64_t columns; /* Bit i is set if column i is read. Other columns may be given any value. */
+    /* Returns whether a row with these values in the columns of the bit mask `known` could match
+     * the query. The producer may skip rows that cannot. If this is NULL, all rows are wanted. */
     bool (*wants)(void *to, const struct value *values, uint64_t known);
 };
 
-/* A table whose rows are made by the front end: information_schema, performance_schema. */
+/* A table whose rows the SQL daemon generates, as in information_schema and performance_schema. */
 struct virtual_table {
     const struct table_definition *definition;
-    /* Gives rows one after the other to `emit` until all are given or emit refuses; may suspend. */
+    /* Passes each row to reader->emit, and stops early if that fails. It may suspend the fiber. */
     enum status (*rows)(const struct virtual_table *table, const struct virtual_reader *reader);
-    /* Or one row a call, read once and not kept; END. NULL: `rows` gives them. */
+    /* Alternative to `rows` for a stream that can be read only once: returns one row per call, and
+     * STATUS_END after the last. It is NULL if `rows` is used. */
     enum status (*next)(const struct virtual_table *table, void *session, struct value *values);
 };
 
 struct bound_column {
     const struct bound_table *table;
-    uint32_t column; /* of the definition, or of the derived table's select list */
+    uint32_t column; /* position in the table definition, or in a derived table's select list */
     uint32_t slot;
-    uint32_t reference_count; /* nodes that read it */
+    uint32_t reference_count; /* number of expression nodes that read the column */
     struct expr_name name;
     struct column_type type;
 };
 
-/* VIEW: a name whose tables stand in the statement; only the binder meets it (bind/view.c). */
+/* BOUND_VIEW is an updatable view that was merged into an INSERT, UPDATE or DELETE
+ * (sql/bind/view.c). Its base tables appear in the statement's FROM tree in its place. */
 enum bound_table_kind {
     BOUND_BASE,
     BOUND_VIRTUAL,
@@ -81,59 +90,67 @@ struct bound_cte {
     struct slice name;
     struct bound_query *query;
     uint8_t is_recursive;
-    uint8_t is_open; /* while it is bound */
+    uint8_t is_open; /* The CTE's query is being bound, so a reference to it now is recursive. */
     uint32_t reference_count;
-    uint32_t depth;             /* of queries in each other, with the CTEs that they read */
-    const struct scope *around; /* while the statement is bound: the block that its WITH is in */
+    uint32_t depth;             /* nesting depth of its query, counting the CTEs that it reads */
+    const struct scope *around; /* the scope around its WITH clause; valid only during binding */
     const struct slice *column_names;
-    struct hash_index name_index; /* on column_names */
+    struct hash_index name_index; /* hash index on column_names */
 };
 
-/* A multi-valued index whose array a condition may search. */
+/* A multi-valued index that a JSON search in the statement's conditions may use. */
 struct bound_array {
-    uint32_t index; /* place in definition->indexes */
+    uint32_t index; /* position in definition->indexes */
     const struct expr *document;
     struct column_type element;
-    const struct key_layout *keys; /* the index's, with an element in place of the array */
+    /* the index's key layout, with one array element in place of the array */
+    const struct key_layout *keys;
     const struct bound_array *next;
 };
 
 struct bound_table {
     enum bound_table_kind kind;
-    uint32_t number; /* unique in the statement, from 0, in order of appearance */
+    uint32_t number; /* unique in the statement, counted from 0 in the order of binding */
     struct slice schema, name, alias;
-    const struct table *base;                  /* BASE */
-    const struct virtual_table *virtual_table; /* VIRTUAL */
-    struct bound_query *query;                 /* DERIVED */
-    struct merged_view *view;                  /* VIEW, and DERIVED if is_see_through */
-    struct bound_cte *cte;                     /* CTE */
-    const struct json_table *json_table;       /* JSON: sql/expr/json/table.h */
-    struct expr *document;                     /* JSON; may read tables before it in FROM */
+    const struct table *base;                  /* for BOUND_BASE */
+    const struct virtual_table *virtual_table; /* for BOUND_VIRTUAL */
+    struct bound_query *query;                 /* for BOUND_DERIVED and BOUND_VIEW */
+    struct merged_view *view; /* for BOUND_VIEW, and for a BOUND_DERIVED that is a mergeable view */
+    struct bound_cte *cte;    /* for BOUND_CTE */
+    const struct json_table *json_table; /* for BOUND_JSON (sql/expr/json/table.h) */
+    struct expr *document; /* JSON_TABLE's input, which may read the tables before it in FROM */
     uint8_t is_lateral;
-    uint8_t has_own_name;                   /* a table or view without AS */
-    uint8_t is_nullable;                    /* on the inner side of an outer join */
-    uint32_t column_count;                  /* all but the row id; names find the visible ones */
-    uint32_t hidden_count;                  /* DERIVED: of these, the last (BIND-MATCH-3) */
-    const struct slice *column_names;       /* DERIVED, VIEW, CTE, JSON */
-    struct hash_index *name_index;          /* on column_names; NULL: they are searched in turn */
-    const struct column_type *column_types; /* JSON */
-    struct bound_column **columns;          /* BOUND-1 */
-    const struct bound_array *arrays;       /* BASE */
-    enum lock_mode lock_mode; /* FOR UPDATE, FOR SHARE, or of UPDATE and DELETE targets */
+    uint8_t has_own_name; /* The table or view was named without an alias. */
+    uint8_t is_nullable;  /* The table is on the null-extended side of an outer join. */
+    /* number of columns, including hidden ones but not the generated row id */
+    uint32_t column_count;
+    /* number of trailing columns of a derived table that were added for MATCH and have no name
+     * (BIND-MATCH-3) */
+    uint32_t hidden_count;
+    const struct slice *column_names; /* NULL for base and virtual tables */
+    struct hash_index *name_index;    /* hash index on column_names, or NULL for a linear search */
+    const struct column_type *column_types; /* for BOUND_JSON */
+    struct bound_column **columns; /* by position; NULL for a column that is not read (BOUND-1) */
+    const struct bound_array *arrays; /* the usable multi-valued indexes of a base table */
+    enum lock_mode lock_mode; /* set by FOR UPDATE and FOR SHARE, and for a table that is changed */
     enum wait_policy wait_policy;
-    const struct partition_set *partitions; /* PARTITION (p0, ..) in FROM; NULL: all */
-    const struct ast_index_hints *hints;    /* in FROM, and of optimizer hints */
-    uint8_t stays;                          /* NO_MERGE */
-    uint8_t was_merged;                     /* by the planner, which may have undone it since */
-    uint8_t rules_off;                      /* of hints; enum hint_rule in sql/parse/hint.h */
-    uint8_t is_see_through; /* DERIVED: a view that counts as the tables it reads (1443) */
+    /* from PARTITION (p0, ..), or NULL for all partitions */
+    const struct partition_set *partitions;
+    const struct ast_index_hints *hints; /* index hints from FROM and from hint comments */
+    uint8_t stays; /* A NO_MERGE hint forbids merging this derived table or view. */
+    /* The planner has merged this derived table, but may have undone that since. */
+    uint8_t was_merged;
+    uint8_t rules_off; /* planner rules disabled by hints (enum hint_rule in sql/parse/hint.h) */
+    /* This derived table is a view that MySQL would merge. It counts as its base tables for locking
+     * clauses and for ER_VIEW_PREVENT_UPDATE (1443). */
+    uint8_t is_see_through;
 };
 
-/* Of the session alone, which may do all with it. */
+/* Returns whether the table is a temporary table. Those need no privilege checks. */
 static inline bool bound_is_temporary(const struct bound_table *table) {
     return table->base != NULL && (table->base->definition->options & TABLE_TEMPORARY) != 0;
 }
-/* NULL: no condition can use the index. */
+/* Returns the entry for a multi-valued index, or NULL if no condition can use that index. */
 const struct bound_array *bound_array_of(const struct bound_table *table, uint32_t index);
 struct slice bound_column_name(const struct bound_table *table, uint32_t column);
 
@@ -142,17 +159,18 @@ enum bound_join_kind {
     BOUND_INNER,
     BOUND_LEFT,
     BOUND_STRAIGHT
-}; /* RIGHT is turned round, CROSS is INNER */
+}; /* A RIGHT JOIN becomes a LEFT JOIN with swapped sides. A CROSS JOIN is an inner join. */
 struct bound_from {
     enum bound_from_kind kind;
-    struct bound_table *table; /* TABLE */
-    enum bound_join_kind join; /* JOIN */
+    struct bound_table *table; /* for FROM_TABLE */
+    enum bound_join_kind join; /* for FROM_JOIN, like the fields below */
     struct bound_from *left, *right;
     struct expr **conditions; /* conjuncts of ON and USING */
     uint32_t condition_count;
     uint32_t merged_start,
-        merged_count;     /* columns that USING or NATURAL made one: of the scope's */
-    uint8_t is_exchanged; /* a RIGHT JOIN, its sides exchanged */
+        /* the range of scope.merged that holds this join's USING or NATURAL columns */
+        merged_count;
+    uint8_t is_exchanged; /* The join was written as a RIGHT JOIN, and its sides were swapped. */
 };
 
 /* ---- subqueries ---- */
@@ -168,26 +186,28 @@ enum bound_subquery_kind {
 struct bound_subquery {
     enum bound_subquery_kind kind;
     struct bound_query *query;
-    uint32_t slot; /* of the result: value or truth (1, 0, NULL); ROW: the first of column_count */
-    enum program_op comparison; /* ANY, ALL */
+    /* Receives the result: a value, or 1, 0 or NULL for a predicate. A row subquery fills
+     * column_count consecutive slots. */
+    uint32_t slot;
+    enum program_op comparison; /* the operator of IN, ANY and ALL */
     struct expr *
-        *operands; /* IN, ANY, ALL: left side, one a column; comparable with inner_columns */
-    struct expr **inner_columns; /* the query's select items cast for the comparison */
-    struct expr **comparisons;   /* IN, ANY, ALL: operands[i] <comparison> inner_columns[i] */
+        *operands; /* the left side of IN, ANY or ALL, one per column, cast for the comparison */
+    struct expr **inner_columns; /* the subquery's select items, cast for the comparison */
+    struct expr **comparisons; /* for IN, ANY and ALL: operands[i] compared with inner_columns[i] */
     uint32_t column_count;
     uint16_t collation;
     uint8_t is_correlated;
-    uint32_t *outer_slots; /* that the query reads of the blocks around it */
+    uint32_t *outer_slots; /* slots of enclosing query blocks that the subquery reads */
     uint32_t outer_slot_count;
-    /* The outer slots that it reads only through aliases of the select list. ONLY_FULL_GROUP_BY
-     * checks those select items themselves. */
+    /* The outer slots that the subquery reads only through aliases of the outer select list. They
+     * are exempt from ONLY_FULL_GROUP_BY, which checks the aliased items themselves. */
     uint32_t *alias_slots;
     uint32_t alias_slot_count;
 };
 
 /* ---- query blocks ---- */
 
-/* Numbered as the wire numbers them. */
+/* Column flags of a result set. The values are those of the MySQL protocol. */
 enum bound_origin_flag {
     ORIGIN_NOT_NULL = 1,
     ORIGIN_PRIMARY_KEY = 2,
@@ -201,54 +221,61 @@ enum bound_origin_flag {
 };
 
 struct bound_item {
-    struct expr *expr; /* NULL in bound_query.items of several arms */
+    struct expr *expr; /* NULL in the result items of a set operation */
     struct column_type type;
     uint8_t is_nullable;
-    uint8_t is_read_by_subquery; /* its value varies, and a later item's subquery reads its slot */
-    uint8_t coercibility;        /* without `expr`: of what the arms give */
-    struct slice name;           /* of the result column */
-    uint32_t slot;               /* where the block leaves it */
-    /* Origin of a plain column, for metadata; empty otherwise. */
+    /* The item is not deterministic, and a subquery in a later item reads its value from its slot.
+     */
+    uint8_t is_read_by_subquery;
+    uint8_t coercibility; /* the coercibility common to all arms; used only if `expr` is NULL */
+    struct slice name;    /* name of the result column */
+    uint32_t slot;        /* slot that receives the item's value */
+    /* The source of a plain column, for the result set's metadata. These are empty for other items.
+     */
     struct slice origin_schema, origin_table, origin_alias, origin_column;
     uint16_t origin_flags; /* enum bound_origin_flag */
 };
 
-/* Where a frame begins or ends, seen from the current row. */
+/* The start or the end of a window frame, relative to the current row. */
 struct bound_edge {
-    uint8_t kind;          /* enum ast_bound_kind */
-    uint8_t has_unit;      /* the distance is an INTERVAL */
-    uint8_t unit;          /* enum interval_unit */
-    struct expr *distance; /* PRECEDING, FOLLOWING: statement constant; rows, or of the key */
-    /* RANGE with a distance: the order key that far from the current row's, and where it is kept;
-     * then of any row: does it lie beyond? (Of rows whose keys are not NULL.) */
+    uint8_t kind;     /* enum ast_bound_kind */
+    uint8_t has_unit; /* The distance is an INTERVAL. */
+    uint8_t unit;     /* enum interval_unit */
+    /* The n of n PRECEDING or n FOLLOWING, which is a statement constant. It counts rows for ROWS,
+     * and is a difference of order keys for RANGE. */
+    struct expr *distance;
+    /* These three serve a RANGE frame with a distance. `limit` computes the current row's order key
+     * moved by the distance, and is stored in `limit_slot`. `is_outside` then tests whether another
+     * row's non-NULL key lies beyond that limit. */
     struct expr *limit;
     uint32_t limit_slot;
     struct expr *is_outside;
 };
 
-/* Which rows a window function sees. Its keys are slots or constants (BOUND-5). */
+/* A window specification. After binding, its keys are slots or constants (BOUND-5). */
 struct bound_window {
-    const char *name; /* for messages */
+    const char *name; /* for error messages */
     struct expr **partition;
     uint32_t partition_count;
     struct bound_order *order;
     uint32_t order_count;
     uint8_t unit;      /* enum ast_frame_unit */
-    uint8_t has_frame; /* one was written */
+    uint8_t has_frame; /* The SQL text has a frame clause. */
     struct bound_edge start, end;
 };
 
-/* A window function: an aggregate, or one of those that look at the row's place (enum window_kind);
- * its args are slots or constants, too. */
+/* A call of a window function: an aggregate with OVER, or a ranking or navigation function (enum
+ * window_kind). After binding, its arguments are slots or constants. */
 struct bound_window_call {
     const struct bound_window *window;
     struct bound_aggregate function;
-    uint32_t item; /* of the select list, from 1: for messages */
+    uint32_t item; /* position in the select list, from 1, for error messages; 0 in ORDER BY */
 };
 
-/* Semi-joins that hints leave out. */
+/* Semi-join strategies that optimizer hints can disable. */
 enum bound_semijoin { SEMIJOIN_FIRSTMATCH = 1, SEMIJOIN_MATERIALIZATION = 2 };
-/* JOIN_ORDER, JOIN_PREFIX, JOIN_SUFFIX: these tables, one after the other; before or behind all. */
+/* The hints JOIN_ORDER, JOIN_PREFIX and JOIN_SUFFIX. Each fixes the relative order of its tables.
+ * The last two also place them before or after all other tables. */
 enum bound_order_kind { ORDER_IN_TURN, ORDER_FIRST, ORDER_LAST };
 struct bound_join_order {
     enum bound_order_kind kind;
@@ -257,61 +284,67 @@ struct bound_join_order {
 };
 
 struct bound_select {
-    struct bound_from *from;     /* NULL: no table, one row */
-    struct bound_table **tables; /* all of `from`, left to right */
+    struct bound_from *from;     /* NULL without FROM, in which case there is one input row */
+    struct bound_table **tables; /* all tables of `from`, in the order of the SQL text */
     uint32_t table_count;
-    struct expr **where; /* conjuncts */
+    struct expr **where; /* conjuncts of WHERE */
     uint32_t where_count;
-    uint8_t is_grouped; /* GROUP BY or aggregates */
+    uint8_t is_grouped; /* The block has GROUP BY or aggregates. */
     uint8_t has_rollup;
-    uint8_t has_level; /* somebody asks GROUPING(): keys that are in force, in level_slot */
+    /* GROUPING() is called, so level_slot must hold the number of keys that are not rolled up. */
+    uint8_t has_level;
     uint32_t level_slot;
     struct expr **group;   /* group keys */
-    uint32_t *group_slots; /* where their values are above the grouping */
+    uint32_t *group_slots; /* the slot of each key's value after grouping */
     uint32_t group_count;
     struct bound_aggregate *aggregates;
     uint32_t aggregate_count;
-    struct expr **having; /* conjuncts */
+    struct expr **having; /* conjuncts of HAVING */
     uint32_t having_count;
-    /* Of the select list: what HAVING names and is another value each time; computed before it. */
+    /* Non-deterministic select items that HAVING names by their alias. They are computed once,
+     * before HAVING, so that the filter and the result row see the same value. */
     struct bound_item *having_items;
     uint32_t having_item_count;
     struct bound_window **windows;
     struct bound_window_call *window_calls;
     uint32_t window_count, window_call_count;
-    struct bound_item *window_items; /* (BOUND-5) what is computed below the windows */
+    /* keys and arguments that are computed before the windows (BOUND-5) */
+    struct bound_item *window_items;
     uint32_t window_item_count;
     struct bound_item *items;
-    uint32_t item_count; /* what the client sees; hidden ones for ORDER BY follow */
+    /* number of items that the client sees; hidden items for ORDER BY follow them */
+    uint32_t item_count;
     uint32_t hidden_item_count;
     uint8_t is_distinct;
     uint32_t options; /* enum ast_select_option */
-    /* Subqueries by where they are needed: for each row of `from` (WHERE, ON, select list of an
-     * ungrouped block, args of aggregates), above the grouping (HAVING, select list of a grouped
-     * block), or above the windows: what compares their results. */
+    /* The block's subqueries, by the stage that runs them. Row subqueries run for each row of FROM
+     * (WHERE, ON, arguments of aggregates, the select list of an ungrouped block). Group subqueries
+     * run for each group (HAVING, the select list of a grouped block). Window subqueries run last,
+     * because their left operand is the result of a window function. */
     struct bound_subquery **row_subqueries, **group_subqueries, **window_subqueries;
     uint32_t row_subquery_count, group_subquery_count, window_subquery_count;
     struct bound_join_order *join_orders;
     uint32_t join_order_count;
-    uint8_t semijoins_off; /* enum bound_semijoin: of the subquery that the block is */
+    /* strategies disabled for this block as a subquery (enum bound_semijoin) */
+    uint8_t semijoins_off;
 };
 
 enum bound_arm_operator { ARM_FIRST, ARM_UNION, ARM_EXCEPT, ARM_INTERSECT };
 struct bound_arm {
     enum bound_arm_operator op;
     uint8_t is_all;
-    struct bound_select *select; /* one of these three */
+    struct bound_select *select; /* Exactly one of select, query and rows is set. */
     struct bound_query *query;
-    struct expr ***rows; /* VALUES ROW(..): row_count lists of column_count */
+    struct expr ***rows; /* for VALUES ROW(..): row_count lists of column_count expressions */
     uint32_t row_count;
 };
 
 struct bound_query {
-    struct bound_arm *arms; /* one: a plain block */
+    struct bound_arm *arms; /* operands of the set operations; a simple query has one */
     uint32_t arm_count;
     uint32_t column_count;
-    /* names and types of the result; with one plain arm the block's own. With several, types are
-     * common ones, and so are those of the arms' items (they are cast) */
+    /* Names and types of the result columns. A query of one SELECT shares that block's items. With
+     * several arms each column has the arms' common type, and the arms' items are cast to it. */
     struct bound_item *items;
     struct bound_order *order;
     uint32_t order_count;
@@ -320,74 +353,84 @@ struct bound_query {
     uint32_t cte_count;
     const struct ast_into *into;
     uint8_t is_correlated;
-    /* that it reads of the blocks around (LATERAL; a subquery's are in its own list, too) */
+    /* Slots of enclosing query blocks that this query reads, as a LATERAL derived table does. For a
+     * subquery they are also listed in its bound_subquery. */
     uint32_t *outer_slots;
     uint32_t outer_slot_count;
 };
 
-/* ---- changes ---- */
+/* ---- INSERT, UPDATE and DELETE ---- */
 
-/* A CHECK that is enforced, over a row that is to be written. */
+/* An enforced CHECK constraint, bound over the row that is about to be written. */
 struct bound_check {
     const struct check_definition *definition;
-    struct expr *condition; /* reads column c in the slot bound_checks.row_slot + c */
-    uint32_t *columns;      /* that it reads */
+    struct expr *condition; /* reads column c from slot bound_checks.row_slot + c */
+    uint32_t *columns;      /* positions of the columns that the condition reads */
     uint32_t column_count;
 };
 struct bound_checks {
     struct bound_check *items;
     uint32_t count;
-    uint32_t all_count; /* with those of columns that only a trigger changes, behind the others */
+    /* The first `count` items can be violated by the statement's own assignments. The others, up to
+     * all_count, can be violated only if a trigger changes the row. */
+    uint32_t all_count;
     uint32_t row_slot;
 };
 
-/* What one column of a row to be written gets. */
+/* The value that is assigned to one column of a written row. */
 struct bound_assignment {
-    uint32_t column;    /* of the definition */
-    struct expr *value; /* EXPR_DEFAULT: the column's default */
+    uint32_t column;    /* position in the table definition */
+    struct expr *value; /* An EXPR_DEFAULT node stands for the column's default. */
 };
 
-/* What is computed of a row that is written, once all its other columns are known. */
+/* The generated columns of a written row. They are computed after all other columns are known. */
 struct bound_generated {
-    struct bound_assignment *columns; /* in the order in which they are computed */
+    /* those that the statement affects, in the order of evaluation */
+    struct bound_assignment *columns;
     uint32_t count;
-    struct bound_assignment *all; /* the table's, for rows that a trigger may have changed */
+    /* all generated columns, for a row that a trigger may have changed */
+    struct bound_assignment *all;
     uint32_t all_count;
-    uint32_t row_slot; /* the expressions read visible column c as row_slot + c; UINT32_MAX: none */
+    /* The expressions read column c from slot row_slot + c. UINT32_MAX means that they read none.
+     */
+    uint32_t row_slot;
 };
 
-/* WITH CHECK OPTION of the view that a row is written through: what has to be true when the slots
- * of the columns hold the row as it will be. */
+/* The WITH CHECK OPTION of the view through which a row is written. The executor puts the new row
+ * into the columns' slots, and all conditions must then be true. */
 struct bound_view_check {
-    struct slice schema, view; /* empty: no view */
-    struct bound_assignment
-        *conditions; /* of no column: values that subqueries may have to run for */
+    struct slice schema, view; /* empty if the statement writes a table directly */
+    /* These are stored as assignments so that their subqueries run as those of assigned values do.
+     * The `column` field is unused. */
+    struct bound_assignment *conditions;
     uint32_t count;
 };
 
 struct bound_insert {
-    struct bound_table *table; /* that gets the rows */
-    struct bound_table *named; /* the same, or a view of it */
+    struct bound_table *table; /* the base table that receives the rows */
+    struct bound_table *named; /* the table or view that the statement names */
     uint8_t is_replace, is_ignore;
-    uint32_t *columns; /* which column each value goes to */
+    uint32_t *columns; /* the target column of each value */
     uint32_t column_count;
-    struct expr ***rows; /* VALUES and SET: the rows that are not packed, in their order */
-    uint32_t row_count;  /* all */
-    /* Rows of literals, each run with its place among all rows. They are the tree's, so a plan with
-     * them is never kept. */
+    struct expr ***rows; /* the rows of VALUES or SET that are not packed, in order */
+    uint32_t row_count;  /* number of rows, including the packed ones */
+    /* Runs of rows that consist only of literals, in the parser's compact form. They belong to the
+     * syntax tree, so a plan that has them is never cached. */
     const struct ast_packed_runs *packed;
-    struct bound_query *query; /* INSERT .. SELECT */
-    /* Columns that get no value: their default, or 1364 in strict mode. Expression defaults are
-     * bound here, by column; NULL elsewhere. */
+    struct bound_query *query; /* the query of INSERT .. SELECT, or NULL */
+    /* The bound DEFAULT (expression) of each column, or NULL for a column that has none. An omitted
+     * column without any default raises ER_NO_DEFAULT_FOR_FIELD (1364) in strict mode. */
     struct expr **default_expressions;
-    struct bound_generated generated; /* also of a row that ON DUPLICATE KEY UPDATE changes */
-    /* VALUES(c), the row alias, and names in VALUES (..) read new_row_slot + c; UINT32_MAX: nothing
-     * does. */
+    struct bound_generated generated; /* also used for a row that ON DUPLICATE KEY UPDATE changes */
+    /* VALUES(c), the row alias, and column names inside VALUES (..) read column c of the new row
+     * from slot new_row_slot + c. UINT32_MAX means that the statement has no such reference. */
     uint32_t new_row_slot;
     struct bound_assignment *on_duplicate;
     uint32_t on_duplicate_count;
-    uint8_t names_source;  /* on_duplicate reads columns of the query's tables */
-    uint8_t hides_counter; /* `named` is a view without the table's AUTO_INCREMENT column */
+    /* ON DUPLICATE KEY UPDATE reads columns of the tables of INSERT .. SELECT. */
+    uint8_t names_source;
+    /* `named` is a view that omits the AUTO_INCREMENT column, so LAST_INSERT_ID() is not set. */
+    uint8_t hides_counter;
     struct bound_checks checks;
     struct bound_view_check view_check;
     struct bound_subquery **subqueries;
@@ -396,21 +439,23 @@ struct bound_insert {
 
 struct bound_target {
     struct bound_table *table;
-    struct bound_assignment *assignments; /* UPDATE */
+    struct bound_assignment *assignments; /* empty for DELETE */
     uint32_t assignment_count;
-    struct bound_checks checks; /* UPDATE: those that name what may change */
+    struct bound_checks checks; /* the CHECK constraints of an UPDATE */
     struct bound_view_check view_check;
-    const struct bound_table *named; /* as bound_insert.named */
+    const struct bound_table *named; /* the table or view that the statement names */
     struct bound_generated generated;
 };
 
-/* UPDATE and DELETE; more than one table in `from` is the multi-table form. */
+/* An UPDATE or a DELETE. In the multi-table form, `source` has more than one table. */
 struct bound_modify {
     uint8_t is_delete, is_ignore;
-    struct bound_select *source; /* from, where, subqueries; no items */
+    struct bound_select *source; /* FROM, WHERE and their subqueries, without a select list */
     struct bound_target *targets;
     uint32_t target_count;
-    struct bound_subquery **set_subqueries; /* in assigned values: run when it is their turn */
+    /* Subqueries in assigned values. Each runs with its assignment, because it sees the earlier
+     * assignments. */
+    struct bound_subquery **set_subqueries;
     uint32_t set_subquery_count;
     struct bound_cte **ctes;
     uint32_t cte_count;
@@ -421,10 +466,11 @@ struct bound_modify {
 
 /* ---- the statement ---- */
 
-/* As whom a view reads. */
+/* The security context of a view: the account whose privileges apply to the view's tables. */
 struct bound_security {
-    struct slice schema, view; /* the outermost one: errors name nothing inside */
-    struct slice user, host;   /* empty: who runs the statement */
+    /* the outermost view, which errors name so that they reveal nothing inside it */
+    struct slice schema, view;
+    struct slice user, host; /* the definer, or empty for the account that runs the statement */
 };
 
 static inline bool bound_has_definer(const struct bound_security *security) {
@@ -437,16 +483,18 @@ struct bound_call {
     struct slice schema, name;
 };
 
-/* For sql/privilege: what the statement needs. */
+/* The privileges that the statement needs on one table or view, in one security context. They are
+ * checked after binding. */
 struct bound_access {
-    const struct bound_security *security; /* NULL: the statement names the table itself */
+    const struct bound_security *security; /* NULL if the statement names the table directly */
     struct slice schema, table;
     const struct table *base; /* NULL for a view or a virtual table */
-    /* enum privilege bits: SELECT, INSERT, UPDATE, DELETE, ... (sql/catalog/privilege.h) */
+    /* A set of enum bound_privilege, whose bits are those of enum privilege
+     * (sql/catalog/privilege.h). */
     uint32_t privileges;
-    uint32_t whole;                  /* those for which columns were meant as a whole, as by * */
-    uint8_t *columns;                /* those that each column needs; NULL: none was named */
-    const struct bound_table *named; /* whose columns they are */
+    uint32_t whole;   /* privileges needed on all columns at once, as by SELECT * */
+    uint8_t *columns; /* the privileges needed on each column, or NULL if no column is named */
+    const struct bound_table *named; /* the table that `columns` refers to */
     struct slice unknown_column;     /* Binding failed because the table lacks this column. */
 };
 enum bound_privilege {
@@ -456,19 +504,22 @@ enum bound_privilege {
     NEED_DELETE = 8,
 };
 
-/* A search of MATCH .. AGAINST, which is the same for all rows (sql/bind/match.c). */
+/* One full-text search, MATCH .. AGAINST. It is the same for all rows (sql/bind/match.c). */
 struct bound_match {
     const struct bound_table *table;
-    uint32_t index;                      /* place in definition->indexes */
-    uint8_t mode;                        /* enum match_mode */
-    uint8_t expands;                     /* WITH QUERY EXPANSION */
-    struct expr *against;                /* in the columns' character set */
-    uint32_t use_count, condition_count; /* where only the truth counts; else relevance does, too */
+    uint32_t index;       /* position of the FULLTEXT index in definition->indexes */
+    uint8_t mode;         /* enum match_mode */
+    uint8_t expands;      /* WITH QUERY EXPANSION */
+    struct expr *against; /* the search string, in the character set of the indexed columns */
+    /* The number of calls, and of calls that are a whole condition. If they differ, relevance must
+     * be computed. */
+    uint32_t use_count, condition_count;
 };
 
 enum bound_kind { BOUND_QUERY, BOUND_INSERT, BOUND_MODIFY };
 struct bound_statement {
-    /* The operators in its expressions, outside VALUES. They bound the work for one row. */
+    /* The number of operators in the expressions outside VALUES. The executor uses it to estimate
+     * the work per row, and so how often to yield. */
     uint64_t operator_count;
     enum bound_kind kind;
     union {
@@ -477,28 +528,33 @@ struct bound_statement {
         struct bound_modify *modify;
     };
     uint32_t slot_count, table_count;
-    uint32_t parameter_count; /* lifted literals first, then ? */
+    /* lifted literals (replaced by parameters for the plan cache), then ? placeholders */
+    uint32_t parameter_count;
     struct column_type
-        *parameter_types;          /* what the binder made of each; KIND NULL: whatever comes */
-    struct bound_access *accesses; /* none for a session's own tables */
+        *parameter_types;          /* the type of each parameter, or COLUMN_NULL if it is unknown */
+    struct bound_access *accesses; /* needed privileges; temporary tables have no entry */
     uint32_t access_count;
     struct bound_call *calls;
-    const struct bound_security **definer_views; /* with SQL SECURITY DEFINER, at any depth */
+    /* all views with SQL SECURITY DEFINER, at any depth */
+    const struct bound_security **definer_views;
     uint32_t call_count, definer_view_count;
-    const struct table **temporaries; /* that it reads or writes */
+    const struct table **temporaries; /* temporary tables that the statement reads or writes */
     uint32_t temporary_count;
-    /* no user variables assigned, no RAND ...: the plan may be cached in any case */
+    /* This is cleared if the statement uses a user or system variable, or depends on a non-default
+     * div_precision_increment. Functions such as RAND() do not clear it. */
     uint8_t is_deterministic;
-    uint8_t has_routine;  /* calls stored functions, or has triggers: statements run inside it */
-    uint8_t has_triggers; /* of the tables that it changes, for the kinds of change that it makes */
+    uint8_t has_routine;  /* Stored functions or triggers run other statements inside this one. */
+    uint8_t has_triggers; /* A changed table has triggers for the kind of change that is made. */
     uint8_t has_delete_triggers;
-    uint8_t has_table_routine;     /* calls a stored function that may use tables */
-    uint8_t assigns_variables;     /* has @x := .. */
-    uint8_t has_ungrouped_columns; /* it reads some, and ONLY_FULL_GROUP_BY is off */
-    uint8_t locks_for_update;      /* FOR UPDATE locks a table that other sessions see */
-    uint8_t is_for_values;         /* of the parameters, as they are now: not to be kept */
+    uint8_t has_table_routine; /* The statement calls a stored function that may use tables. */
+    uint8_t assigns_variables; /* The statement contains @x := value. */
+    /* ONLY_FULL_GROUP_BY is off, and a grouped block reads a column that is not a group key. */
+    uint8_t has_ungrouped_columns;
+    uint8_t locks_for_update; /* FOR UPDATE locks a table that is not temporary. */
+    /* The binding depends on the current parameter values, so the plan must not be cached. */
+    uint8_t is_for_values;
     uint32_t rand_state_count;
-    uint32_t in_set_count; /* long lists of IN (sql/expr/in_set.h) */
+    uint32_t in_set_count; /* number of long IN lists that are hashed (sql/expr/in_set.h) */
     struct bound_match *matches;
     uint32_t match_count;
 };

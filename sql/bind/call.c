@@ -1,10 +1,12 @@
-/* bind/call.c: calls: f(a, b), aggregates, and what has a syntax of its own but is a function:
- * TRIM, EXTRACT, + INTERVAL.
+/* call.c: binding of function calls, aggregates, and special syntax such as TRIM and EXTRACT.
  *
- * A call is bound in this order: the function is found by its name (1305), its args are counted
- * (1582) and bound, then it resolves itself: sets its type and casts its args. An aggregate becomes
- * a slot of its block; its args are bound in the block as well, but no aggregate may be among them
- * (1111).
+ * The binder looks the name up among the built-in functions and then among the stored ones
+ * (ER_SP_DOES_NOT_EXIST (1305)). It binds the arguments and checks their number
+ * (ER_WRONG_PARAMCOUNT_TO_NATIVE_FCT (1582)). A built-in function's resolve callback then sets the
+ * result type and casts the arguments.
+ *
+ * An aggregate is added to its query block, and the call is replaced by a node that reads the
+ * result's slot. An aggregate in the arguments of another raises ER_INVALID_GROUP_FUNC_USE (1111).
  */
 #include "sql/bind/private.h"
 #include "sql/function/function.h"
@@ -38,7 +40,7 @@ static void set_flags(struct expr *expr, const struct function *function) {
     if ((function->flags & FUNCTION_ALWAYS_NULLABLE) != 0) expr->flags |= EXPR_NULLABLE;
 }
 
-/* RAND(n) has a state of its own. */
+/* Gives each RAND(n) call the number of its own generator state. */
 static void number_state(struct binder *binder, struct expr *expr) {
     bool is_rand = strcmp(expr->function->name, "RAND") == 0 && expr->arg_count > 0;
     if (is_rand) expr->operation = (uint16_t)binder->statement->rand_state_count++;
@@ -88,7 +90,7 @@ static enum status tell_misplaced(struct binder *binder) {
     return diagnostics_error(binder->diagnostics, ER_INVALID_GROUP_FUNC_USE);
 }
 
-/* ORDER BY 2 within GROUP_CONCAT is its second arg. */
+/* Binds an ORDER BY key of GROUP_CONCAT. A position, as in ORDER BY 2, refers to an argument. */
 static enum status bind_concat_key(struct binder *binder, struct ast_expr *ast,
                                    const struct bound_aggregate *aggregate, struct expr **out) {
     uint64_t number;
@@ -118,7 +120,8 @@ static enum status bind_concat_order(struct binder *binder, const struct ast_cal
     return STATUS_OK;
 }
 
-/* MySQL finds the different values by sorting them, and people count on that. */
+/* Sorts GROUP_CONCAT(DISTINCT ..) by its arguments if it has no ORDER BY. MySQL removes duplicates
+ * by sorting, and applications rely on that order. */
 static void concat_distinct_order(struct binder *binder, struct bound_aggregate *aggregate) {
     bool is_concat = aggregate->function->kind == AGGREGATE_KIND_GROUP_CONCAT;
     if (!is_concat || !aggregate->is_distinct || aggregate->order_count > 0) return;
@@ -128,8 +131,8 @@ static void concat_distinct_order(struct binder *binder, struct bound_aggregate 
         aggregate->order[i].expr = aggregate->args[i];
 }
 
-/* What GROUP_CONCAT sorts, or compares for DISTINCT, has its BIT columns as numbers, also in the
- * text. */
+/* Casts BIT arguments to numbers if GROUP_CONCAT has ORDER BY or DISTINCT. As in MySQL, the result
+ * then shows them as numbers and not as bytes. */
 static void concat_bits(struct binder *binder, struct bound_aggregate *aggregate) {
     bool is_sorted = aggregate->is_distinct || aggregate->order_count > 0;
     if (aggregate->function->kind != AGGREGATE_KIND_GROUP_CONCAT || !is_sorted) return;
@@ -168,9 +171,9 @@ static bool takes_aggregates(const struct scope *scope) {
     return scope->select != NULL && scope->allows_aggregates && scope->aggregate_depth == 0;
 }
 
-/* An aggregate belongs to the innermost block whose columns it reads: SUM(x) of an outer block's x
- * alone is that block's. Where that may have none, as in its WHERE, it is the own one's, but not in
- * ANSI mode. */
+/* Returns the scope of the block that computes an aggregate: the innermost block whose columns the
+ * arguments read. So SUM(x) over an outer column alone belongs to the outer block. If that block
+ * allows no aggregate here, as in its WHERE, the current block takes it, except in ANSI mode. */
 static struct scope *owner_of(const struct binder *binder,
                               const struct bound_aggregate *aggregate) {
     bool is_ansi = (binder->input->sql_mode & SQL_MODE_ANSI) != 0;
@@ -183,8 +186,9 @@ static struct scope *owner_of(const struct binder *binder,
     return binder->scope;
 }
 
-/* What only the args of an outer block's aggregate read is read there: nobody in between has to
- * know. */
+/* Remembers how many outer references each enclosing query has. If the aggregate turns out to
+ * belong to an outer block, its arguments are evaluated there, and outer_slots_restore removes the
+ * references that they added. */
 static void outer_slots_mark(struct binder *binder) {
     for (struct scope *scope = binder->scope; scope != NULL; scope = scope->parent) {
         if (scope->query != NULL) scope->query_outer_mark = scope->query->outer_slot_count;
@@ -246,7 +250,8 @@ static enum status bind_aggregate(struct binder *binder, const struct ast_expr *
         return tell_count(binder, function);
     }
     if (status != STATUS_OK) return status;
-    /* An outer alias is a constant here, so it does not move the aggregate to its block. */
+    /* An alias of an outer select list counts as a constant, so it does not move the aggregate to
+     * the outer block. */
     struct scope *owner =
         scope->alias_read_count > alias_read_count ? scope : owner_of(binder, &aggregate);
     if (!takes_aggregates(owner)) return tell_misplaced(binder);
@@ -254,7 +259,7 @@ static enum status bind_aggregate(struct binder *binder, const struct ast_expr *
     return resolve_aggregate(binder, owner, &aggregate, out);
 }
 
-/* ---- by name ---- */
+/* ---- calls by name ---- */
 
 static enum status tell_no_function(struct binder *binder, const struct ast_expr *ast) {
     struct slice schema = ast->call.schema.size > 0 ? ast->call.schema : binder->input->database;
@@ -264,7 +269,8 @@ static enum status tell_no_function(struct binder *binder, const struct ast_expr
     return diagnostics_error(binder->diagnostics, ER_SP_DOES_NOT_EXIST, "FUNCTION", name);
 }
 
-/* It runs here, never where rows are; unless it is DETERMINISTIC, two calls are never the same. */
+/* Builds a call of a stored function. The call runs in the SQL daemon and is never pushed down to a
+ * shard. Two calls count as equal only if the function is DETERMINISTIC. */
 static enum status call_routine(struct binder *binder, const struct ast_expr *ast,
                                 const struct bind_routine *routine, struct expr **out) {
     if (ast->arg_count != routine->parameter_count)
@@ -300,8 +306,8 @@ static enum status bind_stored(struct binder *binder, const struct ast_expr *ast
     struct slice schema = ast->call.schema.size > 0 ? ast->call.schema : binder->input->database;
     const struct ast_name name = {.schema = schema, .object = ast->call.name};
     struct bind_routine routine;
-    /* DDL refuses such a definition. One from an older version must not run either, because the
-     * function would have the privileges of any account that writes a row. */
+    /* DDL refuses a table definition that calls a stored function. This second check matters
+     * because the function would run with the privileges of any account that writes a row. */
     if (binder->is_stored_text)
         return diagnostics_unsupported(binder->diagnostics,
                                        "a stored function in a table's definition");
@@ -346,7 +352,7 @@ enum status bind_call(struct binder *binder, const struct ast_expr *ast, struct 
     return status == STATUS_OK ? call_scalar(binder, function, args, ast->arg_count, out) : status;
 }
 
-/* ---- syntax of their own ---- */
+/* ---- functions with special syntax ---- */
 
 static struct expr *negated_if(struct binder *binder, const struct ast_expr *ast,
                                struct expr *condition) {
@@ -369,7 +375,7 @@ static enum status charset_of(struct binder *binder, struct slice name, uint16_t
     return STATUS_OK;
 }
 
-/* CONVERT(a USING x), CHAR(.. USING x). */
+/* Binds CONVERT(a USING x) and CHAR(.. USING x). */
 static enum status bind_using(struct binder *binder, const struct ast_expr *ast, struct expr **args,
                               struct expr **out) {
     uint16_t collation = 0;
@@ -388,7 +394,7 @@ static enum status bind_trim(struct binder *binder, const struct ast_expr *ast, 
     return bind_function(binder, names[ast->trim], args, ast->arg_count, out);
 }
 
-/* a SOUNDS LIKE b: SOUNDEX(a) = SOUNDEX(b). */
+/* Binds a SOUNDS LIKE b as SOUNDEX(a) = SOUNDEX(b). */
 static enum status bind_sounds_like(struct binder *binder, struct expr **args, struct expr **out) {
     struct expr *left, *right;
     enum status status = bind_function(binder, "SOUNDEX", &args[0], 1, &left);
@@ -402,7 +408,8 @@ static enum status bind_unquote(struct binder *binder, struct expr **args, struc
     return status == STATUS_OK ? bind_function(binder, "JSON_UNQUOTE", &json, 1, out) : status;
 }
 
-/* AS CHAR(n): n characters, cut or filled up with spaces; AS BINARY(n): bytes, with zeros. */
+/* Binds WEIGHT_STRING. AS CHAR(n) first truncates or pads the argument to n characters with spaces,
+ * and AS BINARY(n) to n bytes with zeros. */
 static enum status bind_weight_string(struct binder *binder, const struct ast_expr *ast,
                                       struct expr **args, struct expr **out) {
     const struct ast_type *type = ast->cast.type;
@@ -422,7 +429,7 @@ static enum status bind_weight_string(struct binder *binder, const struct ast_ex
     return status == STATUS_OK ? bind_function(binder, "WEIGHT_STRING", &text, 1, out) : status;
 }
 
-/* With the unit behind the args or before them. */
+/* Binds date arithmetic and EXTRACT as calls that take the time unit as an integer argument. */
 static enum status bind_with_unit(struct binder *binder, const struct ast_expr *ast,
                                   struct expr **args, struct expr **out) {
     struct expr *unit = bind_constant_int(binder, ast->unit), *all[3] = {unit, args[0], NULL};

@@ -1,21 +1,21 @@
-/* bind/change.c: INSERT and REPLACE: which columns get which values?
+/* change.c: binding of INSERT, REPLACE and DO.
  *
- * Values stay of the type that they were bound with: what becomes of them in their column (and who
- * is told) is the executor's business, by row/convert.h.
+ * Inserted values keep the types of their expressions. The executor converts them to the column
+ * types, because warnings and errors must name the row.
  *
- *   (BIND-CHANGE-1) In VALUES (..) a column's name means the row that is being made; in ON
- *       DUPLICATE KEY UPDATE the row that is there, and the new one through VALUES(c) or the row's
- *       alias. The tables of INSERT .. SELECT are named there too, unless rows of theirs are
- *       grouped, made distinct or united.
- *   (BIND-CHANGE-2) Default expressions are bound here, as if they stood in VALUES; generated
- *       columns in bind/generated.c.
- *   (BIND-CHANGE-3) A run of packed rows is bound as one row is: its literals' types are nobody's
- *       business but their columns'.
- *   (BIND-CHANGE-4) VALUES for a generated column are error 3105, but with a lenient sql_mode they
- *       are passed over with a warning, as MariaDB does: its mysqldump writes them, under such a
- *       mode.
- *   (BIND-CHANGE-5) Into a view: its columns are the table's, and of a join's tables those that the
- *       list names say which one it is.
+ *   (BIND-CHANGE-1) Inside VALUES (..), a column name refers to the new row. In ON DUPLICATE KEY
+ *       UPDATE it refers to the existing row, and VALUES(c) or the row alias reads the new one.
+ *       That clause can also name the tables of INSERT .. SELECT, unless the query has grouping,
+ *       DISTINCT or a set operation.
+ *   (BIND-CHANGE-2) Default expressions are bound here as if they were written in VALUES. Generated
+ *       columns are bound in sql/bind/generated.c.
+ *   (BIND-CHANGE-3) The parser packs consecutive rows of literals into runs. Their literals need no
+ *       binding, because only the column types matter, so a run is checked as a whole.
+ *   (BIND-CHANGE-4) A value for a generated column raises ER_NON_DEFAULT_VALUE_FOR_GENERATED_COLUMN
+ *       (3105). Without a strict sql_mode it is ignored with a warning, as in MariaDB, whose dump
+ *       files contain such values.
+ *   (BIND-CHANGE-5) An INSERT into a view maps the view's columns to those of a base table. For a
+ *       join view, the column list decides which table that is.
  */
 #include "sql/bind/private.h"
 #include "sql/parse/packed_rows.h"
@@ -41,14 +41,15 @@ enum status bind_check_generated(struct binder *binder, const struct bound_table
                              bind_text(binder, table->name));
 }
 
-/* (BIND-CHANGE-4) */
+/* Checks a value for a generated column, which is an error in strict mode and otherwise a warning
+ * (BIND-CHANGE-4). */
 static enum status check_inserted(struct binder *binder, const struct bound_table *table,
                                   uint32_t column, const struct expr *value) {
     const uint32_t strict = SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES;
     bool is_ignored = is_generated(table, column) && value->kind != EXPR_DEFAULT &&
                       (binder->input->sql_mode & strict) == 0;
     if (!is_ignored) return bind_check_generated(binder, table, column, value);
-    if (binder->diagnostics->warning_count > 0) return STATUS_OK; /* told */
+    if (binder->diagnostics->warning_count > 0) return STATUS_OK; /* Warn only once. */
     diagnostics_warn(
         binder->diagnostics, CONDITION_WARNING, ER_NON_DEFAULT_VALUE_FOR_GENERATED_COLUMN,
         bind_text(binder, bound_column_name(table, column)), bind_text(binder, table->name));
@@ -66,9 +67,9 @@ static enum status bind_value(struct binder *binder, const struct ast_expr *ast,
     return bind_scalar(binder, *out);
 }
 
-/* ---- INSERT: which columns ---- */
+/* ---- INSERT: target columns ---- */
 
-/* The view's column as the table's (BIND-CHANGE-5). */
+/* Maps a view's column to its base table and base column (BIND-CHANGE-5). */
 static enum status through_view(struct binder *binder, struct bound_insert *insert,
                                 uint32_t *column_io) {
     if (insert->named->kind != BOUND_VIEW) return STATUS_OK;
@@ -112,7 +113,7 @@ static enum status list_columns(struct binder *binder, const struct ast_insert *
     return STATUS_OK;
 }
 
-/* Without a list: all that SELECT * shows. `VALUES ()` gives none of them a value. */
+/* Uses all columns that SELECT * shows as the targets of an INSERT without a column list. */
 static void all_columns(struct binder *binder, struct bound_insert *insert) {
     const struct bound_table *named = insert->named;
     const struct column_definition *columns =
@@ -133,7 +134,7 @@ static void all_columns(struct binder *binder, struct bound_insert *insert) {
     bind_need_whole(binder, named, NEED_INSERT);
 }
 
-/* How many values the list's first row has; 0 without a list. */
+/* Returns the number of values in the first row of VALUES, or 0 if there are no rows. */
 static uint32_t first_row_count(const struct ast_insert *ast) {
     if (ast->packed.count > 0 && ast->packed.items[0].first_row == 0)
         return ast->packed.items[0].literal_count;
@@ -146,7 +147,7 @@ static enum status bind_columns(struct binder *binder, const struct ast_insert *
         enum status status = list_columns(binder, ast, insert);
         if (status != STATUS_OK) return status;
         if (insert->column_count == 0 && first_row_count(ast) > 0)
-            all_columns(binder, insert); /* () VALUES (1, 2) */
+            all_columns(binder, insert); /* INSERT INTO t () VALUES (1, 2) */
         return STATUS_OK;
     }
     bool is_empty_row = ast->query == NULL && ast->rows.count > 0 && ast->packed.count == 0;
@@ -192,7 +193,7 @@ static enum status check_packed_generated(struct binder *binder, const struct bo
     return STATUS_OK;
 }
 
-/* BIND-CHANGE-3 */
+/* Checks a run of literal rows, whose values need no binding (BIND-CHANGE-3). */
 static enum status bind_packed_run(struct binder *binder, const struct ast_packed_run *run,
                                    const struct bound_insert *insert) {
     if (run->literal_count != insert->column_count)
@@ -206,7 +207,7 @@ static enum status bind_values(struct binder *binder, const struct ast_insert *a
     insert->row_count = packed_rows_count(ast);
     insert->packed = &ast->packed;
     insert->rows = arena_array(binder->arena, struct expr **, ast->rows.count);
-    binder->scope->hidden_target = insert->named; /* BIND-CHANGE-1 */
+    binder->scope->hidden_target = insert->named; /* Names mean the new row (BIND-CHANGE-1). */
     enum status status = STATUS_OK;
     for (uint32_t row = 0; row < insert->row_count && status == STATUS_OK;) {
         const struct ast_packed_run *next =
@@ -225,7 +226,8 @@ static enum status bind_values(struct binder *binder, const struct ast_insert *a
     return status;
 }
 
-/* A column takes as many places of 2/3 as it has. */
+/* Keeps the extra digits of quotients in the select list of INSERT .. SELECT, so that 2/3 is
+ * rounded only once, to the scale of its target column. */
 static void keep_places(struct binder *binder, const struct bound_query *query) {
     struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     bool is_plain = select != NULL && !select->is_distinct && query->order_count == 0;
@@ -235,7 +237,8 @@ static void keep_places(struct binder *binder, const struct bound_query *query) 
     }
 }
 
-/* From one TIMESTAMP column into another as it is stored: in autumn an hour comes twice. */
+/* Copies TIMESTAMP columns into TIMESTAMP columns in UTC. Converting to local time and back would
+ * be ambiguous in the hour that repeats when daylight saving time ends. */
 static void keep_moments(struct binder *binder, const struct bound_insert *insert) {
     struct bound_select *select =
         insert->query->arm_count == 1 ? insert->query->arms[0].select : NULL;
@@ -266,7 +269,7 @@ static enum status bind_source(struct binder *binder, const struct ast_insert *a
     return status;
 }
 
-/* BIND-CHANGE-2 */
+/* The expression is bound as if it were written in VALUES (BIND-CHANGE-2). */
 enum status bind_stored_text(struct binder *binder, struct slice text, struct expr **out) {
     const struct parse_input input = bind_parse_input(binder, text);
     struct parse_result result;
@@ -328,7 +331,8 @@ static enum status bind_on_duplicate(struct binder *binder, const struct ast_ins
     return STATUS_OK;
 }
 
-/* BIND-CHANGE-1 */
+/* Lets ON DUPLICATE KEY UPDATE name the tables of INSERT .. SELECT, if each result row comes from
+ * one row of them (BIND-CHANGE-1). */
 static void open_source(struct binder *binder, const struct bound_query *query) {
     struct scope *scope = binder->scope;
     if (query == NULL || query->arm_count != 1 || query->arms[0].select == NULL) return;
@@ -344,7 +348,8 @@ uint8_t bind_insert_privileges(const struct ast_insert *ast) {
            (ast->on_duplicate.count > 0 ? NEED_UPDATE : 0);
 }
 
-/* The name as FROM of an UPDATE has it, so that a view is merged. */
+/* Binds INSERT's target as if it were the FROM of an UPDATE, so that an updatable view is merged.
+ */
 static enum status bind_named(struct binder *binder, const struct ast_insert *ast,
                               struct bound_insert *insert) {
     struct ast_table_ref ref = {
@@ -372,8 +377,8 @@ static enum status check_named(struct binder *binder, const struct ast_insert *a
     bool is_view = named->kind == BOUND_VIEW || named->kind == BOUND_DERIVED;
     if (!is_view && named->kind != BOUND_BASE) return bind_tell_not_updatable(binder, named, what);
     if (!is_view) return STATUS_OK;
-    /* As in MySQL, all tables of a join need INSERT. Its lack is reported before a reason why the
-     * view takes no rows. */
+    /* As in MySQL, all tables of a join view need the INSERT privilege. A missing privilege is
+     * reported before the reason why the view is not insertable. */
     for (uint32_t i = 0; named->kind == BOUND_VIEW && i < named->view->select->table_count; i++)
         bind_need_target(binder, named, named->view->select->tables[i], NEED_INSERT);
     if (named->kind == BOUND_DERIVED || !bind_view_is_insertable(named))
@@ -385,7 +390,8 @@ static enum status check_named(struct binder *binder, const struct ast_insert *a
                              bind_text(binder, named->schema), bind_text(binder, named->name));
 }
 
-/* VALUES ((SELECT MAX(a) FROM t x)) may read its table, as in MySQL: it runs before all rows. */
+/* Returns whether a subquery reads the target table under an alias, as in VALUES ((SELECT MAX(a)
+ * FROM t x)). MySQL allows this. It is safe because the subquery runs before any row is written. */
 static bool reads_under_alias(const struct bound_insert *insert) {
     bool is_plain = insert->on_duplicate_count == 0 && insert->named == insert->table;
     const struct bound_table *reader =

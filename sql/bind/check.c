@@ -1,14 +1,16 @@
-/* bind/check.c: the CHECKs of a table, as conditions on a row that is about to be written.
+/* check.c: binding of a table's CHECK constraints over the row that is about to be written.
  *
- * The dictionary has them as text; each statement that writes binds them once, and kept plans keep
- * them. A name in them means the row in the making, so it is bound as in VALUES (..), to slots that
- * nobody else uses; the executor fills these before it asks (dml/check.c).
- *   (BIND-CHECK-1) The text is utf8mb4 whatever the connection speaks.
+ * The dictionary stores constraints as SQL text. Each writing statement binds them once, and a
+ * cached plan keeps the result. A column name in a constraint refers to the new row, as in VALUES
+ * (..), and reads a slot that is reserved for this. The executor fills these slots before it
+ * evaluates the constraints (sql/dml/check.c).
+ *
+ *   (BIND-CHECK-1) The stored text is utf8mb4, whatever the connection's character set is.
  */
 #include "row/text/collation.h"
 #include "sql/bind/private.h"
 
-/* Columns of the row that the condition reads. */
+/* Adds the columns that `expr` reads to check->columns. */
 static void note_columns(struct binder *binder, const struct expr *expr,
                          struct bound_check *check) {
     bool is_known = expr->kind != EXPR_VALUES;
@@ -32,7 +34,7 @@ void row_scope_open(struct binder *binder, struct row_scope *own, struct bound_t
     own->row = (struct bound_insert){.table = table, .named = table, .new_row_slot = UINT32_MAX};
     own->outer = binder->input;
     own->input = *binder->input;
-    own->input.client_charset = CHARSET_BINARY; /* nobody's who asks now */
+    own->input.client_charset = CHARSET_BINARY; /* The text does not come from this client. */
     own->input.connection_collation = COLLATION_DEFAULT;
     binder->input = &own->input;
     scope_open(binder, &own->scope, NULL);

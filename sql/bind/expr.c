@@ -1,8 +1,8 @@
-/* bind/expr.c: an expression of the tree as a typed one.
+/* expr.c: binding of expressions: the dispatch on the node kind, logic, variables and DEFAULT.
  *
- * One switch over all kinds; each kind's own work is in the file that bind.c's essay names. Truths
- * are BIGINT of one digit. A node is finished in three steps: its args are bound, they are coerced,
- * its type and flags are set.
+ * Each node is bound in three steps: its arguments are bound, they are cast to suitable types, and
+ * its own type and flags are set. As in MySQL, a boolean result has the type BIGINT with a display
+ * width of 1.
  */
 #include "sql/bind/private.h"
 
@@ -28,9 +28,10 @@ static void set_truth(struct expr *expr) {
     expr_inherit(expr);
 }
 
-/* What a condition asks for by `column IS NULL` where the column cannot be NULL, as clients of ODBC
- * do: the date '0000-00-00', which it does not have (manual, "Comparison Functions and Operators"),
- * and with sql_auto_is_null the row that was inserted last. NULL: neither. */
+/* Returns the value that `column IS NULL` finds in a NOT NULL column, or NULL if there is none. For
+ * the sake of ODBC clients, MySQL finds the zero date in a DATE or DATETIME column and, under
+ * sql_auto_is_null, the last inserted id in an AUTO_INCREMENT column (MySQL manual, "Comparison
+ * Functions and Operators"). */
 static struct expr *asked_by_null(struct binder *binder, const struct expr *column) {
     bool is_plain = column->kind == EXPR_COLUMN && !column_type_is_nullable(&column->type);
     if (!is_plain) return NULL;
@@ -47,6 +48,9 @@ static struct expr *asked_by_null(struct binder *binder, const struct expr *colu
     return expr_constant(binder->arena, value_of_uint(binder->input->inserted_id), &type);
 }
 
+/* Rewrites `column IS NULL` in a condition as `column = value` in MySQL's two special cases: zero
+ * dates and sql_auto_is_null. The IS NULL test is kept too if an outer join can make the column
+ * NULL. */
 static enum status ask_by_null(struct binder *binder, struct expr **condition) {
     struct expr *expr = *condition, *column = expr->arg_count > 0 ? expr->args[0] : NULL;
     enum status status = STATUS_OK;
@@ -93,7 +97,7 @@ static enum status bind_logic(struct binder *binder, const struct ast_expr *ast,
     return STATUS_OK;
 }
 
-/* IS NULL, IS TRUE, IS FALSE, IS UNKNOWN: never NULL themselves. */
+/* Binds IS NULL, IS TRUE, IS FALSE or IS UNKNOWN. These tests never return NULL. */
 static enum status bind_test(struct binder *binder, const struct ast_expr *ast, enum expr_kind kind,
                              struct expr **out) {
     struct expr *expr = expr_new(binder->arena, kind, 1);
@@ -125,7 +129,8 @@ static void set_variable(struct expr *expr, const struct column_type *type) {
     expr_inherit(expr);
 }
 
-/* In a condition it is a constant, so it may be a key; unless the statement sets variables. */
+/* Returns whether a user variable may be treated as a statement constant, so that it can be an
+ * index key. That holds in WHERE and ON if the statement assigns no variables. */
 static bool is_steady(const struct binder *binder, const struct ast_expr *ast) {
     const struct scope *scope = binder->scope;
     return scope != NULL && (scope->clause == CLAUSE_WHERE || scope->clause == CLAUSE_ON) &&
@@ -144,7 +149,7 @@ static enum status bind_user_variable(struct binder *binder, const struct ast_ex
     return STATUS_OK;
 }
 
-/* @x := a; args are the variable and the value. */
+/* Binds @x := value. The two arguments in the syntax tree are the variable and the value. */
 static enum status bind_assign(struct binder *binder, const struct ast_expr *ast,
                                struct expr **out) {
     struct expr *expr = expr_new(binder->arena, EXPR_VARIABLE, 1);
@@ -190,7 +195,7 @@ static enum status bind_values_of(struct binder *binder, const struct ast_expr *
     const struct ast_expr *name = ast->args[0];
     struct scope *scope = binder->scope;
     while (scope != NULL && scope->insert == NULL) scope = scope->outer;
-    if (scope == NULL) { /* outside of ON DUPLICATE KEY UPDATE it is NULL */
+    if (scope == NULL) { /* VALUES(c) is NULL outside an INSERT. */
         static const struct column_type null_type = {.kind = COLUMN_NULL,
                                                      .collation = COLLATION_BINARY};
         *out = expr_constant(binder->arena, value_null(), &null_type);
@@ -202,7 +207,8 @@ static enum status bind_values_of(struct binder *binder, const struct ast_expr *
     return STATUS_OK;
 }
 
-/* In VALUES (..) a name means the new row's column; NULL: no column of a table. */
+/* Returns the definition of the column that DEFAULT(name) refers to, or NULL if it is not a column
+ * of a base table. Inside VALUES (..), the name refers to INSERT's target. */
 static const struct column_definition *
 stored_column(const struct binder *binder, const struct ast_expr *name, const struct expr *column) {
     const struct bound_table *table = column->kind == EXPR_COLUMN ? column->table : NULL;
@@ -215,8 +221,8 @@ stored_column(const struct binder *binder, const struct ast_expr *name, const st
     return is_stored ? &table->base->definition->columns[place] : NULL;
 }
 
-/* DEFAULT(c): the constant that the table's definition gives; times and expressions have none to
- * show here. */
+/* Binds DEFAULT(c) as the constant in the column's definition. A default that is an expression or
+ * the current time is refused. */
 static enum status bind_default_of(struct binder *binder, const struct ast_expr *ast,
                                    struct expr **out) {
     struct expr *column;
@@ -264,7 +270,7 @@ static enum status bind_row(struct binder *binder, const struct ast_expr *ast, s
     return STATUS_OK;
 }
 
-/* ---- any ---- */
+/* ---- dispatch ---- */
 
 static enum status bind_leaf(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
     switch ((enum ast_expr_kind)ast->kind) {

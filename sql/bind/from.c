@@ -1,17 +1,18 @@
-/* bind/from.c: FROM: which tables, joined how?
+/* from.c: binding of the FROM clause: tables, views, derived tables, CTEs and joins.
  *
- * The tables of a block stand in its scope in the order of the text, whatever the joins are; the
- * tree of joins is beside them. A join binds its left side, its right side, then its condition,
- * with only the tables of both sides in scope:
+ * The scope lists a block's tables in the order of the SQL text, and a separate tree describes the
+ * joins. A join binds its left side, its right side, and then its condition. The condition sees
+ * only the tables of those two sides, which are a contiguous range of the list:
  *
  *   scope.tables   | a | b | c | d |        FROM a, b LEFT JOIN (c JOIN d ON ..) ON ..
  *                          [---right---]    nullable
  *                      [------ON------]
  *
- *   (FROM-1) A RIGHT JOIN is a LEFT JOIN with its sides exchanged.
- *   (FROM-2) Columns joined by NATURAL or USING are one name, which reads the side that an outer
- *       join keeps.
- *   (FROM-3) A temporary table may stand once in a statement (1137), as in MySQL.
+ *   (FROM-1) A RIGHT JOIN becomes a LEFT JOIN with its sides swapped.
+ *   (FROM-2) Two columns that NATURAL or USING joins share one unqualified name. In an outer join
+ *       that name reads the preserved side.
+ *   (FROM-3) As in MySQL, a statement can name a temporary table only once (ER_CANT_REOPEN_TABLE
+ *       (1137)).
  */
 #include "sql/bind/private.h"
 
@@ -49,7 +50,7 @@ const struct table *bind_temporary(const struct binder *binder, const struct ast
                     : NULL;
 }
 
-/* (FROM-3) */
+/* Records a use of a temporary table, and refuses a second one (FROM-3). */
 static enum status note_temporary(struct binder *binder, const struct table *table) {
     struct bound_statement *statement = binder->statement;
     for (uint32_t i = 0; i < statement->temporary_count; i++)
@@ -98,7 +99,7 @@ enum status bind_named_table(struct binder *binder, const struct ast_name *name,
     return STATUS_OK;
 }
 
-/* ---- queries as tables ---- */
+/* ---- derived tables, CTEs and views ---- */
 
 enum status bind_column_names(struct binder *binder, const struct bound_query *query,
                               const struct ast_identifiers *list, struct hash_index *index,
@@ -160,7 +161,7 @@ static enum status bind_cte_table(struct binder *binder, const struct ast_table_
     table->column_names = cte->column_names;
     table->name_index = &cte->name_index;
     binder->query_depth = MAX(binder->query_depth, cte->depth);
-    if (cte->is_open) { /* the CTE reads itself */
+    if (cte->is_open) { /* The CTE refers to itself. */
         if (cte->column_names == NULL) {
             return diagnostics_error(binder->diagnostics,
                                      ER_CTE_RECURSIVE_REQUIRES_NONRECURSIVE_FIRST,
@@ -169,7 +170,7 @@ static enum status bind_cte_table(struct binder *binder, const struct ast_table_
         cte->is_recursive = 1;
     }
     cte->reference_count++;
-    /* Who names it reads what it reads. */
+    /* A query that uses the CTE inherits the CTE's outer references. */
     for (uint32_t i = 0; !cte->is_open && i < cte->query->outer_slot_count; i++)
         bind_note_outer(binder, cte->around, cte->query->outer_slots[i]);
     table_columns(binder, table, cte->query->column_count);
@@ -188,7 +189,8 @@ static enum status bind_named_view(struct binder *binder, const struct ast_table
     return status == STATUS_OK ? name_columns(binder, table, &view->columns) : status;
 }
 
-/* The hints, in the plan's memory; their indexes must exist (1176). */
+/* Copies index hints into the plan's arena. An unknown index raises ER_KEY_DOES_NOT_EXITS (1176).
+ */
 static enum status bind_hints(struct binder *binder, const struct ast_index_hints *ast,
                               struct bound_table *table) {
     struct ast_index_hints *hints = arena_new(binder->arena, struct ast_index_hints);
@@ -214,7 +216,8 @@ static enum status bind_hints(struct binder *binder, const struct ast_index_hint
     return STATUS_OK;
 }
 
-/* PARTITION (p0, ..): 1735, 1747. `table` is NULL for what has none. */
+/* Binds PARTITION (p0, ..). The caller passes a NULL `table` for a view or CTE. Raises
+ * ER_PARTITION_CLAUSE_ON_NONPARTITIONED (1747) or ER_UNKNOWN_PARTITION (1735). */
 static enum status bind_partitions(struct binder *binder, const struct ast_table_ref *ref,
                                    struct bound_table *table) {
     const struct partition_rule *rule =
@@ -227,7 +230,7 @@ static enum status bind_partitions(struct binder *binder, const struct ast_table
             return diagnostics_error(binder->diagnostics, ER_UNKNOWN_PARTITION,
                                      bind_text(binder, ref->partitions.items[i]),
                                      bind_text(binder, table->name));
-        bind_count(binder, rule->partitioning->count); /* each name is looked for in all */
+        bind_count(binder, rule->partitioning->count); /* The search for the name is linear. */
         enum status status = bind_pause(binder);
         if (status != STATUS_OK) return status;
     }
@@ -237,8 +240,8 @@ static enum status bind_partitions(struct binder *binder, const struct ast_table
     return STATUS_OK;
 }
 
-/* Runs before the lookup, so that a refusal does not depend on whether the table exists. The tables
- * inside a view are checked after binding, as the view's definer. */
+/* Runs before the table is looked up, so that a refusal does not reveal whether the table exists.
+ * Tables inside a view are checked after binding, in the view's security context. */
 enum status bind_authorize(struct binder *binder, const struct ast_name *written,
                            uint32_t privileges) {
     const struct bind_catalog *catalog = binder->input->catalog;
@@ -255,7 +258,7 @@ static enum status bind_named(struct binder *binder, const struct ast_table_ref 
     struct bound_cte *cte = find_cte(binder, &ref->name);
     struct slice schema = schema_of(binder, &ref->name);
     struct bind_view view;
-    if (binder->is_stored_text) /* It would be read with the privileges of any writer. */
+    if (binder->is_stored_text) /* The table would be read with any writer's privileges. */
         return diagnostics_unsupported(binder->diagnostics, "a query in a table's definition");
     if (cte != NULL && ref->partitions.count > 0) return bind_partitions(binder, ref, NULL);
     if (cte != NULL) return bind_cte_table(binder, ref, cte, out);
@@ -275,7 +278,7 @@ static enum status bind_named(struct binder *binder, const struct ast_table_ref 
     return bind_hints(binder, &ref->hints, *out);
 }
 
-/* ---- into the scope ---- */
+/* ---- adding tables to the scope ---- */
 
 static enum status scope_add(struct binder *binder, struct bound_table *table) {
     struct scope *scope = binder->scope;
@@ -329,7 +332,8 @@ static enum status bind_table(struct binder *binder, const struct ast_table_ref 
 
 /* ---- joins ---- */
 
-/* Places in scope.tables: left side [start, middle), right side [middle, end). */
+/* The tables of a join as positions in scope.tables: [start, middle) on the left and [middle, end)
+ * on the right. */
 struct join_span {
     uint32_t start, middle, end;
 };
@@ -344,7 +348,7 @@ static void mark_nullable(struct scope *scope, uint32_t from, uint32_t to) {
     }
 }
 
-/* A column of USING on one side: unique there. */
+/* One side of a join, as a range of scope.tables, and the USING column that was found in it. */
 struct side {
     uint32_t from, to;
     struct bound_table *table;
@@ -376,14 +380,14 @@ static enum status tell_using(struct binder *binder, struct slice name, enum mys
     return diagnostics_error(binder->diagnostics, number, bind_text(binder, name), "from clause");
 }
 
-/* FROM-2: left.name = right.name, and the two become one name. */
+/* Adds the condition left.name = right.name, and gives the two columns one name (FROM-2). */
 static enum status merge_column(struct binder *binder, const struct join_span *span,
                                 struct slice name, const struct ast_table_ref *ref,
                                 struct bound_from *from) {
     struct scope *scope = binder->scope;
     struct side left = {.from = span->start, .to = span->middle};
     struct side right = {.from = span->middle, .to = span->end};
-    if (scope->merged_count == COLUMNS_MAX) /* Each use of a column searches them. */
+    if (scope->merged_count == COLUMNS_MAX) /* This bounds the search for a column name. */
         return diagnostics_error(binder->diagnostics, ER_TOO_MANY_FIELDS);
     enum status status = bind_pause(binder);
     if (status != STATUS_OK) return status;
@@ -409,7 +413,7 @@ static enum status merge_column(struct binder *binder, const struct join_span *s
     return STATUS_OK;
 }
 
-/* NATURAL: all names that both sides have, in the left side's order. */
+/* Joins on all column names that both sides of a NATURAL join have, in the left side's order. */
 static enum status merge_natural(struct binder *binder, const struct join_span *span,
                                  const struct ast_table_ref *ref, struct bound_from *from) {
     struct scope *scope = binder->scope;
@@ -418,7 +422,7 @@ static enum status merge_natural(struct binder *binder, const struct join_span *
         struct bound_table *table = scope->tables[i];
         for (uint32_t c = 0; c < table->column_count; c++) {
             struct slice name = bound_column_name(table, c);
-            if (bound_find_column(table, name) != (int32_t)c) continue; /* hidden */
+            if (bound_find_column(table, name) != (int32_t)c) continue; /* a hidden column */
             struct side right = {.from = span->middle, .to = span->end};
             bool is_done = false;
             bind_count(binder, scope->merged_count + scope->table_count);
@@ -434,12 +438,12 @@ static enum status merge_natural(struct binder *binder, const struct join_span *
     return STATUS_OK;
 }
 
-/* ON sees the tables of its join, and the blocks around. */
+/* Binds ON with only the tables of its own join in scope. Outer blocks stay visible. */
 static enum status bind_on(struct binder *binder, const struct join_span *span,
                            const struct ast_expr *on, struct bound_from *from) {
     struct scope *scope = binder->scope, whole = *scope;
     uint8_t names_a_target = binder->names_a_target;
-    binder->names_a_target = 0; /* conditions read */
+    binder->names_a_target = 0; /* A condition reads its columns, so it needs SELECT. */
     scope->tables += span->start;
     scope->table_count = span->end - span->start;
     scope->clause = CLAUSE_ON;
@@ -480,7 +484,8 @@ static bool depends_on(const struct bound_table *table, const struct bound_table
     return false;
 }
 
-/* The right side of a RIGHT JOIN is there first: it cannot be made of the left one's rows. */
+/* Refuses a LATERAL table or JSON_TABLE on the right of a RIGHT JOIN that reads the left side. The
+ * right side is the outer input, so it cannot depend on the inner one. */
 static enum status check_right_join(struct binder *binder, const struct join_span *span) {
     struct bound_table *const *tables = binder->scope->tables;
     for (uint32_t i = span->middle; i < span->end; i++) {
@@ -493,7 +498,8 @@ static enum status check_right_join(struct binder *binder, const struct join_spa
     return STATUS_OK;
 }
 
-/* (BIND-VIEW-3) Until now only views have put conditions into WHERE. */
+/* Binds the null-extended side of an outer join, and moves the conditions of views merged there
+ * from WHERE into the join's ON (BIND-VIEW-3). The block's own WHERE is not bound yet. */
 static enum status bind_inner_side(struct binder *binder, const struct ast_table_ref *ref,
                                    struct bound_from *join, struct bound_from **out) {
     struct scope *scope = binder->scope;

@@ -1,18 +1,19 @@
-/* bind/generated.c: what does a row that is written compute of itself?
+/* generated.c: binding of generated columns, and matching of expressions to indexed ones.
  *
- * An expression about a row (a generated column, a key part that is an expression) is kept as text.
- * Its names mean the row's visible columns, which lie in slots of their own, one after the other:
+ * The dictionary stores the expression of a generated column or a functional key part as SQL text.
+ * Its names refer to the row that is being written, whose columns lie in consecutive slots:
  *
- *   slots  | .. | a | b | c | ..     row_slot is a's; filled before the expressions are evaluated
+ *     slots  | .. | a | b | c | ..     row_slot is the slot of a
  *
- *   (BIND-GENERATED-1) Columns come in the table's order, and a generated column reads only earlier
- *       generated ones (3107), so each is computed once.
- *   (BIND-GENERATED-2) An UPDATE computes what reads a column that it changes, nothing else. When
- *       there is no such column, the statement is as cheap as on any other table. Behind triggers,
- *       which may set any column, all are computed.
- *   (BIND-GENERATED-3) A condition or ORDER BY with an expression that an index has as a generated
- *       column is about that column: the planner finds the index as for any column, and partitions
- *       as well.
+ *   (BIND-GENERATED-1) Generated columns are computed in the table's column order. Each may read
+ *       only earlier generated columns (ER_GENERATED_COLUMN_NON_PRIOR (3107)), so one pass is
+ *       enough.
+ *   (BIND-GENERATED-2) An UPDATE recomputes only the generated columns that depend on a changed
+ *       column. If there are none, it costs the same as on any other table. After a trigger, which
+ *       may set any column, all are recomputed.
+ *   (BIND-GENERATED-3) In WHERE, ON and ORDER BY, an expression that equals the definition of an
+ *       indexed generated column is replaced by that column. The planner then finds the index, or
+ *       prunes partitions, as for any column.
  */
 #include "sql/bind/private.h"
 #include "sql/parse/parse.h"
@@ -94,7 +95,7 @@ enum status bind_row_expression(const struct bind_input *input,
     return status;
 }
 
-/* ---- BIND-GENERATED-3 ---- */
+/* ---- replacing expressions by indexed generated columns (BIND-GENERATED-3) ---- */
 
 static bool is_indexed(const struct table_definition *definition, uint32_t column) {
     for (uint32_t i = 0; i < definition->index_count; i++) {
@@ -106,7 +107,8 @@ static bool is_indexed(const struct table_definition *definition, uint32_t colum
     return partitioning_has_column(definition->partitioning, column);
 }
 
-/* Does the statement read all that the text names? What it does not read is no part of it. */
+/* Returns whether the statement already reads every column that `ast` names. Otherwise no
+ * expression of the statement can equal it. */
 static bool is_read(const struct bound_table *table, const struct ast_expr *ast) {
     if (ast->kind == AST_EXPR_COLUMN) {
         int32_t column = bound_find_column(table, ast->column.column);
@@ -152,7 +154,8 @@ const struct bind_computed *bind_computed_of(struct binder *binder, struct bound
     return computed;
 }
 
-/* Does the column hold just what the expression gives? */
+/* Returns whether a column of this type holds the expression's values without rounding, truncation
+ * or a change of collation. */
 static bool keeps_values(const struct column_type *column, const struct expr *expr) {
     const struct column_type *type = &expr->type;
     if (column->kind != type->kind || column->scale != type->scale) return false;

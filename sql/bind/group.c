@@ -1,19 +1,24 @@
-/* bind/group.c: what may an expression above a grouping read?
+/* group.c: the rewriting and checking of expressions that are evaluated after GROUP BY.
  *
- * Group keys, aggregates, and columns that depend on the keys. The others are 1055 under
- * ONLY_FULL_GROUP_BY (1140 without GROUP BY); without that mode any row's value does. All columns
- * that are read above become ANY_VALUE aggregates which keep the column's slot (BOUND-3), so
- * expressions need no change; only keys that are expressions are replaced by their slot.
+ * Such an expression may read group keys, aggregates, and columns that are functionally dependent
+ * on the keys. Under ONLY_FULL_GROUP_BY any other column raises ER_WRONG_FIELD_WITH_GROUP (1055),
+ * or ER_MIX_OF_GROUP_FUNC_AND_FIELDS (1140) without GROUP BY. Without that mode, the column has the
+ * value of some row of the group.
  *
- * A column depends on the keys when that follows from:
- *   (BIND-GROUP-1) it is a key;
- *   (BIND-GROUP-2) WHERE or an inner join's ON says that it equals a dependent column, or something
- *       that the block does not read;
- *   (BIND-GROUP-3) all columns of a primary or a NOT NULL unique key of its table depend on the
- *       keys;
- *   (BIND-GROUP-4) it is a column of a view, a derived table or a CTE, and inside of that the same
- *       rules lead to it from the table's dependent columns, or to all keys of its GROUP BY.
- * MySQL 8.4's manual: Detection of Functional Dependence.
+ * Each non-key column that is read after grouping becomes an ANY_VALUE aggregate that keeps the
+ * column's slot (BOUND-3). References to columns therefore need no change. Only a key that is an
+ * expression is replaced by its slot. The code calls this rewriting "lifting".
+ *
+ * The dependent columns are the closure of the following rules (MySQL 8.4 manual, "Detection of
+ * Functional Dependence"):
+ *   (BIND-GROUP-1) A column that is a group key is dependent.
+ *   (BIND-GROUP-2) A column is dependent if WHERE or ON equates it with an expression of dependent
+ *       columns, constants and outer references. The ON of an outer join does so only for columns
+ *       of its null-extended side.
+ *   (BIND-GROUP-3) All columns of a table are dependent if all columns of its primary key, or of a
+ *       NOT NULL unique key, are.
+ *   (BIND-GROUP-4) The rules also apply inside a view, derived table or CTE, starting from its
+ *       dependent columns. If they reach all keys of its GROUP BY, all its columns are dependent.
  */
 #include "base/hash.h"
 #include "sql/bind/private.h"
@@ -63,18 +68,23 @@ struct bound_aggregate *bind_add_aggregate(struct binder *binder, struct scope *
     return added;
 }
 
-/* ---- dependent columns ---- */
+/* ---- functional dependencies ---- */
 
-#define LOOKS_INSIDE_MAX 256 /* BIND-GROUP-4, for one block: CTEs that double have no end */
+/* The most derived tables and CTEs that are inspected for one block (BIND-GROUP-4). CTEs that each
+ * read the previous one twice would otherwise take exponential time. */
+#define LOOKS_INSIDE_MAX 256
 
 struct dependence {
     const struct binder *binder;
-    uint32_t words;       /* of `slots` */
-    uint32_t *looks_left; /* of all that belong together */
-    uint8_t is_inside;    /* of a table: slots are its groups', aggregates' and windows' */
+    uint32_t words;       /* length of `slots` in 64-bit words */
+    uint32_t *looks_left; /* remaining inspections, shared with the nested blocks */
+    /* The block is inside a derived table. The slots of its aggregates and windows are dependent
+     * only if they are in `slots`. */
+    uint8_t is_inside;
     const struct bound_select *select;
-    uint64_t *slots;  /* bits: known to depend on the keys */
-    uint64_t *tables; /* bits by place in select->tables: all columns do */
+    uint64_t *slots; /* bit set of the slots that are known to depend on the keys */
+    /* bit set of the positions in select->tables whose columns are all dependent */
+    uint64_t *tables;
     bool has_grown;
 };
 
@@ -88,7 +98,7 @@ static void set_bit(struct dependence *dependence, uint64_t *set, uint32_t bit) 
     dependence->has_grown = true;
 }
 
-/* Place of the table in the block, or -1: it is of a block around. */
+/* Returns the table's position in the block, or -1 if it belongs to an outer block. */
 static int32_t place_of(const struct bound_select *select, const struct bound_table *table) {
     for (uint32_t i = 0; i < select->table_count; i++) {
         if (select->tables[i] == table) return (int32_t)i;
@@ -116,7 +126,8 @@ static bool from_has(const struct bound_from *from, const struct bound_table *ta
     return from_has(from->left, table) || from_has(from->right, table);
 }
 
-/* BIND-GROUP-2. `inner`: of an outer join, whose ON says nothing of the other side; or NULL. */
+/* Marks the columns that equalities make dependent (BIND-GROUP-2). For the ON of an outer join,
+ * `inner` is the null-extended side, and only its columns are marked. Otherwise `inner` is NULL. */
 static void apply_equalities(struct dependence *dependence, struct expr *const *conditions,
                              uint32_t count, const struct bound_from *inner) {
     for (uint32_t i = 0; i < count; i++) {
@@ -155,7 +166,7 @@ static bool is_key_known(const struct dependence *dependence, const struct bound
     return true;
 }
 
-/* BIND-GROUP-3 */
+/* Marks the tables that have a unique key whose columns are all dependent (BIND-GROUP-3). */
 static void apply_keys(struct dependence *dependence) {
     const struct bound_select *select = dependence->select;
     for (uint32_t i = 0; i < select->table_count; i++) {
@@ -170,7 +181,7 @@ static void apply_keys(struct dependence *dependence) {
     }
 }
 
-/* Nothing is known yet. */
+/* Returns an empty set of dependent columns for `select`, with the other settings of `like`. */
 static struct dependence dependence_of(const struct dependence *like,
                                        const struct bound_select *select) {
     struct dependence dependence = *like;
@@ -192,7 +203,9 @@ static bool is_one_group(const struct dependence *dependence) {
 
 static void dependence_grow(struct dependence *dependence);
 
-/* BIND-GROUP-4. A row that an outer join adds has NULL for a constant, too. */
+/* Applies the rules inside a derived table's block, and marks its dependent result columns
+ * (BIND-GROUP-4). On the null-extended side of an outer join even a constant column can be NULL or
+ * not, so at least one column must already be dependent. */
 static void apply_block(struct dependence *outer, const struct bound_table *table,
                         const struct bound_select *select) {
     struct dependence inside = dependence_of(outer, select);
@@ -214,7 +227,8 @@ static void apply_block(struct dependence *outer, const struct bound_table *tabl
     }
 }
 
-/* Of a lateral one nothing: the tables beside it would count as constants. */
+/* Applies the rules inside each derived table and CTE. A LATERAL table is skipped, because its
+ * references to the neighbouring tables would be mistaken for constants. */
 static void apply_blocks(struct dependence *dependence) {
     for (uint32_t i = 0; i < dependence->select->table_count; i++) {
         if (*dependence->looks_left == 0) return;
@@ -261,14 +275,14 @@ static bool is_dependent(struct binder *binder, const struct bound_select *selec
     return depends(dependence, column);
 }
 
-/* ---- lifting ---- */
+/* ---- rewriting for evaluation after grouping ---- */
 
 struct lift_context {
     struct binder *binder;
     struct bound_select *select;
     const char *list;
     uint32_t number;
-    bool is_any; /* inside ANY_VALUE: any row's value is asked for */
+    bool is_any; /* The expression is inside ANY_VALUE(), so any column is allowed. */
 };
 
 static enum status tell_not_grouped(const struct lift_context *context, const struct expr *column) {
@@ -319,7 +333,7 @@ static enum status lift_column(const struct lift_context *context, const struct 
     bool is_checked = (binder->input->sql_mode & SQL_MODE_ONLY_FULL_GROUP_BY) != 0;
     if (!is_checked) binder->statement->has_ungrouped_columns = 1;
     if (is_checked && !context->is_any && !is_dependent(binder, select, column)) {
-        enum status status = bind_pause(binder); /* A KILL leaves the dependence incomplete. */
+        enum status status = bind_pause(binder); /* After a KILL the dependencies are incomplete. */
         return status != STATUS_OK ? status : tell_not_grouped(context, column);
     }
     struct bound_aggregate *any =
@@ -329,7 +343,7 @@ static enum status lift_column(const struct lift_context *context, const struct 
     any->args = arena_array(binder->arena, struct expr *, 1);
     any->args[0] = arena_new(binder->arena, struct expr);
     *any->args[0] = *column;
-    any->args[0]->eval = expr_eval_slot; /* a TIMESTAMP stays what the row holds */
+    any->args[0]->eval = expr_eval_slot; /* Keep a TIMESTAMP in UTC, as it is stored. */
     any->type = column->type;
     any->slot = column->slot;
     return STATUS_OK;
@@ -337,7 +351,7 @@ static enum status lift_column(const struct lift_context *context, const struct 
 
 static enum status lift(const struct lift_context *context, struct expr **expr_in_out);
 
-/* What is compared with the subquery's rows. */
+/* Rewrites the left operands of IN, ANY or ALL for evaluation after grouping. */
 static enum status lift_operands(const struct lift_context *context,
                                  const struct bound_subquery *subquery) {
     for (uint32_t i = 0; subquery->operands != NULL && i < subquery->column_count; i++) {
@@ -348,7 +362,7 @@ static enum status lift_operands(const struct lift_context *context,
     return STATUS_OK;
 }
 
-/* The outer columns that a subquery above the grouping reads are read above as well. */
+/* Makes the outer columns of a subquery that runs after grouping available there. */
 static enum status lift_subquery(const struct lift_context *context,
                                  const struct bound_subquery *subquery) {
     for (uint32_t i = 0; i < subquery->outer_slot_count; i++) {
@@ -372,7 +386,7 @@ static enum status lift_subquery(const struct lift_context *context,
     return lift_operands(context, subquery);
 }
 
-/* Is the subquery's result computed below the grouping, for a key? */
+/* Returns whether the subquery runs for each row before grouping, as it does in a group key. */
 static bool is_of_rows(const struct bound_select *select, const struct bound_subquery *subquery) {
     for (uint32_t i = 0; i < select->row_subquery_count; i++) {
         if (select->row_subqueries[i] == subquery) return true;
@@ -380,7 +394,8 @@ static bool is_of_rows(const struct bound_select *select, const struct bound_sub
     return false;
 }
 
-/* Then any row's is taken. */
+/* Carries the result of a subquery that runs before grouping through it, as an ANY_VALUE aggregate.
+ */
 static void lift_result(const struct lift_context *context, const struct expr *result) {
     struct bound_select *select = context->select;
     bind_count(context->binder, select->row_subquery_count / 8);
@@ -408,8 +423,8 @@ struct expr *bind_key_slot(struct binder *binder, const struct bound_select *sel
     return slot;
 }
 
-/* GROUPING(a, b): the args become the level of the row, then the places of a and b among the
- * keys. */
+/* Rewrites the arguments of GROUPING(a, b) to the row's ROLLUP level, followed by the positions of
+ * a and b among the group keys. */
 static enum status lift_grouping(const struct lift_context *context, struct expr *expr) {
     struct binder *binder = context->binder;
     struct bound_select *select = context->select;

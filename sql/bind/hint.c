@@ -1,11 +1,12 @@
-/* bind/hint.c: what do optimizer hints say about which blocks and tables?
+/* hint.c: applies optimizer hint comments to the bound statement.
  *
- * A hint may name a block further in or further out (@name, by QB_NAME or as select#n, in the order
- * of the text), so all are read when everything is bound. They leave marks in the bound statement,
- * which the planner looks at: bound_select.join_orders and semijoins_off, bound_table.hints and
- * stays, or BOUND_STRAIGHT in FROM. Names that are not there get MySQL's warnings.
+ * A hint can name any query block of the statement, by its QB_NAME or as select#n in the order of
+ * the text. Hints are therefore applied after all blocks are bound. They set fields that the
+ * planner reads: join orders, disabled semi-join strategies and rules, index hints, NO_MERGE, and
+ * BOUND_STRAIGHT joins. An unknown name causes the same warning as in MySQL.
  *
- * MAX_EXECUTION_TIME and SET_VAR are about the execution (sql/query/time_limit.c, set_var.c).
+ * MAX_EXECUTION_TIME and SET_VAR affect execution, and are handled in sql/query/time_limit.c and
+ * sql/query/set_var.c.
  */
 #include <stdlib.h>
 
@@ -15,7 +16,7 @@
 
 struct hinted {
     struct binder *binder;
-    const struct bind_block *block; /* that the hint is about */
+    const struct bind_block *block; /* the query block to which the hint applies */
     const struct hint *hint;
 };
 
@@ -26,7 +27,7 @@ static int source_order(const void *a, const void *b) {
     return ((*left)->source > (*right)->source) - ((*left)->source < (*right)->source);
 }
 
-/* MySQL's select#n, which is also the name of who has none. */
+/* Numbers the query blocks in the order of the SQL text, and names each select#n as MySQL does. */
 static void number_blocks(struct binder *binder) {
     uint32_t count = binder->block_count;
     struct bind_block **sorted = arena_array(binder->arena, struct bind_block *, count);
@@ -47,7 +48,8 @@ static const struct bind_block *block_find(struct binder *binder, struct slice n
     return NULL;
 }
 
-/* NULL: the name is unknown, which was said. */
+/* Returns the query block with this name, or the hint's own block for an empty name. For an unknown
+ * name it adds a warning and returns NULL. */
 static const struct bind_block *block_of(const struct hinted *hinted, struct slice name) {
     if (name.size == 0) return hinted->block;
     const struct bind_block *block = block_find(hinted->binder, name);
@@ -70,7 +72,7 @@ static void warn_unresolved(const struct hinted *hinted, const struct bind_block
                      bind_text(binder, hinted->hint->name));
 }
 
-/* NULL: there is none, which was said. */
+/* Returns the table that a hint names. For an unknown name it adds a warning and returns NULL. */
 static struct bound_table *table_of(const struct hinted *hinted, const struct hint_item *item) {
     const struct bind_block *block = block_of(hinted, item->block);
     if (block == NULL) return NULL;
@@ -81,7 +83,7 @@ static struct bound_table *table_of(const struct hinted *hinted, const struct hi
     return NULL;
 }
 
-/* NO_INDEX(t) is about all of them. */
+/* Lists all indexes of the table, for a hint such as NO_INDEX(t) that names none. */
 static void name_all_indexes(const struct bound_table *table, struct arena *arena,
                              struct ast_identifiers *out) {
     const struct table_definition *definition = table->base->definition;
@@ -148,7 +150,8 @@ static void hint_order(const struct hinted *hinted, enum bound_order_kind kind) 
         *BIND_PUSH(arena, &select->join_orders, &select->join_order_count) = order;
 }
 
-/* Strategies that are named; those of MySQL that do not exist here say nothing. */
+/* Returns the semi-join strategies that a hint names. MySQL strategies that Tessera lacks are
+ * ignored. */
 static uint8_t strategies_of(const struct hint *hint) {
     uint8_t named = 0;
     for (uint32_t i = 0; i < hint->item_count; i++) {
@@ -181,7 +184,8 @@ static void hint_merge(const struct hinted *hinted, uint8_t stays) {
         select->tables[i]->stays = stays;
 }
 
-/* NO_SKIP_SCAN(t k) is about the table, whatever indexes it names. */
+/* Enables or disables a planner rule for the named tables, or for all tables of the block. A hint
+ * such as NO_SKIP_SCAN(t k) applies to the whole table, whatever indexes it names. */
 static void hint_rule(const struct hinted *hinted) {
     const struct hint *hint = hinted->hint;
     const struct bound_select *select = hinted->block->select;
@@ -197,7 +201,7 @@ static void hint_rule(const struct hinted *hinted) {
     }
 }
 
-/* ---- all of them ---- */
+/* ---- applying hints ---- */
 
 static void hint_apply(const struct hinted *hinted) {
     switch (hinted->hint->kind) {
@@ -225,7 +229,7 @@ static void hint_apply(const struct hinted *hinted) {
     UNREACHABLE();
 }
 
-/* A name that another block has already is refused. */
+/* Applies a block's QB_NAME hint. A name that is already taken is ignored with a warning. */
 static void block_name(struct binder *binder, struct bind_block *block) {
     struct slice text = block->hints;
     struct hint hint;

@@ -1,7 +1,8 @@
-/* bind/json.c: JSON_VALUE and JSON_TABLE: paths, types and what is given instead.
+/* json.c: binding of JSON_VALUE and JSON_TABLE.
  *
- * Both say everything but the document in the text, so it is checked here, once: paths are read,
- * DEFAULTs converted (1067).
+ * Everything but the document is a literal in these two constructs, so it is checked once, here.
+ * Paths are parsed, and the DEFAULT values of ON EMPTY and ON ERROR are converted to the result
+ * type (ER_INVALID_DEFAULT (1067)).
  */
 #include "sql/expr/json/args.h"
 #include "sql/expr/json/table.h"
@@ -17,14 +18,15 @@ static enum status path_of(struct binder *binder, struct slice text, struct json
     return diagnostics_error(binder->diagnostics, ER_INVALID_JSON_PATH, (unsigned)bad_at, "");
 }
 
-/* ---- DEFAULT .. ON .. ---- */
+/* ---- ON EMPTY and ON ERROR ---- */
 
 static enum status tell_default(struct binder *binder, const struct json_column *column) {
     const char *name = column->name != NULL ? column->name : "json_value";
     return diagnostics_error(binder->diagnostics, ER_INVALID_DEFAULT, name);
 }
 
-/* A column's default is the text of a document, JSON_VALUE's a value. */
+/* Converts a DEFAULT to the result type. For a JSON_TABLE column, a string default is parsed as a
+ * JSON document. For JSON_VALUE it is an SQL value. */
 static enum status bind_default(struct binder *binder, const struct ast_expr *ast,
                                 const struct json_column *column, struct value *out) {
     struct expr *expr;
@@ -71,7 +73,8 @@ static enum status bind_responses(struct binder *binder, const struct ast_json_v
 
 /* ---- JSON_VALUE ---- */
 
-/* VARCHAR(512) unless RETURNING says otherwise; CHAR without a length has none. */
+/* Resolves JSON_VALUE's result type. It is VARCHAR(512) without RETURNING, and LONGTEXT for
+ * RETURNING CHAR without a length. */
 static enum status returned_type(struct binder *binder, const struct ast_type *ast,
                                  struct column_type *out) {
     *out = (struct column_type){
@@ -117,7 +120,7 @@ struct table_maker {
     uint32_t column_count;
 };
 
-/* Of COLUMNS and all in it. */
+/* Returns the number of columns in a COLUMNS clause, including those of its NESTED paths. */
 static uint32_t count_columns(const struct ast_json_columns *columns) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < columns->count; i++) {
@@ -155,7 +158,8 @@ static enum status add_column(struct table_maker *maker, const struct ast_json_c
     } else if (status == STATUS_OK) {
         status = bind_type(ast->type, binder->input->connection_collation, binder->arena,
                            binder->diagnostics, type);
-        if (type->kind == COLUMN_TIMESTAMP) type->kind = COLUMN_DATETIME; /* as it is shown */
+        /* The value is in local time. */
+        if (type->kind == COLUMN_TIMESTAMP) type->kind = COLUMN_DATETIME;
         if (status == STATUS_OK) status = path_of(binder, ast->path, &column->read.path);
         if (status == STATUS_OK) status = bind_responses(binder, &ast->on, &column->read);
     }
@@ -191,7 +195,7 @@ static enum status add_level(struct table_maker *maker, struct slice path,
     return status;
 }
 
-/* The document may name the tables before it in FROM. */
+/* Binds JSON_TABLE's document, which may refer to the tables before it in FROM. */
 static enum status bind_document(struct binder *binder, struct ast_expr *ast, struct expr **out) {
     struct scope *scope = binder->scope;
     enum clause clause = scope->clause;

@@ -1,10 +1,12 @@
-/* bind/literal.c: of what type is a literal, and what stands for one that was lifted?
+/* literal.c: values and types of literals and parameters.
  *
- * A lifted literal and a ? are parameters: their nodes hold a place, not a value, so that one plan
- * serves all executions whose values are of the same kinds. What depends on more than the kind
- * (digits, length) is taken at its largest.
- *   (LITERAL-1) X'..' and B'..' are VALUE_BIT up to 8 bytes: numbers beside numbers, bytes beside
- *       texts. Longer ones are binary strings.
+ * The plan cache lifts literals out of the SQL text and passes them as parameters, like ?
+ * placeholders. A parameter node holds a position and no value, so one plan serves all executions
+ * whose values are of the same kinds. A parameter's type therefore has the largest length and
+ * precision of its kind.
+ *
+ *   (LITERAL-1) X'..' and B'..' of 1 to 8 bytes are VALUE_BIT. They act as numbers in a numeric
+ *       context and as bytes in a string context. Longer ones are binary strings.
  */
 #include "row/temporal.h"
 #include "sql/bind/private.h"
@@ -27,7 +29,7 @@ static struct value value_of_float(struct slice text) {
     return value_of_double(number);
 }
 
-/* LITERAL-1 */
+/* Returns the value of a hexadecimal or bit literal (LITERAL-1). */
 static struct value value_of_bytes(struct slice bytes) {
     if (bytes.size > HEX_NUMBER_BYTES_MAX || bytes.size == 0) {
         return value_of_string(bytes, COLLATION_BINARY);
@@ -37,12 +39,13 @@ static struct value value_of_bytes(struct slice bytes) {
     return (struct value){.kind = VALUE_BIT, .size = (uint32_t)bytes.size, .u = number};
 }
 
-/* Statements are utf8mb4 (sql/statement/life.c), literals of the connection's character set. */
+/* Converts a string literal to the connection's character set. The SQL text itself has been
+ * converted to utf8mb4 before parsing. */
 static struct value value_of_text(struct slice text, uint16_t collation, struct arena *arena) {
     uint8_t charset = collation_charset(collation)->id;
     if (!charset_is_part_of_utf8mb4(charset) || charset == CHARSET_ASCII) {
         enum status status = charset_convert(CHARSET_UTF8MB4, charset, text, arena, &text);
-        (void)status; /* '?' for what it does not have */
+        (void)status; /* A character that cannot be converted becomes '?'. */
     }
     return value_of_string(text, collation);
 }
@@ -83,8 +86,9 @@ static struct column_type type_of_number(const struct value *value) {
     return type;
 }
 
-/* It is a LONGTEXT, however many characters it has; and no plan that has it as a literal is kept
- * beyond its text, since the dictionary cannot hold that. */
+/* Returns whether a string is longer than any message. Its characters are not counted and it is not
+ * copied. Borrowing it is safe, because a plan with such a literal does not outlive its SQL text.
+ */
 static bool is_long(const struct value *value) {
     return value->kind == VALUE_STRING && value->size > MESSAGE_BYTES_MAX;
 }
@@ -114,7 +118,8 @@ static struct column_type type_of_literal(const struct value *value) {
     }
 }
 
-/* Of any value of that kind. */
+/* Returns a type that is wide enough for any value of the same kind, because a cached plan is
+ * reused with other values. */
 static struct column_type type_of_parameter(const struct value *value) {
     if (value->kind == VALUE_STRING) {
         uint32_t bytes_per_char = collation_charset(value->collation)->bytes_per_char_max;
@@ -146,7 +151,7 @@ static struct expr *constant_of(struct binder *binder, const struct value *value
     struct column_type type = type_of_literal(value);
     struct expr *expr =
         expr_constant(binder->arena, is_long(value) ? value_of_int(0) : *value, &type);
-    if (is_long(value)) expr->value = *value; /* borrowed */
+    if (is_long(value)) expr->value = *value; /* borrowed from the SQL text */
     set_literal(expr);
     return expr;
 }
@@ -161,7 +166,8 @@ struct expr *bind_constant_text(struct binder *binder, const char *text) {
     return constant_of(binder, &value);
 }
 
-/* A variable of a stored program counts like a column; NULL: the parameter is none. */
+/* Returns the declared type of a parameter that stands for a stored program's variable, or NULL for
+ * other parameters. Such a variable has the coercibility of a column. */
 static const struct column_type *declared_type(const struct bind_input *input, uint32_t ordinal) {
     if (input->parameter_types == NULL || ordinal < input->literal_count) return NULL;
     const struct column_type *type = &input->parameter_types[ordinal - input->literal_count];
@@ -190,18 +196,19 @@ enum status bind_parameter(struct binder *binder, uint32_t ordinal, struct expr 
     return STATUS_OK;
 }
 
-/* Which zero dates sql_mode forbids. */
+/* Returns the temporal flags for the zero dates that sql_mode forbids. */
 static uint32_t zero_dates(const struct binder *binder) {
     uint64_t mode = binder->input->sql_mode;
     return ((mode & SQL_MODE_NO_ZERO_IN_DATE) != 0 ? TEMPORAL_NO_ZERO_IN_DATE : 0u) |
            ((mode & SQL_MODE_NO_ZERO_DATE) != 0 ? TEMPORAL_NO_ZERO_DATE : 0u);
 }
 
-/* TIMESTAMP '2024-01-01 14:00:00+01:00': the session's clock shows it, so it is a cast. */
+/* Binds a literal with a UTC offset, such as TIMESTAMP '2024-01-01 14:00:00+01:00'. Its value
+ * depends on the session's time zone, so it becomes a cast of the string. */
 static struct expr *literal_of_offset(struct binder *binder, struct slice text, uint8_t places) {
     struct value value = value_of_string(text, COLLATION_UTF8MB4_BIN);
     struct expr *cast =
-        expr_new(binder->arena, EXPR_CAST, 1); /* not folded: the clock may change */
+        expr_new(binder->arena, EXPR_CAST, 1); /* not folded, since time_zone may change */
     cast->args[0] = constant_of(binder, &value);
     cast->type = (struct column_type){
         .kind = COLUMN_DATETIME, .scale = places, .collation = COLLATION_BINARY};
@@ -211,7 +218,8 @@ static struct expr *literal_of_offset(struct binder *binder, struct slice text, 
     return cast;
 }
 
-/* DATE '..' and its like: only what is a whole legal date is taken. */
+/* Binds DATE '..', TIME '..' or TIMESTAMP '..'. Anything but a complete, valid value raises
+ * ER_WRONG_VALUE (1525). */
 static enum status temporal_literal(struct binder *binder, const struct ast_expr *ast,
                                     struct expr **out) {
     enum ast_literal_kind kind = ast->literal.kind;
@@ -245,7 +253,8 @@ static enum status temporal_literal(struct binder *binder, const struct ast_expr
     return STATUS_OK;
 }
 
-/* _utf8mb4'..': the default collation of the character set. */
+/* Finds a literal's collation. An introducer such as _utf8mb4'..' selects the default collation of
+ * its character set. Otherwise the connection's collation applies. */
 static enum status literal_collation(struct binder *binder, const struct ast_expr *ast,
                                      uint16_t *collation_out) {
     *collation_out = binder->input->connection_collation;
@@ -259,17 +268,19 @@ static enum status literal_collation(struct binder *binder, const struct ast_exp
     return STATUS_OK;
 }
 
-/* The statement is text of the client's character set, as it is kept (statement_in_utf8). */
+/* Recovers the bytes that the client sent for a string literal, by undoing the conversion of the
+ * SQL text to utf8mb4 (statement_in_utf8). */
 static struct slice client_bytes(uint8_t client, struct slice text, struct arena *arena) {
     uint8_t from = charset_is_recoded(client) ? client : (uint8_t)CHARSET_UTF8MB4;
     uint8_t to = charset_is_recoded(client) ? (uint8_t)CHARSET_BINARY : client;
     if (charset_is_part_of_utf8mb4(client)) return text;
     enum status status = charset_convert(from, to, text, arena, &text);
-    (void)status; /* what came from there has a place there */
+    (void)status; /* The text came from that character set, so no character is lost. */
     return text;
 }
 
-/* _gbk'..', _gbk X'..': the bytes that the client sent are text of that character set. */
+/* Makes the value of a literal with an introducer, such as _gbk'..' or _gbk X'..'. The bytes that
+ * the client sent are interpreted in that character set, and must be valid in it. */
 static enum status introduced_value(struct binder *binder, const struct ast_expr *ast,
                                     uint16_t collation, struct value *out) {
     const struct charset *charset = collation_charset(collation);

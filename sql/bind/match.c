@@ -1,15 +1,17 @@
-/* bind/match.c: MATCH (a, b) AGAINST ('..').
+/* match.c: binding of the full-text search MATCH (a, b) AGAINST ('..').
  *
- * It becomes a call that reads the hidden column with the row's words, and the texts for phrases.
- * What is searched for is no argument: it is the same for all rows, so it stands in the statement's
- * list of searches, and the call has its number. Two MATCHes that ask the same are one search.
+ * MATCH becomes a call whose arguments are the hidden column with the row's word list, and the text
+ * columns, which phrase searches need. The search string is the same for all rows, so it goes into
+ * the statement's list of searches, and the call holds its position there. Equal MATCH expressions
+ * share one search.
  *
- *   (BIND-MATCH-1) The columns are those of a FULLTEXT index, no more and no less, in any order
- *       (1191).
- *   (BIND-MATCH-2) SELECT .. WHERE MATCH .. of one table gives the most relevant rows first, as
- *       long as nobody asks for another order.
- *   (BIND-MATCH-3) A view or derived table that has a row for each row of its FROM passes the words
- *       on, as one more column that no name finds. Others have no index (1214).
+ *   (BIND-MATCH-1) The columns must be exactly those of a FULLTEXT index, in any order
+ *       (ER_FT_MATCHING_KEY_NOT_FOUND (1191)).
+ *   (BIND-MATCH-2) A single-table SELECT with MATCH in its WHERE returns the most relevant rows
+ *       first, unless it has ORDER BY, grouping, DISTINCT or window functions.
+ *   (BIND-MATCH-3) A view or derived table with one result row per input row passes the word list
+ *       on as an extra, unnamed column. MATCH on other derived tables raises
+ *       ER_TABLE_CANT_HANDLE_FT (1214).
  */
 #include "sql/bind/private.h"
 #include "sql/expr/full_text.h"
@@ -19,14 +21,15 @@ static enum status tell_arguments(struct binder *binder, const char *what) {
     return diagnostics_error(binder->diagnostics, ER_WRONG_ARGUMENTS, what);
 }
 
-/* NULL: they are not all columns of one table. */
+/* Returns the table to which all the expressions belong, or NULL unless all are columns of one
+ * table. */
 static struct bound_table *table_of(struct expr *const *columns, uint32_t count) {
     for (uint32_t i = 0; i < count; i++)
         if (columns[i]->kind != EXPR_COLUMN || columns[i]->table != columns[0]->table) return NULL;
     return (struct bound_table *)(uintptr_t)columns[0]->table;
 }
 
-/* BIND-MATCH-3 */
+/* Returns whether a derived table can pass on the word list of its base table (BIND-MATCH-3). */
 static bool passes_words(const struct bound_table *table) {
     if (table->kind != BOUND_DERIVED || table->query->arm_count != 1) return false;
     const struct bound_select *select = table->query->arms[0].select;
@@ -35,7 +38,8 @@ static bool passes_words(const struct bound_table *table) {
            !table->query->is_correlated && table->query->outer_slot_count == 0;
 }
 
-/* The columns become those of the stored table that they come from; *table_out. */
+/* Traces `columns` through derived tables, and replaces them by the base table columns that they
+ * come from. Returns that table in *table_out. */
 static enum status find_stored(struct binder *binder, struct expr **columns, uint32_t count,
                                struct bound_table **table_out) {
     for (;;) {
@@ -58,7 +62,7 @@ static bool has_column(struct expr *const *columns, uint32_t count, uint32_t col
     return false;
 }
 
-/* BIND-MATCH-1 */
+/* Returns whether `index` is a usable FULLTEXT index on exactly these columns (BIND-MATCH-1). */
 static bool is_index_of(const struct index_definition *index, struct expr *const *columns,
                         uint32_t count) {
     bool is_usable = index->kind == INDEX_INVERTED && index->state == INDEX_PUBLIC &&
@@ -76,7 +80,7 @@ static bool reads_rows(const struct expr *expr) {
     return false;
 }
 
-/* Its place in the statement's list, where it may be already. */
+/* Adds a search to the statement's list unless an equal one is there, and returns its position. */
 static enum status search_add(struct binder *binder, const struct bound_match *match,
                               uint16_t *number_out) {
     struct bound_statement *statement = binder->statement;
@@ -116,7 +120,7 @@ static enum status bind_search(struct binder *binder, const struct ast_expr *ast
     return status == STATUS_OK ? search_add(binder, match, number_out) : status;
 }
 
-/* A copy of the list with a zeroed member more, at `at`. */
+/* Returns a copy of the array with a zeroed element inserted at position `at`. */
 static void *with_gap(struct arena *arena, const void *list, uint32_t count, uint32_t at,
                       size_t size) {
     uint8_t *longer = arena_alloc_zeroed(arena, (count + 1) * size);
@@ -125,7 +129,8 @@ static void *with_gap(struct arena *arena, const void *list, uint32_t count, uin
     return longer;
 }
 
-/* (BIND-MATCH-3) The derived table's column that is `words` of its block. */
+/* Exposes the expression `words` as a hidden column of a derived table, and returns the column's
+ * position (BIND-MATCH-3). */
 static uint32_t pass_on(struct binder *binder, struct bound_table *table, struct expr *words) {
     struct bound_select *select = table->query->arms[0].select;
     struct arena *arena = binder->arena;
@@ -144,7 +149,8 @@ static uint32_t pass_on(struct binder *binder, struct bound_table *table, struct
     return at;
 }
 
-/* Column `list` of the stored table, as a column of the table that `text` is one of. */
+/* Returns the base table's word list, column `list`, as a column of the table to which `text`
+ * belongs. It adds a hidden column to each derived table in between. */
 static struct expr *words_beside(struct binder *binder, struct expr *text, uint32_t list) {
     struct bound_table *table = table_of(&text, 1);
     if (table->kind == BOUND_BASE) return bind_column_of(binder, table, list);
@@ -152,7 +158,8 @@ static struct expr *words_beside(struct binder *binder, struct expr *text, uint3
     return bind_column_of(binder, table, pass_on(binder, table, inner));
 }
 
-/* The row's words; a subquery may ask for those of a block around it. */
+/* Returns the expression that reads the row's word list. If the table belongs to an outer block,
+ * the list is recorded as an outer reference. */
 static struct expr *words_of(struct binder *binder, struct expr *text,
                              const struct index_definition *index) {
     const struct bound_table *table = text->table;
@@ -196,7 +203,7 @@ void bind_note_match_conditions(struct binder *binder, struct expr *const *condi
             binder->statement->matches[conditions[i]->operation].condition_count++;
 }
 
-/* ---- BIND-MATCH-2 ---- */
+/* ---- implicit ORDER BY relevance (BIND-MATCH-2) ---- */
 
 static struct ast_expr *find_match(struct ast_expr *where) {
     if (where->kind == AST_EXPR_MATCH) return where;
@@ -206,7 +213,7 @@ static struct ast_expr *find_match(struct ast_expr *where) {
     return found;
 }
 
-/* Rows that are as relevant come in the order of the primary key. */
+/* Appends the primary key to the order, to break ties between equally relevant rows. */
 static void add_key(struct binder *binder, const struct bound_table *table,
                     struct ast_orders *orders) {
     const struct table_definition *definition = table->base->definition;

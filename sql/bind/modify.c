@@ -1,10 +1,10 @@
-/* bind/modify.c: UPDATE and DELETE: which rows of which tables get which values?
+/* modify.c: binding of UPDATE and DELETE, with one table or several.
  *
- * What FROM names may be views: then the tables behind them are read, changed and locked
- * (bind/view.c).
+ * If the statement names an updatable view, it reads, locks and changes the view's base tables
+ * (sql/bind/view.c).
  *
- *   - The assignments of one table stay in the order of the text: later ones see what earlier ones
- *     set.
+ * The assignments to one table stay in the order of the SQL text, because later assignments see the
+ * results of earlier ones.
  */
 #include "sql/bind/private.h"
 
@@ -32,7 +32,8 @@ static enum status check_target(struct binder *binder, const struct bound_table 
     return bind_tell_not_updatable(binder, table, what);
 }
 
-/* The column is one of a table, and of the view's only table that is changed. */
+/* Checks that an assigned column is a base table column. Through a view, all assigned columns must
+ * belong to the same base table. */
 static enum status check_column(struct binder *binder, const struct bound_table *named,
                                 const struct ast_expr *name, const struct expr *column) {
     if (named->kind != BOUND_VIEW) return check_target(binder, named, "UPDATE");
@@ -42,7 +43,8 @@ static enum status check_column(struct binder *binder, const struct bound_table 
     return bind_view_target(binder, named, column->table);
 }
 
-/* The column that is set; found as any name is, so it may be ambiguous. */
+/* Binds one assignment of SET. The column is resolved like any other name, so it can be ambiguous.
+ */
 static enum status bind_assignment(struct binder *binder, const struct ast_assignment *ast,
                                    struct bound_modify *modify) {
     struct expr *meant, *value;
@@ -68,7 +70,7 @@ static enum status bind_assignment(struct binder *binder, const struct ast_assig
     return STATUS_OK;
 }
 
-/* The parts that both have. */
+/* The clauses that UPDATE and DELETE have in common. */
 struct modify_parts {
     const struct ast_table_refs *tables;
     const struct ast_expr *where;
@@ -91,8 +93,8 @@ static enum status bind_modify_from(struct binder *binder, const struct modify_p
     return status;
 }
 
-/* A joined table needs SELECT even if no column of it is named, because the number of changed rows
- * tells whether it has rows. */
+/* Records SELECT on the joined tables that are not targets. They need it even if none of their
+ * columns is named, because the number of changed rows reveals whether they have rows. */
 static void need_sources(struct binder *binder, const struct bound_modify *modify) {
     for (uint32_t i = 0; i < binder->scope->table_count; i++) {
         const struct bound_table *table = binder->scope->tables[i];
@@ -122,7 +124,8 @@ static bool shows_key(const struct bound_target *target, const struct index_defi
     return true;
 }
 
-/* Does the view tell the table's rows apart? */
+/* Returns whether the view's columns identify a row of the target. They must include a NOT NULL
+ * unique key, or all columns. */
 static bool shows_rows(const struct bound_target *target) {
     const struct table_definition *definition = target->table->base->definition;
     for (uint32_t i = 0; i < definition->index_count; i++)
@@ -132,7 +135,8 @@ static bool shows_rows(const struct bound_target *target) {
     return true;
 }
 
-/* LIMIT takes any rows of a view without a key: the client may refuse that. */
+/* Checks LIMIT on a view that shows no key, where the choice of rows is arbitrary. It is an error
+ * if updatable_views_with_limit is NO, and otherwise adds a note. */
 static enum status check_limit(struct binder *binder, const struct bound_modify *modify,
                                const char *what) {
     const struct bind_catalog *catalog = binder->input->catalog;
@@ -170,8 +174,8 @@ static enum status bind_modify_rest(struct binder *binder, const struct modify_p
     return status == STATUS_OK ? check_limit(binder, modify, parts->what) : status;
 }
 
-/* What SET asks for is run between its assignments, since it sees the ones before. `from_count`:
- * subqueries of FROM, which came first. */
+/* Moves the subqueries of SET to their own list. They run between the assignments, because they see
+ * the earlier ones. The first `from_count` subqueries come from FROM and stay. */
 static void take_set_subqueries(struct binder *binder, struct bound_modify *modify,
                                 uint32_t from_count) {
     struct bound_select *source = modify->source;
@@ -181,7 +185,7 @@ static void take_set_subqueries(struct binder *binder, struct bound_modify *modi
     source->row_subquery_count = from_count;
 }
 
-/* Subqueries of ORDER BY stand with those of the rows: there is no grouping. */
+/* UPDATE and DELETE have no grouping, so the subqueries of ORDER BY run per row like the others. */
 void bind_join_subqueries(struct binder *binder, struct bound_select *source) {
     for (uint32_t i = 0; i < source->group_subquery_count; i++) {
         *BIND_PUSH(binder->arena, &source->row_subqueries, &source->row_subquery_count) =
@@ -217,7 +221,8 @@ static bool moves_rows(const struct bound_target *target) {
     return false;
 }
 
-/* A table that is there under two names, both set: neither may move its rows. */
+/* Refuses an UPDATE that changes one table under two aliases if either changes its primary key or a
+ * partitioning column. */
 static enum status check_twice(struct binder *binder, const struct bound_modify *modify) {
     for (uint32_t i = 0; i < modify->target_count; i++) {
         const struct bound_target *a = &modify->targets[i];
@@ -298,7 +303,7 @@ static enum status delete_target(struct binder *binder, struct bound_modify *mod
     struct bound_table *table = named;
     if (named->kind == BOUND_VIEW) {
         const struct bound_select *select = named->view->select;
-        /* The lack of a privilege is reported before the reason why the view is unfit. */
+        /* A missing privilege is reported before the reason why the view allows no DELETE. */
         for (uint32_t i = 0; i < select->table_count; i++)
             bind_need_target(binder, named, select->tables[i], NEED_DELETE);
         if (select->table_count > 1)
@@ -314,7 +319,8 @@ static enum status delete_target(struct binder *binder, struct bound_modify *mod
     return STATUS_OK;
 }
 
-/* A name without a database is an alias of any table, or one of the database in use. */
+/* Returns whether a target name of a multi-table DELETE refers to this table. An unqualified name
+ * matches an alias, or a table of the default database that has no alias. */
 static bool is_delete_target(const struct binder *binder, const struct bound_table *table,
                              const struct ast_name *name) {
     if (!table->has_own_name)
@@ -367,7 +373,7 @@ enum status bind_delete(struct binder *binder, const struct ast_delete *ast) {
     modify->cte_count = ctes.count;
     binder->target_privileges = ast->is_multi ? NEED_SELECT : NEED_DELETE;
     if (status == STATUS_OK) status = bind_modify_from(binder, &parts, modify);
-    /* There are no targets yet, so this covers all tables, as MySQL requires. */
+    /* No target is known yet, so this records SELECT on all tables, as MySQL requires. */
     if (status == STATUS_OK && ast->is_multi) need_sources(binder, modify);
     if (status == STATUS_OK) status = bind_delete_targets(binder, ast, modify);
     if (status == STATUS_OK) status = bind_modify_rest(binder, &parts, modify);

@@ -1,12 +1,13 @@
-/* sql/bind/private.h: what the bind_*.c files share: the binder, scopes of names, and who binds
- * what.
+/* private.h: the binder's state, its scopes, and the functions that its files share.
  *
- * A scope is the tables that the names of one query block, INSERT or UPDATE may mean. Scopes are
- * linked twice: `outer` is where a name is looked for next, `parent` is the block around; they
- * differ for derived tables, which do not see their neighbours.
- *   (SQL-BIND-1) A column gets its slot when the first expression names it.
- *   (SQL-BIND-2) A name found in another block's scope is an outer reference: every subquery
- *       between the two lists its slot.
+ * A scope holds the tables to which names can refer in one query block, INSERT, UPDATE or DELETE.
+ * Each scope has two links. `outer` is the next scope that name resolution searches, and `parent`
+ * is the scope that was current when this one was opened. They differ for a derived table, which
+ * cannot see the other tables of its FROM clause.
+ *
+ *   (SQL-BIND-1) A column gets its slot when the first expression refers to it.
+ *   (SQL-BIND-2) A name that is found in an enclosing block's scope is an outer reference. Every
+ *       subquery between the reference and that block lists the slot, and so becomes correlated.
  */
 #ifndef SQL_BIND_PRIVATE_H
 #define SQL_BIND_PRIVATE_H
@@ -18,9 +19,9 @@
 #include "sql/expr/node.h"
 #include "sql/parse/parse.h"
 
-#define BIND_NODE_EFFORT (WAIT_TURN_BYTES / 2048) /* of binding one node (base/effort.h) */
+#define BIND_NODE_EFFORT (WAIT_TURN_BYTES / 2048) /* work charged for binding one node */
 
-/* Where in the statement; for texts of errors and for what is allowed. */
+/* The clause that is being bound. It decides what is allowed, and error messages name it. */
 enum clause {
     CLAUSE_FIELDS,
     CLAUSE_WHERE,
@@ -29,67 +30,78 @@ enum clause {
     CLAUSE_HAVING,
     CLAUSE_ORDER,
     CLAUSE_VALUES,
-    CLAUSE_PARTITION, /* of a window; and its ORDER BY: */
+    CLAUSE_PARTITION, /* PARTITION BY of a window */
     CLAUSE_WINDOW_ORDER,
 };
 
-/* A column of the result of NATURAL or USING: one name for both sides. */
+/* A common column of a NATURAL or USING join. One unqualified name stands for both sides. */
 struct merged_column {
     struct slice name;
     struct bound_table *left,
-        *right; /* left is the one that it reads; of an outer join the outer side */
+        *right; /* The name reads `left`, which is the preserved side of an outer join. */
     uint32_t left_column, right_column;
 };
 
-/* What becomes of the views in FROM (bind/view.c). */
+/* How the binder treats views in FROM (sql/bind/view.c). A query keeps them as derived tables. A
+ * statement that changes rows merges the updatable ones. */
 enum scope_views { VIEWS_ARE_KEPT, VIEWS_ARE_MERGED, VIEWS_ARE_INSIDE_OUTER_JOIN };
 
 struct scope {
     struct scope *outer, *parent;
-    struct bound_select *select;     /* NULL: no block (INSERT's values, a lone expression) */
-    struct bound_subquery *subquery; /* whose query the block belongs to, or NULL */
+    struct bound_select *select;     /* NULL outside a query block, as for INSERT's values */
+    struct bound_subquery *subquery; /* the subquery to which this block belongs, or NULL */
     struct bound_query *query;
     struct bound_table **tables;
     uint32_t table_count;
     struct merged_column *merged;
     uint32_t merged_count;
     enum clause clause;
-    /* outer slots of `query` and `subquery` before an aggregate's args (bind/call.c) */
+    /* The numbers of outer slots of `query` and `subquery` before an aggregate's arguments were
+     * bound. They are restored if the aggregate belongs to an outer block (sql/bind/call.c). */
     uint32_t query_outer_mark, subquery_outer_mark;
-    uint32_t aggregate_depth;     /* inside the args of an aggregate */
-    uint8_t allows_aggregates;    /* the clause does */
-    uint8_t is_grouping_known;    /* the block's items are bound: names may mean them */
-    const struct ast_select *ast; /* of `select`, once its items are being bound */
-    const struct expr **chained;  /* results of subqueries that others read by an alias */
+    uint32_t aggregate_depth;  /* nonzero while the arguments of an aggregate are bound */
+    uint8_t allows_aggregates; /* The current clause may contain aggregates. */
+    uint8_t is_grouping_known; /* The select list is bound, so names may refer to its aliases. */
+    /* the syntax tree of `select`, set when binding reaches the select list */
+    const struct ast_select *ast;
+    /* results of select-list subqueries that other subqueries read by alias */
+    const struct expr **chained;
     uint32_t chained_count;
-    uint32_t alias_read_count; /* how often this block has named an alias of a block around it */
-    const struct ast_windows *window_asts; /* WINDOW w AS (..), and the same bound: */
+    /* number of references from this block to aliases of enclosing blocks */
+    uint32_t alias_read_count;
+    /* the WINDOW clause; named_windows holds it in bound form */
+    const struct ast_windows *window_asts;
     struct bound_window **named_windows;
-    struct dependence *dependence; /* on its group keys, once it was asked for (bind/group.c) */
-    /* Indexes on the lists of `select`, for finding a name or an expression that is there. */
+    /* the columns that depend on the group keys, computed on first use (sql/bind/group.c) */
+    struct dependence *dependence;
+    /* Hash indexes on the lists of `select`. They find a name or an equal expression without a
+     * linear search. */
     struct hash_index item_names, item_exprs, group_keys, aggregates, window_calls, window_items;
-    uint32_t written_window_count; /* named ones and those after OVER */
-    const char *window_name;       /* whose specification is being bound; or NULL */
-    uint32_t window_depth;         /* inside the args of a window function */
-    struct bound_insert *insert;   /* VALUES(c), row alias */
+    uint32_t written_window_count; /* windows in the WINDOW clause and after OVER */
+    const char *window_name;       /* the window whose specification is being bound, or NULL */
+    uint32_t window_depth;         /* nonzero while the arguments of a window function are bound */
+    /* the INSERT whose new row VALUES(c) and the row alias read, or NULL */
+    struct bound_insert *insert;
     const struct ast_insert *insert_ast;
-    struct bound_table *hidden_target; /* INSERT's table: its columns mean the new row's */
-    enum scope_views views; /* of a statement that changes rows, or of a view in one: merged */
+    /* If this is set, the names of its columns refer to the row that is being written. */
+    struct bound_table *hidden_target;
+    enum scope_views views; /* how views in this scope's FROM are treated */
 };
 
-/* A view whose tables stand in the statement (bind/view.c). */
+/* A view whose tables can be merged into the statement that names it (sql/bind/view.c). */
 struct merged_view {
-    const struct bind_input *input;        /* for names inside of it */
-    const struct bound_security *security; /* as whom its tables are read */
-    struct scope scope;                    /* its FROM, as it was written */
-    const struct bound_select *select;     /* its block: items, tables, conditions */
-    const struct ast_expr *where;          /* or NULL */
-    const struct bound_table *target;      /* the one of its tables that the statement changes */
+    const struct bind_input *input; /* the default database and collation for the view's text */
+    /* the account whose privileges apply to the view's tables */
+    const struct bound_security *security;
+    struct scope scope;                /* the tables and views that its FROM names */
+    const struct bound_select *select; /* its bound query block */
+    const struct ast_expr *where;      /* the syntax tree of its WHERE, or NULL */
+    const struct bound_table *target;  /* the base table that the statement changes through it */
     enum bind_view_check check;
     uint8_t is_temptable;
 };
 
-/* WITH: names of common tables, innermost first. */
+/* The common table expressions (CTEs) of one WITH clause. `outer` is the enclosing WITH clause. */
 struct cte_scope {
     struct cte_scope *outer;
     struct bound_cte **ctes;
@@ -98,24 +110,24 @@ struct cte_scope {
     struct hash_index names;
 };
 
-/* A query block and its hint comment (bind/hint.c). */
+/* A query block and its optimizer hint comment (sql/bind/hint.c). */
 struct bind_block {
     struct bound_select *select;
-    struct slice hints, name; /* QB_NAME, or select#n */
-    const uint8_t *source;    /* where it begins */
-    uint32_t number;          /* n, in the order of the text */
+    struct slice hints, name; /* `name` is set by QB_NAME, and is select#n otherwise. */
+    const uint8_t *source;    /* start of the block in the SQL text */
+    uint32_t number;          /* the n of select#n, in the order of the SQL text */
 };
 
-/* The expression of a generated column that an index has, for the next condition, too
- * (bind/generated.c). */
+/* The expression of an indexed generated column. It is parsed and bound once per statement, and
+ * then compared with each candidate expression (sql/bind/generated.c). */
 struct bind_computed {
     const struct bound_table *table;
     uint32_t column;
-    const struct ast_expr *ast; /* NULL: it cannot be read */
-    const struct expr *expr;    /* over the table's columns, once the statement reads them all */
+    const struct ast_expr *ast; /* NULL if the stored text does not parse */
+    const struct expr *expr;    /* NULL until the statement reads all columns that it names */
 };
 
-/* What the select lists of a view's text stand for when it is made (BIND-VIEW-5). */
+/* The select lists of a view that is being created, with each * expanded (BIND-VIEW-5). */
 struct view_stars {
     struct ast_query *query;
     struct view_items {
@@ -134,33 +146,40 @@ struct binder {
     struct scope *scope;
     struct cte_scope *ctes;
     uint32_t view_depth;
-    const struct bound_security *security; /* of the view that is being bound */
-    uint32_t select_depth;                 /* blocks that are being bound */
-    uint8_t names_a_target;    /* what is named is written, not read: no SELECT privilege */
+    /* the security context of the view that is being bound, or NULL */
+    const struct bound_security *security;
+    uint32_t select_depth; /* number of nested query blocks that are being bound */
+    /* Names are resolved as targets of a write, so they need no SELECT privilege. */
+    uint8_t names_a_target;
     uint8_t target_privileges; /* needed on a table that is named while names_a_target is set */
-    uint8_t is_stored_text;    /* of a table: may call internal functions, but no stored ones */
-    struct bound_table *named; /* that the last column's name meant: a view's is of its tables */
+    /* The expression comes from a table definition. It may call internal functions, but no stored
+     * functions. */
+    uint8_t is_stored_text;
+    struct bound_table *named; /* the table or view in which the last column name was found */
     uint32_t named_column;
-    /* The nodes that the text has, and the nodes of the bound trees, in which aliases, columns of
-     * views and repeated operands are written out (bind_admit). */
+    /* The number of expression nodes in the SQL text, and the number after aliases, view columns
+     * and repeated operands are expanded. bind_admit limits the second by the first. */
     uint64_t written_count, expanded_count;
-    uint32_t query_depth; /* of the deepest query that the current one contains or reads so far */
-    uint32_t view_count, inner_view_count; /* references in the statement itself, and in views */
-    struct hash_index accesses, matches;   /* on the lists of `statement` */
+    /* depth of the deepest query that the current query contains or reads so far */
+    uint32_t query_depth;
+    /* references to views in the statement itself, and inside views */
+    uint32_t view_count, inner_view_count;
+    struct hash_index accesses, matches; /* hash indexes on the lists of `statement` */
     struct bind_block *blocks;
     uint32_t block_count;
     struct bind_computed *computed;
     uint32_t computed_count;
-    uint8_t has_hints;        /* of some block */
-    struct view_stars *stars; /* NULL: no view is made */
+    uint8_t has_hints;        /* Some query block has a hint comment. */
+    struct view_stars *stars; /* NULL unless a view is being created */
 };
 
 /* ---- bind.c ---- */
 
 void binder_open(struct binder *binder, const struct bind_input *input);
 
-/* One more item at the end of an array in the arena that has room for the next power of two;
- * zeroed. */
+/* Appends one zeroed item to an array in the arena, and returns it. `items` is the address of the
+ * array pointer. The capacity is implied by the count (4, 8, 16, ..), so the array must have been
+ * built by this function. Growing moves the array. */
 void *bind_push_bytes(struct arena *arena, void *items, uint32_t *count, size_t each);
 #define BIND_PUSH(arena, items, count)                                                             \
     ((__typeof__(*(items)))bind_push_bytes((arena), (items), (count), sizeof **(items)))
@@ -170,17 +189,18 @@ uint32_t bind_new_slot(struct binder *binder);
 static inline void bind_count(const struct binder *binder, uint64_t step_count) {
     waiter_count(binder->input->waiter, step_count * (BIND_NODE_EFFORT / 16));
 }
-/* Called for every node. It yields now and then, and fails if the statement was killed or has used
- * up its stack or memory. */
+/* Counts the work of binding one node, and yields the fiber when its time slice is used up. Fails
+ * if the statement was killed or has exhausted its stack or memory. */
 MUST_USE enum status bind_pause(struct binder *binder);
-/* Measures a new use of an expression, and refuses one that is too deep or too large to be walked.
+/* Measures a new use of an expression, and refuses one that is too deep or too large to traverse.
  * `expanded_before` is binder->expanded_count from before its arguments were bound. */
 MUST_USE enum status bind_admit(struct binder *binder, struct expr *expr, uint64_t expanded_before);
 /* Describes an array for base/hash_index.h. The key is at the start of each item, unless the caller
  * sets key_offset. */
 struct hashed_list bind_list(const struct binder *binder, const void *items, size_t item_bytes,
                              uint32_t count, uint64_t (*hash)(const void *key));
-/* Parses text from the dictionary, and yields meanwhile. */
+/* Returns parser options for SQL text from the dictionary: no placeholders, and the parser may
+ * yield. */
 static inline struct parse_input bind_parse_input(const struct binder *binder, struct slice text) {
     return (struct parse_input){
         .text = text, .mode = PARSE_NO_PARAMETERS, .waiter = binder->input->waiter};
@@ -188,17 +208,21 @@ static inline struct parse_input bind_parse_input(const struct binder *binder, s
 struct slice bind_copy(struct binder *binder, struct slice text);
 const char *bind_text(struct binder *binder, struct slice text);
 const char *bind_clause_name(const struct binder *binder);
+/* Records that the statement needs `privileges` on a table or view. They are checked after binding.
+ */
 void bind_need(struct binder *binder, const struct bound_table *table, uint32_t privileges);
-/* For one of its columns, which may do instead of the table. */
+/* Records that the statement needs `privileges` on one column. A grant on that column is enough. */
 void bind_need_column(struct binder *binder, const struct bound_table *table, uint32_t column,
                       uint32_t privileges);
-/* Its columns were not named one by one, but meant as a whole: errors are about the table. */
-/* Notes SELECT on the table, and on the tables behind it if it is a merged view. */
+/* Records SELECT on the table, and on its underlying tables if it is a merged view. */
 void bind_need_rows(struct binder *binder, const struct bound_table *named);
-/* Notes that the tables in scope were searched in vain for a column that was to be read. */
+/* Records on the tables in scope that an unknown column was looked for, so that the privilege check
+ * can choose the error. */
 void bind_need_unknown(struct binder *binder, const struct ast_expr *column);
+/* Records that all columns are used at once, as by *. An error then names the table, not a column.
+ */
 void bind_need_whole(struct binder *binder, const struct bound_table *table, uint32_t privileges);
-/* Places that a quotient has more than what is divided: div_precision_increment. */
+/* Returns div_precision_increment: the decimal places that a quotient has beyond its dividend. */
 uint32_t bind_quotient_places(const struct binder *binder);
 struct function_call bind_call_of(struct binder *binder, struct expr *expr);
 
@@ -206,57 +230,58 @@ struct function_call bind_call_of(struct binder *binder, struct expr *expr);
 
 void bind_note_block(struct binder *binder, struct bound_select *select, struct slice hints,
                      const uint8_t *source);
-/* When all blocks are bound. */
+/* Applies the optimizer hints. It runs after all query blocks are bound. */
 MUST_USE enum status bind_hint_comments(struct binder *binder);
 
 /* ---- check.c ---- */
 
-/* The scope in which a name is a column of the row in the making: VALUES nodes, whose slots begin
- * at row.new_row_slot. */
+/* A scope in which names refer to columns of the row that is being written. They become EXPR_VALUES
+ * nodes, whose slots begin at row.new_row_slot. */
 struct row_scope {
     struct scope scope;
     struct bound_insert row;
-    struct bind_input input; /* BIND-CHECK-1 */
+    struct bind_input input; /* a copy that does not depend on the connection (BIND-CHECK-1) */
     const struct bind_input *outer;
 };
 void row_scope_open(struct binder *binder, struct row_scope *own, struct bound_table *table);
 void row_scope_close(struct binder *binder, struct row_scope *own);
 
-/* All that the table enforces. */
+/* Binds all enforced CHECK constraints of the table. */
 MUST_USE enum status bind_checks(struct binder *binder, struct bound_table *table,
                                  struct bound_checks *out);
-/* Only those that an UPDATE of these columns can break. */
+/* Binds the CHECK constraints of an UPDATE's target, and puts first those that the UPDATE can
+ * violate. */
 MUST_USE enum status bind_target_checks(struct binder *binder, struct bound_target *target);
 
-/* ---- expr.c: any expression; literal.c, operator.c, call.c: parts of it ---- */
+/* ---- expressions: expr.c, literal.c, operator.c, call.c ---- */
 
 MUST_USE enum status bind_expr(struct binder *binder, const struct ast_expr *ast,
                                struct expr **out);
 MUST_USE enum status bind_exprs(struct binder *binder, struct ast_expr *const *list, uint32_t count,
                                 struct expr **out);
-/* As a condition: splits ANDs into the list. */
+/* Binds a condition and appends its conjuncts to the list. `ast` may be NULL. */
 MUST_USE enum status bind_condition(struct binder *binder, const struct ast_expr *ast,
                                     struct expr ***list, uint32_t *count);
 MUST_USE enum status bind_scalar(struct binder *binder,
-                                 const struct expr *expr); /* 1241 for rows */
+                                 const struct expr *expr); /* ER_OPERAND_COLUMNS (1241) for a row */
 MUST_USE enum status bind_literal_expr(struct binder *binder, const struct ast_expr *ast,
                                        struct expr **out);
 MUST_USE enum status bind_parameter(struct binder *binder, uint32_t ordinal, struct expr **out);
 MUST_USE enum status bind_operator(struct binder *binder, const struct ast_expr *ast,
                                    struct expr **out);
-/* args are bound; makes the node. */
+/* Builds a comparison of two bound operands, which may be rows. */
 MUST_USE enum status bind_compare(struct binder *binder, enum program_op op, struct expr *left,
                                   struct expr *right, struct expr **out);
 MUST_USE enum status bind_cast(struct binder *binder, const struct ast_expr *ast,
                                struct expr **out);
-/* CONVERT(a USING x), BINARY a. */
+/* Builds the cast for CONVERT(a USING x) or BINARY a. */
 MUST_USE enum status bind_convert(struct binder *binder, struct expr *arg, uint16_t collation,
                                   struct expr **out);
 enum program_op bind_comparison_op(enum ast_expr_kind kind);
-/* Numbers that are bound, in arithmetic. */
+/* Builds an arithmetic node over bound operands, and derives its type. */
 struct expr *bind_arithmetic_of(struct binder *binder, enum arithmetic_op op, struct expr **args,
                                 uint32_t count);
-/* bind/type.c: the type after AS in CAST. */
+/* Resolves the target type of a CAST (sql/bind/type.c). */
 MUST_USE enum status bind_cast_type(const struct ast_type *ast, uint16_t default_collation,
                                     struct arena *arena, struct diagnostics *diagnostics,
                                     struct column_type *type_out);
@@ -264,7 +289,7 @@ MUST_USE enum status bind_collate(struct binder *binder, const struct ast_expr *
                                   struct expr **out);
 MUST_USE enum status bind_call(struct binder *binder, const struct ast_expr *ast,
                                struct expr **out);
-/* A function by name with args that are bound. */
+/* Builds a call of the named built-in scalar function with bound arguments. */
 MUST_USE enum status bind_function(struct binder *binder, const char *name, struct expr **args,
                                    uint32_t arg_count, struct expr **out);
 MUST_USE enum status bind_call_syntax(struct binder *binder, const struct ast_expr *ast,
@@ -276,57 +301,64 @@ struct expr *bind_constant_text(struct binder *binder, const char *text);
 
 void scope_open(struct binder *binder, struct scope *scope, struct scope *outer);
 void scope_close(struct binder *binder, struct scope *scope);
-/* The column of the table as an expression; gives it its slot (SQL-BIND-1). */
+/* Returns an expression that reads the column. The first use assigns the column's slot
+ * (SQL-BIND-1). */
 struct expr *bind_column_of(struct binder *binder, struct bound_table *table, uint32_t column);
 MUST_USE enum status bind_column(struct binder *binder, const struct ast_expr *ast,
                                  struct expr **out);
-/* VALUES(c): the new row's column, of the scope's INSERT. */
+/* Returns an expression that reads a column of the new row of the scope's INSERT, as VALUES(c)
+ * does. */
 struct expr *bind_new_row_column(struct binder *binder, struct scope *scope, uint32_t column);
-/* The same for a column that an expression names. That needs SELECT, since it can reveal the
- * column's default. */
+/* Works like bind_new_row_column, and also records the SELECT privilege. Reading the new row needs
+ * it, because the value can reveal the column's default. */
 struct expr *bind_read_new_row(struct binder *binder, struct scope *scope, uint32_t column);
-/* By the name that INSERT's table or view has for it; -1: none. */
+/* Returns the base table column that has this name in INSERT's target table or view, or -1. */
 int32_t bind_find_new_column(const struct scope *scope, struct slice name);
-/* By name among the table's visible columns; -1: none. */
+/* Returns the position of the column with this name, or -1. Hidden columns are not found. */
 int32_t bound_find_column(const struct bound_table *table, struct slice name);
-/* 1054 with the name as it was written. */
+/* Raises ER_BAD_FIELD_ERROR (1054) with the column's name as it was written. */
 MUST_USE enum status bind_tell_unknown(struct binder *binder, const struct ast_expr *ast);
-/* Keys of groups and windows have a TIMESTAMP as it is stored: the same by the session's clock. */
+/* Group and window keys hold a TIMESTAMP as it is stored, in UTC. Returns a node that reads such a
+ * key in the session's time zone, or `key` itself for other types. */
 struct expr *bind_by_clock(struct binder *binder, struct expr *key);
-/* The item of the select list that a name means, or -1. As in MySQL it is the first with that name
- * that is no plain column; two different columns before it are ambiguous (count_out 2). */
+/* Returns the select item that a name refers to, or -1. As in MySQL, the first item with that name
+ * that is not a plain column wins. Two different columns before it make the name ambiguous, and
+ * *count_out is then 2. */
 int32_t bind_named_item(struct binder *binder, struct scope *scope, struct slice name,
                         uint32_t *count_out);
-/* Every subquery between the scope and where it is `found` reads that slot (SQL-BIND-2). */
+/* Records `slot` as an outer reference of every subquery between the current scope and the scope
+ * `found` (SQL-BIND-2). */
 void bind_note_outer(struct binder *binder, const struct scope *found, uint32_t slot);
-/* A query reads of the blocks around it what an arm in parentheses does. */
+/* Adds the outer references of a parenthesized operand to the query that contains it. */
 void bind_inherit_outer(struct binder *binder, struct bound_query *query,
                         const struct bound_query *arm);
-/* The name as written: a.b.c */
+/* Returns the column's name as it was written, such as "db.t.c". */
 const char *bind_column_text(struct binder *binder, const struct ast_expr *ast);
-/* Do the schema and table of a qualified name mean this table? */
+/* Returns whether the qualifiers of a column name refer to this table. `schema` may be empty. */
 bool bind_table_is(const struct bound_table *table, struct slice schema, struct slice name);
-/* NULL: none. */
+/* Returns the scope's table with this name or alias, or NULL. */
 struct bound_table *scope_find_table(const struct scope *scope, struct slice schema,
                                      struct slice name);
 
 /* ---- bind/from.c ---- */
 
-/* Names of a derived table's or a CTE's columns: the list's, or the query's items'; none may stand
- * twice. */
+/* Returns the column names of a derived table or CTE: those of `list` if it is not empty, otherwise
+ * those of the query's items. A repeated name raises ER_DUP_FIELDNAME (1060). */
 MUST_USE enum status bind_column_names(struct binder *binder, const struct bound_query *query,
                                        const struct ast_identifiers *list, struct hash_index *index,
                                        const struct slice **out);
 
 MUST_USE enum status bind_from(struct binder *binder, const struct ast_table_refs *refs,
                                struct bound_from **out);
-/* Checks `privileges` on a table that the statement itself names; 0 means SELECT or UPDATE. */
+/* Checks `privileges` on a table that the statement itself names. 0 means that either SELECT or
+ * UPDATE is enough. */
 MUST_USE enum status bind_authorize(struct binder *binder, const struct ast_name *written,
                                     uint32_t privileges);
 /* These return the privileges that bind_authorize checks on the statement's targets. */
 uint8_t bind_insert_privileges(const struct ast_insert *ast);
 uint8_t bind_update_privileges(const struct ast_update *ast);
-/* The session's own table that the name means, or NULL. */
+/* Returns the session's temporary table with this name, or NULL. Views never see temporary tables.
+ */
 const struct table *bind_temporary(const struct binder *binder, const struct ast_name *name);
 MUST_USE enum status bind_named_table(struct binder *binder, const struct ast_name *name,
                                       struct slice alias, struct bound_table **out);
@@ -335,10 +367,11 @@ MUST_USE enum status bind_named_table(struct binder *binder, const struct ast_na
 
 MUST_USE enum status bind_match(struct binder *binder, const struct ast_expr *ast,
                                 struct expr **out);
-/* Of these conditions only the truth counts. */
+/* Counts the MATCH calls that are whole conditions. Those do not need a relevance score. */
 void bind_note_match_conditions(struct binder *binder, struct expr *const *conditions,
                                 uint32_t count);
-/* ORDER BY relevance for a block that has no order (BIND-MATCH-2); NULL: it gets none. */
+/* Returns the implicit ORDER BY relevance of a full-text query (BIND-MATCH-2), or NULL if the block
+ * does not qualify. */
 const struct ast_orders *bind_match_order(struct binder *binder, const struct ast_select *ast,
                                           const struct bound_select *select);
 
@@ -346,76 +379,83 @@ const struct ast_orders *bind_match_order(struct binder *binder, const struct as
 
 MUST_USE enum status bind_json_value(struct binder *binder, const struct ast_expr *ast,
                                      struct expr **out);
-/* Fills a new table with what JSON_TABLE says. */
+/* Binds a JSON_TABLE, and sets the document and the columns of the new `table`. */
 MUST_USE enum status bind_json_table(struct binder *binder, const struct ast_table_ref *ref,
                                      struct bound_table *table);
 
 /* ---- bind/query.c, bind/select.c, bind/group.c, bind/subquery.c ---- */
 
-/* Where a query stands. */
+/* The context in which a query is bound. */
 struct query_context {
-    struct bound_subquery *owner; /* whose query it is, or NULL */
-    struct scope *outer;          /* whose names it sees, or NULL */
-    struct bound_cte *cte;        /* that it defines, or NULL */
-    struct merged_view *view;     /* whose block it is, if that may become the statement's */
+    struct bound_subquery *owner; /* the subquery whose query this is, or NULL */
+    struct scope *outer;          /* the scope whose names the query can see, or NULL */
+    struct bound_cte *cte;        /* the CTE that the query defines, or NULL */
+    struct merged_view *view;     /* the view that the query defines, if that view may be merged */
     const struct ast_identifiers *cte_columns;
 };
 MUST_USE enum status bind_query(struct binder *binder, const struct ast_query *ast,
                                 const struct query_context *context, struct bound_query **out);
 MUST_USE enum status bind_limit(struct binder *binder, const struct ast_expr *ast,
                                 struct expr **out);
-/* WITH before UPDATE and DELETE, too: opens the scope, which the caller closes by binder->ctes =
- * scope->outer. */
-/* Searches one WITH clause, as far as it is bound. Returns NULL if it lacks the name. */
+/* Returns the CTE with this name among those of one WITH clause that are bound so far, or NULL. */
 struct bound_cte *bind_find_cte(struct binder *binder, struct cte_scope *scope, struct slice name);
+/* Binds a WITH clause, which may be NULL, and makes its names visible. The caller ends their scope
+ * by setting binder->ctes to scope->outer. */
 MUST_USE enum status bind_with(struct binder *binder, const struct ast_with *with,
                                struct scope *outer, struct cte_scope *scope);
 struct select_context {
     const struct ast_select *ast;
-    const struct ast_orders *order; /* that applies to this block alone, or NULL */
+    /* the ORDER BY if this block is the query's only one, or NULL */
+    const struct ast_orders *order;
     const struct ast_locks *locks;
-    struct bound_query *query; /* gets the order */
+    struct bound_query *query; /* receives the bound ORDER BY */
     const struct query_context *at;
 };
 MUST_USE enum status bind_select(struct binder *binder, const struct select_context *context,
                                  struct bound_select **out);
-/* ORDER BY of UPDATE and DELETE, and anything else that is ordered by expressions of the scope. */
+/* Binds the ORDER BY of an UPDATE or DELETE. Its keys are expressions over the current scope. */
 MUST_USE enum status bind_order(struct binder *binder, const struct ast_orders *ast,
                                 struct bound_order **order_out, uint32_t *count_out);
-/* Is it a position, ORDER BY 2? Then its number, from 1. */
+/* Returns whether a key is a position, as in ORDER BY 2. If so, *number_out is that position, from
+ * 1. */
 bool bind_ordinal(const struct ast_expr *ast, uint64_t *number_out);
-/* Of a query's column, for who reads it: a literal gives way to a table's collation, also from a
- * derived table, and COLLATE has its way. */
+/* Returns the coercibility that a query's result column has in an outer query. The item's own
+ * coercibility is kept, so a literal still loses against a column's collation and COLLATE still
+ * wins. */
 uint8_t bind_item_coercibility(const struct bound_item *item);
 void bind_finish_item(struct binder *binder, struct bound_item *item);
-/* Above the grouping: replaces group keys by their slots and checks the rest. `number`: of the
- * expression in its list, from 1. */
+/* Rewrites an expression for evaluation after grouping: replaces group keys by their slots, and
+ * checks the remaining columns against ONLY_FULL_GROUP_BY. `list` and `number` (from 1) locate the
+ * expression in error messages. */
 MUST_USE enum status bind_lift(struct binder *binder, struct bound_select *select,
                                struct expr **expr, const char *list, uint32_t number);
-/* Keeps the results of the block's chained subqueries that run below the grouping for the readers
- * above it. */
+/* Carries through the grouping the results of subqueries that run before it and that other
+ * subqueries read by alias. */
 MUST_USE enum status bind_lift_chained(struct binder *binder, struct bound_select *select);
 /* Returns true if the subquery reads the outer slot only through aliases of the select list. */
 bool bind_reads_by_alias(const struct bound_subquery *subquery, uint32_t slot);
-/* Returns the first group key of the scope's block that is alike and is no column, or -1. */
+/* Returns the position of the first group key that matches `expr`, or -1. A plain column never
+ * matches. */
 int32_t bind_find_key(struct binder *binder, struct scope *scope, const struct expr *expr);
 /* Hashes the arguments of a struct bound_aggregate. */
 uint64_t bind_hash_aggregate(const void *aggregate);
-/* A group key's value above the grouping. */
+/* Returns an expression that reads a group key's value after grouping. */
 struct expr *bind_key_slot(struct binder *binder, const struct bound_select *select, uint32_t key);
 struct bound_aggregate *bind_add_aggregate(struct binder *binder, struct scope *scope,
                                            const struct bound_aggregate *aggregate);
 
 /* ---- bind/window.c ---- */
 
-/* WINDOW w AS (..): before the select list, which names them. */
+/* Binds the WINDOW clause. It runs before the select list is bound, which refers to these windows.
+ */
 MUST_USE enum status bind_windows(struct binder *binder, const struct ast_windows *ast);
-/* f(..) OVER .. */
+/* Binds f(..) OVER .., and returns a node that reads the result's slot. */
 MUST_USE enum status bind_window_call(struct binder *binder, const struct ast_expr *ast,
                                       const struct function *function, struct expr **out);
-/* Does the expression read a result of the block's window functions? */
+/* Returns whether the expression reads the result of one of the block's window functions. */
 bool bind_reads_window(const struct bound_select *select, const struct expr *expr);
-/* When the block is bound and it is known whether it is grouped (BOUND-5). */
+/* Gives window keys and arguments their slots (BOUND-5). It runs at the end of the block, when it
+ * is known whether the block is grouped. */
 MUST_USE enum status bind_finish_windows(struct binder *binder, struct bound_select *select);
 
 /* ---- bind/change.c, bind/modify.c ---- */
@@ -423,103 +463,120 @@ MUST_USE enum status bind_finish_windows(struct binder *binder, struct bound_sel
 MUST_USE enum status bind_insert(struct binder *binder, const struct ast_insert *ast);
 MUST_USE enum status bind_update(struct binder *binder, const struct ast_update *ast);
 MUST_USE enum status bind_delete(struct binder *binder, const struct ast_delete *ast);
-/* 1288; `what`: the statement. */
+/* Raises ER_NON_UPDATABLE_TABLE (1288). `what` is the statement's keyword, such as "UPDATE". */
 MUST_USE enum status bind_tell_not_updatable(struct binder *binder, const struct bound_table *table,
                                              const char *what);
-/* The value that a column is set to. DEFAULT is the column's expression when it has one. */
+/* Binds the value assigned to a column. DEFAULT becomes the column's default expression, if it has
+ * one. */
 MUST_USE enum status bind_assigned(struct binder *binder, const struct bound_table *table,
                                    uint32_t column, const struct ast_expr *ast, struct expr **out);
-/* A generated column takes DEFAULT only (3105). */
+/* Raises ER_NON_DEFAULT_VALUE_FOR_GENERATED_COLUMN (3105) if a generated column is assigned
+ * anything but DEFAULT. */
 MUST_USE enum status bind_check_generated(struct binder *binder, const struct bound_table *table,
                                           uint32_t column, const struct expr *value);
-/* In a block without groups all subqueries are those of its rows. */
+/* Moves the per-group subqueries of an ungrouped block to its per-row list. */
 void bind_join_subqueries(struct binder *binder, struct bound_select *source);
-/* An expression that the dictionary keeps as text. */
+/* Parses and binds an expression that the dictionary stores as SQL text. */
 MUST_USE enum status bind_stored_text(struct binder *binder, struct slice text, struct expr **out);
-/* DO a, b: a query without tables whose rows nobody sees. */
+/* Binds DO a, b as a query without tables. Its row is not sent to the client. */
 MUST_USE enum status bind_do(struct binder *binder, const struct ast_exprs *exprs);
 
-/* Takes an ast that is ANY, IN, EXISTS or a query in parentheses. */
+/* Binds a subquery expression: ANY, ALL, IN, EXISTS or a query in parentheses. */
 MUST_USE enum status bind_subquery(struct binder *binder, const struct ast_expr *ast,
                                    struct expr **out);
 
 /* ---- bind/generated.c ---- */
 
-/* The table's generated columns, or those that read a column whose byte in `changed` is set. */
+/* Binds the table's generated columns. If `changed` (one byte per column) is not NULL, out->columns
+ * gets only those that depend on a changed column, and they are marked in `changed` too. */
 MUST_USE enum status bind_generated(struct binder *binder, struct bound_table *table,
                                     uint8_t *changed, struct bound_generated *out);
-/* The generated column that an index has for the expression; the expression itself when there is
- * none, or where no index matters. */
+/* Returns an indexed generated column that is defined by the same expression. Returns `expr` itself
+ * if there is none, or if the current clause cannot use an index. */
 struct expr *bind_indexed(struct binder *binder, struct expr *expr);
-/* The expression of a generated column, or what it casts to an array, over the table's own columns;
- * NULL: the statement does not read them. */
+/* Returns the bound expression of a generated column. For a multi-valued index, that is the
+ * document inside the cast. Returns NULL unless the statement reads all columns that the expression
+ * names. */
 const struct bind_computed *bind_computed_of(struct binder *binder, struct bound_table *table,
                                              uint32_t column);
-/* The statement's expression with the values that its parameters have now, where `own` has
- * constants of the same value: then the plan is for these values alone. */
+/* Returns a copy of `expr` in which a parameter is replaced by the constant at the same position in
+ * `own`, if their values are equal. A replacement prevents the plan from being cached. */
 struct expr *bind_with_values(struct binder *binder, struct expr *expr, const struct expr *own);
-/* bind/array.c: what a row that is written has in the list of a multi-valued index. */
+/* Binds the expression that computes a written row's list of keys for a multi-valued index
+ * (sql/bind/array.c). */
 MUST_USE enum status bind_array_keys(struct binder *binder, const struct table_definition *table,
                                      const struct index_definition *index, struct expr **out);
-/* When the call searches an array, its table gets to know its multi-valued indexes. */
+/* If the call searches a JSON array of a base table, adds that table's multi-valued indexes to
+ * bound_table.arrays for the planner. */
 void bind_array_search(struct binder *binder, struct expr *call);
-/* Of an UPDATE's target, when all its assignments are known. */
+/* Binds the generated columns of an UPDATE's target, after all its assignments are bound. */
 MUST_USE enum status bind_target_generated(struct binder *binder, struct bound_target *target);
 
 /* ---- bind/view.c ---- */
 
-/* `table` has its names and kind BASE; it becomes DERIVED or VIEW, without column names yet. */
+/* Binds a view's query. `table` comes in with its names set and the kind BOUND_BASE. It leaves as
+ * BOUND_DERIVED or BOUND_VIEW, and the caller then names its columns. */
 MUST_USE enum status bind_view(struct binder *binder, const struct bind_view *found,
                                struct bound_table *table);
-/* How many tables FROM has for the name. */
+/* Returns how many tables this entry adds to the join: more than one for a merged join view. */
 uint32_t bind_table_weight(const struct bound_table *table);
-/* The view's FROM; its conditions and subqueries are the block's now. */
+/* Returns a merged view's FROM tree, and adds its WHERE conditions and subqueries to the current
+ * block. */
 struct bound_from *bind_view_from(struct binder *binder, const struct bound_table *table);
-/* The block's tables are those of the scope, and for a view those behind it. */
+/* Sets the block's table list to the scope's tables, with each merged view replaced by its tables.
+ */
 void bind_take_tables(struct binder *binder, struct bound_select *select);
 struct expr *bind_view_column(struct binder *binder, const struct bound_table *table,
                               uint32_t column);
 /* Gives an UPDATE or DELETE of one table the ORDER BY of the outermost view that has one. */
 void bind_view_order(struct binder *binder, const struct bound_table *table,
                      struct bound_modify *modify);
-/* A column of the named table is read; `expr`: what it is. */
+/* Records SELECT on a column of a table or view. For a merged view, it also records SELECT on the
+ * base columns in `expr`, the column's expression. */
 void bind_need_read(struct binder *binder, const struct bound_table *named, uint32_t column,
                     const struct expr *expr);
-/* `target` is changed through the name. */
+/* Records `privileges` on the named table or view, and on the base table `target` that is changed
+ * through it. */
 void bind_need_target(struct binder *binder, const struct bound_table *named,
                       const struct bound_table *target, uint32_t privileges);
-/* So is its column, which has a name of its own in the named table. */
+/* A column of a table or view, by position. */
 struct column_place {
     const struct bound_table *table;
     uint32_t column;
 };
+/* Records `privileges` on a written column of the named table or view, and on its base column. */
 void bind_need_written(struct binder *binder, struct column_place named, struct column_place target,
                        uint32_t privileges);
-/* The column of a table that the expression is, with COLLATE or without; NULL: it is none. */
+/* Returns the base table column that the expression is, ignoring COLLATE, or NULL if it is none. */
 const struct expr *bind_stored_column(const struct expr *expr);
-/* The same of a view's column. */
+/* Returns the base table column that a merged view's column is, or NULL if the column is computed.
+ */
 const struct expr *bind_view_item(const struct bound_table *named, uint32_t column);
-/* 1393 when another table was changed through the same view. */
+/* Sets the base table that is changed through a view. Raises ER_VIEW_MULTIUPDATE (1393) if the
+ * statement already changes another table through that view. */
 MUST_USE enum status bind_view_target(struct binder *binder, const struct bound_table *named,
                                       const struct bound_table *target);
-/* 1393 when the value reads another of the view's tables than the one that is changed. */
+/* Raises ER_VIEW_MULTIUPDATE (1393) if `value` reads a table of the view other than the one that is
+ * changed. */
 MUST_USE enum status bind_view_reads(struct binder *binder, const struct bound_table *named,
                                      const struct expr *value);
-/* All columns are columns of tables, and none is there twice. */
+/* Returns whether all columns of a merged view are base table columns, and none occurs twice. */
 bool bind_view_is_insertable(const struct bound_table *named);
-/* What WITH CHECK OPTION asks for, with the subqueries that it needs. */
+/* Binds the conditions of WITH CHECK OPTION, and appends their subqueries to the list. */
 MUST_USE enum status bind_view_check(struct binder *binder, const struct bound_table *named,
                                      struct bound_view_check *check,
                                      struct bound_subquery ***subqueries, uint32_t *subquery_count);
 
 /* ---- bind/target.c ---- */
 
-/* The table or see-through view by which a subquery reads the table; NULL: none does. */
+/* Returns the table or mergeable view through which one of the subqueries reads `target`, or NULL.
+ */
 const struct bound_table *bind_find_reader(const struct bound_table *target,
                                            struct bound_subquery *const *subqueries,
                                            uint32_t count);
 
-/* 1093 or 1443 when a subquery reads the table that the statement changes by that name. */
+/* Raises ER_UPDATE_TABLE_USED (1093) if one of the subqueries reads the table that the statement
+ * changes, or ER_VIEW_PREVENT_UPDATE (1443) if a view is involved. */
 MUST_USE enum status bind_check_target(struct binder *binder, const struct bound_table *named,
                                        const struct bound_table *target,
                                        struct bound_subquery *const *subqueries, uint32_t count);
