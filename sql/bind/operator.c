@@ -1,20 +1,24 @@
-/* bind/operator.c: comparisons, arithmetic, CASE, casts: operands of what type, a result of what
- * type?
+/* operator.c: type rules for comparisons, IN, BETWEEN, LIKE, arithmetic, CASE and casts.
  *
- *   (OPERATOR-1) Rows compare column by column: (a, b) = (c, d) is a = c AND b = d, (a, b) < (c, d)
- *       is a < c OR (a = c AND b < d); only scalar comparisons remain behind the binder.
- *   (OPERATOR-2) Types of arithmetic: DOUBLE when an operand is, else DECIMAL, else BIGINT,
- *       unsigned when one is. Digits as the manual gives them: sums one more than the longer
- *       operand, products all of both, quotients four places more.
+ *   (OPERATOR-1) A row comparison is expanded column by column. (a, b) = (c, d) becomes a = c AND b
+ *       = d, and (a, b) < (c, d) becomes a < c OR (a = c AND b < d). Only scalar comparisons reach
+ *       the planner.
+ *   (OPERATOR-2) Arithmetic gives a DOUBLE if an operand is floating-point, otherwise a DECIMAL if
+ *       an operand is one or the operator is /, and otherwise a BIGINT, which is unsigned if an
+ *       operand is. As in MySQL, a sum has one more digit than its longer operand, a product has
+ *       the digits of both, and a quotient has div_precision_increment more decimal places than its
+ *       dividend.
  */
 #include "sql/bind/private.h"
 #include "sql/expr/bits.h"
 #include "sql/expr/geometry/args.h"
 #include "sql/expr/in_set.h"
 
-#define NEGATED_DIGITS 20 /* of 2^64 */
+#define NEGATED_DIGITS 20 /* decimal digits of 2^64 */
 
-#define ROW_COLUMNS_MAX 64 /* that are compared: (a, b, ..) < (c, d, ..) is as deep as it is long */
+/* The most columns in a row comparison. The expansion of (a, b, ..) < (c, d, ..) gets deeper with
+ * each column. */
+#define ROW_COLUMNS_MAX 64
 
 static void set_truth(struct expr *expr) {
     expr->type = column_type_bigint(0);
@@ -60,7 +64,8 @@ static enum program_op strict_of(enum program_op op) {
     return op == PROGRAM_GE ? PROGRAM_GT : op;
 }
 
-/* (OPERATOR-1), for < and its kin: from the last column to the first. */
+/* Expands <, <=, > or >= on rows into a lexicographic comparison (OPERATOR-1). The tree is built
+ * from the last column to the first. */
 static enum status compare_rows_by_order(struct binder *binder, enum program_op op,
                                          const struct expr *left, const struct expr *right,
                                          struct expr **out) {
@@ -145,7 +150,8 @@ static struct expr *negate_if(struct binder *binder, const struct ast_expr *ast,
     return negation;
 }
 
-/* Rows, or items of several families: each item is compared by itself. */
+/* Expands IN into an OR of equalities. This serves rows, and lists whose items need different
+ * comparison types. */
 static enum status in_as_or(struct binder *binder, const struct ast_expr *ast,
                             struct expr *const *args, struct expr **out) {
     uint32_t count = ast->arg_count - 1;
@@ -167,7 +173,7 @@ static bool list_is_constant(const struct expr *expr) {
     return true;
 }
 
-/* Column k of the rows as an IN of its own. */
+/* Returns an IN node over one column of the rows. The first row is the left operand. */
 static struct expr *column_of_rows(struct binder *binder, struct expr *const *rows, uint32_t count,
                                    uint32_t column) {
     struct expr *in = expr_new(binder->arena, EXPR_IN, count);
@@ -182,8 +188,8 @@ static bool are_rows_like_first(struct expr *const *args, uint32_t count) {
     return true;
 }
 
-/* A long list of constant rows, whose columns hold values of one family each, is hashed. *out stays
- * NULL when it is none. */
+/* Binds (a, b) IN ((1, 2), ..) for a hash lookup. The list must be long and constant, and each
+ * column must have one comparison type. Otherwise *out is NULL, and the caller expands the IN. */
 static enum status bind_in_rows(struct binder *binder, const struct ast_expr *ast,
                                 const struct expr *in, struct expr **out) {
     uint32_t count = in->arg_count;
@@ -247,7 +253,9 @@ static enum status bind_between(struct binder *binder, const struct ast_expr *as
     return STATUS_OK;
 }
 
-/* Is the escape character known now? ASCII is the same in all character sets. */
+/* Returns whether the escape character of LIKE is known at bind time. A constant can be used
+ * without conversion if it is ASCII or already in the pattern's character set. *code_out is
+ * UINT32_MAX if the constant is not a valid escape. */
 static bool is_known_escape(const struct expr *like, const struct expr *escape,
                             uint32_t *code_out) {
     if (escape->kind != EXPR_CONSTANT || escape->value.kind != VALUE_STRING) return false;
@@ -260,8 +268,8 @@ static bool is_known_escape(const struct expr *like, const struct expr *escape,
     return true;
 }
 
-/* ESCAPE 'x': one character, known now; or ESCAPE ?, and whatever else is the same for all rows:
- * the node's third argument. */
+/* Binds the ESCAPE clause of LIKE. A known character is stored in like->operation. Any other
+ * statement constant, such as ?, becomes the node's third argument. */
 static enum status escape_of(struct binder *binder, const struct ast_expr *ast, struct expr *like) {
     bool has_backslash = (binder->input->sql_mode & SQL_MODE_NO_BACKSLASH_ESCAPES) == 0;
     struct expr *escape;
@@ -308,7 +316,7 @@ static uint32_t scale_of(const struct column_type *type) {
     return type->kind == COLUMN_DECIMAL ? type->scale : 0;
 }
 
-/* `places`: more in a quotient than in what is divided. */
+/* Returns the DECIMAL type of a result. `places` is div_precision_increment. */
 static struct column_type decimal_result(enum arithmetic_op op, const struct column_type *a,
                                          const struct column_type *b, uint32_t places) {
     uint32_t whole = MAX(integer_digits(a), integer_digits(b));
@@ -329,7 +337,8 @@ static struct column_type decimal_result(enum arithmetic_op op, const struct col
 
 static bool is_real(const struct column_type *type) { return column_kind_is_real(type->kind); }
 
-/* As many fixed places as the operand that has the most; none when one operand has none. */
+/* Returns the floating-point type of a result. It has the larger of the operands' scales, or no
+ * fixed scale if an operand has none. */
 static struct column_type real_result(enum arithmetic_op op, const struct column_type *a,
                                       const struct column_type *b, uint32_t places) {
     uint32_t a_scale = is_real(a) ? a->scale : scale_of(a);
@@ -390,14 +399,15 @@ static enum arithmetic_op arithmetic_of(const struct binder *binder, enum ast_ex
     UNREACHABLE();
 }
 
-/* Texts become DOUBLE with a warning for rubbish. */
+/* Casts a string operand to a number. The cast warns if the string is not numeric. */
 static struct expr *operand_of(struct binder *binder, struct expr *arg) {
     if (!coerce_is_text(arg)) return arg;
     struct column_type number = coerce_number_type(arg);
     return coerce_cast_telling(binder->arena, arg, &number);
 }
 
-/* As long as the longest operand; of a shift and of ~ as the first. */
+/* Sets the type of a bit operation on binary strings. The result is as long as the longest operand,
+ * or as the first operand for a shift or ~. */
 static struct expr *bits_of_strings(struct expr *expr) {
     bool is_combined = expr->kind == EXPR_ARITHMETIC && expr->operation != ARITHMETIC_SHIFT_LEFT &&
                        expr->operation != ARITHMETIC_SHIFT_RIGHT;
@@ -452,7 +462,8 @@ static enum status bind_arithmetic(struct binder *binder, const struct ast_expr 
     return STATUS_OK;
 }
 
-/* -9223372036854775809 is a DECIMAL: an unsigned literal that is negated has more than 63 bits. */
+/* Casts an integer constant or parameter to DECIMAL if its negation may not fit a BIGINT, as in
+ * -9223372036854775809. */
 static struct expr *negatable(struct binder *binder, struct expr *arg) {
     static const uint64_t least = (uint64_t)INT64_MAX + 1;
     bool is_large = arg->kind == EXPR_PARAMETER && column_kind_is_integer(arg->type.kind) &&
@@ -482,8 +493,8 @@ static enum status bind_negate(struct binder *binder, const struct ast_expr *ast
     expr->type = is_bits ? column_type_bigint(COLUMN_UNSIGNED) : coerce_number_type(expr->args[0]);
     if (is_real(&expr->type)) expr->type = column_type_real(expr->type.scale);
     if (!is_bits) expr->type.flags &= (uint8_t)~COLUMN_UNSIGNED;
-    bool has_sign =
-        expr->args[0]->kind == EXPR_CONSTANT; /* its digits are counted with room for one */
+    /* As in MySQL, negating a constant adds no width for the sign. */
+    bool has_sign = expr->args[0]->kind == EXPR_CONSTANT;
     if (!is_bits && !has_sign && expr->type.length > 0) expr->type.length++;
     expr->coercibility = COERCE_NUMERIC;
     expr_inherit(expr);
@@ -494,7 +505,7 @@ static enum status bind_negate(struct binder *binder, const struct ast_expr *ast
 
 /* ---- CASE ---- */
 
-/* A JSON operand of CASE is compared as text or as number, whichever the other side is. */
+/* Casts a JSON operand of a simple CASE to a string or a number, to match the WHEN value. */
 static struct expr *when_operand(struct binder *binder, struct expr *operand,
                                  const struct expr *value) {
     static const struct column_type number = {
@@ -504,7 +515,7 @@ static struct expr *when_operand(struct binder *binder, struct expr *operand,
     return coerce_cast(binder->arena, operand, &number);
 }
 
-/* The condition of one WHEN. */
+/* Binds the condition of one WHEN. With an `operand`, the condition is operand = value. */
 static enum status bind_when(struct binder *binder, const struct ast_expr *when,
                              struct expr *operand, struct expr **out) {
     struct expr *value;
@@ -518,7 +529,7 @@ static enum status bind_when(struct binder *binder, const struct ast_expr *when,
     return bind_scalar(binder, value);
 }
 
-/* Without an ELSE it is NULL. */
+/* Binds the ELSE of a CASE, which is NULL if it is omitted. */
 static enum status bind_else(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
     static const struct column_type null_type = {.kind = COLUMN_NULL,
                                                  .collation = COLLATION_BINARY};
@@ -580,7 +591,8 @@ static struct expr *cast_node(struct binder *binder, struct expr *arg,
     return expr_fold(binder->arena, cast);
 }
 
-/* CHAR, BINARY: without a length as long as the operand may be. */
+/* Returns the type of a cast to CHAR or BINARY. Without a length, it is as long as the operand can
+ * be. */
 static struct column_type text_cast_type(const struct expr *arg, const struct column_type *type,
                                          uint32_t length) {
     uint64_t chars = length != CAST_NO_LENGTH ? length : coerce_text_length(arg);
@@ -629,8 +641,8 @@ static enum status tell_mismatch(struct binder *binder, const struct collation *
                              collation_charset(of)->name);
 }
 
-/* The operand under another collation of its character set; a column stays a column when it is its
- * own. */
+/* Binds `a COLLATE c`. The collation must belong to the operand's character set. If the operand
+ * already has it, no cast is added, so a column remains usable with its index. */
 enum status bind_collate(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
     const struct collation *collation = collation_find_name(ast->name);
     struct expr *arg;
@@ -661,7 +673,7 @@ enum status bind_collate(struct binder *binder, const struct ast_expr *ast, stru
     return STATUS_OK;
 }
 
-/* BINARY a. */
+/* Binds the prefix operator BINARY. */
 static enum status bind_binary(struct binder *binder, const struct ast_expr *ast,
                                struct expr **out) {
     struct expr *arg;

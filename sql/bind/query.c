@@ -1,20 +1,21 @@
-/* bind/query.c: a whole query: WITH, the arms of UNION, EXCEPT and INTERSECT, ORDER BY and LIMIT
- * over them.
+/* query.c: binding of query expressions: WITH, set operations, and their ORDER BY and LIMIT.
  *
- * A query of one plain block has that block's items and order. The arms of several agree on a type
- * for each column: every arm's item is cast to it, and the query has items of its own, without
- * expressions, whose slots the union fills.
+ * The operands of UNION, EXCEPT and INTERSECT are called arms. A query with a single SELECT shares
+ * that block's select items. With several arms, each column gets a common type, and every arm's
+ * item is cast to it. The query then has items of its own, which have slots but no expressions.
  *
- *   (BIND-QUERY-1) The names are the first arm's.
- *   (BIND-QUERY-2) ORDER BY of a union names its columns or their positions; other expressions are
- *       1235.
- *   (BIND-QUERY-3) A recursive CTE's columns are those of its arms before the first that reads it;
- *       the values of later arms are converted as if they were inserted into such columns.
+ *   (BIND-QUERY-1) The result columns have the names of the first arm's columns.
+ *   (BIND-QUERY-2) The ORDER BY of a set operation sees only the result columns, by name or
+ *       position. It may use them in expressions, but a subquery raises ER_NOT_SUPPORTED_YET
+ *       (1235).
+ *   (BIND-QUERY-3) A recursive CTE takes its column types from its non-recursive arms, which come
+ *       first. Values of the later arms are converted as if they were inserted into such columns.
  */
 #include "sql/bind/private.h"
 
-/* (STACK-2) Common tables are bound one after the other, but a walk follows their references. MySQL
- * counts them among its 63 levels of nesting. */
+/* The deepest nesting of queries (STACK-2). CTEs are bound one after the other, but later passes
+ * recurse through their references, so a chain of CTEs counts as nesting. MySQL counts it towards
+ * its 63 levels. */
 #define QUERY_DEPTH_MAX 128
 
 /* ---- WITH ---- */
@@ -26,7 +27,7 @@ static enum status bind_cte(struct binder *binder, const struct ast_cte *ast, st
     binder->query_depth = 0;
     enum status status = bind_query(binder, ast->query, &context, &cte->query);
     cte->depth = binder->query_depth;
-    binder->query_depth = outer_depth; /* It counts for the queries that read it. */
+    binder->query_depth = outer_depth; /* The CTE's depth is added where it is referenced. */
     cte->is_open = 0;
     return status;
 }
@@ -55,7 +56,7 @@ enum status bind_with(struct binder *binder, const struct ast_with *with, struct
         cte->is_open = 1;
         cte->around = binder->scope;
         scope->ctes[i] = cte;
-        if (with->is_recursive) scope->count = i + 1; /* it may read itself */
+        if (with->is_recursive) scope->count = i + 1; /* The CTE may refer to itself. */
         enum status status = bind_cte(binder, &with->items[i], outer, cte);
         if (status != STATUS_OK) return status;
         scope->count = i + 1;
@@ -63,14 +64,14 @@ enum status bind_with(struct binder *binder, const struct ast_with *with, struct
     return STATUS_OK;
 }
 
-/* ---- arms ---- */
+/* ---- operands of set operations ---- */
 
 struct arms {
     const struct ast_query *ast;
     const struct query_context *context;
     struct bound_query *query;
     const struct ast_orders
-        *order;                    /* that belongs to the arm: it is the only one; NULL otherwise */
+        *order; /* the query's ORDER BY if this is its only arm, otherwise NULL */
     const struct ast_locks *locks; /* the locking clauses, for the last arm; NULL for the others */
 };
 
@@ -102,7 +103,7 @@ static enum status bind_rows(struct binder *binder, const struct ast_rows *rows,
     return status;
 }
 
-/* TABLE t is SELECT * FROM t. */
+/* Returns the syntax tree of SELECT * FROM t, for the statement TABLE t. */
 static struct ast_select *select_of_table(struct binder *binder, const struct ast_name *name) {
     struct ast_select *select = arena_new(binder->arena, struct ast_select);
     struct ast_table_ref *ref = arena_new(binder->arena, struct ast_table_ref);
@@ -171,9 +172,10 @@ static enum status bind_arm(struct binder *binder, const struct arms *arms,
     return diagnostics_error(binder->diagnostics, ER_WRONG_NUMBER_OF_COLUMNS_IN_SELECT);
 }
 
-/* ---- columns that several arms share ---- */
+/* ---- common column types ---- */
 
-/* The column of an arm as an expression; of VALUES the first row's. */
+/* Returns an expression for one column of a set operation's operand. For VALUES it is the first
+ * row's. */
 static struct expr *arm_column(struct binder *binder, const struct bound_arm *arm,
                                uint32_t column) {
     if (arm->select != NULL) return arm->select->items[column].expr;
@@ -191,7 +193,7 @@ static struct expr *arm_column(struct binder *binder, const struct bound_arm *ar
 struct column_target {
     const struct column_type *type;
     struct slice name;
-    bool is_stored; /* BIND-QUERY-3 */
+    bool is_stored; /* Convert as for storing into a table column (BIND-QUERY-3). */
 };
 
 static struct expr *cast_to_target(struct binder *binder, struct expr *expr,
@@ -236,7 +238,7 @@ static void cast_query_column(struct binder *binder, struct bound_query *query, 
     item->is_nullable = is_nullable;
 }
 
-/* (BIND-QUERY-1) Without an expression, with a slot of its own. */
+/* Gives a result column of a set operation a new slot and the first arm's name (BIND-QUERY-1). */
 static void own_item(struct binder *binder, const struct bound_query *query, uint32_t column,
                      struct bound_item *item) {
     const struct bound_arm *first = &query->arms[0];
@@ -249,7 +251,7 @@ static void own_item(struct binder *binder, const struct bound_query *query, uin
         item->name = slice_of_text(arena_printf(binder->arena, "column_%u", (unsigned)column));
 }
 
-/* One type for the column over the first `arm_count` arms. */
+/* Finds the common type of a column over the first `arm_count` arms, and casts them to it. */
 static enum status unite_column(struct binder *binder, struct bound_query *query, uint32_t column,
                                 uint32_t arm_count) {
     uint32_t count = 0, most = 0;
@@ -291,7 +293,8 @@ static enum status unite(struct binder *binder, struct bound_query *query, uint3
     return STATUS_OK;
 }
 
-/* BIND-QUERY-3: before an arm is bound that may read the CTE. */
+/* Fixes a CTE's column names and types from the arms bound so far. It runs before each further arm,
+ * because that arm may refer to the CTE (BIND-QUERY-3). */
 static enum status open_recursion(struct binder *binder, const struct arms *arms,
                                   uint32_t arm_count) {
     if (arms->context->cte == NULL || arm_count == 0) return STATUS_OK;
@@ -306,8 +309,8 @@ static enum status open_recursion(struct binder *binder, const struct arms *arms
 
 #define TEMPORARY_VARCHAR_CHARS_MAX 512
 
-/* Returns the type that MySQL's temporary table has for a column of the first arms. A column of
- * NULLs is a VARBINARY(0), and a long string is a TEXT or a BLOB. */
+/* Returns the column type that MySQL's temporary table would have for a recursive CTE. A column of
+ * NULLs becomes VARBINARY(0), and a long string becomes TEXT or BLOB. */
 static struct column_type stored_type(const struct column_type *type) {
     if (type->kind == COLUMN_NULL) return coerce_text_type(0, COLLATION_BINARY);
     bool is_varying = type->kind == COLUMN_VARCHAR || type->kind == COLUMN_VARBINARY;
@@ -316,7 +319,8 @@ static struct column_type stored_type(const struct column_type *type) {
                                 .collation = type->collation};
 }
 
-/* BIND-QUERY-3 */
+/* Converts the values of a CTE's recursive arms to the types of its first `seed_count` arms
+ * (BIND-QUERY-3). */
 static void store_recursive_arms(struct binder *binder, const struct bound_cte *cte,
                                  uint32_t seed_count) {
     struct bound_query *query = cte->query;
@@ -329,8 +333,9 @@ static void store_recursive_arms(struct binder *binder, const struct bound_cte *
     }
 }
 
-/* Checks an arm from the first recursive one on. It has named the CTE `reference_count` times. A
- * round sees only the rows of the round before, so other forms would give wrong answers. */
+/* Checks an arm of a recursive CTE, from the first recursive arm on. The arm has named the CTE
+ * `reference_count` times. Each iteration sees only the rows of the previous one, so the refused
+ * forms would give wrong results. */
 static enum status check_recursive_arm(struct binder *binder, const struct bound_cte *cte,
                                        const struct bound_arm *arm, uint32_t reference_count) {
     const struct bound_select *select = arm->select;
@@ -410,7 +415,8 @@ static struct expr *union_column(struct binder *binder, const struct bound_query
     return slot;
 }
 
-/* To the keys of ORDER BY, a union's columns are the aliases of a block without tables. */
+/* Returns a query block without tables whose items are a set operation's result columns. ORDER BY
+ * can then resolve their names as aliases. */
 static struct bound_select *union_columns(struct binder *binder, const struct bound_query *query) {
     struct bound_select *columns = arena_new(binder->arena, struct bound_select);
     columns->items = arena_array(binder->arena, struct bound_item, query->column_count);
@@ -492,7 +498,8 @@ static enum status bind_tail(struct binder *binder, const struct arms *arms) {
     return status;
 }
 
-/* The CTE of a plain query, which cannot read itself, gets its names at the end. */
+/* Sets a CTE's column names after its whole query is bound. A non-recursive CTE may have none yet.
+ */
 static enum status close_cte(struct binder *binder, const struct query_context *context,
                              const struct bound_query *query) {
     if (context->cte == NULL) return STATUS_OK;
@@ -506,7 +513,8 @@ enum status bind_query(struct binder *binder, const struct ast_query *ast,
     struct arms arms = {.ast = ast, .context = context, .query = query};
     struct cte_scope ctes;
     uint8_t names_a_target = binder->names_a_target;
-    binder->names_a_target = context->view != NULL; /* BIND-VIEW-2 */
+    /* A mergeable view needs privileges only for what is used of it (BIND-VIEW-2). */
+    binder->names_a_target = context->view != NULL;
     *out = query;
     const uint32_t outer_depth = binder->query_depth;
     binder->query_depth = 0;

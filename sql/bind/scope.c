@@ -1,20 +1,20 @@
-/* bind/scope.c: what does a name mean?
+/* scope.c: resolution of column names and select list aliases.
  *
- * A column's name is looked for among the tables of its own block, then of the blocks around it,
- * inside out; the first block that has it decides, and there it must be unique. Columns that
- * NATURAL or USING joined are one name. Which tables a name may mean at all is a matter of when it
- * is bound: a scope grows while FROM is bound, from left to right.
+ * A column name is looked up in the tables of its own query block, and then in the enclosing blocks
+ * from the inside out. The first block that has the name decides, and the name must be unique
+ * there. Columns that NATURAL or USING joined count as one. A scope grows while FROM is bound from
+ * left to right, so a name inside FROM sees only the tables before it.
  *
- *   clause       an unqualified name means
- *   GROUP BY     a column of the tables, else an alias of the select list
- *   HAVING       an alias, else a column that is in the select list or a group key
- *   ORDER BY     an alias when it stands alone (bind/select.c), else a column, else an alias
- *   others       a column
- *   a subquery   a column of each block around, inside out, else an alias of that block's select
- *                list as far as it is bound: WHERE and ON see none, the select list those to the
- *                left
+ *     clause       an unqualified name refers to
+ *     GROUP BY     a column of the tables, else an alias of the select list
+ *     HAVING       a group key, else an alias, else a column that is in the select list
+ *     ORDER BY     an alias if it is the whole key (select.c), else a column, else an alias
+ *     others       a column
  *
- * The rules are SQL-BIND-1 and SQL-BIND-2.
+ * In each enclosing block, a subquery tries the columns and then the aliases that are bound so far.
+ * A subquery in WHERE or ON sees no aliases, and one in the select list sees those to its left.
+ *
+ * This file assigns column slots (SQL-BIND-1) and records outer references (SQL-BIND-2).
  */
 #include "sql/bind/private.h"
 #include "sql/common/primary_key.h"
@@ -29,8 +29,8 @@ void scope_close(struct binder *binder, struct scope *scope) {
     binder->scope = scope->parent;
 }
 
-/* _rowid is the primary key, or without one the first unique key that cannot be NULL, when that is
- * one integer column: manual, "CREATE INDEX Statement". */
+/* Returns the column that _rowid refers to, or -1. That is the primary key, or else the first NOT
+ * NULL unique key, if it is a single integer column (MySQL manual, "CREATE INDEX Statement"). */
 static int32_t find_row_id(const struct table_definition *definition) {
     const struct index_definition *primary = primary_key_presented(definition);
     if (primary == NULL || primary->part_count != 1) return -1;
@@ -50,7 +50,7 @@ int32_t bound_find_column(const struct bound_table *table, struct slice name) {
         return table_find_column(table->virtual_table->definition, name);
     }
     const uint32_t count = table->column_count - table->hidden_count;
-    if (table->name_index != NULL) { /* The index is complete, so it needs no arena. */
+    if (table->name_index != NULL) { /* The hash index is complete, so it needs no arena. */
         const struct hashed_list list = {
             .items = table->column_names, .item_bytes = sizeof name, .count = count};
         return (int32_t)hash_index_find_name(table->name_index, list, name);
@@ -63,7 +63,7 @@ int32_t bound_find_column(const struct bound_table *table, struct slice name) {
 
 bool bind_table_is(const struct bound_table *table, struct slice schema, struct slice name) {
     bool (*equal)(struct slice, struct slice) = slice_equal;
-    if (table->kind == BOUND_VIRTUAL) equal = slice_equal_nocase; /* information_schema */
+    if (table->kind == BOUND_VIRTUAL) equal = slice_equal_nocase; /* as in information_schema */
     if (schema.size > 0 && !equal(table->schema, schema)) return false;
     return equal(table->alias, name);
 }
@@ -76,9 +76,9 @@ struct bound_table *scope_find_table(const struct scope *scope, struct slice sch
     return NULL;
 }
 
-/* ---- the node of a column ---- */
+/* ---- column nodes ---- */
 
-/* Of a derived table or a CTE. */
+/* Returns the select item that defines a column of a derived table or CTE. */
 static const struct bound_item *item_of_column(const struct bound_table *table, uint32_t column) {
     return &(table->kind == BOUND_CTE ? table->cte->query : table->query)->items[column];
 }
@@ -105,7 +105,7 @@ struct expr *bind_column_of(struct binder *binder, struct bound_table *table, ui
     CHECK(column < table->column_count);
     if (table->kind == BOUND_VIEW) return bind_view_column(binder, table, column);
     struct bound_column *bound = table->columns[column];
-    if (bound == NULL) { /* SQL-BIND-1 */
+    if (bound == NULL) { /* The first reference assigns the slot (SQL-BIND-1). */
         bound = arena_new(binder->arena, struct bound_column);
         *bound = (struct bound_column){
             .table = table,
@@ -204,14 +204,15 @@ void bind_inherit_outer(struct binder *binder, struct bound_query *query,
         list_slot(binder, &query->outer_slots, &query->outer_slot_count, arm->outer_slots[i]);
 }
 
-/* Of a view's column, all that it is made of. */
+/* Records all slots that `expr` reads as outer references. A merged view's column can be a whole
+ * expression. */
 static void note_read(struct binder *binder, const struct scope *found, const struct expr *expr) {
     bool has_slot = expr->kind == EXPR_COLUMN || expr->kind == EXPR_SLOT;
     if (has_slot) bind_note_outer(binder, found, expr->slot);
     for (uint32_t i = 0; i < expr->arg_count; i++) note_read(binder, found, expr->args[i]);
 }
 
-/* ---- looking up ---- */
+/* ---- lookup ---- */
 
 struct lookup {
     struct slice schema, table, column;
@@ -220,7 +221,8 @@ struct lookup {
     uint32_t count;
 };
 
-/* Is the table's column the right side of a merged one, which stands behind the left side's? */
+/* Returns whether a NATURAL or USING join hides this column from unqualified names, which refer to
+ * the other side's column. */
 static bool is_merged_away(const struct scope *scope, const struct bound_table *table,
                            uint32_t column) {
     for (uint32_t i = 0; i < scope->merged_count; i++) {
@@ -293,7 +295,7 @@ int32_t bind_named_item(struct binder *binder, struct scope *scope, struct slice
     return found;
 }
 
-/* NULL: none. */
+/* Returns the expression of the select item with this name, or NULL. */
 static struct expr *find_named_item(struct binder *binder, struct scope *scope, struct slice name,
                                     uint32_t *count_out) {
     int32_t item = bind_named_item(binder, scope, name, count_out);
@@ -312,7 +314,7 @@ static enum status tell_of_window(struct binder *binder, const struct ast_expr *
                              bind_column_text(binder, ast));
 }
 
-/* Reads the value that `alias` has left in a slot. */
+/* Returns a node that reads slot `place` and has the type of `alias`. */
 static struct expr *slot_like(struct binder *binder, const struct expr *alias, uint32_t place) {
     struct expr *slot = expr_new(binder->arena, EXPR_SLOT, 0);
     slot->slot = place;
@@ -324,7 +326,8 @@ static struct expr *slot_like(struct binder *binder, const struct expr *alias, u
     return slot;
 }
 
-/* An alias of RAND() or f() has one value in HAVING and in the row that comes of it. */
+/* Moves a non-deterministic select item, such as RAND(), into a slot that is filled before HAVING.
+ * HAVING and the result row then see the same value. */
 static struct expr *bind_once(struct binder *binder, struct bound_select *select,
                               struct expr *alias) {
     struct bound_item *early =
@@ -351,7 +354,7 @@ static enum status bind_alias(struct binder *binder, const struct ast_expr *ast,
     bool is_misplaced =
         scope->clause == CLAUSE_GROUP && (is_of_window || (alias->flags & EXPR_HAS_AGGREGATE) != 0);
     bool is_outside = scope->clause != CLAUSE_ORDER || scope->aggregate_depth > 0 ||
-                      scope->window_depth > 0; /* of where their results are known */
+                      scope->window_depth > 0; /* Window results are not available here. */
     if (is_of_window && is_outside && !is_misplaced) return tell_of_window(binder, ast);
     if (scope->aggregate_depth > 0 && (alias->flags & EXPR_HAS_AGGREGATE) != 0)
         return diagnostics_error(binder->diagnostics, ER_INVALID_GROUP_FUNC_USE);
@@ -364,7 +367,8 @@ static enum status bind_alias(struct binder *binder, const struct ast_expr *ast,
     return STATUS_OK;
 }
 
-/* What HAVING and ORDER BY read of a group key that is no column; NULL: it is none. */
+/* Returns a node that reads a group key's slot, if `item` is a computed group key and the block is
+ * binding HAVING or ORDER BY. Returns NULL otherwise. */
 static struct expr *slot_of_key(struct binder *binder, struct scope *found,
                                 const struct expr *item) {
     const struct bound_select *select = found->select;
@@ -375,7 +379,8 @@ static struct expr *slot_of_key(struct binder *binder, struct scope *found,
     return key < 0 ? NULL : bind_key_slot(binder, select, (uint32_t)key);
 }
 
-/* The item once more, for a block inside: grouping replaces parts of the item itself. */
+/* Copies a select item for a subquery that names its alias. The item cannot be shared, because
+ * grouping later rewrites it in place. */
 static struct expr *copy_for_inner(struct binder *binder, struct scope *found,
                                    const struct expr *item) {
     struct expr *key = slot_of_key(binder, found, item);
@@ -387,7 +392,8 @@ static struct expr *copy_for_inner(struct binder *binder, struct scope *found,
     struct expr **args = copy->args;
     *copy = *item;
     copy->args = args;
-    copy->flags &= (uint8_t)~EXPR_HAS_SUBQUERY; /* its result is an outer value like any */
+    /* A subquery's result is an ordinary outer value here. */
+    copy->flags &= (uint8_t)~EXPR_HAS_SUBQUERY;
     if (item->kind == EXPR_SLOT) copy->subquery = NULL;
     if (item->kind == EXPR_COLUMN || item->kind == EXPR_SLOT) {
         note_outer(binder, found, item->slot, READ_BY_ALIAS);
@@ -400,8 +406,10 @@ static struct expr *copy_for_inner(struct binder *binder, struct scope *found,
     return copy;
 }
 
-/* In `SELECT @r AS id, (SELECT @r := parent FROM t WHERE t.id = id)` the subquery reads the value
- * that the item had. The planner computes such a select list in order (plan/user_variable.c). */
+/* Binds a subquery's reference to the alias of a non-deterministic item. In `SELECT @r AS id,
+ * (SELECT @r := parent FROM t WHERE t.id = id)` the subquery must read the value that the item had,
+ * so it reads the item's slot. The planner evaluates such a select list from left to right
+ * (sql/plan/user_variable.c). */
 static enum status bind_varying_alias(struct binder *binder, const struct ast_expr *ast,
                                       struct scope *scope, struct expr **out) {
     if (scope->clause != CLAUSE_FIELDS)
@@ -417,7 +425,7 @@ static enum status bind_varying_alias(struct binder *binder, const struct ast_ex
     return STATUS_OK;
 }
 
-/* An aggregate of the block may also stand in a subquery of the item. */
+/* Returns whether a select item reads an aggregate of its block, directly or inside a subquery. */
 static bool reads_aggregate(const struct bound_select *select, const struct expr *item) {
     const struct bound_subquery *subquery = item->kind == EXPR_SLOT ? item->subquery : NULL;
     bool reads = (item->flags & EXPR_HAS_AGGREGATE) != 0;
@@ -429,7 +437,8 @@ static bool reads_aggregate(const struct bound_select *select, const struct expr
     return reads;
 }
 
-/* Is the name an alias that a select list around defines only after the subquery? */
+/* Returns whether the name is an alias that an enclosing select list defines only after the
+ * subquery. */
 static bool is_forward_reference(const struct scope *scope, struct slice name) {
     for (; scope != NULL; scope = scope->outer) {
         if (scope->ast == NULL || scope->is_grouping_known) continue;
@@ -441,7 +450,8 @@ static bool is_forward_reference(const struct scope *scope, struct slice name) {
     return false;
 }
 
-/* An alias of a block around. NOT_FOUND: it has none of that name. */
+/* Binds a reference to an alias of an enclosing block. Returns STATUS_NOT_FOUND if that block has
+ * no such alias. */
 static enum status bind_outer_alias(struct binder *binder, const struct ast_expr *ast,
                                     struct scope *scope, struct expr **out) {
     uint32_t count;
@@ -461,7 +471,8 @@ static enum status bind_outer_alias(struct binder *binder, const struct ast_expr
     return STATUS_OK;
 }
 
-/* HAVING names what a group has: columns of the select list and group keys. */
+/* Returns whether a column is a select item or a group key. Outside aggregates, HAVING may name
+ * only those. */
 static bool is_in_result(const struct scope *scope, const struct expr *column) {
     const struct bound_select *select = scope->select;
     for (uint32_t i = 0; i < select->item_count; i++) {
@@ -475,8 +486,8 @@ static bool is_in_result(const struct scope *scope, const struct expr *column) {
     return false;
 }
 
-/* HAVING prefers the group's key to a select item that hides it under its name. How many different
- * ones have the name? */
+/* Finds the group key that is a column with this name, and returns how many different ones there
+ * are. HAVING prefers such a key to a select item with the same alias. */
 static uint32_t find_key(const struct scope *scope, struct slice name, struct expr **out) {
     const struct bound_select *select = scope->select;
     uint32_t count = 0;
@@ -534,7 +545,8 @@ int32_t bind_find_new_column(const struct scope *scope, struct slice name) {
     return is_its_own ? (int32_t)expr->column : -1;
 }
 
-/* The columns of INSERT's row: `VALUES (1, a + 1)`, `AS new (x, y)`. -1: it does not mean one. */
+/* Returns the column of INSERT's new row that a name refers to, or -1. Such names occur inside
+ * VALUES (1, a + 1), and with a row alias such as AS new (x, y). */
 static int32_t new_row_find(const struct scope *scope, const struct lookup *lookup) {
     const struct ast_insert *ast = scope->insert_ast;
     bool is_alias = ast->row_alias.size > 0 && slice_equal(ast->row_alias, lookup->table);
@@ -555,9 +567,10 @@ static int32_t new_row_find(const struct scope *scope, const struct lookup *look
     return -1;
 }
 
-/* ---- a name ---- */
+/* ---- resolving a column name ---- */
 
-/* GROUP BY takes the one that the select list shows under its name. */
+/* Handles a name that matches several columns. GROUP BY takes the column that the select list has
+ * under that name. Anywhere else the name is ambiguous. */
 static enum status found_several(struct binder *binder, const struct ast_expr *ast,
                                  struct scope *scope, const struct lookup *lookup,
                                  struct expr **out) {
@@ -604,7 +617,8 @@ static enum status lookup_scope(struct binder *binder, const struct ast_expr *as
     return lookup->count == 0 ? STATUS_NOT_FOUND : found_column(binder, ast, scope, lookup, out);
 }
 
-/* Counts the linear searches that a name may need: stored columns, joined ones and group keys. */
+/* Charges the linear searches of one name lookup (table columns, USING columns and group keys) to
+ * the fiber's work budget. */
 static void count_search(const struct binder *binder) {
     uint64_t step_count = 0;
     for (const struct scope *scope = binder->scope; scope != NULL; scope = scope->outer) {

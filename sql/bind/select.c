@@ -1,14 +1,13 @@
-/* bind/select.c: one query block, SELECT .. FROM .. WHERE .. GROUP BY .. HAVING, and the ORDER BY
- * that belongs to it.
+/* select.c: binding of one query block, with its ORDER BY and its locking clauses.
  *
- * In the order of binding, which is that of the scope's growth: FROM, WHERE, WINDOW, select list,
- * GROUP BY, HAVING, ORDER BY. Then it is known whether the block is grouped; if so, everything
- * above the grouping is lifted (bind/group.c).
+ * The clauses are bound in the order in which their names become visible: FROM, WHERE, WINDOW, the
+ * select list, GROUP BY, HAVING and ORDER BY. Only then is it known whether the block is grouped.
+ * If it is, the expressions that are evaluated after grouping are rewritten (sql/bind/group.c).
  *
- *   (BIND-SELECT-1) ORDER BY reads items. An expression that is no item becomes a hidden one,
- *       behind those that the client sees.
- *   (BIND-SELECT-2) A subquery of the select list belongs above the grouping, in a block without
- *       one to the rows.
+ *   (BIND-SELECT-1) ORDER BY reads select items. A key that is not in the select list becomes a
+ *       hidden item, which follows the items that the client sees.
+ *   (BIND-SELECT-2) A subquery in the select list runs once per group, or once per row if the block
+ *       is not grouped.
  */
 #include <stdlib.h>
 
@@ -16,9 +15,9 @@
 #include "sql/common/primary_key.h"
 #include "sql/parse/ast_make.h"
 
-/* ---- items ---- */
+/* ---- select items ---- */
 
-/* Wire flags of a stored column. */
+/* Returns the MySQL protocol's column flags for a table column. */
 static uint16_t origin_flags(const struct table_definition *definition, uint32_t column) {
     const struct column_definition *c = &definition->columns[column];
     uint32_t flags = 0;
@@ -72,8 +71,9 @@ uint8_t bind_item_coercibility(const struct bound_item *item) {
     return MIN(own, (uint8_t)COERCE_LITERAL);
 }
 
-/* Operators that keep rows write them back into the items' slots, with bytes of their own that
- * are gone when they end: the block around would be left with those. */
+/* Returns whether the slot belongs to an enclosing block. A select item must not share such a slot.
+ * Operators that buffer rows write them back into the items' slots and free that memory when they
+ * finish, which would leave the outer block with dangling pointers. */
 static bool is_of_outer_block(const struct binder *binder, uint32_t slot) {
     const struct bound_query *query = binder->scope == NULL ? NULL : binder->scope->query;
     if (query != NULL) bind_count(binder, query->outer_slot_count / 8);
@@ -82,14 +82,14 @@ static bool is_of_outer_block(const struct binder *binder, uint32_t slot) {
     return false;
 }
 
-/* Type and slot of an item whose expr is final (BOUND-4). */
+/* Sets the type, slot and origin of a select item whose expression is final (BOUND-4). */
 void bind_finish_item(struct binder *binder, struct bound_item *item) {
     const struct expr *expr = item->expr;
     bool is_slot = (expr->kind == EXPR_SLOT && expr->places != PLACES_CUT) ||
                    (expr->kind == EXPR_COLUMN && expr->type.kind != COLUMN_TIMESTAMP);
     item->type = expr->type;
     item->is_nullable = (expr->flags & EXPR_NULLABLE) != 0;
-    if (item->is_read_by_subquery) return; /* it has its slot already */
+    if (item->is_read_by_subquery) return; /* The item already has its slot. */
     item->slot =
         is_slot && !is_of_outer_block(binder, expr->slot) ? expr->slot : bind_new_slot(binder);
     if (expr->kind == EXPR_COLUMN) item_origin(item);
@@ -104,7 +104,8 @@ static struct bound_item *item_push(struct binder *binder, struct bound_select *
     return BIND_PUSH(binder->arena, &select->items, count);
 }
 
-/* The literal 0x41 alone is a binary string. */
+/* Casts a select item that is just a hexadecimal or bit literal, such as 0x41, to a binary string.
+ */
 static struct expr *shown(struct binder *binder, struct expr *expr) {
     bool is_literal = expr->type.kind == COLUMN_BIT && expr->coercibility == COERCE_LITERAL;
     return is_literal ? coerce_text(binder->arena, expr, COLLATION_BINARY) : expr;
@@ -122,7 +123,7 @@ static enum status bind_item(struct binder *binder, const struct ast_select_item
     return STATUS_OK;
 }
 
-/* ---- * ---- */
+/* ---- expansion of * ---- */
 
 static enum status star_column(struct binder *binder, struct bound_select *select,
                                struct bound_table *table, uint32_t column) {
@@ -138,14 +139,14 @@ static enum status star_column(struct binder *binder, struct bound_select *selec
 }
 
 static bool is_shown(const struct bound_table *table, uint32_t column) {
-    if (table->column_names != NULL) /* no base table */
+    if (table->column_names != NULL) /* The table has no definition with column options. */
         return column < table->column_count - table->hidden_count;
     const struct table_definition *definition =
         table->kind == BOUND_BASE ? table->base->definition : table->virtual_table->definition;
     return (definition->columns[column].options & (COLUMN_INVISIBLE | COLUMN_HIDDEN)) == 0;
 }
 
-/* What * stands for, in order. */
+/* The columns to which a * expands, in order. */
 struct star {
     struct star_column {
         struct bound_table *table;
@@ -156,7 +157,7 @@ struct star {
 
 enum merge_side { NOT_MERGED, MERGED_LEFT, MERGED_RIGHT };
 
-/* Is the column one that this join made one with a column of its other side? */
+/* Returns whether the column is one of this join's USING or NATURAL columns, and on which side. */
 static enum merge_side merge_side_of(const struct scope *scope, const struct bound_from *join,
                                      const struct star_column *column) {
     for (uint32_t i = 0; i < join->merged_count; i++) {
@@ -178,8 +179,8 @@ static void star_take(struct binder *binder, const struct bound_from *join, cons
 
 static void star_of_from(struct binder *binder, const struct bound_from *from, struct star *star);
 
-/* What was merged comes first, once; an exchanged join (FROM-1) without merged columns shows its
- * sides as they were written. */
+/* Expands * over a join. The USING or NATURAL columns come first, once each. A RIGHT JOIN (FROM-1)
+ * without such columns shows its sides in the order in which they were written. */
 static void star_of_join(struct binder *binder, const struct bound_from *join, struct star *star) {
     struct star left = {0}, right = {0};
     star_of_from(binder, join->left, &left);
@@ -205,7 +206,7 @@ static void star_of_from(struct binder *binder, const struct bound_from *from, s
         star_of_table(binder, from->table, star);
 }
 
-/* False: there is no table of that name. */
+/* Expands * or t.* into `star`. Returns false if no table in scope has the name t. */
 static bool star_find(struct binder *binder, const struct ast_select_item *ast,
                       const struct bound_select *select, struct star *star) {
     const struct scope *scope = binder->scope;
@@ -236,7 +237,8 @@ static enum status bind_star(struct binder *binder, const struct ast_select_item
                              bind_text(binder, ast->table));
 }
 
-/* `table`.`column`, with the schema where another table has the same name. */
+/* Returns a select item for `table`.`column`. The database is added if another table in scope has
+ * the same name. */
 static struct ast_select_item item_of_star(const struct binder *binder,
                                            const struct star_column *column) {
     const struct scope *scope = binder->scope;
@@ -252,7 +254,7 @@ static struct ast_select_item item_of_star(const struct binder *binder,
     return (struct ast_select_item){.expr = expr, .source = name};
 }
 
-/* The select list of a view that is made, with columns for its stars. */
+/* Saves the select list of a view that is being created, with each * expanded to its columns. */
 static void stars_keep(struct binder *binder, const struct ast_select *ast,
                        const struct bound_select *select) {
     struct view_stars *stars = binder->stars;
@@ -289,7 +291,7 @@ static enum status bind_items(struct binder *binder, const struct ast_select *as
 
 /* ---- GROUP BY ---- */
 
-#define ROLLUP_KEYS_MAX 127 /* This is MySQL's limit. Each row joins one group for each key. */
+#define ROLLUP_KEYS_MAX 127 /* MySQL's limit. Each row is added to one more group per key. */
 
 bool bind_ordinal(const struct ast_expr *ast, uint64_t *number_out) {
     bool is_number = ast->kind == AST_EXPR_LITERAL && ast->literal.kind == AST_LITERAL_INTEGER;
@@ -321,8 +323,8 @@ static enum status bind_key(struct binder *binder, const struct ast_expr *ast,
     return status == STATUS_OK ? bind_scalar(binder, *out) : status;
 }
 
-/* A key is computed below the grouping, and so are its subqueries, which the select list put above
- * (bind/subquery.c). */
+/* Moves the subqueries in a group key from the per-group list to the per-row list, because keys are
+ * computed before grouping. They are in the per-group list if the key is a select item. */
 static void move_key_subqueries(struct binder *binder, struct bound_select *select,
                                 const struct expr *key) {
     for (uint32_t i = 0; i < key->arg_count; i++) {
@@ -365,7 +367,7 @@ static enum status bind_group(struct binder *binder, const struct ast_select *as
         bool is_column = key->kind == EXPR_COLUMN;
         select->group[i] = key;
         select->group_slots[i] = is_column ? key->slot : bind_new_slot(binder);
-        if (is_column && key->eval != expr_eval_slot) { /* the slot keeps what the row holds */
+        if (is_column && key->eval != expr_eval_slot) { /* Group a TIMESTAMP by its UTC value. */
             struct expr *raw = arena_new(binder->arena, struct expr);
             *raw = *key;
             raw->eval = expr_eval_slot;
@@ -378,7 +380,8 @@ static enum status bind_group(struct binder *binder, const struct ast_select *as
 
 /* ---- ORDER BY (BIND-SELECT-1) ---- */
 
-/* An alias, or a position, of the select list: which item? -1: neither. */
+/* Finds the select item that an ORDER BY key names by alias or position. *item_out is -1 for other
+ * keys. */
 static enum status order_item(struct binder *binder, const struct ast_expr *ast,
                               const struct bound_select *select, int32_t *item_out) {
     uint64_t number;
@@ -418,7 +421,8 @@ static bool is_item_slot(const struct bound_select *select, uint32_t slot) {
     return false;
 }
 
-/* Do the select items tell the value of `expr`, which may be made of them? */
+/* Returns whether the select items determine the value of `expr`. With DISTINCT, ONLY_FULL_GROUP_BY
+ * requires that of an ORDER BY key. */
 static bool follows_from_items(struct binder *binder, const struct expr *expr) {
     const struct bound_select *select = binder->scope->select;
     if (find_item(binder, expr) >= 0) return true;
@@ -454,8 +458,8 @@ static int32_t add_hidden_item(struct binder *binder, struct bound_select *selec
     return item;
 }
 
-/* A stored TIMESTAMP orders by the moment, not by what the clock showed: in autumn an hour comes
- * twice. */
+/* Returns a hidden item that holds the UTC value if `item` is a TIMESTAMP column, and otherwise
+ * `item`. Local time would sort wrongly in the hour that repeats when daylight saving time ends. */
 static int32_t moment_of_item(struct binder *binder, struct bound_select *select, int32_t item) {
     const struct expr *expr = item < 0 ? NULL : select->items[item].expr;
     bool is_moment = expr != NULL && expr->kind == EXPR_COLUMN && expr->eval == expr_eval_timestamp;
@@ -466,8 +470,9 @@ static int32_t moment_of_item(struct binder *binder, struct bound_select *select
     return add_hidden_item(binder, select, moment);
 }
 
-/* Item numbers for the order; -1: it orders nothing. That is a constant; and in a query of one
- * group whatever need not be computed for something else's sake. */
+/* Finds or adds the select item for each ORDER BY key. items[i] is -1 for a key that cannot affect
+ * the order: a constant, or any key of a query with a single group. In such a query a key is still
+ * computed if it has a subquery or the block has window functions. */
 static enum status bind_order_items(struct binder *binder, const struct ast_orders *ast,
                                     struct bound_select *select, int32_t *items) {
     binder->scope->clause = CLAUSE_ORDER;
@@ -538,10 +543,10 @@ enum status bind_order(struct binder *binder, const struct ast_orders *ast,
     return STATUS_OK;
 }
 
-/* ---- locks ---- */
+/* ---- locking clauses ---- */
 
-/* As in MySQL, the clause reaches the tables of a view that can be merged, but not those of other
- * views, of derived tables, or of subqueries. */
+/* Applies FOR UPDATE or FOR SHARE to a table. As in MySQL, the clause reaches the tables of a
+ * mergeable view, but not those of other views, derived tables or subqueries. */
 static void lock_table(struct binder *binder, struct bound_table *table,
                        const struct ast_lock *lock) {
     const uint32_t privileges =
@@ -603,7 +608,7 @@ static enum status lift_all(struct binder *binder, struct bound_select *select) 
     return STATUS_OK;
 }
 
-/* BIND-SELECT-2 */
+/* Moves the per-group subqueries of an ungrouped block to its per-row list (BIND-SELECT-2). */
 static void move_subqueries(struct binder *binder, struct bound_select *select) {
     for (uint32_t i = 0; i < select->group_subquery_count; i++) {
         *BIND_PUSH(binder->arena, &select->row_subqueries, &select->row_subquery_count) =
@@ -619,7 +624,7 @@ static enum status bind_clauses(struct binder *binder, const struct ast_select *
     uint8_t names_a_target = binder->names_a_target;
     bind_take_tables(binder, select);
     scope->clause = CLAUSE_WHERE;
-    binder->names_a_target = 0; /* conditions read */
+    binder->names_a_target = 0; /* A condition reads its columns, so it needs SELECT. */
     if (status == STATUS_OK) {
         status = bind_condition(binder, ast->where, &select->where, &select->where_count);
     }
@@ -649,9 +654,9 @@ static int compare_result_slots(const void *a, const void *b) {
     return ((*left)->slot > (*right)->slot) - ((*left)->slot < (*right)->slot);
 }
 
-/* A subquery that runs below the grouping needs there the subqueries whose aliases it names. They
- * were bound before it, so one pass from the back finds them all, and slot order is a valid order
- * of execution. */
+/* Moves a select-list subquery before the grouping if a subquery that runs there names its alias. A
+ * subquery can name only those bound before it, so one backward pass finds them all, and slot order
+ * is a valid order of execution. */
 static void move_chained_subqueries(struct binder *binder, struct bound_select *select) {
     const struct scope *scope = binder->scope;
     for (uint32_t i = scope->chained_count; i > 0; i--) {
@@ -698,7 +703,7 @@ static enum status bind_block(struct binder *binder, const struct select_context
     return STATUS_OK;
 }
 
-/* This is MySQL's limit. */
+/* The deepest nesting of query blocks, as in MySQL. */
 #define SELECT_DEPTH_MAX 63
 
 enum status bind_select(struct binder *binder, const struct select_context *context,

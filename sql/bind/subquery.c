@@ -1,16 +1,16 @@
-/* bind/subquery.c: a query inside an expression.
+/* subquery.c: binding of scalar, row, EXISTS, IN, ANY and ALL subqueries.
  *
- * The node that stays in the expression reads a slot; who runs the query and fills the slot is the
- * block's affair (BOUND-2). It is run for each row of FROM, but above the grouping where HAVING,
- * ORDER BY or the select list of a grouped block ask for it. Whether a block is grouped is known
- * only at its end: what its select list asks for is put down as asked above.
+ * The expression keeps only a node that reads a slot. The enclosing query block runs the subquery
+ * and fills that slot (BOUND-2). A subquery runs for each row of FROM, or for each group if it is
+ * in HAVING, ORDER BY or the select list. Whether a block is grouped is known only at its end, so
+ * the latter are first listed as per-group, and moved if there is no grouping.
  *
  *   x IN (q), x = ANY (q)   SUBQUERY_IN       x NOT IN (q), x <> ALL (q)   NOT of SUBQUERY_IN
  *   x < ANY (q)             SUBQUERY_ANY      x < ALL (q)                  SUBQUERY_ALL
  */
 #include "sql/bind/private.h"
 
-/* ---- whose is it ---- */
+/* ---- assigning a subquery to its block ---- */
 
 static enum status register_subquery(struct binder *binder, struct bound_subquery *subquery) {
     struct scope *scope = binder->scope;
@@ -18,7 +18,7 @@ static enum status register_subquery(struct binder *binder, struct bound_subquer
     if (select == NULL) {
         if (scope->query != NULL)
             return diagnostics_unsupported(binder->diagnostics, "a subquery in VALUES ROW");
-        if (scope->insert == NULL) return STATUS_OK; /* bind_expression refuses it itself */
+        if (scope->insert == NULL) return STATUS_OK; /* bind_expression reports the error. */
         *BIND_PUSH(binder->arena, &scope->insert->subqueries, &scope->insert->subquery_count) =
             subquery;
         return STATUS_OK;
@@ -59,13 +59,13 @@ static struct expr *slot_node(struct binder *binder, const struct bound_subquery
     node->flags = EXPR_HAS_SUBQUERY | EXPR_NULLABLE;
     node->type = column_type_bigint(0);
     node->type.length = 1;
-    node->operation = 1; /* expr_is_truth */
+    node->operation = 1; /* Marks the result as a boolean for expr_is_truth. */
     node->coercibility = COERCE_NUMERIC;
     return node;
 }
 
-/* A quotient has more digits than its type: who computes with the result, or compares it, takes
- * all. */
+/* Moves the rounding of a quotient from the subquery's select item to the node that reads it.
+ * Arithmetic and comparisons in the outer query can then use all its digits. */
 static void give_all_places(struct binder *binder, const struct bound_query *query, uint32_t column,
                             struct expr *node) {
     struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
@@ -75,7 +75,7 @@ static void give_all_places(struct binder *binder, const struct bound_query *que
     expr_cut_places(node);
 }
 
-/* ---- as a value or a row ---- */
+/* ---- scalar, row and EXISTS subqueries ---- */
 
 static struct expr *result_node(struct binder *binder, const struct bound_subquery *subquery,
                                 uint32_t column) {
@@ -125,7 +125,7 @@ static enum status bind_exists(struct binder *binder, const struct ast_expr *ast
     return STATUS_OK;
 }
 
-/* ---- compared with rows ---- */
+/* ---- IN, ANY and ALL ---- */
 
 static struct expr *inner_node(struct binder *binder, const struct bound_query *query,
                                uint32_t column) {
@@ -140,14 +140,15 @@ static struct expr *inner_node(struct binder *binder, const struct bound_query *
     return node;
 }
 
-/* One comparison for each column; its casts decide how operand and inner column compare. */
+/* Builds one comparison for each column of an IN, ANY or ALL subquery. Its casts become the
+ * subquery's operands and inner columns. */
 static enum status bind_pairs(struct binder *binder, struct bound_subquery *subquery,
                               const struct expr *left) {
     uint32_t count = subquery->column_count;
     uint32_t given = left->kind == EXPR_ROW ? left->arg_count : 1;
     if (given != count)
         return diagnostics_error(binder->diagnostics, ER_OPERAND_COLUMNS, (int)given);
-    if (count > 1 && subquery->kind != SUBQUERY_IN) /* rows have = ANY and <> ALL alone */
+    if (count > 1 && subquery->kind != SUBQUERY_IN) /* Rows allow only = ANY and <> ALL. */
         return diagnostics_error(binder->diagnostics, ER_OPERAND_COLUMNS, 1);
     subquery->operands = arena_array(binder->arena, struct expr *, count);
     subquery->inner_columns = arena_array(binder->arena, struct expr *, count);

@@ -1,8 +1,9 @@
-/* bind/target.c: may a subquery read the table that its statement changes?
+/* target.c: the check that no subquery reads the table that its statement changes.
  *
- * As in MySQL it may not (1093): it is run while rows change. What a derived table or a common
- * table expression reads is read before, once; and so is the query of INSERT .. SELECT. A view
- * counts as its tables where MySQL would merge it (1443).
+ * As in MySQL, such a subquery raises ER_UPDATE_TABLE_USED (1093), because it would run while the
+ * rows change. Derived tables, CTEs and the query of INSERT .. SELECT may read the target, because
+ * they are read once, before any change. A view that MySQL would merge counts as its base tables,
+ * and raises ER_VIEW_PREVENT_UPDATE (1443).
  */
 #include "sql/bind/private.h"
 

@@ -1,7 +1,8 @@
-/* bind/type.c: types as SQL writes them, in CREATE TABLE and in CAST: defaults and limits.
+/* type.c: resolution of the data types that are written in CREATE TABLE and CAST.
  *
- * The limits are MySQL's, with their errors: 1074 (length), 1425 and 1426 (digits), 1427 (M < D),
- * 1439 (display width).
+ * Defaults and limits are those of MySQL. Exceeding a limit raises ER_TOO_BIG_FIELDLENGTH (1074),
+ * ER_TOO_BIG_SCALE (1425), ER_TOO_BIG_PRECISION (1426), ER_M_BIGGER_THAN_D (1427) or
+ * ER_TOO_BIG_DISPLAYWIDTH (1439).
  */
 #include "base/hash.h"
 #include "sql/bind/private.h"
@@ -10,7 +11,7 @@ struct type_source {
     const struct ast_type *ast;
     struct diagnostics *diagnostics;
     struct arena *arena;
-    const char *name; /* of the column, for errors */
+    const char *name; /* the column's name, for error messages */
 };
 
 static enum status tell_scale(const struct type_source *source, uint32_t most) {
@@ -59,7 +60,8 @@ static enum status decimal_type(const struct type_source *source, struct column_
     return STATUS_OK;
 }
 
-/* FLOAT(p): up to 24 bits a FLOAT, else a DOUBLE; FLOAT(M, D) has fixed places. */
+/* Resolves FLOAT and DOUBLE. FLOAT(p) is a FLOAT up to 24 bits of precision and a DOUBLE above.
+ * FLOAT(M, D) has a fixed scale. */
 static enum status real_type(const struct type_source *source, struct column_type *type) {
     const struct ast_type *ast = source->ast;
     bool is_double = ast->kind == AST_TYPE_DOUBLE;
@@ -95,7 +97,7 @@ static enum status bit_type(const struct type_source *source, struct column_type
     return STATUS_OK;
 }
 
-/* ---- times ---- */
+/* ---- temporal types ---- */
 
 static enum status time_type(const struct type_source *source, uint8_t kind,
                              struct column_type *type) {
@@ -106,7 +108,7 @@ static enum status time_type(const struct type_source *source, uint8_t kind,
     return STATUS_OK;
 }
 
-/* ---- texts ---- */
+/* ---- strings ---- */
 
 static enum status text_collation(const struct type_source *source, uint16_t default_collation,
                                   uint16_t *out) {
@@ -137,7 +139,8 @@ static enum status text_collation(const struct type_source *source, uint16_t def
     return STATUS_OK;
 }
 
-/* TEXT(n) and BLOB(n): the smallest kind that holds n. */
+/* Returns the smallest TEXT or BLOB type that holds `bytes`. `tiny` is COLUMN_TINYTEXT or
+ * COLUMN_TINYBLOB. */
 static uint8_t blob_kind(uint64_t bytes, uint8_t tiny) {
     static const uint64_t most[] = {255, 65535, 16777215};
     for (uint8_t i = 0; i < ARRAY_COUNT(most); i++) {
@@ -146,7 +149,8 @@ static uint8_t blob_kind(uint64_t bytes, uint8_t tiny) {
     return (uint8_t)(tiny + 3);
 }
 
-/* A text type with the character set binary is its binary twin. */
+/* Returns the binary counterpart of a string type if the character set is binary: VARCHAR becomes
+ * VARBINARY, for example. */
 static uint8_t kind_under(uint8_t kind, uint16_t collation) {
     if (collation != COLLATION_BINARY) return kind;
     if (kind == COLUMN_CHAR) return COLUMN_BINARY;
@@ -179,7 +183,9 @@ static enum status string_type(const struct type_source *source, uint8_t kind,
     return STATUS_OK;
 }
 
-/* Has no member before this one its name? `places` are 1 + the members' numbers, by hash. */
+/* Adds member `at` of an ENUM or SET to a hash table, and returns false if an earlier member has
+ * the same name. `places` uses linear probing, and holds member positions plus 1, or 0 where it is
+ * empty. */
 static bool member_is_new(const struct slice *members, uint32_t at, uint32_t *places,
                           uint32_t place_count) {
     uint64_t place = hash_bytes(members[at]) & (place_count - 1);
@@ -223,7 +229,7 @@ static enum status member_type(const struct type_source *source, uint8_t kind,
     return STATUS_OK;
 }
 
-/* ---- any ---- */
+/* ---- dispatch ---- */
 
 static enum status kind_type(const struct type_source *source, struct column_type *type) {
     switch (source->ast->kind) {
@@ -236,7 +242,8 @@ static enum status kind_type(const struct type_source *source, struct column_typ
     case AST_TYPE_MEDIUMINT: return integer_type(source, COLUMN_MEDIUMINT, type);
     case AST_TYPE_INT: return integer_type(source, COLUMN_INT, type);
     case AST_TYPE_BIGINT: return integer_type(source, COLUMN_BIGINT, type);
-    /* BIGINT UNSIGNED NOT NULL; its AUTO_INCREMENT and key are the column's */
+    /* SERIAL is BIGINT UNSIGNED NOT NULL. Its AUTO_INCREMENT and its unique key belong to the
+     * column definition, not to the type. */
     case AST_TYPE_SERIAL:
         type->flags |= COLUMN_UNSIGNED | COLUMN_NOT_NULL;
         return integer_type(source, COLUMN_BIGINT, type);
@@ -319,7 +326,7 @@ enum status bind_column_type(const struct ast_column *column, uint16_t default_c
     return bind_named_type(&source, default_collation, type_out);
 }
 
-/* CHAR(n) of any n: a cast's text may be as long as it likes. */
+/* Resolves CAST(.. AS CHAR(n)) and BINARY(n). Unlike a column, a cast has no length limit. */
 static enum status cast_text_type(const struct type_source *source, uint16_t default_collation,
                                   struct column_type *type_out) {
     const struct ast_type *ast = source->ast;

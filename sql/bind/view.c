@@ -1,40 +1,44 @@
-/* bind/view.c: what is a view to the statement that names it?
+/* view.c: binding of views, including updatable views and WITH CHECK OPTION.
  *
- * To a query it is a derived table, bound as whoever it reads as. INSERT, UPDATE and DELETE need
- * the tables behind it. There a view with one row for each of theirs is BOUND_VIEW: a name whose
- * columns are expressions, while its tables, conditions and subqueries become the statement's own:
+ * In a query, a view is a derived table that is bound in the view's security context. INSERT,
+ * UPDATE and DELETE need the base tables, so there the binder merges an updatable view into the
+ * statement. The view stays in scope as BOUND_VIEW, a name whose columns are expressions. Its
+ * tables, conditions and subqueries become those of the statement:
  *
- *   v: SELECT a AS x, b + 1 AS y FROM t WHERE a < 9
- *   UPDATE v SET x = x + 1 WHERE y > 2
- *   UPDATE t SET a = a + 1 WHERE a < 9 AND b + 1 > 2
+ *     view v:   SELECT a AS x, b + 1 AS y FROM t WHERE a < 9
+ *     written:  UPDATE v SET x = x + 1 WHERE y > 2
+ *     bound:    UPDATE t SET a = a + 1 WHERE a < 9 AND b + 1 > 2
  *
- * So whoever plans and runs the statement knows nothing of views, and views on views are merged
- * from the innermost one outwards.
+ * The planner and the executor then see a statement on base tables. Nested views are merged from
+ * the innermost outwards.
  *
- *   (BIND-VIEW-1) Updatable is what MySQL calls so: one plain block, not ALGORITHM = TEMPTABLE,
- *       without groups, aggregates, windows, DISTINCT, LIMIT, outer joins, views that are not
- *       updatable themselves, subqueries that read its tables, and dependent ones in the select
- *       list. A view that is not stays a derived table.
- *   (BIND-VIEW-2) Each name needs its own privileges: the view's of who runs the statement, those
- *       of what it is made of as whom it reads. What it only names without reading it needs none.
- *   (BIND-VIEW-3) On the inner side of an outer join its conditions become the join's, and only a
- *       view of plain columns is merged: another one would be there for a row that is missing.
- *   (BIND-VIEW-4) WITH CHECK OPTION: the view's conditions, bound once more, are tried when the
- *       columns' slots hold the row as it will be written. A view's own option says whether its
- *       conditions count; CASCADED says it for all views below.
- *   (BIND-VIEW-5) A star means the columns that are there when the view is made: its text is kept
- *       with their names.
+ *   (BIND-VIEW-1) As in MySQL, an updatable view is a single SELECT that is not ALGORITHM =
+ *       TEMPTABLE. It has no grouping, aggregates, windows, DISTINCT, LIMIT, outer joins or
+ *       non-updatable views. No subquery reads its tables, and its select list has no correlated
+ *       subquery. Any other view stays a derived table.
+ *   (BIND-VIEW-2) The account that runs the statement needs privileges on the view. The view's
+ *       definer or invoker needs them on the underlying tables. Select items of a merged view that
+ *       the statement does not read need none.
+ *   (BIND-VIEW-3) On the null-extended side of an outer join, a view's conditions become join
+ *       conditions. Only a view of plain columns is merged there, because an expression might not
+ *       be NULL for an unmatched row.
+ *   (BIND-VIEW-4) For WITH CHECK OPTION, the view's conditions are bound a second time. They are
+ *       evaluated while the columns' slots hold the new row. A view's conditions are checked if it
+ *       has the option, or if a view above it is CASCADED.
+ *   (BIND-VIEW-5) A * refers to the columns that exist when the view is created, so the view's text
+ *       is stored with their names.
  */
 #include "sql/bind/private.h"
 #include "sql/parse/ast_print.h"
 #include "sql/parse/parse.h"
 
 #define VIEW_DEPTH_MAX 16
-/* Each use of a view is parsed and bound anew, so views that use each other several times would
- * take exponential time and memory. */
+/* The number of references to views inside views that is always allowed. Each reference is parsed
+ * and bound anew, so views that use each other several times would take exponential time and
+ * memory. */
 #define INNER_VIEWS_FREE 4096
 
-/* ---- inside of a view ---- */
+/* ---- entering and leaving a view's context ---- */
 
 struct outside {
     const struct bind_input *input;
@@ -59,7 +63,8 @@ static void view_leave(struct binder *binder, const struct outside *outside) {
     binder->security = outside->security;
 }
 
-/* The definer, or with SQL SECURITY INVOKER whoever the view around it reads as. */
+/* Returns a view's security context. The account is the view's definer, or for SQL SECURITY INVOKER
+ * the account of the enclosing context. */
 static const struct bound_security *security_of(struct binder *binder, const struct bind_view *view,
                                                 const struct bound_table *table) {
     const struct bound_security *outer = binder->security;
@@ -76,9 +81,10 @@ static const struct bound_security *security_of(struct binder *binder, const str
     return security;
 }
 
-/* ---- updatable? (BIND-VIEW-1) ---- */
+/* ---- updatability (BIND-VIEW-1) ---- */
 
-/* As far as the text shows it. */
+/* Returns whether the syntax tree is a simple SELECT that could be merged. Aggregates and window
+ * calls are found only by binding. */
 static bool is_plain_text(const struct ast_query *query) {
     bool is_plain = query->with == NULL && query->limit.count == NULL &&
                     query->limit.offset == NULL && query->locks.count == 0;
@@ -94,7 +100,8 @@ static bool has_outer_join(const struct bound_from *from) {
     return from->join == BOUND_LEFT || has_outer_join(from->left) || has_outer_join(from->right);
 }
 
-/* Of what the view names there is something to change, and no view that cannot be changed. */
+/* Returns whether the view's FROM has a base table or updatable view, and no virtual table or
+ * non-updatable view. */
 static bool names_are_updatable(const struct merged_view *view) {
     bool has_target = false;
     for (uint32_t i = 0; i < view->scope.table_count; i++) {
@@ -133,7 +140,8 @@ static bool has_dependent_item(const struct bound_select *select) {
     return false;
 }
 
-/* BIND-VIEW-3 */
+/* Returns whether all select items are plain columns, so that the view can be merged inside an
+ * outer join (BIND-VIEW-3). */
 static bool has_columns_only(const struct bound_select *select) {
     for (uint32_t i = 0; i < select->item_count; i++)
         if (select->items[i].expr->kind != EXPR_COLUMN) return false;
@@ -148,7 +156,7 @@ static bool is_updatable(const struct merged_view *view) {
 
 /* ---- binding ---- */
 
-/* It stays a derived table, so all that it names is read. */
+/* Records SELECT on all tables that the view names, in the view's security context. */
 static void need_all(struct binder *binder, const struct merged_view *view) {
     const struct bound_security *security = binder->security;
     binder->security = view->security;
@@ -189,7 +197,8 @@ static enum status bind_view_query(struct binder *binder, const struct ast_query
     return STATUS_OK;
 }
 
-/* For whom the view itself is asked: it comes before what it reads, so that its error does. */
+/* Binds a view's query, and records the privileges on the view itself. The view's entry is made
+ * first, so that a missing privilege on it is reported before one on its tables. */
 static enum status bind_within(struct binder *binder, const struct ast_query *ast,
                                struct merged_view *view, struct bound_table *table) {
     bind_need(binder, table, binder->names_a_target ? 0 : NEED_SELECT);
@@ -207,8 +216,8 @@ static enum status tell_invalid(struct binder *binder, const struct bound_table 
                              bind_text(binder, table->name));
 }
 
-/* Something that the view names is there no more: that is told of the view that the statement
- * names. */
+/* Replaces the error for a missing column, table or function inside a view by ER_VIEW_INVALID
+ * (1356). That error names only the outermost view. */
 static enum status tell_lost(struct binder *binder, const struct bound_table *table,
                              enum status status) {
     uint16_t number = binder->diagnostics->error.number;
@@ -238,7 +247,7 @@ enum status bind_view(struct binder *binder, const struct bind_view *found,
     struct merged_view *view = arena_new(binder->arena, struct merged_view);
     struct bind_input *input = arena_new(binder->arena, struct bind_input);
     *input = *binder->input;
-    input->client_charset = CHARSET_BINARY; /* the text is not from who asks now */
+    input->client_charset = CHARSET_BINARY; /* The text does not come from this client. */
     input->database = found->database;
     if (found->collation != 0) input->connection_collation = found->collation;
     view->input = input;
@@ -250,11 +259,12 @@ enum status bind_view(struct binder *binder, const struct bind_view *found,
     return tell_lost(binder, table, bind_within(binder, result.statement->query, view, table));
 }
 
-/* BIND-VIEW-5 */
+/* Returns the SQL text of a new view, with each * replaced by column names (BIND-VIEW-5). */
 static struct slice text_of_made(const struct view_stars *stars, struct arena *arena) {
     for (uint32_t i = 0; i < stars->count; i++) {
         const struct view_items *list = &stars->lists[i];
-        struct ast_select *select = (struct ast_select *)list->select; /* parsed here, for this */
+        /* The tree is private to this binding, so it may be changed. */
+        struct ast_select *select = (struct ast_select *)list->select;
         select->items.items = list->items;
         select->items.count = select->items.capacity = list->count;
     }
@@ -292,7 +302,7 @@ enum status bind_view_made(const struct bind_input *input, const struct bind_vie
     return status;
 }
 
-/* ---- its parts in the statement ---- */
+/* ---- merging a view into the statement ---- */
 
 uint32_t bind_table_weight(const struct bound_table *table) {
     return table->kind == BOUND_VIEW ? table->view->select->table_count : 1;
@@ -327,7 +337,8 @@ void bind_take_tables(struct binder *binder, struct bound_select *select) {
     }
 }
 
-/* A node of its own for each use: grouping replaces parts of expressions. */
+/* Returns a deep copy. Each use of a view's column needs its own, because grouping rewrites
+ * expressions in place. */
 static struct expr *copy_of(struct binder *binder, const struct expr *expr) {
     struct expr *copy = expr_new(binder->arena, (enum expr_kind)expr->kind, expr->arg_count);
     struct expr **args = copy->args;
@@ -341,7 +352,8 @@ static struct expr *copy_of(struct binder *binder, const struct expr *expr) {
 struct expr *bind_view_column(struct binder *binder, const struct bound_table *table,
                               uint32_t column) {
     struct expr *copy = copy_of(binder, table->view->select->items[column].expr);
-    if (table->is_nullable) copy->flags |= EXPR_NULLABLE; /* it was bound before the join was */
+    /* The item was bound before the outer join was known. */
+    if (table->is_nullable) copy->flags |= EXPR_NULLABLE;
     return copy;
 }
 
@@ -355,7 +367,7 @@ void bind_view_order(struct binder *binder, const struct bound_table *table,
     modify->order_count = query->order_count;
     for (uint32_t i = 0; i < query->order_count; i++) {
         const struct bound_item *item = table->view->select->items;
-        while (item->slot != query->order[i].expr->slot) item++; /* Each key is an item. */
+        while (item->slot != query->order[i].expr->slot) item++; /* Each key is a select item. */
         modify->order[i] = query->order[i];
         modify->order[i].expr = copy_of(binder, item->expr);
     }
@@ -379,8 +391,9 @@ static void need_every_column(struct binder *binder, const struct bound_table *t
         bind_need_column(binder, table, c, privileges);
 }
 
-/* Behind a view: the part's column, and whatever leads there. Of a view in between it is not known
- * which of its columns that is, so all of them must be allowed. */
+/* Records privileges on the base table `part` of a view, or on one of its columns, and on the
+ * nested views that lead to it. It is not known which column of a nested view is used, so all its
+ * columns need the privilege. */
 static void need_inner(struct binder *binder, const struct bound_table *view,
                        const struct bound_table *part, uint32_t column, uint32_t privileges) {
     const struct bound_security *security = binder->security;
@@ -425,7 +438,7 @@ void bind_need_written(struct binder *binder, struct column_place named, struct 
         need_inner(binder, named.table, target.table, target.column, privileges);
 }
 
-/* ---- what is changed through it ---- */
+/* ---- changing rows through a view ---- */
 
 static enum status tell_several(struct binder *binder, const struct bound_table *named) {
     return diagnostics_error(binder->diagnostics, ER_VIEW_MULTIUPDATE,
@@ -473,7 +486,7 @@ bool bind_view_is_insertable(const struct bound_table *named) {
 
 /* ---- WITH CHECK OPTION (BIND-VIEW-4) ---- */
 
-/* Where the conditions go, and the subqueries that they wait for. */
+/* The lists that receive the CHECK OPTION's conditions and their subqueries. */
 struct checks_to {
     struct bound_view_check *check;
     struct bound_subquery ***subqueries;
@@ -485,7 +498,8 @@ static void add_condition(struct binder *binder, struct expr *condition, struct 
     *BIND_PUSH(binder->arena, &to->check->conditions, &to->check->count) = as_value;
 }
 
-/* FROM of a view below stands in the view's own one. */
+/* Returns whether `from` is the FROM tree of a nested view. That view's own CHECK OPTION decides
+ * about its conditions. */
 static bool is_of_view_below(const struct merged_view *view, const struct bound_from *from) {
     for (uint32_t i = 0; i < view->scope.table_count; i++) {
         const struct bound_table *table = view->scope.tables[i];
@@ -507,7 +521,8 @@ static enum status add_joins(struct binder *binder, const struct merged_view *vi
     return status == STATUS_OK ? add_joins(binder, view, from->right, to) : status;
 }
 
-/* Anew, since a subquery of theirs runs at two places. */
+/* Binds the view's WHERE again for the CHECK OPTION. The first binding cannot be shared, because
+ * its subqueries would have to run at two points of the plan. */
 static enum status add_where(struct binder *binder, const struct merged_view *view,
                              struct checks_to *to) {
     struct bound_select *again = arena_new(binder->arena, struct bound_select);

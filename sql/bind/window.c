@@ -1,21 +1,23 @@
-/* bind/window.c: which rows does a window function see, and where may one stand?
+/* window.c: binding of window specifications and window function calls.
  *
- * A window is bound once: those of WINDOW before the select list, those behind OVER as they are
- * met, and one that says what another said before is that one. A window that builds on another is
- * bound as if it had been written out. The call becomes a slot, as an aggregate does.
+ * The windows of the WINDOW clause are bound before the select list, and those after OVER when they
+ * are met. Equal windows are bound to one object. A window that refers to another is bound as if it
+ * were written out in full. Like an aggregate, a call is replaced by a node that reads a slot.
  *
- *   (BIND-WINDOW-1) Only the select list and ORDER BY may call one, and neither another's args nor
- *       a window's specification.
- *   (BIND-WINDOW-2) Names in a window are columns, never aliases of the select list.
- *   (BIND-WINDOW-3) Whether the block is grouped is known at its end: only then keys and args get
- *       their slots (BOUND-5), and limits of frames are made, which read them.
- *   (BIND-WINDOW-4) RANGE with a distance: the limit is the current row's key, moved. Integers are
- *       moved as decimals, so that none overflows.
+ *   (BIND-WINDOW-1) Window functions are allowed only in the select list and in ORDER BY, and not
+ *       inside an aggregate, another window function or a window specification.
+ *   (BIND-WINDOW-2) Names in a window specification refer to columns, never to aliases of the
+ *       select list.
+ *   (BIND-WINDOW-3) Keys and arguments get their slots (BOUND-5) at the end of the block, when it
+ *       is known whether the block is grouped. Frame limits read those slots, so they are built
+ *       then too.
+ *   (BIND-WINDOW-4) The limit of a RANGE frame is the current row's key plus or minus the distance.
+ *       Integer keys are cast to DECIMAL for this, so that the limit cannot overflow.
  */
 #include "sql/bind/private.h"
 
 #define UNNAMED     "<unnamed window>"
-#define WINDOWS_MAX 127 /* in one block, as in MySQL */
+#define WINDOWS_MAX 127 /* per query block, as in MySQL */
 
 static enum status count_windows(struct binder *binder, uint32_t count) {
     uint32_t total = binder->scope->written_window_count += count;
@@ -23,7 +25,7 @@ static enum status count_windows(struct binder *binder, uint32_t count) {
     return diagnostics_error(binder->diagnostics, ER_TOO_MANY_WINDOWS, (int)total, WINDOWS_MAX);
 }
 
-/* ---- windows that build on each other ---- */
+/* ---- windows that refer to other windows ---- */
 
 static int32_t window_find(const struct ast_windows *windows, struct slice name) {
     for (uint32_t i = 0; i < windows->count; i++) {
@@ -41,7 +43,8 @@ static const char *window_text(struct binder *binder, const struct ast_window *w
     return window->name.size > 0 ? bind_text(binder, window->name) : UNNAMED;
 }
 
-/* What `whole` says, and what it takes over from `base`. */
+/* Adds to `whole` the PARTITION BY and ORDER BY that `child` inherits from the window `base`, and
+ * checks the rules of inheritance. */
 static enum status window_extend(struct binder *binder, const struct ast_window *child,
                                  const struct ast_window *base, struct ast_window *whole) {
     struct diagnostics *diagnostics = binder->diagnostics;
@@ -100,8 +103,8 @@ static bool is_numeric(const struct expr *key) {
     }
 }
 
-/* Does the distance fit the unit and the key? Its value is looked at when the query runs, for it
- * may be a parameter's. */
+/* Checks that a frame's distance is constant and suits the frame unit and the order key. Its value
+ * is checked at execution, because it may be a parameter. */
 static enum status check_distance(struct binder *binder, const struct bound_window *window,
                                   const struct bound_edge *edge) {
     struct diagnostics *diagnostics = binder->diagnostics;
@@ -134,7 +137,8 @@ static enum status bind_edge(struct binder *binder, const struct ast_bound *ast,
     return status == STATUS_OK ? check_distance(binder, window, edge) : status;
 }
 
-/* The kinds are numbered from the first row to the last. */
+/* Checks that a frame does not start after its end. enum ast_bound_kind is ordered from UNBOUNDED
+ * PRECEDING to UNBOUNDED FOLLOWING. */
 static enum status check_kinds(struct binder *binder, const struct ast_frame *ast,
                                const char *name) {
     enum ast_bound_kind start = ast->start.kind, end = ast->end.kind;
@@ -173,7 +177,9 @@ static enum status bind_window_key(struct binder *binder, struct ast_expr *ast,
     bool is_moment =
         status == STATUS_OK && (*out)->kind == EXPR_COLUMN && (*out)->eval == expr_eval_timestamp;
     if (!is_moment) return status;
-    struct expr *moment = arena_new(binder->arena, struct expr); /* in autumn an hour comes twice */
+    /* Use the UTC value of a TIMESTAMP, because local time repeats an hour when daylight saving
+     * time ends. */
+    struct expr *moment = arena_new(binder->arena, struct expr);
     *moment = **out;
     moment->eval = expr_eval_slot;
     *out = moment;
@@ -235,7 +241,8 @@ static struct bound_window *window_add(struct binder *binder, struct bound_windo
     return window;
 }
 
-/* The planner compares the keys of a block's windows with each other. */
+/* The most keys in all windows of a block. The planner compares these keys with each other, which
+ * takes quadratic time. */
 #define WINDOW_KEYS_MAX 2048
 
 static enum status check_key_count(struct binder *binder) {
@@ -247,7 +254,7 @@ static enum status check_key_count(struct binder *binder) {
     return diagnostics_unsupported(binder->diagnostics, "windows with so many keys");
 }
 
-/* BIND-WINDOW-2 */
+/* Binds a window specification. Aliases of the select list are hidden meanwhile (BIND-WINDOW-2). */
 static enum status bind_window(struct binder *binder, const struct ast_window *ast,
                                struct bound_window **out) {
     struct scope *scope = binder->scope;
@@ -301,7 +308,7 @@ static enum status window_of_call(struct binder *binder, const struct ast_window
 
 /* ---- calls ---- */
 
-/* BIND-WINDOW-1 */
+/* Checks that a window function is allowed at this point of the statement (BIND-WINDOW-1). */
 static enum status check_place(struct binder *binder, const struct function *function) {
     const struct scope *scope = binder->scope;
     if (scope->window_name != NULL)
@@ -328,8 +335,9 @@ static enum status check_form(struct binder *binder, const struct ast_call *deta
     return what == NULL ? STATUS_OK : diagnostics_unsupported(binder->diagnostics, what);
 }
 
-/* NTILE(n), LAG(a, n), NTH_VALUE(a, n): the same n for all rows. Values of parameters are looked at
- * when the query runs. For MySQL's grammar only NTH_VALUE takes an expression. */
+/* Checks the n of NTILE(n), LAG(a, n), LEAD(a, n) and NTH_VALUE(a, n). It must be a non-negative
+ * integer, a parameter or a variable, whose value is checked at execution. MySQL's grammar allows
+ * an expression only in NTH_VALUE, so the other functions report a syntax error. */
 static enum status check_number(struct binder *binder, const struct function *function,
                                 const struct expr *number) {
     bool is_variable =
@@ -346,7 +354,8 @@ static enum status check_number(struct binder *binder, const struct function *fu
                                   function_name(function));
 }
 
-/* Which arg is that n? UINT32_MAX: none. */
+/* Returns the position of the count argument of NTILE, LAG, LEAD or NTH_VALUE, or UINT32_MAX for
+ * other functions. */
 static uint32_t number_place(const struct function *function) {
     if (function->class == FUNCTION_AGGREGATE) return UINT32_MAX;
     switch ((enum window_kind)function->kind) {
@@ -444,7 +453,8 @@ enum status bind_window_call(struct binder *binder, const struct ast_expr *ast,
     return resolve_call(binder, &call, out);
 }
 
-/* Calls get their slots as they are added, so the list is sorted by slot. */
+/* Returns whether a window function fills this slot. Calls get their slots as they are added, so
+ * the list is sorted by slot. */
 static bool is_window_result(const struct bound_select *select, uint32_t slot) {
     uint32_t low = 0, high = select->window_call_count;
     while (low < high) {
@@ -484,7 +494,9 @@ static struct expr *slot_like(struct binder *binder, const struct expr *expr, ui
     return node;
 }
 
-/* BOUND-5 */
+/* Returns a node that reads the value of `expr` from a slot, and has it computed before the windows
+ * (BOUND-5). Constants and plain slots are returned unchanged, and equal expressions share a slot.
+ */
 static struct expr *as_slot(struct binder *binder, struct bound_select *select, struct expr *expr) {
     bool is_constant = expr->kind == EXPR_CONSTANT || expr->kind == EXPR_PARAMETER;
     bool is_slot =
@@ -506,7 +518,7 @@ static struct expr *as_slot(struct binder *binder, struct bound_select *select, 
     return slot_like(binder, expr, item->slot);
 }
 
-/* BIND-WINDOW-4 */
+/* The direction in which an order key is moved to get a RANGE frame's limit (BIND-WINDOW-4). */
 enum direction { TO_SMALLER, TO_LARGER };
 
 static enum status moved_key(struct binder *binder, const struct bound_edge *edge, struct expr *key,
@@ -544,7 +556,8 @@ static enum status finish_edge(struct binder *binder, const struct bound_window 
                         slot_like(binder, edge->limit, edge->limit_slot), &edge->is_outside);
 }
 
-/* In a grouped block a key is one of its keys, or made of them. */
+/* Gives a window key its slot. In a grouped block the key is first rewritten and checked like a
+ * select item. */
 static enum status finish_key(struct binder *binder, struct bound_select *select,
                               const struct bound_window *window, struct expr **key,
                               uint32_t number) {
@@ -576,7 +589,7 @@ static enum status finish_call(struct binder *binder, struct bound_select *selec
                                const struct bound_window_call *call) {
     const struct bound_aggregate *function = &call->function;
     for (uint32_t i = 0; i < function->arg_count; i++) {
-        if (i == number_place(function->function)) continue; /* looked at before any row */
+        if (i == number_place(function->function)) continue; /* The count is evaluated once. */
         enum status status = STATUS_OK;
         if (select->is_grouped)
             status =
@@ -588,7 +601,8 @@ static enum status finish_call(struct binder *binder, struct bound_select *selec
     return STATUS_OK;
 }
 
-/* Subqueries that compare a window function's result run above the windows. */
+/* Moves the subqueries whose left operand reads a window function's result to the list that runs
+ * after the windows. */
 static void part_subqueries(struct binder *binder, struct bound_select *select) {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < select->group_subquery_count; i++) {

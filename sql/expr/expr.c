@@ -1,8 +1,8 @@
-/* expr.c: making nodes and asking about them.
+/* expr.c: construction, comparison and hashing of expression nodes.
  *
- *   (SQL-EXPR-1) A node's eval function follows from its kind alone, so it is set in one place:
- *       expr_new.
- *   (SQL-EXPR-2) Flags rise from args to nodes in one place: expr_inherit.
+ *   (SQL-EXPR-1) expr_new sets a node's evaluation function from its kind. Calls, TIMESTAMP columns
+ *       and nodes that round their result replace it afterwards.
+ *   (SQL-EXPR-2) Only expr_inherit propagates flags from arguments to their parent.
  */
 #include "sql/expr/node.h"
 
@@ -97,7 +97,6 @@ bool expr_is_truth(const struct expr *expr) {
     }
 }
 
-/* SQL-EXPR-2 */
 struct expr *expr_copy(struct arena *arena, const struct expr *expr) {
     struct expr *copy = arena_new(arena, struct expr);
     *copy = *expr;
@@ -107,6 +106,7 @@ struct expr *expr_copy(struct arena *arena, const struct expr *expr) {
     return copy;
 }
 
+/* Propagates flags from the arguments to the node (SQL-EXPR-2). */
 void expr_inherit(struct expr *expr) {
     static const uint8_t rising = EXPR_NULLABLE | EXPR_NOT_DETERMINISTIC | EXPR_HAS_SUBQUERY |
                                   EXPR_HAS_AGGREGATE | EXPR_WAITS;
@@ -140,7 +140,8 @@ void expr_slots(const struct expr *expr, uint64_t *set) {
     for (uint32_t i = 0; i < expr->arg_count; i++) expr_slots(expr->args[i], set);
 }
 
-/* One that is assigned has an arg. */
+/* Returns whether the tree has a user variable node with at least `arg_count_min` arguments. An
+ * assignment has one argument, and a read has none. */
 static bool has_variable(const struct expr *expr, uint32_t arg_count_min) {
     if ((expr->flags & EXPR_NOT_DETERMINISTIC) == 0) return false;
     bool has = expr->kind == EXPR_VARIABLE && expr->arg_count >= arg_count_min;

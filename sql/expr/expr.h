@@ -1,16 +1,18 @@
-/* sql/expr/expr.h: typed expressions and their evaluation over a row of slots.
+/* expr.h: typed expressions and their evaluation over a row of slots.
  *
- * A bound expression is a tree of nodes; each knows its type and has a function that computes it.
- * Everything that a statement's rows carry (columns of tables, aggregates, results of subqueries,
- * window results) has a slot, an index into an array of values; operators fill slots, expressions
- * read them. Trees are immutable and shared by all executions of a cached plan: what differs
- * between executions (parameters, time, session) is in eval_context.
+ * A bound expression is a tree of nodes. Each node has a type and a function that computes its
+ * value. A slot is an index into the statement's array of values. Every table column, aggregate,
+ * subquery result and window result has one. Operators fill slots, and expressions read them.
  *
- *   - Evaluating never calls the cluster: subqueries are operators that fill slots. It waits for
- *     nothing, but what takes long gives way now and then (expr_pause).
+ * Trees are immutable, and all executions of a cached plan share them. Parameters, the time and the
+ * session's settings differ between executions, so they are in struct eval_context.
+ *
+ *   - Evaluation does not read tables, because subqueries are operators that fill slots. Stored
+ *     functions and functions that block, such as SLEEP, go through callbacks into the session.
+ *     Long computations yield the fiber (expr_pause).
  *   - The binder limits a tree's depth to EXPRESSION_DEPTH_MAX, and rewrite rules add a bounded
- *     number of levels, so a walk needs no check of the stack (STACK-2).
- *   - Values that eval makes live in context->arena or borrow from slots, parameters or constants.
+ *     number of levels, so a traversal needs no stack check (STACK-2).
+ *   - A result is allocated in context->arena, or borrows from a slot, a parameter or a constant.
  */
 #ifndef SQL_EXPR_EXPR_H
 #define SQL_EXPR_EXPR_H
@@ -28,76 +30,92 @@ struct bound_table;
 struct match_queries; /* sql/expr/full_text.h */
 
 enum expr_kind {
-    EXPR_CONSTANT,  /* value */
-    EXPR_PARAMETER, /* ordinal: context->parameters; lifted literals too */
-    EXPR_COLUMN,    /* slot; column: where it comes from */
-    EXPR_SLOT,      /* slot of an aggregate, subquery, window or select item */
-    EXPR_AND,       /* n args */
-    EXPR_OR,        /* n args */
+    EXPR_CONSTANT, /* `value` */
+    /* context->parameters[ordinal]: a ? or a literal lifted out for the plan cache */
+    EXPR_PARAMETER,
+    EXPR_COLUMN, /* a table column, read from `slot` */
+    EXPR_SLOT,   /* the result of an aggregate, subquery, window function or select item */
+    EXPR_AND,    /* any number of arguments */
+    EXPR_OR,     /* any number of arguments */
     EXPR_XOR,
     EXPR_NOT,
     EXPR_IS_NULL,
     EXPR_IS_TRUE,
     EXPR_IS_FALSE,
-    /* compare: enum program_op EQ .. NULL_SAFE_EQ; both args already of one comparison type */
+    /* `operation` is a comparison of enum program_op. The binder has cast the two arguments to
+     * comparable types. */
     EXPR_COMPARE,
-    EXPR_IN,         /* args[0] in args[1..] */
-    EXPR_IN_ROWS,    /* (a, b) in ((1, 2), ..) as a in (1, ..), b in (2, ..): by row */
-    EXPR_BETWEEN,    /* args[0] between args[1] and args[2] */
-    EXPR_LIKE,       /* args[0] like args[1]; escape */
-    EXPR_ARITHMETIC, /* arithmetic: enum arithmetic_op */
+    EXPR_IN, /* args[0] IN (args[1], ..) */
+    /* (a, b) IN ((1, 2), ..), stored as one EXPR_IN per column. A row matches if all columns match
+     * at the same list position. */
+    EXPR_IN_ROWS,
+    EXPR_BETWEEN,    /* args[0] BETWEEN args[1] AND args[2] */
+    EXPR_LIKE,       /* args[0] LIKE args[1], with the escape in `operation` or args[2] */
+    EXPR_ARITHMETIC, /* `operation` is an enum arithmetic_op. */
     EXPR_NEGATE,
     EXPR_BIT_NOT,
-    /* args[0] to `type`, quietly where the binder put it, with warnings where SQL says CAST */
+    /* Converts args[0] to `type`. `operation` is an enum cast_mode. */
     EXPR_CAST,
-    EXPR_CASE, /* when, then, when, then, ..., else; operands were made comparisons by the binder */
+    /* The arguments are when, then, .., else. The binder turns a simple CASE into comparisons. */
+    EXPR_CASE,
     EXPR_COALESCE,
-    EXPR_ROW,      /* (a, b): only under comparison, IN and subqueries */
-    EXPR_CALL,     /* function */
-    EXPR_VARIABLE, /* user variable: name; ASSIGN when it has an arg */
-    EXPR_DEFAULT,  /* bare DEFAULT in VALUES and SET */
-    EXPR_VALUES,   /* VALUES(col) and row alias in ON DUPLICATE KEY UPDATE: a slot of the new row */
-    EXPR_ROUTINE,  /* a stored function: name, as context->call_routine knows it */
+    EXPR_ROW,      /* (a, b), allowed only as an operand of a comparison or IN */
+    EXPR_CALL,     /* a call of the built-in `function` */
+    EXPR_VARIABLE, /* reads the user variable `name`, or assigns it if there is an argument */
+    EXPR_DEFAULT,  /* the keyword DEFAULT as a value in VALUES or SET */
+    EXPR_VALUES,   /* a column of the row that is being written, as in VALUES(col) */
+    EXPR_ROUTINE,  /* a call of the stored function `name`, through context->call_routine */
 };
 
 enum expr_flag {
     EXPR_NULLABLE = 1,
-    EXPR_NOT_DETERMINISTIC = 2, /* RAND, UUID, variables, SLEEP: never folded, never pushed */
+    EXPR_NOT_DETERMINISTIC = 2, /* never folded or pushed down: RAND, UUID, variables, SLEEP */
     EXPR_STATEMENT_CONSTANT =
-        4, /* the same for all rows of an execution: parameters, NOW, constants */
+        4, /* the same for all rows of an execution: constants, parameters, NOW() */
     EXPR_HAS_SUBQUERY = 8,
     EXPR_HAS_AGGREGATE = 16,
-    EXPR_WAITS = 32, /* SLEEP, GET_LOCK, ...: the executor runs it through context->waiting_call */
+    EXPR_WAITS = 32,      /* may block the fiber: SLEEP, GET_LOCK, stored functions */
     EXPR_IS_NEGATED = 64, /* NOT IN, NOT LIKE, NOT BETWEEN, IS NOT NULL */
-    EXPR_WARNS = 128,     /* CAST: tells of truncation */
+    EXPR_WARNS = 128,     /* The cast is an explicit one, which warns of truncation. */
 };
 
-/* A quotient has more digits than its type (MySQL: 1 / 3 is 0.333333333, shown as 0.3333). Who
- * computes on takes all. */
+/* Whether a node's values have more decimal places than its type. In MySQL, 1 / 3 is computed as
+ * 0.333333333 and shown as 0.3333, and further arithmetic uses all the digits. */
 enum expr_places {
-    PLACES_OF_TYPE, /* values have the type's places */
-    PLACES_CUT,     /* they have more, which are rounded off */
-    PLACES_ALL,     /* they have more */
+    PLACES_OF_TYPE, /* The values have the scale of the type. */
+    PLACES_CUT,     /* The extra digits are rounded off to the scale of the type. */
+    PLACES_ALL,     /* The extra digits are kept. */
 };
 
-/* What a CAST node does with what does not fit; `operation` of the node. */
+/* How an EXPR_CAST node treats a value that does not convert exactly. It is stored in `operation`.
+ */
 enum cast_mode {
-    CAST_QUIET,    /* put in by the binder: never cut, never told */
-    CAST_WARNING,  /* put in by the binder: rubbish is warning 1292, no date is NULL */
-    CAST_COMPARED, /* beside a date or time: what is none gets a place among them (CAST-2) */
-    CAST_CHECKED,  /* a constant text beside a date: what is none is error 1525 */
-    CAST_EXPLICIT, /* CAST and CONVERT: cut to length, with warnings */
-    CAST_BESIDE,   /* a text beside others of another character set: what that lacks is 1267 */
+    CAST_QUIET, /* An implicit cast that does not truncate to a length and does not warn. */
+    /* An implicit cast that warns with ER_TRUNCATED_WRONG_VALUE (1292). An invalid date becomes
+     * NULL. */
+    CAST_WARNING,
+    /* A cast for comparison with a date or time. An invalid value still gets a position in their
+     * order (CAST-2). */
+    CAST_COMPARED,
+    /* A cast of a constant string for comparison with a date. An invalid date raises ER_WRONG_VALUE
+     * (1525). */
+    CAST_CHECKED,
+    CAST_EXPLICIT, /* CAST or CONVERT, which truncates to the given length and warns. */
+    /* A conversion to the character set of the other operands. It raises
+     * ER_CANT_AGGREGATE_2COLLATIONS (1267) if a character would be lost. */
+    CAST_BESIDE,
     /* The value is converted as for the column `name` of a table. What does not fit is cut, or is
      * an error in the strict form. */
     CAST_STORED,
     CAST_STORED_STRICT,
 };
-/* `ordinal` of an EXPLICIT cast to text: characters (BINARY: bytes) that it is cut to. Of a
- * COMPARED or CHECKED one: the kind of date that it stands beside. */
+/* The `ordinal` of an explicit cast to a string is the length to truncate to, in characters (in
+ * bytes for BINARY), or CAST_NO_LENGTH. For CAST_COMPARED and CAST_CHECKED, `ordinal` is the
+ * temporal kind of the other operand. */
 #define CAST_NO_LENGTH UINT32_MAX
 
-/* MySQL's coercibility: the smaller one's collation wins. */
+/* MySQL's collation coercibility. When two strings meet, the collation with the lower value wins.
+ */
 enum coercibility {
     COERCE_EXPLICIT = 0,
     COERCE_NONE = 1,
@@ -112,7 +130,7 @@ struct eval_context;
 typedef enum status expr_eval_function(const struct expr *expr, struct eval_context *context,
                                        struct value *out);
 
-/* What a column is called in messages; an alias counts as the table's name. */
+/* The name of a column in messages. `table` is the table's alias if it has one. */
 struct expr_name {
     struct slice schema, table, column;
 };
@@ -122,118 +140,129 @@ struct expr {
     uint8_t flags; /* enum expr_flag */
     uint8_t coercibility;
     uint8_t places; /* enum expr_places */
-    /* COMPARE: enum program_op; ARITHMETIC: enum arithmetic_op; LIKE: escape; CAST: enum
-     * cast_mode; CONSTANT, SLOT: 1 for TRUE and FALSE; PARAMETER: 1 for a lifted literal */
+    /* The meaning depends on the kind. It is an enum program_op for COMPARE, an enum arithmetic_op
+     * for ARITHMETIC, the escape character for LIKE, and an enum cast_mode for CAST. It is 1 for a
+     * boolean CONSTANT or SLOT, and for a PARAMETER that is a lifted literal. RAND(n) and MATCH
+     * keep the number of their state or search here. */
     uint16_t operation;
-    uint16_t collation; /* that comparisons, LIKE and string functions work in */
+    uint16_t collation; /* the collation in which comparisons, LIKE and string functions work */
     uint32_t arg_count;
     /* Both are set by expr_measure and are 0 before. `size` counts a shared node once for each use,
-     * so it is the cost of a walk. */
+     * so it is the cost of a traversal. */
     uint32_t size, depth;
     struct expr **args;
-    struct column_type type; /* of the result; NOT_NULL is not kept here: see EXPR_NULLABLE */
+    struct column_type type; /* the result type; use EXPR_NULLABLE and not its NOT NULL flag */
     expr_eval_function *eval;
     union {
-        struct value value; /* CONSTANT */
-        uint32_t ordinal; /* PARAMETER; CAST: see CAST_NO_LENGTH; IN, IN_ROWS: of its set, from 1 */
+        struct value value; /* for CONSTANT */
+        /* A PARAMETER's position, a CAST's length (see CAST_NO_LENGTH), or the number of the hash
+         * set of an IN or IN_ROWS, from 1. */
+        uint32_t ordinal;
         struct {
             uint32_t slot;
-            const struct bound_table *table; /* COLUMN: NULL for others */
+            const struct bound_table *table; /* for COLUMN, and NULL for other slots */
             uint32_t column;
             const struct expr_name *column_name;
         };
-        struct { /* CALL */
+        struct { /* for CALL */
             const struct function *function;
-            const struct json_column *json_column; /* of JSON_VALUE and casts to arrays */
+            const struct json_column *json_column; /* for JSON_VALUE and casts to arrays */
         };
         struct {
-            /* VARIABLE, ROUTINE; CAST_BESIDE: of the operation; CAST_STORED: of the column */
+            /* The name of a VARIABLE or ROUTINE. For error messages, CAST_BESIDE keeps the
+             * operation's name here, and CAST_STORED the column's. */
             struct slice name;
-            const struct bound_security *security; /* ROUTINE: the view that calls it, or NULL */
+            const struct bound_security *security; /* the view that calls a ROUTINE, or NULL */
         };
     };
-    const struct bound_subquery *subquery; /* SLOT of a subquery */
-    /* What a folded CONSTANT or the SLOT of an aggregate stands for, or NULL. Error messages print
-     * it; it is never evaluated. */
+    const struct bound_subquery *subquery; /* set if this SLOT holds a subquery's result */
+    /* The expression that a folded CONSTANT or an aggregate's SLOT replaces, or NULL. Error
+     * messages print it, and it is never evaluated. */
     const struct expr *origin;
 };
 
-/* What sql_mode changes in evaluation. */
+/* The parts of sql_mode that affect evaluation. */
 enum eval_mode {
-    EVAL_STRICT = 1, /* and the statement writes: what does not fit is an error */
+    /* A writing statement in strict mode: a value that does not fit is an error. */
+    EVAL_STRICT = 1,
     EVAL_ERROR_FOR_DIVISION_BY_ZERO = 2,
     EVAL_HIGH_NOT_PRECEDENCE = 8,
     EVAL_PAD_CHAR = 16,
-    EVAL_IGNORE = 32, /* INSERT IGNORE and kin: errors of rows become warnings */
+    EVAL_IGNORE = 32, /* The statement has IGNORE, so errors in a row become warnings. */
 };
 
-/* What functions ask the session for; implemented by sql/session. Slices live as long as the
+/* The session's values for functions such as USER() and ROW_COUNT(). The slices live as long as the
  * statement. */
 struct session_facts {
-    struct slice user, current_user, database; /* database empty: none, NULL */
+    struct slice user, current_user, database; /* `database` is empty if none is selected. */
     struct slice version;
     uint64_t connection_id, last_insert_id, found_rows;
-    int64_t row_count; /* of the statement before */
+    int64_t row_count; /* rows affected by the previous statement */
     struct slice role;
 };
 
-/* Why a function with EXPR_WAITS wants to wait, and the answer. */
+/* A call of a function that blocks (EXPR_WAITS), with its evaluated arguments. The session runs it.
+ */
 struct waiting_call {
     const struct function *function;
     const struct value *args;
     uint32_t arg_count;
 };
 
-/* Of a stored function. */
+/* A call of a stored function, with its evaluated arguments. */
 struct routine_call {
     struct slice name;
     const struct value *args;
-    struct expr *const *exprs; /* that gave them */
+    struct expr *const *exprs; /* the expressions that produced `args` */
     uint32_t arg_count;
-    struct arena *arena;                   /* of the result */
+    struct arena *arena;                   /* receives the result */
     const struct bound_security *security; /* the view that makes the call, or NULL */
 };
 
 struct time_zone; /* sql/expr/timezone.h */
 
 struct eval_context {
-    struct arena *arena; /* of temporaries; reset by operators between rows or batches */
+    struct arena *arena; /* holds temporary values; operators reset it between rows or batches */
     struct value *slots;
     const struct value
-        *parameters; /* lifted literals and ?, already of the types that the plan was made for */
+        *parameters; /* lifted literals and ? values, of the types for which the plan was made */
     uint32_t parameter_count;
     uint32_t mode;           /* enum eval_mode */
     uint32_t temporal_flags; /* enum temporal_flag */
     uint16_t connection_collation;
     uint8_t division_scale_increment; /* div_precision_increment */
-    int64_t now_epoch_us;             /* of the statement's start (NOW) */
-    int64_t sysdate_epoch_us;         /* of this moment (SYSDATE), unless there is a clock */
-    const uint64_t *clock_us;         /* the driver's, moved whenever the fiber waits; or NULL */
-    uint8_t week_format;              /* default_week_format */
-    uint8_t cipher_mode; /* enum cipher_mode, and bytes of its key: block_encryption_mode */
+    int64_t now_epoch_us;             /* the statement's start time, for NOW() */
+    int64_t sysdate_epoch_us;         /* the time for SYSDATE() if clock_us is NULL */
+    /* the event loop's clock, which advances while the fiber waits, or NULL */
+    const uint64_t *clock_us;
+    uint8_t week_format; /* default_week_format */
+    uint8_t cipher_mode; /* block_encryption_mode, as an enum cipher_mode and a key length */
     uint8_t cipher_key_bytes;
     const struct time_zone *zone;
-    const struct locale *locale; /* lc_time_names; NULL: en_US */
-    struct random *random; /* the session's; RAND(n) has its own state per node and execution */
-    uint64_t *rand_states; /* two each for RAND(n), by place; zeroed at the start of an execution */
+    const struct locale *locale; /* lc_time_names, or NULL for en_US */
+    struct random *random;       /* the session's generator, for RAND() without a seed */
+    /* two words for each RAND(n) call, zeroed at the start of an execution */
+    uint64_t *rand_states;
     struct diagnostics *diagnostics;
-    struct in_sets *in_sets; /* lists of IN (sql/expr/in_set.h); NULL: none are kept */
-    struct regexps *regexps; /* compiled patterns (sql/expr/function.h); NULL: none are kept */
-    const struct match_queries *matches; /* searches of MATCH; NULL: there are none */
+    struct in_sets *in_sets; /* cache of hashed IN lists (sql/expr/in_set.h), or NULL */
+    struct regexps *regexps; /* cache of compiled patterns (sql/expr/function.h), or NULL */
+    const struct match_queries *matches; /* the statement's full-text searches, or NULL */
     const struct session_facts *facts;
-    struct waiter *waiter; /* NULL: never gives way */
+    struct waiter *waiter; /* the fiber, or NULL if evaluation must not yield */
     uint64_t group_concat_bytes_max;
     uint64_t packet_bytes_max;
-    uint64_t last_insert_id_set; /* LAST_INSERT_ID(expr) was called: its value */
+    uint64_t last_insert_id_set; /* the value passed to LAST_INSERT_ID(expr) */
     uint8_t has_last_insert_id_set;
-    /* User and system variables. NULL value when unset. */
+    /* The first argument of the callbacks below. get_variable gives SQL NULL for an unset variable.
+     */
     void *session;
     enum status (*get_variable)(void *session, struct slice name, struct value *out);
     enum status (*set_variable)(void *session, struct slice name, const struct value *value);
     enum status (*wait_call)(void *session, const struct waiting_call *call, struct value *out);
-    /* Runs statements inside the one that evaluates. */
+    /* Calls a stored function, whose statements run inside the current one. */
     enum status (*call_routine)(void *session, const struct routine_call *call, struct value *out);
-    /* A zone by its name, made in the arena; NOT_FOUND. NULL: only offsets are known. */
+    /* Loads a named time zone into the arena, or returns STATUS_NOT_FOUND. If this is NULL, only
+     * offsets are accepted. */
     enum status (*find_zone)(void *session, struct slice name, struct arena *arena,
                              const struct time_zone **out);
 };
@@ -242,13 +271,14 @@ static inline int64_t eval_clock_us(const struct eval_context *context) {
     return context->clock_us != NULL ? (int64_t)*context->clock_us : context->sysdate_epoch_us;
 }
 
-/* OK, or an error that is in context->diagnostics. */
+/* Evaluates the expression. On failure the error is in context->diagnostics. */
 MUST_USE static inline enum status expr_eval(const struct expr *expr, struct eval_context *context,
                                              struct value *out) {
     return expr->eval(expr, context, out);
 }
-/* For who wants a text: an ENUM or a SET gives its names. It fails once the arena is over its
- * budget, because each function of a nested call may copy a long text again. */
+/* Evaluates the expression for use as a string, so an ENUM or SET gives its member names. It fails
+ * once the arena is over its budget, because each function of a nested call may copy a long string
+ * again. */
 MUST_USE static inline enum status
 expr_eval_named(const struct expr *expr, struct eval_context *context, struct value *out) {
     enum status status = expr_eval(expr, context, out);
@@ -258,77 +288,91 @@ expr_eval_named(const struct expr *expr, struct eval_context *context, struct va
         *out = value_named(out, &expr->type, context->arena);
     return status;
 }
-/* In the middle of long work: lets others run. Fails when the statement was killed. */
+/* Yields the fiber during a long computation, so that other sessions run. Fails if the statement
+ * was killed. */
 MUST_USE enum status expr_pause(struct eval_context *context);
-/* The same where nobody can stop: who was killed is told at the next pause. */
+/* Yields like expr_pause in code that cannot return an error. The next expr_pause reports a KILL.
+ */
 void expr_give_way(struct eval_context *context);
-/* As a condition: 1, 0, or -1 for NULL. */
+/* Evaluates the expression as a condition. *truth_out is 1, 0, or -1 for NULL. */
 MUST_USE enum status expr_truth(const struct expr *expr, struct eval_context *context,
                                 int *truth_out);
 
-/* Is the result TRUE or FALSE, for which JSON has values of its own? Elsewhere they are 1 and 0. */
+/* Returns whether the expression is a boolean. JSON shows its result as true or false, and
+ * everything else as 1 or 0. */
 bool expr_is_truth(const struct expr *expr);
-/* The node's values have more places than its type: they are rounded off. */
+/* Makes the node round its DECIMAL results to the scale of its type (PLACES_CUT). */
 void expr_cut_places(struct expr *expr);
-/* The node without that, for those who compute with it; a copy, or the node itself. */
+/* Returns a version of the node that keeps the extra digits of a quotient, for further arithmetic.
+ * It is a copy if the node rounds, and otherwise the node itself. */
 struct expr *expr_all_places(struct arena *arena, struct expr *expr);
-/* Slots that the expression reads, as bits in `set` (slot_count bits). */
+/* Sets the bit of each slot that the expression reads. `set` needs a bit for every slot of the
+ * statement. */
 void expr_slots(const struct expr *expr, uint64_t *set);
-/* What a CAST converts to. The digits of a type that the binder found are for who asks: no value is
- * cut to them. */
+/* Returns the type to which a cast converts values. The precision of an implicit cast's type is
+ * only metadata, and values are not truncated to it. */
 struct column_type expr_cast_target(const struct expr *cast);
-/* Is there a user variable in it, read or assigned? One that is assigned? */
+/* These return whether the expression reads or assigns a user variable, and whether it assigns one.
+ */
 bool expr_has_variable(const struct expr *expr);
 bool expr_assigns_variable(const struct expr *expr);
-/* Same shape, same leaves: what GROUP BY names. */
+/* Returns whether two trees have the same structure and leaves, even if they are not deterministic.
+ * GROUP BY matches expressions this way. */
 bool expr_is_alike(const struct expr *a, const struct expr *b);
-/* Expressions that are alike have the same hash. `key` points to a struct expr *. */
+/* Returns a hash that is equal for expressions that expr_is_alike accepts. `key` points to a struct
+ * expr *. */
 uint64_t expr_hash(const void *key);
-/* And they have the same value: common subexpressions. */
+/* Returns whether two trees are alike and deterministic, so that one can replace the other. */
 bool expr_equal(const struct expr *a, const struct expr *b);
-/* Splits ANDs: appends the conjuncts. */
+/* Appends the conjuncts of `expr` to a list in the arena, flattening nested ANDs. */
 void expr_conjuncts(struct expr *expr, struct arena *arena, struct expr ***list, uint32_t *count);
-/* For EXPLAIN. */
+/* Prints the expression for EXPLAIN. */
 void expr_print(const struct expr *expr, struct buffer *out);
-/* For error messages: prints lifted literals, folded constants and casts as they were written. */
+/* Prints the expression for an error message, with lifted literals, folded constants and casts as
+ * they were written. */
 void expr_print_written(const struct expr *expr, const struct eval_context *context,
                         struct buffer *out);
 /* Sets ER_DATA_OUT_OF_RANGE (1690) for the result of the expression. */
 MUST_USE enum status expr_report_overflow(const struct expr *expr, struct eval_context *context);
-/* Returns the word for a numeric type in that error. */
+/* Returns the name of a numeric type as ER_DATA_OUT_OF_RANGE spells it. */
 const char *expr_overflow_type_name(const struct column_type *type);
 
-/* ---- pushing down ---- */
+/* ---- pushdown: compiling expressions into programs that shards run ---- */
 
-/* Where a program finds what the expression names. */
-/* LIKE over long texts whose patterns decide what is pushed: a shard does not give way within a row
- * (collation_like_is_slow). */
+/* The most entries in struct expr_patterns, which lists the pushed LIKE tests on long strings. A
+ * shard cannot yield within a row, so a slow pattern (collation_like_is_slow) must not be pushed.
+ * The patterns can be parameters, so they are checked again for each execution. */
 #define EXPR_PATTERNS_MAX 8
 struct expr_patterns {
     const struct expr *items[EXPR_PATTERNS_MAX];
     uint32_t count;
-    struct eval_context *eval; /* has their values; NULL: there are none yet */
+    /* supplies the patterns' values, or NULL if they are not known yet */
+    struct eval_context *eval;
 };
-/* Also when the pattern has no value. */
+/* Returns whether LIKE with this pattern is too slow for a shard, or the pattern cannot be
+ * evaluated. */
 bool expr_pattern_is_slow(const struct expr *like, struct eval_context *eval);
 
+/* The state for compiling expressions over one table into a program. */
 struct expr_program {
     struct program_builder *builder;
-    const struct bound_table *table; /* whose columns are columns of the program's input row */
-    /* Parameters of the program, in order: statement-constant expressions, evaluated once an
-     * execution. */
+    const struct bound_table *table; /* the table whose rows the program reads */
+    /* The program's parameters, in order. They are statement constants, which the SQL daemon
+     * evaluates once per execution. */
     struct expr **parameters;
     uint32_t parameter_count, parameter_capacity;
-    const uint64_t *filled; /* slots with one value for the whole execution; NULL: none */
+    /* bit set of the slots that are constant for the whole execution, or NULL */
+    const uint64_t *filled;
     struct arena *arena;
-    struct expr_patterns *patterns; /* NULL: any pattern is pushed */
+    struct expr_patterns *patterns; /* receives pushed LIKE tests; if NULL, any pattern is pushed */
 };
-/* UNSUPPORTED when some part cannot be computed where the rows are (functions, variables, other
- * tables' columns: these are tried as parameters when they are statement constants). Nothing was
- * emitted that does harm. */
+/* Compiles an expression into the program. Statement constants become parameters. Returns
+ * STATUS_UNSUPPORTED if another part cannot run on a shard, such as most function calls or a column
+ * of another table. Instructions emitted before such a failure are harmless. */
 MUST_USE enum status expr_to_program(const struct expr *expr, struct expr_program *program,
                                      program_operand *operand_out);
-/* The same for a filter: the operand is true when the expression is, else false or NULL. */
+/* Compiles a filter like expr_to_program. The result is true exactly when the expression is, but
+ * false and NULL may be interchanged. */
 MUST_USE enum status expr_to_condition(const struct expr *expr, struct expr_program *program,
                                        program_operand *operand_out);
 
