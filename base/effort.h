@@ -15,28 +15,28 @@
 #include "base/wait.h"
 
 /* A zeroed one only counts. */
-struct effort {
+struct work_budget {
     struct waiter *waiter; /* or NULL */
     uint64_t spent;
     uint64_t limit; /* 0: none */
 };
 
-#define EFFORT_ITEM 8 /* of one thing that is not text: an instruction, an aggregate */
+#define WORK_PER_ITEM 8 /* of one thing that is not text: an instruction, an aggregate */
 /* Of bytes that are only copied, or compared as they are. */
-static inline uint64_t effort_of_copy(uint64_t bytes) { return bytes / 16; }
+static inline uint64_t work_of_copy(uint64_t bytes) { return bytes / 16; }
 
-static inline bool effort_is_over(const struct effort *effort) {
-    return effort->limit != 0 && effort->spent > effort->limit;
+static inline bool work_budget_is_exhausted(const struct work_budget *work_budget) {
+    return work_budget->limit != 0 && work_budget->spent > work_budget->limit;
 }
 /* Work that is done whatever the limit. */
-static inline void effort_add(struct effort *effort, uint64_t bytes) {
-    effort->spent += bytes;
-    waiter_count(effort->waiter, bytes);
+static inline void work_budget_add(struct work_budget *work_budget, uint64_t bytes) {
+    work_budget->spent += bytes;
+    waiter_count(work_budget->waiter, bytes);
 }
 /* Before work that may be left. false: it has to be. */
-MUST_USE static inline bool effort_spend(struct effort *effort, uint64_t bytes) {
-    effort_add(effort, bytes);
-    return !effort_is_over(effort);
+MUST_USE static inline bool work_budget_spend(struct work_budget *work_budget, uint64_t bytes) {
+    work_budget_add(work_budget, bytes);
+    return !work_budget_is_exhausted(work_budget);
 }
 
 #endif

@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "base/wait.h"
 
-enum { SHORT_LIST_COUNT = 16, PROBE_EFFORT = 16 };
+enum { SHORT_LIST_COUNT = 16, PROBE_WORK = 16 };
 
 struct hash_link {
     uint32_t hash, next;
@@ -45,7 +45,7 @@ struct hash_search hash_search_open(struct hash_index *index, const struct hashe
     if (list->count > index->capacity) grow(index, list);
     while (index->count < list->count) {
         append(index, (uint32_t)list->hash(key_at(list, index->count)));
-        waiter_count(list->waiter, PROBE_EFFORT);
+        waiter_count(list->waiter, PROBE_WORK);
     }
     search.position = index->buckets[list->hash(key) & (index->capacity - 1)].first - 1;
     return search;
@@ -57,7 +57,7 @@ bool hash_search_next(struct hash_search *search, uint32_t *position_out) {
     *position_out = search->position;
     search->position =
         index->buckets == NULL ? search->position + 1 : index->links[search->position].next - 1;
-    waiter_count(search->waiter, PROBE_EFFORT);
+    waiter_count(search->waiter, PROBE_WORK);
     return true;
 }
 

@@ -10,15 +10,15 @@
 
 struct waiter;
 
-#define LENGTHY_PIECE_BYTES ((size_t)1 << 20) /* of one turn */
+#define YIELDING_COPY_CHUNK_BYTES ((size_t)1 << 20) /* of one turn */
 
-void lengthy_copy(struct waiter *waiter, uint8_t *to, struct slice from);
+void yielding_copy(struct waiter *waiter, uint8_t *to, struct slice from);
 /* As arena_copy. */
-struct slice lengthy_keep(struct waiter *waiter, struct arena *arena, struct slice bytes);
+struct slice yielding_arena_copy(struct waiter *waiter, struct arena *arena, struct slice bytes);
 /* As buffer_reserve and buffer_append; what is there moves a piece at a time, too. */
-void lengthy_reserve(struct waiter *waiter, struct buffer *buffer, size_t more);
-void lengthy_append(struct waiter *waiter, struct buffer *buffer, struct slice bytes);
+void yielding_reserve(struct waiter *waiter, struct buffer *buffer, size_t more);
+void yielding_append(struct waiter *waiter, struct buffer *buffer, struct slice bytes);
 /* As slice_equal. */
-bool lengthy_equal(struct waiter *waiter, struct slice a, struct slice b);
+bool yielding_equal(struct waiter *waiter, struct slice a, struct slice b);
 
 #endif

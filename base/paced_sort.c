@@ -5,37 +5,37 @@
  */
 #include "base/paced_sort.h"
 
-#define PAUSE_ITEMS 4096
+#define YIELD_ITEMS 4096
 
 struct merger {
-    struct paced_sort *sort;
+    struct yielding_sort *sort;
     const void **to;
-    uint32_t since_pause;
+    uint32_t since_yield;
 };
 
-static enum status pause_sometimes(struct merger *merger) {
+static enum status yield_sometimes(struct merger *merger) {
     struct waiter *waiter = merger->sort->waiter;
-    if (++merger->since_pause < PAUSE_ITEMS || waiter == NULL) return STATUS_OK;
-    merger->since_pause = 0;
+    if (++merger->since_yield < YIELD_ITEMS || waiter == NULL) return STATUS_OK;
+    merger->since_yield = 0;
     return waiter_wait(waiter, WAIT_YIELD) == WAIT_WOKEN ? STATUS_OK : STATUS_CANCELLED;
 }
 
 /* Runs [start, middle) and [middle, end) of the items become one of `to`. */
 static enum status merge(struct merger *merger, uint32_t start, uint32_t middle, uint32_t end) {
-    const struct paced_sort *sort = merger->sort;
+    const struct yielding_sort *sort = merger->sort;
     uint32_t left = start, right = middle;
     for (uint32_t at = start; at < end; at++) {
         bool is_left = right == end;
         if (left < middle && right < end)
             is_left = sort->compare(sort->items[left], sort->items[right], sort->of) <= 0;
         merger->to[at] = sort->items[is_left ? left++ : right++];
-        enum status status = pause_sometimes(merger);
+        enum status status = yield_sometimes(merger);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
 }
 
-enum status paced_sort(struct paced_sort *sort) {
+enum status yielding_sort(struct yielding_sort *sort) {
     if (sort->count < 2) return STATUS_OK;
     struct merger merger = {.sort = sort};
     merger.to = arena_array(sort->arena, const void *, sort->count);

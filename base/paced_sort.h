@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "base/wait.h"
 
-struct paced_sort {
+struct yielding_sort {
     const void **items; /* in order when it is done; they may have moved to another array */
     uint32_t count;
     int (*compare)(const void *a, const void *b, void *of); /* two items */
@@ -20,6 +20,6 @@ struct paced_sort {
 };
 
 /* STATUS_CANCELLED: so is the fiber. */
-MUST_USE enum status paced_sort(struct paced_sort *sort);
+MUST_USE enum status yielding_sort(struct yielding_sort *sort);
 
 #endif

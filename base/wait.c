@@ -37,10 +37,10 @@ enum wait_result waiter_wait(struct waiter *waiter, enum wait_reason reason) {
     return waiter->cancel == CANCEL_NOT ? WAIT_WOKEN : WAIT_CANCELLED;
 }
 
-void waiter_pass(struct waiter *waiter) {
-    bool may_pass =
+void waiter_yield(struct waiter *waiter) {
+    bool may_yield =
         waiter != NULL && waiter->cancel != CANCEL_SHUTDOWN && fiber_is_live(waiter->fiber);
-    if (may_pass) suspend(waiter, WAIT_YIELD);
+    if (may_yield) suspend(waiter, WAIT_YIELD);
 }
 
 enum wait_result waiter_work_aside(struct waiter *waiter, const struct side_work *work) {

@@ -14,7 +14,7 @@
  *   (WAIT-4) A waiter's link is in the queue exactly while it is ready to be resumed.
  *   (WAIT-5) A waiter that is resumed at or behind its limit_us is cancelled with CANCEL_TIMEOUT,
  *       once: that is how long a statement may run, whatever it waits for.
- *   (WAIT-6) Long work that cannot end in the middle lets others run with waiter_pass: with
+ *   (WAIT-6) Long work that cannot end in the middle lets others run with waiter_yield: with
  *       waiter_wait it would keep them waiting from the moment when it is cancelled. At a shutdown
  *       nobody is left to run.
  *   (WAIT-7) Work on texts is counted since the fiber last waited (base/effort.h), whoever does it:
@@ -82,11 +82,11 @@ void waiter_open(struct waiter *waiter, struct wait_queue *queue, struct fiber *
 /* On the waiter's own fiber only. */
 MUST_USE enum wait_result waiter_wait(struct waiter *waiter, enum wait_reason reason);
 /* Others run now, though the waiter may be cancelled (WAIT-6). NULL, or no fiber: nothing. */
-void waiter_pass(struct waiter *waiter);
+void waiter_yield(struct waiter *waiter);
 #define WAIT_TURN_BYTES 262144
-/* (WAIT-7) As waiter_pass, when a turn's work is done. */
+/* (WAIT-7) As waiter_yield, when a turn's work is done. */
 static inline void waiter_count(struct waiter *waiter, uint64_t bytes) {
-    if (waiter != NULL && (waiter->work += bytes) >= WAIT_TURN_BYTES) waiter_pass(waiter);
+    if (waiter != NULL && (waiter->work += bytes) >= WAIT_TURN_BYTES) waiter_yield(waiter);
 }
 /* For a loop that counts its work with waiter_count: returns true if it has been cancelled. */
 static inline bool waiter_must_stop(const struct waiter *waiter) {

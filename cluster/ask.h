@@ -23,82 +23,82 @@
 struct cluster;
 struct route_shard;
 
-enum ask_state { ASK_IDLE, ASK_SENT, ASK_ANSWERED, ASK_LOST };
+enum rpc_state { RPC_IDLE, RPC_SENT, RPC_ANSWERED, RPC_LOST };
 /* Whom the end of an ask concerns; cluster.c hands it on. */
-enum ask_owner {
-    ASK_OF_FIBER,
-    ASK_OF_ENDING,
-    ASK_OF_SNAPSHOT,
-    ASK_OF_REPORT,
-    ASK_OF_STATISTICS,
-    ASK_OF_NAMED_LOCK,
-    ASK_OF_SEQUENCE
+enum rpc_owner {
+    RPC_OF_FIBER,
+    RPC_OF_COMMITTER,
+    RPC_OF_SNAPSHOT,
+    RPC_OF_REPORT,
+    RPC_OF_STATISTICS,
+    RPC_OF_NAMED_LOCK,
+    RPC_OF_SEQUENCE
 };
 
-struct ask {
+struct rpc {
     uint64_t id;
-    uint8_t state; /* enum ask_state */
-    uint8_t owner; /* enum ask_owner */
+    uint8_t state; /* enum rpc_state */
+    uint8_t owner; /* enum rpc_owner */
     uint8_t answer_kind;
-    uint16_t node, shard;          /* shard 0: the node itself */
-    uint32_t term, version;        /* that the request was sent with */
-    struct waiter *waiter;         /* ASK_OF_FIBER */
-    struct arena *arena;           /* of the answer's slices; NULL: none are kept */
-    struct list_link witness_link; /* while it waits for them (CLUSTER-ASK-4) */
-    uint64_t witness_round;
+    uint16_t node, shard;               /* shard 0: the node itself */
+    uint32_t term, version;             /* that the request was sent with */
+    struct waiter *waiter;              /* RPC_OF_FIBER */
+    struct arena *arena;                /* of the answer's slices; NULL: none are kept */
+    struct list_link leader_check_link; /* while it waits for them (CLUSTER-ASK-4) */
+    uint64_t leader_check_round;
     struct message answer; /* of kind 0 until it has come */
 };
 
-struct asks {
+struct rpc_table {
     struct chunk_source *source;
-    struct ask **slots; /* NULL: free */
+    struct rpc **slots; /* NULL: free */
     uint32_t *free_slots;
     uint32_t slot_count, free_count;
     uint64_t sequence;
 };
 
-void asks_open(struct asks *asks, struct chunk_source *source);
-void asks_close(struct asks *asks);
+void rpc_table_open(struct rpc_table *rpcs, struct chunk_source *source);
+void rpc_table_close(struct rpc_table *rpcs);
 
 /* The message of a new request to the shard's primary, its header filled. Without a reachable
  * primary the ask is lost at once, and what is returned goes nowhere. */
-struct message *ask_shard(struct cluster *cluster, struct ask *ask, enum message_kind kind,
-                          uint16_t shard);
+struct message *rpc_to_shard(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
+                             uint16_t shard);
 /* The same to one of its backups. */
-struct message *ask_backup(struct cluster *cluster, struct ask *ask, enum message_kind kind,
-                           const struct route_shard *backup);
+struct message *rpc_to_backup(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
+                              const struct route_shard *backup);
 /* To the meta node. */
-struct message *ask_meta(struct cluster *cluster, struct ask *ask, enum message_kind kind);
+struct message *rpc_to_meta(struct cluster *cluster, struct rpc *rpc, enum message_kind kind);
 /* To another SQL daemon. */
-struct message *ask_fellow(struct cluster *cluster, struct ask *ask, enum message_kind kind,
-                           const struct configuration_node *node);
+struct message *rpc_to_sql_peer(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
+                                const struct configuration_node *node);
 /* Answers to it are ignored from now on. */
-void ask_forget(struct cluster *cluster, struct ask *ask);
+void rpc_forget(struct cluster *cluster, struct rpc *rpc);
 
 /* Returns the unanswered request with this id, or NULL. */
-struct ask *ask_find(const struct asks *asks, uint64_t id);
+struct rpc *rpc_find(const struct rpc_table *rpcs, uint64_t id);
 /* The ask that this message answers, with the answer in it; NULL when it is no answer to
  * anything, or witnesses are still missing. */
-struct ask *ask_on_answer(struct cluster *cluster, const struct message *message);
+struct rpc *rpc_on_answer(struct cluster *cluster, const struct message *message);
 /* Its witnesses have spoken. True: it is answered. */
-bool ask_on_proven(struct asks *asks, struct ask *ask);
+bool rpc_on_leader_confirmed(struct rpc_table *rpcs, struct rpc *rpc);
 /* Gives up one that is sent, and returns it. */
-struct ask *ask_lose(struct asks *asks, struct ask *ask);
+struct rpc *rpc_lose(struct rpc_table *rpcs, struct rpc *rpc);
 /* The next ask, from *cursor on, that was sent to `node` and is lost now; NULL at the
  * end (CLUSTER-ASK-3). */
-struct ask *ask_next_lost(struct cluster *cluster, uint16_t node, uint32_t *cursor);
+struct rpc *rpc_next_lost(struct cluster *cluster, uint16_t node, uint32_t *cursor);
 /* The same for asks of a term that is not their shard's any more. */
-struct ask *ask_next_outdated(struct cluster *cluster, uint32_t *cursor);
+struct rpc *rpc_next_outdated(struct cluster *cluster, uint32_t *cursor);
 
 /* (fiber) OK: answered. UNAVAILABLE: lost. CANCELLED: and forgotten. */
-MUST_USE enum status ask_wait(struct cluster *cluster, struct ask *ask);
+MUST_USE enum status rpc_wait(struct cluster *cluster, struct rpc *rpc);
 /* (fiber) Waits until all of these requests of one fiber are answered or lost, but no longer than
  * timeout_ms. Returns OK or CANCELLED. The caller forgets the requests afterwards. */
-MUST_USE enum status asks_wait(const struct ask *asks, uint32_t count, struct waiter *waiter,
-                               uint32_t timeout_ms);
-/* (fiber) Like ask_wait, but forgets the ask and returns UNAVAILABLE at `until_us`. */
-MUST_USE enum status ask_wait_until(struct cluster *cluster, struct ask *ask, uint64_t until_us);
+MUST_USE enum status rpc_wait_all(const struct rpc *rpcs, uint32_t count, struct waiter *waiter,
+                                  uint32_t timeout_ms);
+/* (fiber) Like rpc_wait, but forgets the ask and returns UNAVAILABLE at `until_us`. */
+MUST_USE enum status rpc_wait_until(struct cluster *cluster, struct rpc *rpc, uint64_t until_us);
 /* What the answer's status field says. */
-MUST_USE enum status ask_status(const struct ask *ask);
+MUST_USE enum status rpc_status(const struct rpc *rpc);
 
 #endif

@@ -21,21 +21,21 @@ static uint32_t place_of_name(const struct cluster *cluster, struct slice name) 
     return (uint32_t)(hash_bytes(name) % cluster->route.configuration->shard_count);
 }
 
-static enum status enter_once(struct txn *txn, struct ask *ask, struct slice name) {
+static enum status enter_once(struct txn *txn, struct rpc *rpc, struct slice name) {
     struct cluster *cluster = txn->cluster;
     struct txn_shard *entry;
     if (cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     txn->branch_shard = cluster->route.shards[place_of_name(cluster, name)].shard;
     enum status status = txn_shard_touch(txn, txn->branch_shard, &entry);
     if (status != STATUS_OK) return status;
-    struct message *message = ask_shard(cluster, ask, MESSAGE_BRANCH, txn->branch_shard);
+    struct message *message = rpc_to_shard(cluster, rpc, MESSAGE_BRANCH, txn->branch_shard);
     message->branch = (struct branch){.incarnation = txn->incarnation,
-                                      .txn_number = txn->mark.number,
+                                      .txn_number = txn->watermark_entry.number,
                                       .request_number = entry->request_count,
                                       .statement_number = txn->statement_first,
                                       .name = arena_copy(cluster->out->arena, name)};
-    status = ask_wait(cluster, ask);
-    if (status == STATUS_OK) status = ask_status(ask);
+    status = rpc_wait(cluster, rpc);
+    if (status == STATUS_OK) status = rpc_status(rpc);
     entry = txn_shard_find(txn, txn->branch_shard);
     if (entry != NULL && (status == STATUS_OK || refusal_is_taken(status)))
         entry->is_answered = true;
@@ -47,11 +47,11 @@ enum status txn_enter_branch(struct txn *txn, struct slice name) {
     uint64_t since_us = 0;
     txn_begin_statement(txn);
     for (;;) {
-        struct ask ask = {.owner = ASK_OF_FIBER, .waiter = txn->waiter, .shard = 0};
-        enum status status = enter_once(txn, &ask, name);
+        struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = txn->waiter, .shard = 0};
+        enum status status = enter_once(txn, &rpc, name);
         if (status == STATUS_OK) break;
-        if (ask.shard == 0) return status; /* nothing was asked */
-        const struct txn_refusal refusal = {&ask, status, true};
+        if (rpc.shard == 0) return status; /* nothing was asked */
+        const struct txn_refusal refusal = {&rpc, status, true};
         status = txn_on_refusal(txn, &refusal, &since_us);
         if (status != STATUS_OK) return status;
     }
@@ -74,13 +74,13 @@ static enum status list_of_shard(const struct branch_question *question, uint16_
     struct cluster *cluster = question->cluster;
     uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
     for (;;) {
-        struct ask ask = {
-            .owner = ASK_OF_FIBER, .waiter = question->waiter, .arena = question->arena};
-        struct message *message = ask_shard(cluster, &ask, MESSAGE_BRANCHES, shard);
+        struct rpc rpc = {
+            .owner = RPC_OF_FIBER, .waiter = question->waiter, .arena = question->arena};
+        struct message *message = rpc_to_shard(cluster, &rpc, MESSAGE_BRANCHES, shard);
         message->branches = (struct branches){arena_copy(cluster->out->arena, question->name)};
-        enum status status = ask_wait(cluster, &ask);
-        if (status == STATUS_OK) status = ask_status(&ask);
-        if (status == STATUS_OK) *list_out = ask.answer.branch_list.list;
+        enum status status = rpc_wait(cluster, &rpc);
+        if (status == STATUS_OK) status = rpc_status(&rpc);
+        if (status == STATUS_OK) *list_out = rpc.answer.branch_list.list;
         if (status == STATUS_OK || status == STATUS_CANCELLED) return status;
         if (cluster->now_us >= until_us) return STATUS_UNAVAILABLE;
         status = cluster_wait_change(cluster, question->waiter, cluster->now_us + RETRY_US);
@@ -136,18 +136,18 @@ enum status cluster_branches_at_once(struct cluster *cluster, struct waiter *wai
                                      struct arena *arena, struct prepared_branches *list_out) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
     uint32_t count = configuration == NULL ? 0 : configuration->shard_count;
-    struct ask *asks = arena_array(arena, struct ask, count);
+    struct rpc *rpcs = arena_array(arena, struct rpc, count);
     for (uint32_t i = 0; i < count; i++) {
-        asks[i] = (struct ask){.owner = ASK_OF_FIBER, .waiter = waiter, .arena = arena};
-        ask_shard(cluster, &asks[i], MESSAGE_BRANCHES, cluster->route.shards[i].shard)->branches =
-            (struct branches){SLICE_EMPTY};
+        rpcs[i] = (struct rpc){.owner = RPC_OF_FIBER, .waiter = waiter, .arena = arena};
+        rpc_to_shard(cluster, &rpcs[i], MESSAGE_BRANCHES, cluster->route.shards[i].shard)
+            ->branches = (struct branches){SLICE_EMPTY};
     }
     struct buffer branches = buffer_of(arena);
-    enum status status = asks_wait(asks, count, waiter, AT_ONCE_WAIT_MS);
+    enum status status = rpc_wait_all(rpcs, count, waiter, AT_ONCE_WAIT_MS);
     for (uint32_t i = 0; i < count; i++) {
-        if (asks[i].state == ASK_ANSWERED && ask_status(&asks[i]) == STATUS_OK)
-            branches_add(&branches, asks[i].shard, asks[i].answer.branch_list.list);
-        ask_forget(cluster, &asks[i]);
+        if (rpcs[i].state == RPC_ANSWERED && rpc_status(&rpcs[i]) == STATUS_OK)
+            branches_add(&branches, rpcs[i].shard, rpcs[i].answer.branch_list.list);
+        rpc_forget(cluster, &rpcs[i]);
     }
     *list_out = branches_of(&branches);
     return status;
@@ -171,21 +171,21 @@ enum status cluster_branch_tables(struct cluster *cluster, struct waiter *waiter
                                   struct arena *arena, struct branch_table_list *list_out) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
     uint32_t count = configuration->shard_count;
-    struct ask *asks = arena_array(arena, struct ask, count);
+    struct rpc *rpcs = arena_array(arena, struct rpc, count);
     for (uint32_t i = 0; i < count; i++) {
-        asks[i] = (struct ask){.owner = ASK_OF_FIBER, .waiter = waiter, .arena = arena};
+        rpcs[i] = (struct rpc){.owner = RPC_OF_FIBER, .waiter = waiter, .arena = arena};
         struct message *message =
-            ask_shard(cluster, &asks[i], MESSAGE_BRANCH_TABLES, cluster->route.shards[i].shard);
+            rpc_to_shard(cluster, &rpcs[i], MESSAGE_BRANCH_TABLES, cluster->route.shards[i].shard);
         message->branch_tables.revision = configuration->revision;
     }
     struct buffer tables = buffer_of(arena);
-    enum status status = asks_wait(asks, count, waiter, TABLES_WAIT_MS);
+    enum status status = rpc_wait_all(rpcs, count, waiter, TABLES_WAIT_MS);
     for (uint32_t i = 0; i < count; i++) {
-        if (asks[i].state == ASK_ANSWERED && ask_status(&asks[i]) == STATUS_OK)
-            tables_add(&tables, asks[i].answer.branch_list.list);
+        if (rpcs[i].state == RPC_ANSWERED && rpc_status(&rpcs[i]) == STATUS_OK)
+            tables_add(&tables, rpcs[i].answer.branch_list.list);
         else if (status == STATUS_OK)
             status = STATUS_BUSY;
-        ask_forget(cluster, &asks[i]);
+        rpc_forget(cluster, &rpcs[i]);
     }
     *list_out = (struct branch_table_list){(struct branch_table *)tables.data,
                                            (uint32_t)(tables.size / sizeof(struct branch_table))};
@@ -194,8 +194,8 @@ enum status cluster_branch_tables(struct cluster *cluster, struct waiter *waiter
 
 /* ---- the manager's word ---- */
 
-static enum status decided_status(const struct ask *ask, enum branch_decision decision) {
-    bool is_committed = ask->answer.done.timestamp != 0;
+static enum status decided_status(const struct rpc *rpc, enum branch_decision decision) {
+    bool is_committed = rpc->answer.done.timestamp != 0;
     if (decision == BRANCH_COMMIT) return is_committed ? STATUS_OK : STATUS_ABORTED;
     return is_committed ? STATUS_NOT_FOUND : STATUS_OK;
 }
@@ -213,30 +213,30 @@ static enum status branch_raise_floor(struct cluster *cluster, struct waiter *wa
 
 /* Repeats the DECIDE until the first shard answers it. After one DECIDE has gone unanswered, only
  * an outcome is certain: the shard may have carried it out and then forgotten the branch. */
-static enum status decide_in_first(struct cluster *cluster, struct ask *ask, uint16_t shard,
+static enum status decide_in_first(struct cluster *cluster, struct rpc *rpc, uint16_t shard,
                                    const struct decide *decide) {
     uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
     bool is_in_doubt = false;
     for (;;) {
-        ask_shard(cluster, ask, MESSAGE_DECIDE, shard)->decide = *decide;
-        bool is_sent = ask->state == ASK_SENT;
-        enum status status = ask_wait(cluster, ask);
-        if (status == STATUS_OK) status = ask_status(ask);
+        rpc_to_shard(cluster, rpc, MESSAGE_DECIDE, shard)->decide = *decide;
+        bool is_sent = rpc->state == RPC_SENT;
+        enum status status = rpc_wait(cluster, rpc);
+        if (status == STATUS_OK) status = rpc_status(rpc);
         if (status == STATUS_OK) return status;
         if (status == STATUS_NOT_FOUND) return is_in_doubt ? STATUS_UNKNOWN_OUTCOME : status;
         is_in_doubt |= is_sent;
         if (status != STATUS_CANCELLED)
             status = cluster->now_us >= until_us
                          ? STATUS_UNAVAILABLE
-                         : cluster_wait_change(cluster, ask->waiter, cluster->now_us + RETRY_US);
+                         : cluster_wait_change(cluster, rpc->waiter, cluster->now_us + RETRY_US);
         if (status != STATUS_OK) return is_in_doubt ? STATUS_UNKNOWN_OUTCOME : status;
     }
 }
 
 /* WRONG_ORDER means that the participant is releasing the locks already, or was never prepared. */
-static bool complete_is_acknowledged(const struct ask *ask) {
-    if (ask->state != ASK_ANSWERED) return false;
-    return ask_status(ask) == STATUS_OK || ask_status(ask) == STATUS_WRONG_ORDER;
+static bool complete_is_acknowledged(const struct rpc *rpc) {
+    if (rpc->state != RPC_ANSWERED) return false;
+    return rpc_status(rpc) == STATUS_OK || rpc_status(rpc) == STATUS_WRONG_ORDER;
 }
 
 /* Tells the other participants the outcome and waits for them, so that the client finds the rows
@@ -247,22 +247,22 @@ static void complete_in_others(struct cluster *cluster, struct waiter *waiter,
     uint64_t until_us = cluster->now_us + BRANCH_COMPLETE_TIMEOUT_US;
     uint32_t count = (uint32_t)(branch->participants.size / sizeof(uint16_t));
     struct call_arena *call = call_arena_take(cluster);
-    struct ask *asks = arena_array(&call->arena, struct ask, count + 1);
+    struct rpc *rpcs = arena_array(&call->arena, struct rpc, count + 1);
     uint32_t left = 0;
     for (uint32_t i = 0; i < count; i++) {
         uint16_t shard = load_le16(branch->participants.data + i * sizeof(uint16_t));
         if (shard != branch->shard)
-            asks[left++] = (struct ask){.owner = ASK_OF_FIBER, .waiter = waiter, .shard = shard};
+            rpcs[left++] = (struct rpc){.owner = RPC_OF_FIBER, .waiter = waiter, .shard = shard};
     }
     while (left > 0 && cluster->now_us < until_us) {
         for (uint32_t i = 0; i < left; i++)
-            ask_shard(cluster, &asks[i], MESSAGE_COMPLETE, asks[i].shard)->complete =
+            rpc_to_shard(cluster, &rpcs[i], MESSAGE_COMPLETE, rpcs[i].shard)->complete =
                 (struct complete){branch->incarnation, branch->txn_number, timestamp};
         count = left;
         left = 0;
         for (uint32_t i = 0; i < count; i++) {
-            bool is_answered = ask_wait_until(cluster, &asks[i], until_us) == STATUS_OK;
-            if (!is_answered || !complete_is_acknowledged(&asks[i])) asks[left++] = asks[i];
+            bool is_answered = rpc_wait_until(cluster, &rpcs[i], until_us) == STATUS_OK;
+            if (!is_answered || !complete_is_acknowledged(&rpcs[i])) rpcs[left++] = rpcs[i];
         }
         if (left > 0 &&
             cluster_wait_change(cluster, waiter, cluster->now_us + RETRY_US) != STATUS_OK)
@@ -275,12 +275,12 @@ enum status cluster_branch_decide(struct cluster *cluster, struct waiter *waiter
                                   const struct prepared_branch *branch,
                                   enum branch_decision decision) {
     struct decide decide = {branch->incarnation, branch->txn_number, decision == BRANCH_COMMIT};
-    struct ask ask = {.owner = ASK_OF_FIBER, .waiter = waiter};
+    struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = waiter};
     enum status status = decide.is_commit ? branch_raise_floor(cluster, waiter) : STATUS_OK;
-    if (status == STATUS_OK) status = decide_in_first(cluster, &ask, branch->shard, &decide);
+    if (status == STATUS_OK) status = decide_in_first(cluster, &rpc, branch->shard, &decide);
     if (status != STATUS_OK) return status;
-    cluster->shown = MAX(cluster->shown, ask.answer.done.timestamp);
-    complete_in_others(cluster, waiter, branch, ask.answer.done.timestamp);
-    endings_on_decided(cluster, branch->incarnation, branch->txn_number);
-    return decided_status(&ask, decision);
+    cluster->shown = MAX(cluster->shown, rpc.answer.done.timestamp);
+    complete_in_others(cluster, waiter, branch, rpc.answer.done.timestamp);
+    committers_on_decided(cluster, branch->incarnation, branch->txn_number);
+    return decided_status(&rpc, decision);
 }

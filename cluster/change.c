@@ -21,7 +21,7 @@ struct change_part {
     uint16_t shard, partition;
     struct slice positions, resume;
     bool is_done;
-    struct ask ask;
+    struct rpc rpc;
     uint64_t since_us;
 };
 
@@ -74,11 +74,11 @@ static enum status part_send(struct table_change *change, struct change_part *pa
     if (status != STATUS_OK) return status;
     entry->lock_round = change->lock_round;
     struct arena *out = txn->cluster->out->arena;
-    struct message *message = ask_shard(txn->cluster, &part->ask, MESSAGE_CHANGE, part->shard);
+    struct message *message = rpc_to_shard(txn->cluster, &part->rpc, MESSAGE_CHANGE, part->shard);
     message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
     message->change = (struct change){
         .incarnation = txn->incarnation,
-        .txn_number = txn->mark.number,
+        .txn_number = txn->watermark_entry.number,
         .request_number = entry->request_count,
         .statement_number = change->statement,
         .weight = txn_weight(txn),
@@ -105,8 +105,8 @@ static enum status change_fail(struct table_change *change, const struct change_
     struct txn_error error = {
         .status = status, .table = change->spec->table, .index = change->spec->index};
     bool is_written =
-        part->ask.state == ASK_ANSWERED && part->ask.answer.header.kind == MESSAGE_WRITTEN;
-    if (is_written) error.column = part->ask.answer.written.error_detail;
+        part->rpc.state == RPC_ANSWERED && part->rpc.answer.header.kind == MESSAGE_WRITTEN;
+    if (is_written) error.column = part->rpc.answer.written.error_detail;
     txn_set_error(change->txn, &error);
     txn_undo_from(change->txn, change->statement);
     return scan_plan_status(change->txn->cluster, change->spec->table, status);
@@ -123,12 +123,12 @@ static enum status part_refused(struct table_change *change, struct change_part 
                                 enum status status) {
     struct txn *txn = change->txn;
     struct change_result rows = {0};
-    if (change->is_commit && part->ask.node != 0 && refusal_leaves_doubt(status)) {
+    if (change->is_commit && part->rpc.node != 0 && refusal_leaves_doubt(status)) {
         status = txn_resolve_autocommit(txn, part->shard, &rows);
         change_count_rows(change, rows);
         if (status == STATUS_OK) return STATUS_END;
         if (status != STATUS_ABORTED) return change_fail(change, part, status);
-        txn->mark.number = 0; /* X8: from the start, under a new number */
+        txn->watermark_entry.number = 0; /* X8: from the start, under a new number */
         part->resume = SLICE_EMPTY;
         change->result = (struct change_result){0};
         return STATUS_OK;
@@ -138,17 +138,17 @@ static enum status part_refused(struct table_change *change, struct change_part 
         change_count_rows(change, rows);
         return status == STATUS_OK ? STATUS_END : status;
     }
-    struct txn_refusal refusal = {&part->ask, status, true};
+    struct txn_refusal refusal = {&part->rpc, status, true};
     status = txn_on_refusal(txn, &refusal, &part->since_us);
     return status == STATUS_OK ? STATUS_OK : change_fail(change, part, status);
 }
 
 static enum status part_absorb(struct table_change *change, struct change_part *part) {
-    enum status status = ask_wait(change->txn->cluster, &part->ask);
-    if (status == STATUS_OK) status = ask_status(&part->ask);
+    enum status status = rpc_wait(change->txn->cluster, &part->rpc);
+    if (status == STATUS_OK) status = rpc_status(&part->rpc);
     if (status != STATUS_OK) return part_refused(change, part, status);
-    const struct written *written = &part->ask.answer.written;
-    if (part->ask.answer.header.kind != MESSAGE_WRITTEN)
+    const struct written *written = &part->rpc.answer.written;
+    if (part->rpc.answer.header.kind != MESSAGE_WRITTEN)
         return change_fail(change, part, STATUS_CORRUPT);
     struct txn_shard *entry = txn_shard_find(change->txn, part->shard);
     if (entry != NULL) entry->is_answered = true;
@@ -181,7 +181,7 @@ static enum status change_round(struct table_change *change, uint32_t first, uin
 
 static void change_forget(struct table_change *change) {
     for (uint32_t i = 0; i < change->part_count; i++)
-        txn_forget_ask(change->txn, &change->parts[i].ask);
+        txn_forget_rpc(change->txn, &change->parts[i].rpc);
 }
 
 static struct absent_key change_absent_key(const struct change_spec *spec) {
@@ -213,7 +213,7 @@ static enum status change_run(struct table_change *change) {
         status = change_round(change, first, count);
     }
     if (status == STATUS_END) {
-        if (change->txn->life == TXN_LIFE_OPEN) txn_committed_with_write(change->txn);
+        if (change->txn->phase == TXN_PHASE_OPEN) txn_committed_with_write(change->txn);
         return STATUS_OK;
     }
     change_forget(change);
@@ -240,7 +240,7 @@ static enum status change_settle(struct table_change *change) {
 enum status txn_change(struct txn *txn, const struct change_spec *spec, struct arena *arena,
                        struct change_result *result_out) {
     *result_out = (struct change_result){0};
-    if (txn->life != TXN_LIFE_OPEN) return STATUS_ABORTED;
+    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
     if (table_is_local(spec->table)) return STATUS_UNSUPPORTED; /* nothing is saved by it */
     if (spec->parameters.size > txn->cluster->options.row_bytes_max) return STATUS_UNSUPPORTED;
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
@@ -262,8 +262,8 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
         change.parts[i] = (struct change_part){.shard = splits[i].shard,
                                                .partition = splits[i].partition,
                                                .positions = splits[i].positions};
-        change.parts[i].ask.waiter = txn->waiter;
-        change.parts[i].ask.arena = arena;
+        change.parts[i].rpc.waiter = txn->waiter;
+        change.parts[i].rpc.arena = arena;
     }
     change.statement = txn_next_batch(txn);
     change.is_commit = spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&

@@ -42,18 +42,19 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     cluster->retry_at_us = UINT64_MAX;
     random_open(&cluster->random, options->seed);
     route_open(&cluster->route, options->source);
-    asks_open(&cluster->asks, options->source);
-    witnesses_open(&cluster->witnesses, options->source);
+    rpc_table_open(&cluster->rpcs, options->source);
+    leader_checks_open(&cluster->leader_checks, options->source);
     spread_open(&cluster->spread, options->source);
     schemas_open(&cluster->schemas, options->source);
     cluster->schemas.skips_changes = options->skips_changes != 0;
     snapshots_open(&cluster->snapshots);
-    marks_open(&cluster->marks);
+    low_watermark_open(&cluster->low_watermark);
     name_claims_open(&cluster->name_claims, options->source);
-    struct list *lists[] = {&cluster->open_calls,     &cluster->free_calls,   &cluster->open_scans,
-                            &cluster->txns,           &cluster->free_txns,    &cluster->free_scans,
-                            &cluster->free_parts,     &cluster->free_endings, &cluster->endings,
-                            &cluster->change_waiters, &cluster->consultations};
+    struct list *lists[] = {
+        &cluster->open_calls,     &cluster->free_calls,      &cluster->open_scans,
+        &cluster->txns,           &cluster->free_txns,       &cluster->free_scans,
+        &cluster->free_parts,     &cluster->free_committers, &cluster->committers,
+        &cluster->change_waiters, &cluster->consultations};
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) list_open(lists[i]);
     map_open(&cluster->sequences.counters, options->source);
     map_open(&cluster->statistics, options->source);
@@ -68,14 +69,14 @@ void cluster_close(struct cluster *cluster) {
     arena_close(&CONTAINER_OF(link, struct call_arena, link)->arena);
     txns_close(cluster);
     scans_close(cluster);
-    endings_close(cluster);
+    committers_close(cluster);
     statistics_close(cluster);
     name_claims_close(&cluster->name_claims);
     map_close(&cluster->sequences.counters);
     schemas_close(&cluster->schemas);
     spread_close(&cluster->spread);
-    witnesses_close(&cluster->witnesses);
-    asks_close(&cluster->asks);
+    leader_checks_close(&cluster->leader_checks);
+    rpc_table_close(&cluster->rpcs);
     route_close(&cluster->route);
     struct arena arena = cluster->cluster_arena;
     arena_close(&arena);
@@ -204,28 +205,28 @@ enum status cluster_wait_ready(struct cluster *cluster, struct waiter *waiter,
 
 /* ---- events ---- */
 
-void cluster_on_ask_ended(struct cluster *cluster, struct ask *ask) {
-    if (ask->state == ASK_ANSWERED) cluster->shown = MAX(cluster->shown, ask->answer.header.shown);
-    switch ((enum ask_owner)ask->owner) {
-    case ASK_OF_FIBER: waiter_wake(ask->waiter); return;
-    case ASK_OF_ENDING: ending_on_answer(ask); return;
-    case ASK_OF_SNAPSHOT: snapshot_on_answer(cluster); return;
-    case ASK_OF_REPORT: snapshot_on_reported(cluster); return;
-    case ASK_OF_NAMED_LOCK: name_claims_on_answer(cluster, ask); return;
-    case ASK_OF_STATISTICS: statistics_on_answer(cluster, ask); return;
-    case ASK_OF_SEQUENCE: sequences_on_answer(cluster, ask); return;
+void cluster_on_rpc_done(struct cluster *cluster, struct rpc *rpc) {
+    if (rpc->state == RPC_ANSWERED) cluster->shown = MAX(cluster->shown, rpc->answer.header.shown);
+    switch ((enum rpc_owner)rpc->owner) {
+    case RPC_OF_FIBER: waiter_wake(rpc->waiter); return;
+    case RPC_OF_COMMITTER: committer_on_answer(rpc); return;
+    case RPC_OF_SNAPSHOT: snapshot_on_answer(cluster); return;
+    case RPC_OF_REPORT: snapshot_on_reported(cluster); return;
+    case RPC_OF_NAMED_LOCK: name_claims_on_answer(cluster, rpc); return;
+    case RPC_OF_STATISTICS: statistics_on_answer(cluster, rpc); return;
+    case RPC_OF_SEQUENCE: sequences_on_answer(cluster, rpc); return;
     }
     UNREACHABLE();
 }
 
 static void on_answer(struct cluster *cluster, const struct message *message) {
-    if (message->header.kind == MESSAGE_VOUCHED) { /* a pledge does not say who is busy */
-        witness_on_vouched(cluster, message);
+    if (message->header.kind == MESSAGE_LEADER_CHECKED) { /* a pledge does not say who is busy */
+        leader_check_on_reply(cluster, message);
         return;
     }
     spread_hear(&cluster->spread, &message->header, cluster->now_us);
-    struct ask *ask = ask_on_answer(cluster, message);
-    if (ask != NULL) cluster_on_ask_ended(cluster, ask);
+    struct rpc *rpc = rpc_on_answer(cluster, message);
+    if (rpc != NULL) cluster_on_rpc_done(cluster, rpc);
 }
 
 static void on_peer(struct cluster *cluster, const struct peer *peer) {
@@ -237,15 +238,15 @@ static void on_peer(struct cluster *cluster, const struct peer *peer) {
             cluster->schemas.reported_version = 0; /* said again: the last may be lost */
             cluster_register(cluster);
         }
-        mark_on_configuration(cluster);
+        low_watermark_on_configuration(cluster);
     } else {
         uint32_t cursor = 0;
-        for (struct ask *ask; (ask = ask_next_lost(cluster, peer->node, &cursor)) != NULL;)
-            cluster_on_ask_ended(cluster, ask);
-        witness_review(cluster);
+        for (struct rpc *rpc; (rpc = rpc_next_lost(cluster, peer->node, &cursor)) != NULL;)
+            cluster_on_rpc_done(cluster, rpc);
+        leader_checks_review(cluster);
     }
     snapshot_on_configuration(cluster);
-    endings_on_deadline(cluster);
+    committers_on_deadline(cluster);
     cluster_changed(cluster);
 }
 
@@ -285,11 +286,11 @@ static void cluster_begin_anew(struct cluster *cluster) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
     for (uint32_t i = 0; i < configuration->node_count; i++, cursor = 0) {
         uint16_t node = configuration->nodes[i].node;
-        for (struct ask *ask; (ask = ask_next_lost(cluster, node, &cursor)) != NULL;)
-            if (ask->owner == ASK_OF_FIBER || ask->owner == ASK_OF_STATISTICS)
-                cluster_on_ask_ended(cluster, ask);
+        for (struct rpc *rpc; (rpc = rpc_next_lost(cluster, node, &cursor)) != NULL;)
+            if (rpc->owner == RPC_OF_FIBER || rpc->owner == RPC_OF_STATISTICS)
+                cluster_on_rpc_done(cluster, rpc);
     }
-    endings_forget(cluster);
+    committers_forget(cluster);
     snapshot_forget(cluster);
     sequences_forget(cluster);
     name_claims_lose(cluster);
@@ -300,8 +301,8 @@ static void cluster_begin_anew(struct cluster *cluster) {
 /* CLUSTER-ASK-3 */
 static void cluster_lose_outdated(struct cluster *cluster) {
     uint32_t cursor = 0;
-    for (struct ask *ask; (ask = ask_next_outdated(cluster, &cursor)) != NULL;)
-        cluster_on_ask_ended(cluster, ask);
+    for (struct rpc *rpc; (rpc = rpc_next_outdated(cluster, &cursor)) != NULL;)
+        cluster_on_rpc_done(cluster, rpc);
 }
 
 static void on_configuration(struct cluster *cluster, const struct message *message) {
@@ -314,10 +315,10 @@ static void on_configuration(struct cluster *cluster, const struct message *mess
     } else {
         sequences_on_configuration(cluster);
         cluster_lose_outdated(cluster);
-        witness_review(cluster);
+        leader_checks_review(cluster);
         snapshot_on_configuration(cluster);
-        mark_on_configuration(cluster);
-        endings_on_deadline(cluster);
+        low_watermark_on_configuration(cluster);
+        committers_on_deadline(cluster);
     }
     cluster_changed(cluster);
 }
@@ -348,13 +349,14 @@ static void on_beat(struct cluster *cluster, const struct message *message) {
     beat->beat = (struct beat){message->beat.sequence, 1};
 }
 
-static void on_status_ask(struct cluster *cluster, const struct message *message) {
-    struct message *answer = effects_answer(cluster->out, message, MESSAGE_STATUS_TELL);
+static void on_status_request(struct cluster *cluster, const struct message *message) {
+    struct message *answer = effects_answer(cluster->out, message, MESSAGE_STATUS_REPLY);
     struct buffer json = buffer_of(cluster->out->arena);
     buffer_append_byte(&json, '{');
     cluster_describe(cluster, &json);
     buffer_append_byte(&json, '}');
-    answer->status_tell = (struct status_tell){message->status_ask.nonce, buffer_slice(&json)};
+    answer->status_reply =
+        (struct status_reply){message->status_request.nonce, buffer_slice(&json)};
 }
 
 static void on_message(struct cluster *cluster, const struct message *message) {
@@ -364,11 +366,11 @@ static void on_message(struct cluster *cluster, const struct message *message) {
     case MESSAGE_CONFIGURATION: on_configuration(cluster, message); return;
     case MESSAGE_DICTIONARY: on_dictionary(cluster, message); return;
     case MESSAGE_BEAT: on_beat(cluster, message); return;
-    case MESSAGE_STATUS_ASK: on_status_ask(cluster, message); return;
+    case MESSAGE_STATUS_REQUEST: on_status_request(cluster, message); return;
     }
     if (message->header.to_incarnation != cluster->incarnation) return;
-    if (message->header.kind == MESSAGE_CONSULT)
-        fellow_on_question(cluster, message);
+    if (message->header.kind == MESSAGE_PEER_QUERY)
+        sql_peer_on_query(cluster, message);
     else
         on_answer(cluster, message);
 }
@@ -377,18 +379,18 @@ static void on_deadline(struct cluster *cluster) {
     if (cluster->register_at_us <= cluster->now_us) cluster_register(cluster);
     if (cluster->retry_at_us <= cluster->now_us) {
         cluster->retry_at_us = UINT64_MAX;
-        endings_on_deadline(cluster);
+        committers_on_deadline(cluster);
         name_claims_retry(cluster);
     }
-    if (cluster->witnesses.look_at_us <= cluster->now_us) witness_review(cluster);
+    if (cluster->leader_checks.look_at_us <= cluster->now_us) leader_checks_review(cluster);
     snapshot_on_deadline(cluster);
-    mark_on_deadline(cluster);
+    low_watermark_on_deadline(cluster);
 }
 
 static void cluster_set_deadline(struct cluster *cluster) {
     uint64_t at_us = MIN(cluster->register_at_us, cluster->retry_at_us);
-    at_us = MIN(at_us, MIN(cluster->snapshots.report_at_us, cluster->marks.report_at_us));
-    effects_deadline(cluster->out, MIN(at_us, cluster->witnesses.look_at_us));
+    at_us = MIN(at_us, MIN(cluster->snapshots.report_at_us, cluster->low_watermark.report_at_us));
+    effects_deadline(cluster->out, MIN(at_us, cluster->leader_checks.look_at_us));
 }
 
 void cluster_step(struct cluster *cluster, const struct event *event, struct effects *out) {
@@ -408,7 +410,7 @@ void cluster_bind(struct cluster *cluster, struct effects *out, uint64_t now_us)
     cluster->now_us = now_us;
     snapshot_on_turn(cluster);
     sequences_on_turn(&cluster->sequences);
-    witnesses_on_turn(&cluster->witnesses);
+    leader_checks_on_turn(&cluster->leader_checks);
     cluster_set_deadline(cluster);
 }
 
@@ -445,6 +447,6 @@ void cluster_describe(const struct cluster *cluster, struct buffer *json) {
                   cluster_is_ready(cluster) ? "true" : "false",
                   configuration == NULL ? 0 : configuration->revision,
                   cluster->schemas.newest == NULL ? 0 : cluster->schemas.newest->version,
-                  cluster->marks.open_count, cluster->commit_count, cluster->abort_count,
+                  cluster->low_watermark.open_count, cluster->commit_count, cluster->abort_count,
                   cluster->request_count);
 }

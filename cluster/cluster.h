@@ -77,9 +77,9 @@ bool cluster_node_has_died(const struct cluster *cluster, uint16_t node, uint32_
 struct schema;
 
 /* A FOREIGN KEY of another table, or of the same, that names this one. */
-struct table_referrer {
+struct table_child_key {
     uint64_t table_id;
-    uint32_t reference; /* place in that table's definition->references */
+    uint32_t foreign_key; /* place in that table's definition->references */
 };
 
 struct table {
@@ -88,8 +88,8 @@ struct table {
     const struct key_layout *const *index_keys; /* by place in definition->indexes */
     const struct key_layout *partition_key;
     uint32_t map_number; /* MAP_DEFAULT or MAP_SYSTEM */
-    uint32_t referrer_count;
-    const struct table_referrer *referrers;
+    uint32_t child_key_count;
+    const struct table_child_key *child_keys;
     /* NULL: it has no partitions. Else its rows are in theirs, which is the affair of this
      * directory and of who leaves out those that a condition excludes. */
     const struct partition_rule *partitions;
@@ -115,10 +115,10 @@ const struct table *schema_table(const struct schema *schema, struct slice datab
 const struct table *schema_table_by_id(const struct schema *schema, uint64_t table_id);
 bool schema_has_database(const struct schema *schema, struct slice database);
 /* Foreign keys that name this table, which need not be there. In the arena. */
-uint32_t schema_referrers(const struct schema *schema, struct slice database, struct slice name,
-                          struct arena *arena, const struct table_referrer **referrers_out);
+uint32_t schema_child_keys(const struct schema *schema, struct slice database, struct slice name,
+                           struct arena *arena, const struct table_child_key **child_keys_out);
 /* The table of the database whose CHECK or FOREIGN KEY has this name; 0: there is none. */
-enum constraint_kind { CONSTRAINT_CHECK = 'c', CONSTRAINT_REFERENCE = 'f' };
+enum constraint_kind { CONSTRAINT_CHECK = 'c', CONSTRAINT_FOREIGN_KEY = 'f' };
 uint64_t schema_constraint(const struct schema *schema, struct slice database,
                            enum constraint_kind kind, struct slice name);
 /* Options of a database (default collation), views and other objects that shards do not see: their
@@ -647,8 +647,8 @@ struct table_statistics {
 uint32_t statistics_rows(const struct table_statistics *statistics, const struct table *table,
                          struct slice rows[SAMPLE_ROWS_ALL]);
 /* About which share of the index's entries has keys in the range; false: nothing is known of it. */
-bool statistics_share(const struct table_statistics *statistics, uint32_t index,
-                      const struct key_range *range, double *share_out);
+bool statistics_selectivity(const struct table_statistics *statistics, uint32_t index,
+                            const struct key_range *range, double *selectivity_out);
 /* From a cache that is at most some seconds old; NULL when nothing is known yet (a request is
  * sent). */
 const struct table_statistics *cluster_statistics(struct cluster *cluster,
@@ -664,34 +664,34 @@ MUST_USE enum status cluster_statistics_refresh(struct cluster *cluster, struct 
 
 /* Clients see one server, whichever daemon they are at: what concerns those of others is asked of
  * them. Topics and texts are sql/'s affair (sql/catalog/fellow.h). */
-struct consult_spec {
+struct peer_query_spec {
     uint8_t topic;
     uint16_t node; /* 0: all other daemons that are there */
     struct slice text;
     uint32_t timeout_ms;
 };
-struct consult_answer {
+struct peer_query_answer {
     enum status status;
     struct slice text;
 };
-struct consult_answers {
-    struct consult_answer *items; /* in the arena, as their texts */
+struct peer_query_answers {
+    struct peer_query_answer *items; /* in the arena, as their texts */
     uint32_t count;
     uint32_t asked_count; /* live daemons that were asked, with those that did not answer */
 };
 /* (fiber) Who is gone, or silent for timeout_ms, is not among the answers. OK, CANCELLED. */
-MUST_USE enum status cluster_consult(struct cluster *cluster, struct waiter *waiter,
-                                     const struct consult_spec *spec, struct arena *arena,
-                                     struct consult_answers *answers_out);
+MUST_USE enum status cluster_query_peers(struct cluster *cluster, struct waiter *waiter,
+                                         const struct peer_query_spec *spec, struct arena *arena,
+                                         struct peer_query_answers *answers_out);
 
 /* Returns the number of SQL daemons that meta believes to run, including this one. */
 uint32_t cluster_sql_daemon_count(const struct cluster *cluster);
 /* (fiber) Until there is a connection to all that meta believes to run, or timeout_ms. */
-MUST_USE enum status cluster_wait_fellows(struct cluster *cluster, struct waiter *waiter,
-                                          uint32_t timeout_ms);
+MUST_USE enum status cluster_wait_sql_peers(struct cluster *cluster, struct waiter *waiter,
+                                            uint32_t timeout_ms);
 
 /* What another daemon asks. */
-struct consultation {
+struct incoming_query {
     uint8_t topic;
     struct slice text;
     struct list_link link; /* from here on fellow.c's */
@@ -699,10 +699,10 @@ struct consultation {
     const struct message *message;
 };
 /* (fiber, one a daemon) Waits for the next; NULL: cancelled. */
-struct consultation *cluster_next_consultation(struct cluster *cluster, struct waiter *waiter);
+struct incoming_query *cluster_next_peer_query(struct cluster *cluster, struct waiter *waiter);
 /* It is over then. */
-void cluster_answer(struct cluster *cluster, struct consultation *consultation, enum status status,
-                    struct slice text);
+void cluster_answer(struct cluster *cluster, struct incoming_query *incoming_query,
+                    enum status status, struct slice text);
 
 /* ---- statements that wait for locks, for the process list ---- */
 

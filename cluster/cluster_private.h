@@ -29,26 +29,26 @@ struct cluster {
     bool is_whole_to_ask; /* a push of the dictionary was of no use before meta could be told */
     uint64_t shown;       /* largest timestamp that any answer showed (T4) */
     struct route route;
-    struct asks asks;
-    struct witnesses witnesses;
+    struct rpc_table rpcs;
+    struct leader_checks leader_checks;
     struct spread spread;
     struct schemas schemas;
     struct snapshots snapshots;
-    struct marks marks;
+    struct watermark_tracker low_watermark;
     struct name_claims name_claims;
     struct sequences sequences;
     struct list txns; /* all open */
-    struct list free_txns, free_scans, free_parts, free_endings;
+    struct list free_txns, free_scans, free_parts, free_committers;
     struct list open_scans, open_calls, free_calls;
-    struct list endings;
+    struct list committers;
     struct list change_waiters; /* fibers that wait for a new configuration, dictionary or peer */
     struct list consultations;  /* what other SQL daemons ask, until it is taken */
-    uint32_t consultation_count;
-    struct waiter *consulted;  /* the fiber that takes them, or NULL */
-    struct map statistics;     /* table id -> struct statistics_entry */
-    uint32_t statistics_asked; /* shards that have not answered yet, of all tables */
-    uint64_t statistics_hand;  /* where the next one of a dropped table is looked for */
-    uint64_t local_count;      /* tables of sessions (local.c) */
+    uint32_t incoming_query_count;
+    struct waiter *peer_answer; /* the fiber that takes them, or NULL */
+    struct map statistics;      /* table id -> struct statistics_entry */
+    uint32_t statistics_asked;  /* shards that have not answered yet, of all tables */
+    uint64_t statistics_hand;   /* where the next one of a dropped table is looked for */
+    uint64_t local_count;       /* tables of sessions (local.c) */
     uint64_t commit_count, abort_count, request_count;
 };
 
@@ -57,7 +57,7 @@ struct message *cluster_message(struct cluster *cluster, enum message_kind kind,
 struct message *cluster_message_to_shard(struct cluster *cluster, enum message_kind kind,
                                          const struct route_shard *shard);
 /* It is answered or lost: whom it concerns is told. */
-void cluster_on_ask_ended(struct cluster *cluster, struct ask *ask);
+void cluster_on_rpc_done(struct cluster *cluster, struct rpc *rpc);
 /* There is a connection to the meta node. */
 bool cluster_sees_meta(const struct cluster *cluster);
 /* Step me again by then: something could not be sent. */
@@ -76,9 +76,9 @@ struct call_arena *call_arena_take(struct cluster *cluster);
 void call_arena_give(struct cluster *cluster, struct call_arena *call);
 
 /* Whether the configuration lists another live SQL daemon. */
-bool fellow_is_any(const struct cluster *cluster);
+bool sql_peer_is_any(const struct cluster *cluster);
 /* CONSULT came. */
-void fellow_on_question(struct cluster *cluster, const struct message *message);
+void sql_peer_on_query(struct cluster *cluster, const struct message *message);
 
 /* (fiber) Gives every row its entry in a new unique index; DUPLICATE: two rows have one key. */
 MUST_USE enum status backfill_index(struct cluster *cluster, struct waiter *waiter,
@@ -87,10 +87,10 @@ MUST_USE enum status backfill_index(struct cluster *cluster, struct waiter *wait
 /* Everything that these files keep is given back. */
 void txns_close(struct cluster *cluster);
 void scans_close(struct cluster *cluster);
-void endings_close(struct cluster *cluster);
+void committers_close(struct cluster *cluster);
 void statistics_close(struct cluster *cluster);
 
 /* An ask of the statistics' cache was answered or lost. */
-void statistics_on_answer(struct cluster *cluster, struct ask *ask);
+void statistics_on_answer(struct cluster *cluster, struct rpc *rpc);
 
 #endif

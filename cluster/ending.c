@@ -5,8 +5,9 @@
  *
  *   committing   COMMIT
  *   preparing    PREPARE; one that is refused or lost moves the ending to resolving
- *   resolving    ASK_OUTCOME, with leave to place a tombstone, of those not known to be prepared
- *   held         ASK_OUTCOME of the first, without that leave, now and then: whoever decides for a
+ *   resolving    QUERY_OUTCOME, with leave to place a tombstone, of those not known to be prepared
+ *   held         QUERY_OUTCOME of the first, without that leave, now and then: whoever decides for
+ *   a
  *                branch may do so through another daemon
  *   completing   COMPLETE with the timestamp
  *   aborting     ABORT where no PREPARE was sent, else COMPLETE with timestamp 0; refused: the
@@ -14,8 +15,7 @@
  *
  * A refusal of COMMIT or PREPARE is no abort (X7): the shard may have appended the record before it
  * lost its term. Only an outcome on record, or that of a transaction that wrote nowhere, is
- * certain.
- */
+ * certain. */
 #include "cluster/ending.h"
 
 #include "cluster/cluster_private.h"
@@ -24,113 +24,116 @@
 #define HELD_US     500000
 #define HELD_US_MAX 10000000
 
-enum ending_state {
-    ENDING_COMMITTING,
-    ENDING_PREPARING,
-    ENDING_RESOLVING,
-    ENDING_HELD,
-    ENDING_COMPLETING,
-    ENDING_ABORTING,
+enum committer_state {
+    COMMITTER_COMMITTING,
+    COMMITTER_PREPARING,
+    COMMITTER_RESOLVING,
+    COMMITTER_HELD,
+    COMMITTER_COMPLETING,
+    COMMITTER_ABORTING,
 };
 static const struct machine_state states[] = {
-    [ENDING_COMMITTING] = {"committing", TO(ENDING_RESOLVING) | TO(ENDING_ABORTING)},
-    [ENDING_PREPARING] = {"preparing",
-                          TO(ENDING_RESOLVING) | TO(ENDING_COMPLETING) | TO(ENDING_HELD)},
-    [ENDING_RESOLVING] = {"resolving",
-                          TO(ENDING_COMPLETING) | TO(ENDING_ABORTING) | TO(ENDING_HELD)},
-    [ENDING_HELD] = {"held", TO(ENDING_COMPLETING) | TO(ENDING_ABORTING)},
-    [ENDING_COMPLETING] = {"completing", 0},
-    [ENDING_ABORTING] = {"aborting", 0},
+    [COMMITTER_COMMITTING] = {"committing", TO(COMMITTER_RESOLVING) | TO(COMMITTER_ABORTING)},
+    [COMMITTER_PREPARING] = {"preparing", TO(COMMITTER_RESOLVING) | TO(COMMITTER_COMPLETING) |
+                                              TO(COMMITTER_HELD)},
+    [COMMITTER_RESOLVING] = {"resolving", TO(COMMITTER_COMPLETING) | TO(COMMITTER_ABORTING) |
+                                              TO(COMMITTER_HELD)},
+    [COMMITTER_HELD] = {"held", TO(COMMITTER_COMPLETING) | TO(COMMITTER_ABORTING)},
+    [COMMITTER_COMPLETING] = {"completing", 0},
+    [COMMITTER_ABORTING] = {"aborting", 0},
 };
 
 /* ---- life ---- */
 
-static struct ending *ending_open(struct txn *txn, enum ending_state first,
-                                  struct ending_result *result) {
+static struct committer *committer_open(struct txn *txn, enum committer_state first,
+                                        struct committer_result *result) {
     struct cluster *cluster = txn->cluster;
-    struct list_link *link = list_pop_first(&cluster->free_endings);
-    struct ending *ending;
+    struct list_link *link = list_pop_first(&cluster->free_committers);
+    struct committer *committer;
     if (link != NULL) {
-        ending = CONTAINER_OF(link, struct ending, link);
+        committer = CONTAINER_OF(link, struct committer, link);
     } else {
-        ending = arena_new(&cluster->cluster_arena, struct ending);
-        arena_open(&ending->ending_arena, cluster->options.source, 0);
+        committer = arena_new(&cluster->cluster_arena, struct committer);
+        arena_open(&committer->committer_arena, cluster->options.source, 0);
     }
-    struct arena arena = ending->ending_arena;
-    *ending = (struct ending){.cluster = cluster,
-                              .incarnation = txn->incarnation,
-                              .shard_count = txn->shard_count,
-                              .result = result,
-                              .ending_arena = arena};
-    machine_open(&ending->machine, states, (uint8_t)first);
-    ending->shards = arena_array(&ending->ending_arena, struct ending_shard, txn->shard_count);
-    memset(ending->shards, 0, txn->shard_count * sizeof *ending->shards);
+    struct arena arena = committer->committer_arena;
+    *committer = (struct committer){.cluster = cluster,
+                                    .incarnation = txn->incarnation,
+                                    .shard_count = txn->shard_count,
+                                    .result = result,
+                                    .committer_arena = arena};
+    machine_open(&committer->machine, states, (uint8_t)first);
+    committer->shards =
+        arena_array(&committer->committer_arena, struct committer_shard, txn->shard_count);
+    memset(committer->shards, 0, txn->shard_count * sizeof *committer->shards);
     for (uint32_t i = 0; i < txn->shard_count; i++) {
-        struct ending_shard *shard = &ending->shards[i];
-        shard->ending = ending;
+        struct committer_shard *shard = &committer->shards[i];
+        shard->committer = committer;
         shard->shard = txn->shards[i].shard;
         shard->request_count = txn->shards[i].request_count;
-        shard->ask.owner = ASK_OF_ENDING;
+        shard->rpc.owner = RPC_OF_COMMITTER;
         if (!txn->shards[i].has_written) continue;
-        if (!ending->has_written) ending->first_shard = shard->shard;
-        ending->has_written = true;
+        if (!committer->has_written) committer->first_shard = shard->shard;
+        committer->has_written = true;
     }
-    mark_move(&txn->mark, &ending->mark);
+    low_watermark_move(&txn->watermark_entry, &committer->watermark_entry);
     txn->shard_count = 0;
-    list_push_last(&cluster->endings, &ending->link);
-    return ending;
+    list_push_last(&cluster->committers, &committer->link);
+    return committer;
 }
 
 /* What the waiting fiber sees moves here; it is woken, since each state has a patience of its
  * own. */
-static void result_move(struct ending_result *result, enum result_state to) {
+static void result_move(struct committer_result *result, enum result_state to) {
     CHECK(result->state < RESULT_CERTAIN && result->state < to);
     result->state = to;
     waiter_wake(result->waiter);
 }
 
-static void ending_tell(struct ending *ending, uint64_t timestamp) {
-    struct cluster *cluster = ending->cluster;
+static void committer_tell(struct committer *committer, uint64_t timestamp) {
+    struct cluster *cluster = committer->cluster;
     if (timestamp != 0) {
         cluster->commit_count++;
         cluster->shown = MAX(cluster->shown, timestamp);
     }
-    struct ending_result *result = ending->result;
-    ending->result = NULL;
+    struct committer_result *result = committer->result;
+    committer->result = NULL;
     if (result == NULL) return;
     result->timestamp = timestamp;
     result_move(result, RESULT_CERTAIN);
 }
 
-static void ending_free(struct ending *ending) {
-    struct cluster *cluster = ending->cluster;
-    CHECK(ending->result == NULL);
-    for (uint32_t i = 0; i < ending->shard_count; i++) ask_forget(cluster, &ending->shards[i].ask);
-    mark_end(cluster, &ending->mark);
-    list_remove(&ending->link);
-    arena_reset(&ending->ending_arena);
-    list_push_first(&cluster->free_endings, &ending->link);
+static void committer_free(struct committer *committer) {
+    struct cluster *cluster = committer->cluster;
+    CHECK(committer->result == NULL);
+    for (uint32_t i = 0; i < committer->shard_count; i++)
+        rpc_forget(cluster, &committer->shards[i].rpc);
+    low_watermark_remove(cluster, &committer->watermark_entry);
+    list_remove(&committer->link);
+    arena_reset(&committer->committer_arena);
+    list_push_first(&cluster->free_committers, &committer->link);
 }
 
-void endings_close(struct cluster *cluster) {
-    list_append(&cluster->free_endings, &cluster->endings);
-    LIST_EACH(link, &cluster->free_endings)
-    arena_close(&CONTAINER_OF(link, struct ending, link)->ending_arena);
+void committers_close(struct cluster *cluster) {
+    list_append(&cluster->free_committers, &cluster->committers);
+    LIST_EACH(link, &cluster->free_committers)
+    arena_close(&CONTAINER_OF(link, struct committer, link)->committer_arena);
 }
 
-void endings_leave(struct cluster *cluster, struct ending_result *result) {
-    LIST_EACH(link, &cluster->endings) {
-        struct ending *ending = CONTAINER_OF(link, struct ending, link);
-        if (ending->result != result) continue;
-        ending->result = NULL;
-        ending->left_by = result->waiter;
+void committers_leave(struct cluster *cluster, struct committer_result *result) {
+    LIST_EACH(link, &cluster->committers) {
+        struct committer *committer = CONTAINER_OF(link, struct committer, link);
+        if (committer->result != result) continue;
+        committer->result = NULL;
+        committer->left_by = result->waiter;
     }
 }
 
-bool endings_have_left_commit(const struct cluster *cluster, const struct waiter *waiter) {
-    LIST_EACH(link, &cluster->endings) {
-        const struct ending *ending = CONTAINER_OF(link, struct ending, link);
-        if (ending->left_by == waiter && ending->machine.state <= ENDING_RESOLVING) return true;
+bool committers_have_left_commit(const struct cluster *cluster, const struct waiter *waiter) {
+    LIST_EACH(link, &cluster->committers) {
+        const struct committer *committer = CONTAINER_OF(link, struct committer, link);
+        if (committer->left_by == waiter && committer->machine.state <= COMMITTER_RESOLVING)
+            return true;
     }
     return false;
 }
@@ -138,131 +141,134 @@ bool endings_have_left_commit(const struct cluster *cluster, const struct waiter
 /* ---- asking ---- */
 
 /* u16 shard numbers, rising; for the first shard only (X3). */
-static struct slice ending_participants(const struct ending *ending) {
-    struct buffer packed = buffer_of(ending->cluster->out->arena);
+static struct slice committer_participants(const struct committer *committer) {
+    struct buffer packed = buffer_of(committer->cluster->out->arena);
     uint32_t last = 0;
-    for (uint32_t i = 0; i < ending->shard_count; i++) {
+    for (uint32_t i = 0; i < committer->shard_count; i++) {
         uint32_t next = UINT32_MAX;
-        for (uint32_t j = 0; j < ending->shard_count; j++)
-            if (ending->shards[j].shard > last) next = MIN(next, ending->shards[j].shard);
+        for (uint32_t j = 0; j < committer->shard_count; j++)
+            if (committer->shards[j].shard > last) next = MIN(next, committer->shards[j].shard);
         pack_u16(&packed, (uint16_t)next);
         last = next;
     }
     return buffer_slice(&packed);
 }
 
-static void shard_ask_prepare(struct ending_shard *shard) {
-    struct ending *ending = shard->ending;
+static void shard_send_prepare(struct committer_shard *shard) {
+    struct committer *committer = shard->committer;
     struct message *message =
-        ask_shard(ending->cluster, &shard->ask, MESSAGE_PREPARE, shard->shard);
-    bool is_first = shard->shard == ending->first_shard;
+        rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_PREPARE, shard->shard);
+    bool is_first = shard->shard == committer->first_shard;
     message->prepare = (struct prepare){
-        .incarnation = ending->incarnation,
-        .txn_number = ending->mark.number,
+        .incarnation = committer->incarnation,
+        .txn_number = committer->watermark_entry.number,
         .request_count = shard->request_count,
-        .first_shard = ending->first_shard,
-        .participants = is_first ? ending_participants(ending) : SLICE_EMPTY,
-        .branch = arena_copy(ending->cluster->out->arena, ending->branch),
+        .first_shard = committer->first_shard,
+        .participants = is_first ? committer_participants(committer) : SLICE_EMPTY,
+        .branch = arena_copy(committer->cluster->out->arena, committer->branch),
     };
-    if (ending->branch.size > 0)
+    if (committer->branch.size > 0)
         message->prepare.branch_owner =
-            arena_copy(ending->cluster->out->arena, ending->branch_owner);
+            arena_copy(committer->cluster->out->arena, committer->branch_owner);
     shard->was_prepare_sent = true;
 }
 
-static void shard_ask_end(struct ending_shard *shard, uint64_t timestamp) {
-    struct ending *ending = shard->ending;
+static void shard_send_end(struct committer_shard *shard, uint64_t timestamp) {
+    struct committer *committer = shard->committer;
     bool is_prepared = shard->was_prepare_sent != (shard->refusal_count % 2 == 1);
     if (timestamp != 0 || is_prepared) {
         struct message *message =
-            ask_shard(ending->cluster, &shard->ask, MESSAGE_COMPLETE, shard->shard);
-        message->complete = (struct complete){ending->incarnation, ending->mark.number, timestamp};
+            rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_COMPLETE, shard->shard);
+        message->complete =
+            (struct complete){committer->incarnation, committer->watermark_entry.number, timestamp};
     } else {
         struct message *message =
-            ask_shard(ending->cluster, &shard->ask, MESSAGE_ABORT, shard->shard);
-        message->abort = (struct abort){ending->incarnation, ending->mark.number};
+            rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_ABORT, shard->shard);
+        message->abort = (struct abort){committer->incarnation, committer->watermark_entry.number};
     }
 }
 
-static void shard_ask_commit(struct ending_shard *shard) {
-    struct ending *ending = shard->ending;
-    struct message *message = ask_shard(ending->cluster, &shard->ask, MESSAGE_COMMIT, shard->shard);
-    message->commit =
-        (struct commit){ending->incarnation, ending->mark.number, shard->request_count};
-}
-
-static void shard_ask_outcome(struct ending_shard *shard) {
-    struct ending *ending = shard->ending;
+static void shard_send_commit(struct committer_shard *shard) {
+    struct committer *committer = shard->committer;
     struct message *message =
-        ask_shard(ending->cluster, &shard->ask, MESSAGE_ASK_OUTCOME, shard->shard);
-    uint8_t may_bury = ending->machine.state != ENDING_HELD;
-    message->ask_outcome = (struct ask_outcome){ending->incarnation, ending->mark.number,
-                                                ending->first_shard, may_bury};
+        rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_COMMIT, shard->shard);
+    message->commit = (struct commit){committer->incarnation, committer->watermark_entry.number,
+                                      shard->request_count};
 }
 
-static void shard_ask_held(struct ending_shard *shard) {
-    struct ending *ending = shard->ending;
-    if (shard->shard != ending->first_shard) return;
-    if (ending->cluster->now_us >= ending->ask_at_us)
-        shard_ask_outcome(shard);
+static void shard_query_outcome(struct committer_shard *shard) {
+    struct committer *committer = shard->committer;
+    struct message *message =
+        rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_QUERY_OUTCOME, shard->shard);
+    uint8_t may_bury = committer->machine.state != COMMITTER_HELD;
+    message->query_outcome =
+        (struct query_outcome){committer->incarnation, committer->watermark_entry.number,
+                               committer->first_shard, may_bury};
+}
+
+static void shard_send_held(struct committer_shard *shard) {
+    struct committer *committer = shard->committer;
+    if (shard->shard != committer->first_shard) return;
+    if (committer->cluster->now_us >= committer->retry_at_us)
+        shard_query_outcome(shard);
     else
-        cluster_retry_by(ending->cluster, ending->ask_at_us);
+        cluster_retry_by(committer->cluster, committer->retry_at_us);
 }
 
 /* What this participant is to be asked in this state; nothing while it owes an answer or none is
  * needed. */
-static void shard_ask(struct ending_shard *shard) {
-    struct ending *ending = shard->ending;
-    if (shard->ask.state == ASK_SENT || shard->is_acknowledged) return;
-    switch ((enum ending_state)ending->machine.state) {
-    case ENDING_COMMITTING: shard_ask_commit(shard); break;
-    case ENDING_PREPARING:
+static void shard_send(struct committer_shard *shard) {
+    struct committer *committer = shard->committer;
+    if (shard->rpc.state == RPC_SENT || shard->is_acknowledged) return;
+    switch ((enum committer_state)committer->machine.state) {
+    case COMMITTER_COMMITTING: shard_send_commit(shard); break;
+    case COMMITTER_PREPARING:
         if (shard->is_prepared) return;
-        shard_ask_prepare(shard);
+        shard_send_prepare(shard);
         break;
-    case ENDING_RESOLVING:
-        if (ending->branch.size > 0 && shard->is_prepared) return;
-        shard_ask_outcome(shard);
+    case COMMITTER_RESOLVING:
+        if (committer->branch.size > 0 && shard->is_prepared) return;
+        shard_query_outcome(shard);
         break;
-    case ENDING_HELD: shard_ask_held(shard); break;
-    case ENDING_COMPLETING: shard_ask_end(shard, ending->timestamp); break;
-    case ENDING_ABORTING: shard_ask_end(shard, 0); break;
+    case COMMITTER_HELD: shard_send_held(shard); break;
+    case COMMITTER_COMPLETING: shard_send_end(shard, committer->timestamp); break;
+    case COMMITTER_ABORTING: shard_send_end(shard, 0); break;
     }
-    if (shard->ask.state == ASK_LOST)
-        cluster_retry_by(ending->cluster, ending->cluster->now_us + RETRY_US);
+    if (shard->rpc.state == RPC_LOST)
+        cluster_retry_by(committer->cluster, committer->cluster->now_us + RETRY_US);
 }
 
-static void ending_ask_all(struct ending *ending) {
-    for (uint32_t i = 0; i < ending->shard_count; i++) shard_ask(&ending->shards[i]);
+static void committer_send_all(struct committer *committer) {
+    for (uint32_t i = 0; i < committer->shard_count; i++) shard_send(&committer->shards[i]);
 }
 
-static void ending_doubt(struct ending *ending) {
-    struct ending_result *result = ending->result;
+static void committer_doubt(struct committer *committer) {
+    struct committer_result *result = committer->result;
     if (result == NULL || result->state == RESULT_IN_DOUBT) return;
-    result->doubt_since_us = ending->cluster->now_us;
+    result->doubt_since_us = committer->cluster->now_us;
     result_move(result, RESULT_IN_DOUBT);
 }
 
 /* A question of the state before is not waited for. */
-static void ending_move(struct ending *ending, enum ending_state to) {
-    machine_move(&ending->machine, (uint8_t)to);
-    if (to == ENDING_RESOLVING) ending_doubt(ending);
-    for (uint32_t i = 0; i < ending->shard_count; i++)
-        ask_forget(ending->cluster, &ending->shards[i].ask);
-    ending_ask_all(ending);
+static void committer_move(struct committer *committer, enum committer_state to) {
+    machine_move(&committer->machine, (uint8_t)to);
+    if (to == COMMITTER_RESOLVING) committer_doubt(committer);
+    for (uint32_t i = 0; i < committer->shard_count; i++)
+        rpc_forget(committer->cluster, &committer->shards[i].rpc);
+    committer_send_all(committer);
 }
 
 /* Nobody was told anything yet: lost at the first try. */
-static void ending_check_lost(struct ending *ending) {
-    bool is_commit = ending->machine.state == ENDING_COMMITTING;
-    if (!is_commit && ending->machine.state != ENDING_PREPARING) return;
-    for (uint32_t i = 0; i < ending->shard_count; i++) {
-        if (ending->shards[i].ask.state != ASK_LOST) continue;
-        if (is_commit && !ending->has_written) {
-            ending_tell(ending, 0);
-            ending_move(ending, ENDING_ABORTING);
+static void committer_check_lost(struct committer *committer) {
+    bool is_commit = committer->machine.state == COMMITTER_COMMITTING;
+    if (!is_commit && committer->machine.state != COMMITTER_PREPARING) return;
+    for (uint32_t i = 0; i < committer->shard_count; i++) {
+        if (committer->shards[i].rpc.state != RPC_LOST) continue;
+        if (is_commit && !committer->has_written) {
+            committer_tell(committer, 0);
+            committer_move(committer, COMMITTER_ABORTING);
         } else {
-            ending_move(ending, ENDING_RESOLVING);
+            committer_move(committer, COMMITTER_RESOLVING);
         }
         return;
     }
@@ -270,209 +276,214 @@ static void ending_check_lost(struct ending *ending) {
 
 /* ---- answers ---- */
 
-static bool ending_all(const struct ending *ending, size_t flag_offset) {
-    for (uint32_t i = 0; i < ending->shard_count; i++)
-        if (!*((const bool *)&ending->shards[i] + flag_offset)) return false;
+static bool committer_all(const struct committer *committer, size_t flag_offset) {
+    for (uint32_t i = 0; i < committer->shard_count; i++)
+        if (!*((const bool *)&committer->shards[i] + flag_offset)) return false;
     return true;
 }
-#define ENDING_ALL(ending, flag) ending_all(ending, offsetof(struct ending_shard, flag))
+#define COMMITTER_ALL(committer, flag)                                                             \
+    committer_all(committer, offsetof(struct committer_shard, flag))
 
-static void ending_committed(struct ending *ending, uint64_t timestamp) {
+static void committer_committed(struct committer *committer, uint64_t timestamp) {
     CHECK(timestamp != 0);
-    ending->timestamp = timestamp;
-    ending_tell(ending, timestamp);
-    ending_move(ending, ENDING_COMPLETING);
-    if (ENDING_ALL(ending, is_acknowledged)) ending_free(ending);
+    committer->timestamp = timestamp;
+    committer_tell(committer, timestamp);
+    committer_move(committer, COMMITTER_COMPLETING);
+    if (COMMITTER_ALL(committer, is_acknowledged)) committer_free(committer);
 }
 
-static void ending_aborted(struct ending *ending) {
-    ending_tell(ending, 0);
-    ending->cluster->abort_count++;
-    ending_move(ending, ENDING_ABORTING);
-    if (ENDING_ALL(ending, is_acknowledged)) ending_free(ending);
+static void committer_aborted(struct committer *committer) {
+    committer_tell(committer, 0);
+    committer->cluster->abort_count++;
+    committer_move(committer, COMMITTER_ABORTING);
+    if (COMMITTER_ALL(committer, is_acknowledged)) committer_free(committer);
 }
 
 /* The maximum over the participants (T3). */
-static uint64_t ending_maximum(const struct ending *ending) {
+static uint64_t committer_maximum(const struct committer *committer) {
     uint64_t maximum = 0;
-    for (uint32_t i = 0; i < ending->shard_count; i++)
-        maximum = MAX(maximum, ending->shards[i].timestamp);
+    for (uint32_t i = 0; i < committer->shard_count; i++)
+        maximum = MAX(maximum, committer->shards[i].timestamp);
     return maximum;
 }
 
-static bool shard_said_ok(const struct ending_shard *shard) {
-    const struct ask *ask = &shard->ask;
-    return ask->state == ASK_ANSWERED && ask->answer.header.kind == ask->answer_kind &&
-           ask_status(ask) == STATUS_OK;
+static bool shard_said_ok(const struct committer_shard *shard) {
+    const struct rpc *rpc = &shard->rpc;
+    return rpc->state == RPC_ANSWERED && rpc->answer.header.kind == rpc->answer_kind &&
+           rpc_status(rpc) == STATUS_OK;
 }
 
 /* A transaction that is too large for its log stays so. */
-static void ending_note_reason(struct ending *ending, const struct ending_shard *shard) {
-    bool is_answered = shard->ask.state == ASK_ANSWERED;
-    if (ending->result == NULL || !is_answered || ask_status(&shard->ask) != STATUS_TOO_LARGE)
+static void committer_note_reason(struct committer *committer,
+                                  const struct committer_shard *shard) {
+    bool is_answered = shard->rpc.state == RPC_ANSWERED;
+    if (committer->result == NULL || !is_answered || rpc_status(&shard->rpc) != STATUS_TOO_LARGE)
         return;
-    ending->result->reason = STATUS_TOO_LARGE;
+    committer->result->reason = STATUS_TOO_LARGE;
 }
 
-static void on_commit_answer(struct ending *ending, struct ending_shard *shard) {
+static void on_commit_answer(struct committer *committer, struct committer_shard *shard) {
     if (!shard_said_ok(shard)) {
-        ending_note_reason(ending, shard);
-        if (ending->has_written)
-            ending_move(ending, ENDING_RESOLVING);
+        committer_note_reason(committer, shard);
+        if (committer->has_written)
+            committer_move(committer, COMMITTER_RESOLVING);
         else
-            ending_aborted(ending); /* X6: nothing was written, locks are not certain */
+            committer_aborted(committer); /* X6: nothing was written, locks are not certain */
         return;
     }
     shard->is_acknowledged = true;
-    shard->timestamp = shard->ask.answer.done.timestamp;
-    if (!ENDING_ALL(ending, is_acknowledged)) return;
-    ending_tell(ending, MAX(ending_maximum(ending), (uint64_t)1));
-    ending_free(ending);
+    shard->timestamp = shard->rpc.answer.done.timestamp;
+    if (!COMMITTER_ALL(committer, is_acknowledged)) return;
+    committer_tell(committer, MAX(committer_maximum(committer), (uint64_t)1));
+    committer_free(committer);
 }
 
 /* The fiber's part is done; what follows is the manager's word. */
-static void ending_held(struct ending *ending) {
-    struct ending_result *result = ending->result;
-    ending->result = NULL;
-    ending->ask_rest_us = HELD_US;
-    ending->ask_at_us = ending->cluster->now_us + HELD_US;
-    ending_move(ending, ENDING_HELD);
+static void committer_held(struct committer *committer) {
+    struct committer_result *result = committer->result;
+    committer->result = NULL;
+    committer->rpc_retry_delay_us = HELD_US;
+    committer->retry_at_us = committer->cluster->now_us + HELD_US;
+    committer_move(committer, COMMITTER_HELD);
     if (result == NULL) return;
     result->timestamp = 1;
     result_move(result, RESULT_CERTAIN);
 }
 
-static void ending_all_prepared(struct ending *ending) {
-    if (ending->branch.size > 0)
-        ending_held(ending);
+static void committer_all_prepared(struct committer *committer) {
+    if (committer->branch.size > 0)
+        committer_held(committer);
     else
-        ending_committed(ending, ending_maximum(ending));
+        committer_committed(committer, committer_maximum(committer));
 }
 
-static void on_prepared(struct ending *ending, struct ending_shard *shard) {
+static void on_prepared(struct committer *committer, struct committer_shard *shard) {
     if (!shard_said_ok(shard)) {
-        ending_note_reason(ending, shard);
-        ending_move(ending, ENDING_RESOLVING);
+        committer_note_reason(committer, shard);
+        committer_move(committer, COMMITTER_RESOLVING);
         return;
     }
     shard->is_prepared = true;
-    shard->timestamp = shard->ask.answer.prepared.timestamp;
-    if (ENDING_ALL(ending, is_prepared)) ending_all_prepared(ending);
+    shard->timestamp = shard->rpc.answer.prepared.timestamp;
+    if (COMMITTER_ALL(committer, is_prepared)) committer_all_prepared(committer);
 }
 
 /* Nothing is certain yet. */
-static void ending_ask_later(struct ending *ending) {
-    struct cluster *cluster = ending->cluster;
-    if (ending->machine.state != ENDING_HELD) {
+static void committer_retry_later(struct committer *committer) {
+    struct cluster *cluster = committer->cluster;
+    if (committer->machine.state != COMMITTER_HELD) {
         cluster_retry_by(cluster, cluster->now_us + RETRY_US);
         return;
     }
-    ending->ask_rest_us = MIN(2 * ending->ask_rest_us, (uint64_t)HELD_US_MAX);
-    ending->ask_at_us = cluster->now_us + ending->ask_rest_us;
-    cluster_retry_by(cluster, ending->ask_at_us);
+    committer->rpc_retry_delay_us = MIN(2 * committer->rpc_retry_delay_us, (uint64_t)HELD_US_MAX);
+    committer->retry_at_us = cluster->now_us + committer->rpc_retry_delay_us;
+    cluster_retry_by(cluster, committer->retry_at_us);
 }
 
-static void on_outcome(struct ending *ending, struct ending_shard *shard) {
-    const struct outcome *outcome = &shard->ask.answer.outcome;
+static void on_outcome(struct committer *committer, struct committer_shard *shard) {
+    const struct outcome *outcome = &shard->rpc.answer.outcome;
     bool is_outcome =
-        shard->ask.state == ASK_ANSWERED && shard->ask.answer.header.kind == MESSAGE_OUTCOME;
+        shard->rpc.state == RPC_ANSWERED && shard->rpc.answer.header.kind == MESSAGE_OUTCOME;
     if (is_outcome && outcome->state == OUTCOME_COMMITTED) {
         shard->is_acknowledged = true;
-        if (ending->result != NULL)
-            ending->result->rows = (struct change_result){outcome->matched, outcome->changed};
-        ending_committed(ending, MAX(outcome->timestamp, (uint64_t)1));
+        if (committer->result != NULL)
+            committer->result->rows = (struct change_result){outcome->matched, outcome->changed};
+        committer_committed(committer, MAX(outcome->timestamp, (uint64_t)1));
     } else if (is_outcome && outcome->state == OUTCOME_ABORTED) {
         shard->is_acknowledged = true;
-        ending_aborted(ending);
-    } else if (is_outcome && outcome->state == OUTCOME_PREPARED && ending->branch.size > 0 &&
-               ending->machine.state == ENDING_RESOLVING) {
+        committer_aborted(committer);
+    } else if (is_outcome && outcome->state == OUTCOME_PREPARED && committer->branch.size > 0 &&
+               committer->machine.state == COMMITTER_RESOLVING) {
         shard->is_prepared = true;
-        if (ENDING_ALL(ending, is_prepared)) ending_held(ending);
+        if (COMMITTER_ALL(committer, is_prepared)) committer_held(committer);
     } else {
-        ending_ask_later(ending);
+        committer_retry_later(committer);
     }
 }
 
-static void on_end_answer(struct ending *ending, struct ending_shard *shard) {
+static void on_end_answer(struct committer *committer, struct committer_shard *shard) {
     if (shard_said_ok(shard)) {
         shard->is_acknowledged = true;
-        if (ENDING_ALL(ending, is_acknowledged)) ending_free(ending);
+        if (COMMITTER_ALL(committer, is_acknowledged)) committer_free(committer);
         return;
     }
-    if (shard->ask.state == ASK_ANSWERED && ask_status(&shard->ask) == STATUS_WRONG_ORDER)
+    if (shard->rpc.state == RPC_ANSWERED && rpc_status(&shard->rpc) == STATUS_WRONG_ORDER)
         shard->refusal_count++;
-    cluster_retry_by(ending->cluster, ending->cluster->now_us + RETRY_US);
+    cluster_retry_by(committer->cluster, committer->cluster->now_us + RETRY_US);
 }
 
-void ending_on_answer(struct ask *ask) {
-    struct ending_shard *shard = CONTAINER_OF(ask, struct ending_shard, ask);
-    struct ending *ending = shard->ending;
-    switch ((enum ending_state)ending->machine.state) {
-    case ENDING_COMMITTING: on_commit_answer(ending, shard); return;
-    case ENDING_PREPARING: on_prepared(ending, shard); return;
-    case ENDING_RESOLVING:
-    case ENDING_HELD: on_outcome(ending, shard); return;
-    case ENDING_COMPLETING:
-    case ENDING_ABORTING: on_end_answer(ending, shard); return;
+void committer_on_answer(struct rpc *rpc) {
+    struct committer_shard *shard = CONTAINER_OF(rpc, struct committer_shard, rpc);
+    struct committer *committer = shard->committer;
+    switch ((enum committer_state)committer->machine.state) {
+    case COMMITTER_COMMITTING: on_commit_answer(committer, shard); return;
+    case COMMITTER_PREPARING: on_prepared(committer, shard); return;
+    case COMMITTER_RESOLVING:
+    case COMMITTER_HELD: on_outcome(committer, shard); return;
+    case COMMITTER_COMPLETING:
+    case COMMITTER_ABORTING: on_end_answer(committer, shard); return;
     }
     UNREACHABLE();
 }
 
-void endings_on_deadline(struct cluster *cluster) {
-    LIST_EACH(link, &cluster->endings) ending_ask_all(CONTAINER_OF(link, struct ending, link));
+void committers_on_deadline(struct cluster *cluster) {
+    LIST_EACH(link, &cluster->committers)
+    committer_send_all(CONTAINER_OF(link, struct committer, link));
 }
 
-void endings_on_decided(struct cluster *cluster, uint32_t incarnation, uint64_t txn_number) {
-    LIST_EACH(link, &cluster->endings) {
-        struct ending *ending = CONTAINER_OF(link, struct ending, link);
-        bool is_it = ending->machine.state == ENDING_HELD && ending->incarnation == incarnation &&
-                     ending->mark.number == txn_number;
+void committers_on_decided(struct cluster *cluster, uint32_t incarnation, uint64_t txn_number) {
+    LIST_EACH(link, &cluster->committers) {
+        struct committer *committer = CONTAINER_OF(link, struct committer, link);
+        bool is_it = committer->machine.state == COMMITTER_HELD &&
+                     committer->incarnation == incarnation &&
+                     committer->watermark_entry.number == txn_number;
         if (!is_it) continue;
-        ending->ask_at_us = 0;
-        ending_ask_all(ending);
+        committer->retry_at_us = 0;
+        committer_send_all(committer);
         return;
     }
 }
 
-void endings_forget(struct cluster *cluster) {
-    LIST_EACH(link, &cluster->endings) {
-        struct ending *ending = CONTAINER_OF(link, struct ending, link);
-        struct ending_result *result = ending->result;
-        ending->result = NULL;
+void committers_forget(struct cluster *cluster) {
+    LIST_EACH(link, &cluster->committers) {
+        struct committer *committer = CONTAINER_OF(link, struct committer, link);
+        struct committer_result *result = committer->result;
+        committer->result = NULL;
         if (result != NULL) result_move(result, RESULT_LOST);
-        ending_free(ending);
+        committer_free(committer);
     }
 }
 
 /* ---- beginnings ---- */
 
-void ending_commit(struct txn *txn, struct ending_result *result) {
+void committer_commit(struct txn *txn, struct committer_result *result) {
     bool has_written = txn_has_written(txn);
     bool is_one = txn->shard_count == 1 || !has_written;
-    struct ending *ending = ending_open(txn, is_one ? ENDING_COMMITTING : ENDING_PREPARING, result);
-    ending_ask_all(ending);
-    ending_check_lost(ending);
+    struct committer *committer =
+        committer_open(txn, is_one ? COMMITTER_COMMITTING : COMMITTER_PREPARING, result);
+    committer_send_all(committer);
+    committer_check_lost(committer);
 }
 
-void ending_hold(struct txn *txn, struct ending_result *result) {
-    struct ending *ending = ending_open(txn, ENDING_PREPARING, result);
-    ending->branch = arena_copy(&ending->ending_arena, txn->branch);
-    ending->branch_owner = arena_copy(&ending->ending_arena, txn->branch_owner);
-    ending->first_shard = txn->branch_shard;
-    ending->has_written = true;
-    ending_ask_all(ending);
-    ending_check_lost(ending);
+void committer_hold(struct txn *txn, struct committer_result *result) {
+    struct committer *committer = committer_open(txn, COMMITTER_PREPARING, result);
+    committer->branch = arena_copy(&committer->committer_arena, txn->branch);
+    committer->branch_owner = arena_copy(&committer->committer_arena, txn->branch_owner);
+    committer->first_shard = txn->branch_shard;
+    committer->has_written = true;
+    committer_send_all(committer);
+    committer_check_lost(committer);
 }
 
-void ending_resolve(struct txn *txn, struct ending_result *result) {
-    struct ending *ending = ending_open(txn, ENDING_RESOLVING, result);
-    ending->has_written = true;
-    ending->first_shard = ending->shards[0].shard;
-    ending_doubt(ending);
-    ending_ask_all(ending);
+void committer_resolve(struct txn *txn, struct committer_result *result) {
+    struct committer *committer = committer_open(txn, COMMITTER_RESOLVING, result);
+    committer->has_written = true;
+    committer->first_shard = committer->shards[0].shard;
+    committer_doubt(committer);
+    committer_send_all(committer);
 }
 
-void ending_abort(struct txn *txn) {
-    struct ending *ending = ending_open(txn, ENDING_ABORTING, NULL);
-    ending_ask_all(ending);
+void committer_abort(struct txn *txn) {
+    struct committer *committer = committer_open(txn, COMMITTER_ABORTING, NULL);
+    committer_send_all(committer);
 }

@@ -4,7 +4,7 @@
  *       |  lost                      ^
  *   preparing --> completing --------|        PREPARE to all; all PREPARED: committed (X3)
  *       |  refused, lost             |
- *   resolving --> completing, aborting        ASK_OUTCOME until it is certain (X7)
+ *   resolving --> completing, aborting        QUERY_OUTCOME until it is certain (X7)
  *   preparing, resolving --> held --> completing, aborting
  *                                             a branch: prepared, its manager decides (X13)
  *   aborting ------------------------|        ABORT or COMPLETE 0, until all have acknowledged (X5)
@@ -32,7 +32,7 @@ enum result_state {
     RESULT_LOST, /* it will never be certain here */
 };
 
-struct ending_result {
+struct committer_result {
     struct waiter *waiter;
     enum result_state state;
     uint64_t doubt_since_us;
@@ -41,9 +41,9 @@ struct ending_result {
     enum status reason;        /* why not, when a participant said more than ABORTED; else OK */
 };
 
-struct ending_shard {
-    struct ask ask;
-    struct ending *ending;
+struct committer_shard {
+    struct rpc rpc;
+    struct committer *committer;
     uint16_t shard;
     uint32_t request_count;
     uint32_t refusal_count;
@@ -51,42 +51,42 @@ struct ending_shard {
     uint64_t timestamp; /* of its prepare */
 };
 
-struct ending {
-    struct list_link link; /* in cluster->endings or free_endings */
+struct committer {
+    struct list_link link; /* in cluster->endings or free_committers */
     struct machine machine;
     struct cluster *cluster;
-    struct mark_link mark;
+    struct watermark_entry watermark_entry;
     uint32_t incarnation;
     uint64_t timestamp;
     uint16_t first_shard;
     bool has_written;
-    struct slice branch;             /* in ending_arena; empty: it is none */
-    struct slice branch_owner;       /* in ending_arena */
-    uint64_t ask_at_us, ask_rest_us; /* HELD: when it asks again what became of it */
-    struct ending_shard *shards;
+    struct slice branch;                      /* in committer_arena; empty: it is none */
+    struct slice branch_owner;                /* in committer_arena */
+    uint64_t retry_at_us, rpc_retry_delay_us; /* HELD: when it asks again what became of it */
+    struct committer_shard *shards;
     uint32_t shard_count;
-    struct ending_result *result; /* NULL: nobody waits (ENDING-1) */
-    const struct waiter *left_by; /* of a fiber that stopped waiting; never dereferenced */
-    struct arena ending_arena;
+    struct committer_result *result; /* NULL: nobody waits (ENDING-1) */
+    const struct waiter *left_by;    /* of a fiber that stopped waiting; never dereferenced */
+    struct arena committer_arena;
 };
 
 /* Each takes over the transaction's number and shards. `result` may be NULL. */
-void ending_commit(struct txn *txn, struct ending_result *result);
+void committer_commit(struct txn *txn, struct committer_result *result);
 /* A branch: the result is certain, with a timestamp, once it is prepared everywhere. */
-void ending_hold(struct txn *txn, struct ending_result *result);
-void ending_resolve(struct txn *txn, struct ending_result *result);
-void ending_abort(struct txn *txn);
+void committer_hold(struct txn *txn, struct committer_result *result);
+void committer_resolve(struct txn *txn, struct committer_result *result);
+void committer_abort(struct txn *txn);
 
 /* The fiber does not wait any longer (ENDING-1). */
-void endings_leave(struct cluster *cluster, struct ending_result *result);
+void committers_leave(struct cluster *cluster, struct committer_result *result);
 /* Returns whether a fiber with this waiter has left a commit whose outcome is still unknown. */
-bool endings_have_left_commit(const struct cluster *cluster, const struct waiter *waiter);
+bool committers_have_left_commit(const struct cluster *cluster, const struct waiter *waiter);
 /* A session of this daemon has decided for it. */
-void endings_on_decided(struct cluster *cluster, uint32_t incarnation, uint64_t txn_number);
+void committers_on_decided(struct cluster *cluster, uint32_t incarnation, uint64_t txn_number);
 /* An ask of an ending was answered or lost. */
-void ending_on_answer(struct ask *ask);
-void endings_on_deadline(struct cluster *cluster);
+void committer_on_answer(struct rpc *rpc);
+void committers_on_deadline(struct cluster *cluster);
 /* A new incarnation: the shards finish what is left of the old one. */
-void endings_forget(struct cluster *cluster);
+void committers_forget(struct cluster *cluster);
 
 #endif

@@ -282,8 +282,8 @@ enum status local_write(struct txn *txn, const struct write_spec *spec) {
 }
 
 /* Now and then others run, though nobody can stop this. */
-static void give_way(struct waiter *waiter, uint32_t *count) {
-    if (++*count % ROWS_A_TURN == 0) waiter_pass(waiter);
+static void maybe_yield(struct waiter *waiter, uint32_t *count) {
+    if (++*count % ROWS_A_TURN == 0) waiter_yield(waiter);
 }
 
 void local_undo_from(struct locals *locals, uint32_t statement, struct waiter *waiter) {
@@ -297,7 +297,7 @@ void local_undo_from(struct locals *locals, uint32_t statement, struct waiter *w
             row_free(table, undo->put);
             table->undo = undo->older;
             local_heap_give(&table->heap, undo, sizeof *undo);
-            give_way(waiter, &count);
+            maybe_yield(waiter, &count);
         }
         if (table->undo == NULL) list_remove(link);
     }
@@ -312,7 +312,7 @@ void local_keep(struct locals *locals, struct waiter *waiter) {
             row_free(table, undo->taken);
             table->undo = undo->older;
             local_heap_give(&table->heap, undo, sizeof *undo);
-            give_way(waiter, &count);
+            maybe_yield(waiter, &count);
         }
         list_remove(link);
     }

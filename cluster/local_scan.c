@@ -103,15 +103,15 @@ struct stretch {
 static bool stretch_is_full(const struct stretch *stretch, const struct local_row *row) {
     if (stretch->examined == STRETCH_ENTRIES || stretch->count == stretch->count_max) return true;
     if (stretch->run == NULL || stretch->examined == 0) return false;
-    return stretch->is_alone || local_row_bytes(row).size > STEP_EFFORT_MAX ||
-           program_effort(stretch->run)->spent >= STEP_EFFORT_MAX;
+    return stretch->is_alone || local_row_bytes(row).size > STEP_WORK_MAX ||
+           program_work(stretch->run)->spent >= STEP_WORK_MAX;
 }
 
 static enum status stretch_row(struct stretch *stretch, const struct local_row *row) {
     struct slice bytes = local_row_bytes(row);
     struct scan_row *out = &stretch->rows[stretch->count];
     bool accepts = true;
-    stretch->is_alone = bytes.size > STEP_EFFORT_MAX;
+    stretch->is_alone = bytes.size > STEP_WORK_MAX;
     if (stretch->has_filter) {
         enum status status = program_accepts(stretch->run, bytes, &accepts);
         if (status != STATUS_OK || !accepts) return status;
@@ -183,7 +183,7 @@ static enum status stretch_open(struct stretch *stretch, struct scan *scan) {
         enum status status = program_start(home->program, home->values, home->value_count,
                                            &scan->scan_arena, &stretch->run);
         if (status != STATUS_OK) return status;
-        program_effort(stretch->run)->waiter = scan->txn->waiter;
+        program_work(stretch->run)->waiter = scan->txn->waiter;
         stretch->has_filter = program_has_filter(home->program);
         stretch->is_collected = program_is_collected(home->program);
     }

@@ -121,7 +121,7 @@ static enum status round_run(struct scan *scan, enum lock_round_kind kind) {
 /* ---- how far a round came ---- */
 
 static bool part_has_stopped(const struct scan_part *part) {
-    return part->ask.answer.rows.more != ROWS_MORE_NONE && part->resume.size >= sizeof(uint32_t);
+    return part->rpc.answer.rows.more != ROWS_MORE_NONE && part->resume.size >= sizeof(uint32_t);
 }
 
 /* The cursor after all that the part has visited in the round. */
@@ -167,7 +167,7 @@ static void round_accept(struct scan *scan, struct scan_cursor frontier) {
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
         struct scan_part *part = scan->parts[i];
         if (!part_is_in_round(part) || !part_has_stopped(part)) continue;
-        uint8_t more = part->ask.answer.rows.more;
+        uint8_t more = part->rpc.answer.rows.more;
         if (more != ROWS_MORE_LOCKED && more != ROWS_MORE_LOCKED_ROW) continue;
         locking->blocked = part;
         locking->has_preview = more == ROWS_MORE_LOCKED_ROW;

@@ -16,20 +16,20 @@ enum status cluster_lock_waits(struct cluster *cluster, struct waiter *waiter, s
                                struct slice *list_out) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
     uint32_t count = configuration == NULL ? 0 : configuration->shard_count;
-    struct ask *asks = arena_array(arena, struct ask, count);
+    struct rpc *rpcs = arena_array(arena, struct rpc, count);
     for (uint32_t i = 0; i < count; i++) {
-        asks[i] = (struct ask){.owner = ASK_OF_FIBER, .waiter = waiter, .arena = arena};
+        rpcs[i] = (struct rpc){.owner = RPC_OF_FIBER, .waiter = waiter, .arena = arena};
         struct message *message =
-            ask_shard(cluster, &asks[i], MESSAGE_LOCK_WAITS, cluster->route.shards[i].shard);
+            rpc_to_shard(cluster, &rpcs[i], MESSAGE_LOCK_WAITS, cluster->route.shards[i].shard);
         message->lock_waits.count_max = WAITS_MAX / count;
     }
-    enum status status = asks_wait(asks, count, waiter, ANSWER_TIMEOUT_MS);
+    enum status status = rpc_wait_all(rpcs, count, waiter, ANSWER_TIMEOUT_MS);
     struct buffer list = buffer_of(arena);
     for (uint32_t i = 0; i < count; i++) {
-        const struct message *answer = &asks[i].answer;
-        if (asks[i].state == ASK_ANSWERED && answer->header.kind == MESSAGE_LOCK_WAIT_LIST)
+        const struct message *answer = &rpcs[i].answer;
+        if (rpcs[i].state == RPC_ANSWERED && answer->header.kind == MESSAGE_LOCK_WAIT_LIST)
             buffer_append(&list, answer->lock_wait_list.list);
-        ask_forget(cluster, &asks[i]);
+        rpc_forget(cluster, &rpcs[i]);
     }
     *list_out = buffer_slice(&list);
     return status;
@@ -55,14 +55,14 @@ static void waiters_add_list(struct lock_waiters *waiters, const struct cluster 
     struct reader reader = reader_of(list);
     while (reader_left(&reader) > 0) {
         uint16_t node = reader_u16(&reader);
-        const struct ask *ask = ask_find(&cluster->asks, reader_u64(&reader));
+        const struct rpc *rpc = rpc_find(&cluster->rpcs, reader_u64(&reader));
         bool is_release = reader_u8(&reader) != 0;
         if (reader.failed) return;
-        if (node != cluster->options.node || ask == NULL || ask->owner != ASK_OF_FIBER) continue;
-        struct fiber_requests *requests = requests_of(waiters, ask->waiter);
+        if (node != cluster->options.node || rpc == NULL || rpc->owner != RPC_OF_FIBER) continue;
+        struct fiber_requests *requests = requests_of(waiters, rpc->waiter);
         if (requests == NULL) {
             requests = arena_new(arena, struct fiber_requests);
-            map_put(&waiters->by_waiter, (uintptr_t)ask->waiter, requests);
+            map_put(&waiters->by_waiter, (uintptr_t)rpc->waiter, requests);
         }
         requests->waiting_count++;
         requests->awaits_release |= is_release;
@@ -74,10 +74,10 @@ struct lock_waiters *lock_waiters_open(struct cluster *cluster, struct slice lis
     struct lock_waiters *waiters = arena_new(arena, struct lock_waiters);
     map_open(&waiters->by_waiter, cluster->options.source);
     waiters_add_list(waiters, cluster, list, arena);
-    for (uint32_t slot = 0; slot < cluster->asks.slot_count; slot++) {
-        const struct ask *ask = cluster->asks.slots[slot];
-        if (ask == NULL || ask->owner != ASK_OF_FIBER) continue;
-        struct fiber_requests *requests = requests_of(waiters, ask->waiter);
+    for (uint32_t slot = 0; slot < cluster->rpcs.slot_count; slot++) {
+        const struct rpc *rpc = cluster->rpcs.slots[slot];
+        if (rpc == NULL || rpc->owner != RPC_OF_FIBER) continue;
+        struct fiber_requests *requests = requests_of(waiters, rpc->waiter);
         if (requests != NULL) requests->unanswered_count++;
     }
     return waiters;

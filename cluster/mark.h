@@ -12,25 +12,25 @@
 
 struct cluster;
 
-struct mark_link {
+struct watermark_entry {
     struct list_link link;
     uint64_t number;
 };
 
-struct marks {
+struct watermark_tracker {
     struct list open; /* MARK-1 */
     uint64_t next_number;
     uint64_t open_count;
     uint64_t report_at_us; /* UINT64_MAX: nothing to report */
 };
 
-void marks_open(struct marks *marks);
-uint64_t mark_begin(struct cluster *cluster, struct mark_link *link);
+void low_watermark_open(struct watermark_tracker *low_watermark);
+uint64_t low_watermark_add(struct cluster *cluster, struct watermark_entry *link);
 /* The number goes on in another object. */
-void mark_move(struct mark_link *from, struct mark_link *to);
-void mark_end(struct cluster *cluster, struct mark_link *link);
-void mark_on_deadline(struct cluster *cluster);
+void low_watermark_move(struct watermark_entry *from, struct watermark_entry *to);
+void low_watermark_remove(struct cluster *cluster, struct watermark_entry *link);
+void low_watermark_on_deadline(struct cluster *cluster);
 /* A shard has a new primary or connection: it may have missed the last one. */
-void mark_on_configuration(struct cluster *cluster);
+void low_watermark_on_configuration(struct cluster *cluster);
 
 #endif

@@ -30,7 +30,7 @@ struct name_claim {
     uint64_t owner_id;
     uint64_t count; /* GET_LOCKs that the session has not yet undone; 0: it is not the holder */
     bool is_releasing;
-    struct ask release;
+    struct rpc release;
     uint32_t name_size;
     uint8_t name[NAMED_LOCK_BYTES_MAX];
 };
@@ -86,12 +86,12 @@ static struct name_claim *claim_keep(struct cluster *cluster, struct named_lock_
         claim = pool_take(&claims->pool);
         if (claim == NULL) return NULL;
         claim->owner_id = owner->id;
-        claim->release.owner = ASK_OF_NAMED_LOCK;
+        claim->release.owner = RPC_OF_NAMED_LOCK;
         claim->name_size = (uint32_t)name.size;
         memcpy(claim->name, name.data, name.size);
         claim->next_hash = map_put(&claims->by_hash, claim_hash(owner->id, name), claim);
     } else {
-        ask_forget(cluster, &claim->release);
+        rpc_forget(cluster, &claim->release);
         list_remove(&claim->link);
     }
     claim->is_releasing = false;
@@ -108,7 +108,7 @@ static void claim_free(struct cluster *cluster, struct name_claim *claim) {
     while (*at != claim) at = &(*at)->next_hash;
     *at = claim->next_hash;
     if (first != NULL) map_put(&claims->by_hash, hash, first);
-    ask_forget(cluster, &claim->release);
+    rpc_forget(cluster, &claim->release);
     list_remove(&claim->link);
     if (claim->owner != NULL) list_remove(&claim->owner_link);
     pool_give(&claims->pool, claim);
@@ -129,8 +129,8 @@ void name_claims_lose(struct cluster *cluster) {
 
 /* ---- requests ---- */
 
-static void request_send(struct cluster *cluster, struct ask *ask, struct named_lock request) {
-    struct message *message = ask_shard(cluster, ask, MESSAGE_NAMED_LOCK, SHARD_SYSTEM);
+static void request_send(struct cluster *cluster, struct rpc *rpc, struct named_lock request) {
+    struct message *message = rpc_to_shard(cluster, rpc, MESSAGE_NAMED_LOCK, SHARD_SYSTEM);
     request.incarnation = cluster->incarnation;
     request.sequence = ++cluster->name_claims.sequence;
     request.name = arena_copy(cluster->out->arena, request.name);
@@ -139,12 +139,12 @@ static void request_send(struct cluster *cluster, struct ask *ask, struct named_
 
 /* Sends a request and waits for its answer. Returns BUSY, after a pause, if it is to be repeated.
  */
-static enum status request_run(struct cluster *cluster, struct ask *ask, struct named_lock request,
+static enum status request_run(struct cluster *cluster, struct rpc *rpc, struct named_lock request,
                                uint64_t until_us) {
     uint32_t incarnation = cluster->incarnation;
-    request_send(cluster, ask, request);
-    enum status status = ask_wait_until(cluster, ask, until_us);
-    if (status == STATUS_OK) status = ask_status(ask);
+    request_send(cluster, rpc, request);
+    enum status status = rpc_wait_until(cluster, rpc, until_us);
+    if (status == STATUS_OK) status = rpc_status(rpc);
     /* An answer to an earlier incarnation grants nothing. */
     if (status != STATUS_CANCELLED && incarnation != cluster->incarnation) status = STATUS_BUSY;
     if (status == STATUS_ABORTED) name_claims_lose(cluster);
@@ -152,7 +152,7 @@ static enum status request_run(struct cluster *cluster, struct ask *ask, struct 
                         refusal_of(status) == REFUSAL_ROUTE_ANEW;
     if (!is_to_repeat) return status;
     if (cluster->now_us >= until_us) return STATUS_UNAVAILABLE;
-    status = cluster_wait_change(cluster, ask->waiter, cluster->now_us + RETRY_US);
+    status = cluster_wait_change(cluster, rpc->waiter, cluster->now_us + RETRY_US);
     return status == STATUS_OK ? STATUS_BUSY : status;
 }
 
@@ -160,12 +160,12 @@ enum status cluster_named_lock_holder(struct cluster *cluster, struct waiter *wa
                                       struct slice name, uint64_t *owner_id_out) {
     const struct named_lock request = {.named_lock_kind = NAMED_LOCK_IS_USED, .name = name};
     uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
-    struct ask ask = {.owner = ASK_OF_FIBER, .waiter = waiter};
+    struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = waiter};
     enum status status;
     do {
-        status = request_run(cluster, &ask, request, until_us);
+        status = request_run(cluster, &rpc, request, until_us);
     } while (status == STATUS_BUSY);
-    *owner_id_out = status == STATUS_OK ? ask.answer.done.timestamp : 0;
+    *owner_id_out = status == STATUS_OK ? rpc.answer.done.timestamp : 0;
     return status;
 }
 
@@ -174,13 +174,13 @@ enum status cluster_named_lock_holder(struct cluster *cluster, struct waiter *wa
 /* A session that was closed during its commit leaves the commit behind. The commit may still
  * succeed, so it has to be resolved before the next holder reads. */
 static void release_send(struct cluster *cluster, struct name_claim *claim) {
-    if (claim->release.state == ASK_SENT) return;
-    if (!endings_have_left_commit(cluster, claim->left_by))
+    if (claim->release.state == RPC_SENT) return;
+    if (!committers_have_left_commit(cluster, claim->left_by))
         request_send(cluster, &claim->release,
                      (struct named_lock){.owner = claim->owner_id,
                                          .named_lock_kind = NAMED_LOCK_RELEASE,
                                          .name = claim_name(claim)});
-    if (claim->release.state != ASK_SENT) cluster_retry_by(cluster, cluster->now_us + RETRY_US);
+    if (claim->release.state != RPC_SENT) cluster_retry_by(cluster, cluster->now_us + RETRY_US);
 }
 
 static void release_begin(struct cluster *cluster, struct name_claim *claim) {
@@ -197,9 +197,9 @@ void name_claims_retry(struct cluster *cluster) {
     release_send(cluster, CONTAINER_OF(link, struct name_claim, link));
 }
 
-void name_claims_on_answer(struct cluster *cluster, struct ask *ask) {
-    struct name_claim *claim = CONTAINER_OF(ask, struct name_claim, release);
-    enum status status = ask->state == ASK_ANSWERED ? ask_status(ask) : STATUS_UNAVAILABLE;
+void name_claims_on_answer(struct cluster *cluster, struct rpc *rpc) {
+    struct name_claim *claim = CONTAINER_OF(rpc, struct name_claim, release);
+    enum status status = rpc->state == RPC_ANSWERED ? rpc_status(rpc) : STATUS_UNAVAILABLE;
     if (status == STATUS_ABORTED) {
         name_claims_lose(cluster);
     } else if (status == STATUS_OK) {
@@ -289,7 +289,7 @@ enum status cluster_named_lock_get(struct cluster *cluster, struct named_lock_ow
     CHECK(name.size > 0 && name.size <= NAMED_LOCK_BYTES_MAX);
     struct named_lock request = {
         .owner = owner->id, .named_lock_kind = NAMED_LOCK_GET, .name = name};
-    struct ask ask = {.owner = ASK_OF_FIBER, .waiter = owner->waiter};
+    struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = owner->waiter};
     uint64_t since_us = cluster->now_us;
     uint64_t until_us = since_us + (uint64_t)wait_ms * 1000 + REQUEST_TIMEOUT_US;
     if (wait_ms == UINT32_MAX) until_us = UINT64_MAX;
@@ -300,7 +300,7 @@ enum status cluster_named_lock_get(struct cluster *cluster, struct named_lock_ow
         if (status == STATUS_UNAVAILABLE) return status;
         if (claim_keep(cluster, owner, name) == NULL) return STATUS_FULL;
         request.wait_ms = wait_ms_left(cluster, wait_ms, since_us);
-        status = request_run(cluster, &ask, request, until_us);
+        status = request_run(cluster, &rpc, request, until_us);
         claim = claim_find(cluster, owner->id, name); /* NULL: the incarnation has ended */
     }
     if (status == STATUS_OK)

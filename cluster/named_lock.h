@@ -11,13 +11,13 @@ struct name_claims {
     struct map by_hash;    /* hash of owner and name -> chain of claims */
     struct list kept;      /* claims that are asked for or held */
     struct list releasing; /* claims whose RELEASE the system shard has not acknowledged */
-    uint64_t sequence; /* of the last request */
+    uint64_t sequence;     /* of the last request */
 };
 
 void name_claims_open(struct name_claims *claims, struct chunk_source *source);
 void name_claims_close(struct name_claims *claims);
 /* A RELEASE was answered or lost. */
-void name_claims_on_answer(struct cluster *cluster, struct ask *ask);
+void name_claims_on_answer(struct cluster *cluster, struct rpc *rpc);
 /* Sends the RELEASEs that are not under way. */
 void name_claims_retry(struct cluster *cluster);
 /* Meta has ended this daemon's incarnation. Drops all claims and cancels their holders. */

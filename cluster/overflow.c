@@ -29,17 +29,17 @@ struct overflow {
 
 /* ---- parts ---- */
 
-static void part_ask(const struct overflow *overflow, struct slice points, struct ask *ask) {
+static void part_request(const struct overflow *overflow, struct slice points, struct rpc *rpc) {
     const struct scan_part *part = overflow->part;
     const struct scan_spec *spec = &part->scan->spec;
     struct txn *txn = overflow->txn;
     const struct txn_shard *entry = txn_shard_find(txn, part->shard);
-    struct message *message = ask_shard(txn->cluster, ask, MESSAGE_READ, part->shard);
+    struct message *message = rpc_to_shard(txn->cluster, rpc, MESSAGE_READ, part->shard);
     message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
     message->header.fence = txn->fence;
     message->read = (struct read){
         .incarnation = txn->incarnation,
-        .txn_number = entry == NULL ? 0 : txn->mark.number,
+        .txn_number = entry == NULL ? 0 : txn->watermark_entry.number,
         .request_number = entry == NULL ? 0 : entry->request_count,
         .statement_number = part->statement_below, /* OVERFLOW-1 */
         .snapshot = spec->lock_mode == LOCK_NONE ? txn->snapshot : 0,
@@ -54,14 +54,14 @@ static void part_ask(const struct overflow *overflow, struct slice points, struc
 
 /* Until a primary has answered. */
 static enum status part_await(const struct overflow *overflow, struct slice points,
-                              struct ask *ask) {
+                              struct rpc *rpc) {
     uint64_t since_us = 0;
     for (;;) {
-        part_ask(overflow, points, ask);
-        enum status status = ask_wait(overflow->txn->cluster, ask);
-        if (status == STATUS_OK) status = ask_status(ask);
+        part_request(overflow, points, rpc);
+        enum status status = rpc_wait(overflow->txn->cluster, rpc);
+        if (status == STATUS_OK) status = rpc_status(rpc);
         if (status == STATUS_OK) return STATUS_OK;
-        const struct txn_refusal refusal = {ask, status, false};
+        const struct txn_refusal refusal = {rpc, status, false};
         status = txn_on_refusal(overflow->txn, &refusal, &since_us);
         if (status != STATUS_OK) return status;
     }
@@ -71,14 +71,14 @@ static enum status part_await(const struct overflow *overflow, struct slice poin
 static enum status part_fetch(const struct overflow *overflow, const struct stub_part *wanted,
                               struct slice hole) {
     struct buffer key = buffer_of(overflow->arena), points = key;
-    struct ask ask = {
-        .owner = ASK_OF_FIBER, .waiter = overflow->txn->waiter, .arena = overflow->arena};
+    struct rpc rpc = {
+        .owner = RPC_OF_FIBER, .waiter = overflow->txn->waiter, .arena = overflow->arena};
     stub_part_key(&overflow->stub, overflow->key, wanted, &key);
     pack_point(&points, buffer_slice(&key));
-    enum status status = part_await(overflow, buffer_slice(&points), &ask);
+    enum status status = part_await(overflow, buffer_slice(&points), &rpc);
     if (status != STATUS_OK) return status;
-    if (ask.answer.header.kind != MESSAGE_ROWS) return STATUS_CORRUPT;
-    struct reader rows = reader_of(ask.answer.rows.rows);
+    if (rpc.answer.header.kind != MESSAGE_ROWS) return STATUS_CORRUPT;
+    struct reader rows = reader_of(rpc.answer.rows.rows);
     struct pack_row found;
     if (!unpack_row(&rows, &found) ||
         !stub_has_part(&overflow->stub, buffer_slice(&key), found.bytes))
@@ -129,7 +129,7 @@ static enum status overflow_run(struct overflow *overflow) {
     enum status status =
         program_start(home->program, home->values, home->value_count, overflow->arena, &run);
     if (status != STATUS_OK) return status;
-    program_effort(run)->waiter = overflow->txn->waiter;
+    program_work(run)->waiter = overflow->txn->waiter;
     status = program_accepts(run, overflow->row, &accepts);
     if (status != STATUS_OK || !accepts) return status == STATUS_OK ? STATUS_END : status;
     if (program_has_groups(home->program)) {

@@ -3,7 +3,7 @@
 
 enum refusal refusal_of(enum status status) {
     switch (status) {
-    case STATUS_BUSY: return REFUSAL_ASK_AGAIN;
+    case STATUS_BUSY: return REFUSAL_RETRY;
     case STATUS_WRONG_PRIMARY:
     case STATUS_OLD_TERM:
     case STATUS_OLD_MAP:

@@ -13,7 +13,7 @@
 enum refusal {
     REFUSAL_OF_REQUEST, /* the statement's own error; the transaction goes on without it (X9) */
     REFUSAL_PLAN_AGAIN, /* the statement may come again with a newer dictionary (V3) */
-    REFUSAL_ASK_AGAIN,  /* a limit: nothing was taken, the same node may take it later */
+    REFUSAL_RETRY,      /* a limit: nothing was taken, the same node may take it later */
     REFUSAL_ROUTE_ANEW, /* nothing was taken, or nobody knows: another node or term leads (X1) */
     REFUSAL_OF_TXN,     /* it is over in that shard, so everywhere */
 };
@@ -23,7 +23,7 @@ enum refusal refusal_of(enum status status);
 /* The shard knows the transaction since this request: it has its locks, or its number. */
 static inline bool refusal_is_taken(enum status status) {
     enum refusal refusal = refusal_of(status);
-    return refusal != REFUSAL_ASK_AGAIN && refusal != REFUSAL_ROUTE_ANEW;
+    return refusal != REFUSAL_RETRY && refusal != REFUSAL_ROUTE_ANEW;
 }
 /* The request concerned more than its statement. */
 static inline bool refusal_is_beyond_statement(enum status status) {

@@ -98,10 +98,10 @@ static struct scan_part *part_take(struct scan *scan, const struct scan_split *s
     part->rejected = buffer_of(&scan->scan_arena);
     part->resume = SLICE_EMPTY;
     part->since_us = 0;
-    part->ask.state = ASK_IDLE;
-    part->ask.owner = ASK_OF_FIBER;
-    part->ask.waiter = scan->txn->waiter;
-    part->ask.arena = &part->part_arena;
+    part->rpc.state = RPC_IDLE;
+    part->rpc.owner = RPC_OF_FIBER;
+    part->rpc.waiter = scan->txn->waiter;
+    part->rpc.arena = &part->part_arena;
     return part;
 }
 
@@ -182,7 +182,7 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
     message->header.fence = txn->fence;
     read->incarnation = txn->incarnation;
-    read->txn_number = entry == NULL ? 0 : txn->mark.number;
+    read->txn_number = entry == NULL ? 0 : txn->watermark_entry.number;
     read->request_number = entry == NULL ? 0 : entry->request_count;
     read->statement_number = scan->statement;
     read->snapshot = scan_is_locking(scan) || scan->is_newest ? 0 : txn->snapshot;
@@ -210,12 +210,12 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->parameters = arena_copy(arena, spec->parameters);
 }
 
-static void part_forget_ask(struct scan_part *part) {
+static void part_forget_rpc(struct scan_part *part) {
     struct txn *txn = part->scan->txn;
     if (scan_is_counted(part->scan))
-        txn_forget_ask(txn, &part->ask);
+        txn_forget_rpc(txn, &part->rpc);
     else
-        ask_forget(txn->cluster, &part->ask);
+        rpc_forget(txn->cluster, &part->rpc);
 }
 
 /* SCAN-9 */
@@ -226,13 +226,13 @@ static struct message *part_address(struct scan_part *part, const struct txn_sha
                      !txn_reads_dirty(part->scan->txn) &&
                      spread_choose(cluster, part->shard, &backup);
     part->replica_flag = is_spread ? READ_AT_BACKUP : 0;
-    if (is_spread) return ask_backup(cluster, &part->ask, MESSAGE_READ, &backup);
-    struct message *message = ask_shard(cluster, &part->ask, MESSAGE_READ, part->shard);
-    if (part->scan->is_newest) witness_call(cluster, &part->ask, message);
+    if (is_spread) return rpc_to_backup(cluster, &part->rpc, MESSAGE_READ, &backup);
+    struct message *message = rpc_to_shard(cluster, &part->rpc, MESSAGE_READ, part->shard);
+    if (part->scan->is_newest) leader_checks_begin(cluster, &part->rpc, message);
     return message;
 }
 
-static enum status part_ask(struct scan_part *part) {
+static enum status part_request(struct scan_part *part) {
     struct scan *scan = part->scan;
     struct txn *txn = scan->txn;
     struct txn_shard *entry;
@@ -266,7 +266,7 @@ static enum status scan_ask_idle(struct scan *scan) {
         end = MAX(end, MIN(scan->part_count, scan->part_first + SCAN_PARTS_AT_ONCE));
     for (uint32_t i = scan->part_first; i < end; i++) {
         if (scan->parts[i]->state != PART_IDLE) continue;
-        enum status status = part_ask(scan->parts[i]);
+        enum status status = part_request(scan->parts[i]);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
@@ -377,7 +377,7 @@ static enum status scan_open_local(struct txn *txn, const struct scan_spec *spec
 enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct arena *arena,
                       struct scan **scan_out) {
     struct cluster *cluster = txn->cluster;
-    if (txn->life != TXN_LIFE_OPEN) return STATUS_ABORTED;
+    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
     if (table_is_local(spec->table)) return scan_open_local(txn, spec, arena, scan_out);
     if (cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     if (spec->lock_mode != LOCK_NONE) {
@@ -454,7 +454,7 @@ void scan_close(struct scan *scan) {
     scan_unlock_rejected(scan);
     for (uint32_t i = 0; i < scan->part_count; i++) {
         struct scan_part *part = scan->parts[i];
-        part_forget_ask(part);
+        part_forget_rpc(part);
         arena_reset(&part->part_arena);
         if (part->given_arena.used_bytes > 0) arena_close(&part->given_arena);
         if (part->is_charged) part_move_arenas(part, cluster->options.source);
@@ -486,7 +486,7 @@ static enum status part_refused(struct scan_part *part, enum status status) {
         part->state = PART_IDLE;
         return STATUS_OK;
     }
-    struct txn_refusal refusal = {&part->ask, status, scan_is_counted(scan)};
+    struct txn_refusal refusal = {&part->rpc, status, scan_is_counted(scan)};
     struct txn_shard *entry = txn_shard_find(scan->txn, part->shard);
     if (refusal.is_counted && entry != NULL && refusal_is_taken(status)) entry->is_answered = true;
     status = scan_plan_status(scan->txn->cluster, scan->spec.table, status);
@@ -506,14 +506,14 @@ static void part_decide_merge(const struct scan_part *part, uint8_t more) {
 }
 
 /* SCAN-11 */
-static enum status part_ask_ahead(struct scan_part *part) {
+static enum status part_prefetch(struct scan_part *part) {
     const struct scan *scan = part->scan;
     if (!part->has_more || !scan->spec.reads_ahead || scan_is_locking(scan)) return STATUS_OK;
     if (scan->spec.row_limit != 0 || part->row_count == 0 || part->is_unfinished) return STATUS_OK;
     const struct arena answered = part->part_arena;
     part->part_arena = part->given_arena;
     part->given_arena = answered;
-    enum status status = part_ask(part);
+    enum status status = part_request(part);
     part->state = PART_FULL;
     part->is_asked_ahead = status == STATUS_OK;
     return status;
@@ -533,14 +533,14 @@ static enum status part_meet_lock(struct scan_part *part) {
 /* The part's ask is not under way any more: its rows, or what is to be done instead. */
 static enum status part_absorb(struct scan_part *part) {
     struct scan *scan = part->scan;
-    CHECK(part->state == PART_ASKED && part->ask.state != ASK_SENT);
-    bool is_rows = part->ask.state == ASK_ANSWERED && part->ask.answer.header.kind == MESSAGE_ROWS;
+    CHECK(part->state == PART_ASKED && part->rpc.state != RPC_SENT);
+    bool is_rows = part->rpc.state == RPC_ANSWERED && part->rpc.answer.header.kind == MESSAGE_ROWS;
     enum status status =
-        part->ask.state == ASK_ANSWERED ? ask_status(&part->ask) : STATUS_UNAVAILABLE;
+        part->rpc.state == RPC_ANSWERED ? rpc_status(&part->rpc) : STATUS_UNAVAILABLE;
     if (scan->is_newest && status == STATUS_TOO_LARGE) return scan_repeat_at_snapshot(scan);
     if (status != STATUS_OK) return part_refused(part, status);
     if (!is_rows) return scan_fail(scan, STATUS_CORRUPT);
-    const struct rows *rows = &part->ask.answer.rows;
+    const struct rows *rows = &part->rpc.answer.rows;
     if (scan->is_newest && rows->more) return scan_repeat_at_snapshot(scan);
     if (scan_is_counted(scan)) {
         struct txn_shard *entry = txn_shard_find(scan->txn, part->shard);
@@ -562,7 +562,7 @@ static enum status part_absorb(struct scan_part *part) {
     part->state = PART_FULL;
     part->since_us = 0;
     part_decide_merge(part, rows->more);
-    return part_ask_ahead(part);
+    return part_prefetch(part);
 }
 
 /* ---- taking ---- */
@@ -591,7 +591,7 @@ static enum status scan_absorb(struct scan *scan, bool *is_pending_out) {
     *is_pending_out = false;
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
         struct scan_part *part = scan->parts[i];
-        if (part->state == PART_ASKED && part->ask.state != ASK_SENT) {
+        if (part->state == PART_ASKED && part->rpc.state != RPC_SENT) {
             enum status status = part_absorb(part);
             if (status != STATUS_OK) return status;
         }
@@ -605,11 +605,11 @@ static enum status scan_absorb(struct scan *scan, bool *is_pending_out) {
 static enum status scan_await(struct scan *scan) {
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
         const struct scan_part *part = scan->parts[i];
-        bool is_answered = part->state == PART_ASKED && part->ask.state != ASK_SENT;
+        bool is_answered = part->state == PART_ASKED && part->rpc.state != RPC_SENT;
         if (is_answered || part->state == PART_IDLE) return STATUS_OK;
     }
     if (waiter_wait(scan->txn->waiter, WAIT_CLUSTER) == WAIT_WOKEN) return STATUS_OK;
-    for (uint32_t i = 0; i < scan->part_count; i++) part_forget_ask(scan->parts[i]);
+    for (uint32_t i = 0; i < scan->part_count; i++) part_forget_rpc(scan->parts[i]);
     return scan_fail(scan, STATUS_CANCELLED);
 }
 
@@ -726,9 +726,9 @@ static enum status scan_await_only_part(struct scan *scan) {
     enum status status = STATUS_OK;
     while (status == STATUS_OK) {
         switch (part->state) {
-        case PART_IDLE: status = part_ask(part); break;
+        case PART_IDLE: status = part_request(part); break;
         case PART_ASKED:
-            status = part->ask.state == ASK_SENT ? scan_await(scan) : part_absorb(part);
+            status = part->rpc.state == RPC_SENT ? scan_await(scan) : part_absorb(part);
             break;
         case PART_FULL:
             if (part->row_count > 0) return STATUS_OK;

@@ -6,7 +6,7 @@
 
 #include "cluster/txn.h"
 
-enum part_state {
+enum scan_part_state {
     PART_IDLE,  /* to be asked, at the next call */
     PART_ASKED, /* a READ is on its way */
     PART_FULL,  /* rows are there; the next READ may be on its way (SCAN-11) */
@@ -16,11 +16,11 @@ enum part_state {
 struct scan_part {
     struct list_link link; /* in cluster->free_parts */
     struct scan *scan;
-    struct ask ask;
+    struct rpc rpc;
     struct arena part_arena;  /* what the last answer said; keeps a chunk over its lives */
     struct arena given_arena; /* (SCAN-11) the answer before */
     bool is_charged;          /* Both arenas draw from the source of the statement. */
-    enum part_state state;
+    enum scan_part_state state;
     uint16_t shard;
     uint16_t partition; /* place from 1; 0: the table has none */
     bool has_more;

@@ -32,19 +32,19 @@ bool scan_merge_advance(struct scan *scan) {
     return true;
 }
 
-static void scan_pass_turn(struct scan *scan) {
+static void scan_yield(struct scan *scan) {
     if (++scan->turn == scan->part_end) scan->turn = scan->part_first;
 }
 
 bool scan_merge_is_ready(struct scan *scan) {
     bool has_rows = false;
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
-        enum part_state state = scan->parts[i]->state;
+        enum scan_part_state state = scan->parts[i]->state;
         if (scan->merge != MERGE_NOT && (state == PART_IDLE || state == PART_ASKED)) return false;
         has_rows |= state == PART_FULL;
     }
     if (!has_rows || scan->merge != MERGE_NOT) return has_rows;
-    while (scan->parts[scan->turn]->state == PART_DONE) scan_pass_turn(scan);
+    while (scan->parts[scan->turn]->state == PART_DONE) scan_yield(scan);
     return scan->parts[scan->turn]->state == PART_FULL;
 }
 
@@ -96,7 +96,7 @@ static uint32_t scan_give_turn(struct scan *scan) {
         return count;
     }
     scan_part_drained(part);
-    scan_pass_turn(scan);
+    scan_yield(scan);
     return count;
 }
 
@@ -216,7 +216,7 @@ bool scan_merge_find_row(struct scan *scan, uint32_t row_count, struct scan_curs
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
         struct scan_part *part = scan->parts[i];
         if (part->state != PART_FULL) continue;
-        part->rows = reader_of(part->ask.answer.rows.rows);
+        part->rows = reader_of(part->rpc.answer.rows.rows);
         part->has_head = false;
     }
     return last != NULL;

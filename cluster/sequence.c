@@ -43,7 +43,7 @@ struct counter {
     uint64_t next, end;
     uint64_t range_size; /* The only daemon caches this many values next. */
     struct list waiting, asked;
-    struct ask ask;
+    struct rpc rpc;
     bool is_range_asked;     /* The values that the claims leave over may be cached. */
     struct message *request; /* Valid during request_turn only. */
     uint64_t request_turn;
@@ -86,7 +86,7 @@ static struct counter *counter_allocate(struct cluster *cluster) {
             sequences->sweep_cursor = 0;
             continue;
         }
-        if (counter->user_count > 0 || counter->ask.state == ASK_SENT) continue;
+        if (counter->user_count > 0 || counter->rpc.state == RPC_SENT) continue;
         uint32_t table_id = counter->name & ~SEQUENCE_ROW_ID_BIT;
         if (schema_table_by_id(cluster->schemas.newest, table_id) == NULL)
             return map_remove(&sequences->counters, counter->name);
@@ -101,7 +101,7 @@ static struct counter *counter_of(struct cluster *cluster, const struct table *t
     if (counter == NULL) {
         counter = counter_allocate(cluster);
         *counter =
-            (struct counter){.name = name, .range_size = RANGE_MIN, .ask.owner = ASK_OF_SEQUENCE};
+            (struct counter){.name = name, .range_size = RANGE_MIN, .rpc.owner = RPC_OF_SEQUENCE};
         list_open(&counter->waiting);
         list_open(&counter->asked);
         map_put(&cluster->sequences.counters, name, counter);
@@ -155,15 +155,15 @@ static void claims_return(struct list *claims) {
 
 static void request_send(struct cluster *cluster, struct counter *counter) {
     if (list_is_empty(&counter->waiting)) return;
-    counter->request = ask_shard(cluster, &counter->ask, MESSAGE_SEQUENCE, SHARD_SYSTEM);
+    counter->request = rpc_to_shard(cluster, &counter->rpc, MESSAGE_SEQUENCE, SHARD_SYSTEM);
     counter->request->sequence = (struct sequence){.table_id = counter->name};
     counter->request_turn = cluster->sequences.turn;
     counter->claimed_count = 0;
     counter->is_range_asked = counter_cache_size(cluster, counter) > 0;
-    witness_call(cluster, &counter->ask, counter->request);
+    leader_checks_begin(cluster, &counter->rpc, counter->request);
     for (struct list_link *link; (link = list_pop_first(&counter->waiting)) != NULL;)
         request_add(cluster, counter, CONTAINER_OF(link, struct claim, link));
-    if (counter->ask.state == ASK_LOST) claims_return(&counter->asked);
+    if (counter->rpc.state == RPC_LOST) claims_return(&counter->asked);
 }
 
 static void claims_refuse(struct list *claims, enum status refusal) {
@@ -196,11 +196,11 @@ static void counter_on_drawn(struct counter *counter, const struct drawn *drawn)
     }
 }
 
-void sequences_on_answer(struct cluster *cluster, struct ask *ask) {
-    struct counter *counter = CONTAINER_OF(ask, struct counter, ask);
-    enum status status = ask->state == ASK_ANSWERED ? ask_status(ask) : STATUS_UNAVAILABLE;
-    if (status == STATUS_OK && ask->answer.header.kind == MESSAGE_DRAWN) {
-        counter_on_drawn(counter, &ask->answer.drawn);
+void sequences_on_answer(struct cluster *cluster, struct rpc *rpc) {
+    struct counter *counter = CONTAINER_OF(rpc, struct counter, rpc);
+    enum status status = rpc->state == RPC_ANSWERED ? rpc_status(rpc) : STATUS_UNAVAILABLE;
+    if (status == STATUS_OK && rpc->answer.header.kind == MESSAGE_DRAWN) {
+        counter_on_drawn(counter, &rpc->answer.drawn);
     } else if (status != STATUS_OK && refusal_is_taken(status)) {
         claims_refuse(&counter->asked, status);
     } else {
@@ -224,7 +224,7 @@ void sequences_on_configuration(struct cluster *cluster) {
     struct sequences *sequences = &cluster->sequences;
     bool was_only_daemon = sequences->is_only_daemon;
     sequences->is_only_daemon =
-        is_listed(cluster) && !fellow_is_any(cluster) &&
+        is_listed(cluster) && !sql_peer_is_any(cluster) &&
         cluster->route.configuration->revision >= sequences->shared_revision;
     if (!was_only_daemon || sequences->is_only_daemon) return;
     uint64_t cursor = 0;
@@ -245,14 +245,14 @@ static enum status announce(struct cluster *cluster, struct waiter *waiter) {
     uint32_t incarnation = cluster->incarnation;
     uint8_t revision[sizeof(uint64_t)];
     store_le64(revision, cluster->route.configuration->revision);
-    const struct consult_spec spec = {.topic = SEQUENCE_TOPIC,
-                                      .text = slice_of(revision, sizeof revision),
-                                      .timeout_ms = ANNOUNCE_TIMEOUT_MS};
-    struct consult_answers answers;
+    const struct peer_query_spec spec = {.topic = SEQUENCE_TOPIC,
+                                         .text = slice_of(revision, sizeof revision),
+                                         .timeout_ms = ANNOUNCE_TIMEOUT_MS};
+    struct peer_query_answers answers;
     struct call_arena *call = call_arena_take(cluster);
-    enum status status = cluster_wait_fellows(cluster, waiter, ANNOUNCE_TIMEOUT_MS);
+    enum status status = cluster_wait_sql_peers(cluster, waiter, ANNOUNCE_TIMEOUT_MS);
     if (status == STATUS_OK)
-        status = cluster_consult(cluster, waiter, &spec, &call->arena, &answers);
+        status = cluster_query_peers(cluster, waiter, &spec, &call->arena, &answers);
     call_arena_give(cluster, call);
     if (status == STATUS_OK && cluster->incarnation == incarnation)
         cluster->sequences.has_announced = true;
@@ -266,7 +266,7 @@ void sequences_forget(struct cluster *cluster) {
     struct counter *counter;
     while ((counter = map_next(&sequences->counters, &cursor, NULL)) != NULL) {
         counter_drop_range(counter);
-        ask_forget(cluster, &counter->ask);
+        rpc_forget(cluster, &counter->rpc);
         claims_return(&counter->asked);
         claims_return(&counter->waiting);
     }
@@ -276,7 +276,7 @@ void sequences_forget(struct cluster *cluster) {
 
 static void claim_queue(struct cluster *cluster, struct counter *counter, struct claim *claim) {
     claim->state = CLAIM_QUEUED;
-    bool is_in_flight = counter->ask.state == ASK_SENT;
+    bool is_in_flight = counter->rpc.state == RPC_SENT;
     if (is_in_flight && counter->request_turn == cluster->sequences.turn) { /* SEQUENCE-1 */
         request_add(cluster, counter, claim);
         return;

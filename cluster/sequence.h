@@ -24,7 +24,7 @@ struct sequences {
 /* The messages of the previous turn are sent, so no draw can join them any more. */
 static inline void sequences_on_turn(struct sequences *sequences) { sequences->turn++; }
 /* The request of a counter was answered or lost. */
-void sequences_on_answer(struct cluster *cluster, struct ask *ask);
+void sequences_on_answer(struct cluster *cluster, struct rpc *rpc);
 void sequences_on_configuration(struct cluster *cluster);
 /* Another SQL daemon is about to draw for the first time. */
 void sequences_on_announcement(struct cluster *cluster, struct slice text);

@@ -21,8 +21,8 @@ void snapshots_open(struct snapshots *snapshots) {
     list_open(&snapshots->waiting);
     list_open(&snapshots->asked);
     list_open(&snapshots->live);
-    snapshots->ask.owner = ASK_OF_SNAPSHOT;
-    snapshots->report.owner = ASK_OF_REPORT;
+    snapshots->rpc.owner = RPC_OF_SNAPSHOT;
+    snapshots->report.owner = RPC_OF_REPORT;
 }
 
 /* ---- asking ---- */
@@ -40,7 +40,7 @@ static void snapshot_again(struct cluster *cluster) {
 
 static void snapshot_send(struct cluster *cluster) {
     struct snapshots *snapshots = &cluster->snapshots;
-    CHECK(snapshots->ask.state != ASK_SENT && list_is_empty(&snapshots->asked));
+    CHECK(snapshots->rpc.state != RPC_SENT && list_is_empty(&snapshots->asked));
     if (cluster->now_us < snapshots->retry_at_us) return;
     uint32_t count = 0;
     LIST_EACH(link, &snapshots->waiting) {
@@ -48,12 +48,13 @@ static void snapshot_send(struct cluster *cluster) {
         count++;
     }
     if (count == 0) return;
-    struct message *message = ask_shard(cluster, &snapshots->ask, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
+    struct message *message =
+        rpc_to_shard(cluster, &snapshots->rpc, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
     message->snapshot = (struct snapshot){cluster->incarnation, count, ++snapshots->sequence};
-    witness_call(cluster, &snapshots->ask, message);
+    leader_checks_begin(cluster, &snapshots->rpc, message);
     list_append(&snapshots->asked, &snapshots->waiting);
-    snapshots->unsent = snapshots->ask.state == ASK_SENT ? message : NULL;
-    if (snapshots->ask.state == ASK_LOST) snapshot_again(cluster);
+    snapshots->unsent = snapshots->rpc.state == RPC_SENT ? message : NULL;
+    if (snapshots->rpc.state == RPC_LOST) snapshot_again(cluster);
 }
 
 void snapshot_request(struct cluster *cluster, struct ticket *ticket) {
@@ -67,7 +68,7 @@ void snapshot_request(struct cluster *cluster, struct ticket *ticket) {
     }
     ticket->state = TICKET_WAITING;
     list_push_last(&snapshots->waiting, &ticket->link);
-    if (snapshots->ask.state != ASK_SENT) snapshot_send(cluster);
+    if (snapshots->rpc.state != RPC_SENT) snapshot_send(cluster);
 }
 
 void snapshot_cancel(struct ticket *ticket) {
@@ -88,19 +89,19 @@ static void ticket_give(struct cluster *cluster, struct ticket *ticket, const st
 
 void snapshot_on_answer(struct cluster *cluster) {
     struct snapshots *snapshots = &cluster->snapshots;
-    const struct ask *ask = &snapshots->ask;
+    const struct rpc *rpc = &snapshots->rpc;
     snapshots->unsent = NULL;
     if (snapshots->report_at_us == UINT64_MAX)
         snapshots->report_at_us = cluster->now_us + REPORT_US;
-    bool is_good = ask->state == ASK_ANSWERED && ask->answer.header.kind == MESSAGE_GIVEN &&
-                   ask->answer.given.status == STATUS_OK &&
-                   ask->answer.header.term >= snapshots->reported_term && /* SNAPSHOT-2 */
-                   ask->answer.given.snapshot >= snapshots->last_given;
+    bool is_good = rpc->state == RPC_ANSWERED && rpc->answer.header.kind == MESSAGE_GIVEN &&
+                   rpc->answer.given.status == STATUS_OK &&
+                   rpc->answer.header.term >= snapshots->reported_term && /* SNAPSHOT-2 */
+                   rpc->answer.given.snapshot >= snapshots->last_given;
     if (!is_good) {
         snapshot_again(cluster);
         return;
     }
-    const struct given *given = &ask->answer.given;
+    const struct given *given = &rpc->answer.given;
     snapshots->last_given = given->snapshot;
     LIST_EACH(link, &snapshots->asked)
     ticket_give(cluster, CONTAINER_OF(link, struct ticket, link), given);
@@ -110,8 +111,8 @@ void snapshot_on_answer(struct cluster *cluster) {
 void snapshot_on_turn(struct cluster *cluster) { cluster->snapshots.unsent = NULL; }
 
 void snapshot_forget(struct cluster *cluster) {
-    ask_forget(cluster, &cluster->snapshots.ask);
-    ask_forget(cluster, &cluster->snapshots.report);
+    rpc_forget(cluster, &cluster->snapshots.rpc);
+    rpc_forget(cluster, &cluster->snapshots.report);
     cluster->snapshots.unsent = NULL;
     cluster->snapshots.reported_term = 0;
     snapshot_again(cluster);
@@ -146,23 +147,23 @@ static void snapshot_report(struct cluster *cluster) {
         if (count++ == 0) first = last;
         pack_u64(&packed, last);
     }
-    bool is_asking = snapshots->ask.state == ASK_SENT; /* then it is complete below that answer */
-    bool is_new = snapshots->report.state == ASK_LOST || system->term != snapshots->reported_term ||
-                  (!is_asking && snapshots->reported_id != snapshots->ask.id) ||
+    bool is_asking = snapshots->rpc.state == RPC_SENT; /* then it is complete below that answer */
+    bool is_new = snapshots->report.state == RPC_LOST || system->term != snapshots->reported_term ||
+                  (!is_asking && snapshots->reported_id != snapshots->rpc.id) ||
                   snapshots->reported_below != snapshots->last_given + 1 ||
                   snapshots->reported_count != count || snapshots->reported_first != first;
     if (!is_new) {
         if (!is_asking) snapshots->report_at_us = UINT64_MAX;
         return;
     }
-    ask_forget(cluster, &snapshots->report); /* this one says more */
-    struct message *message = ask_shard(cluster, &snapshots->report, MESSAGE_LIVE, SHARD_SYSTEM);
+    rpc_forget(cluster, &snapshots->report); /* this one says more */
+    struct message *message = rpc_to_shard(cluster, &snapshots->report, MESSAGE_LIVE, SHARD_SYSTEM);
     message->live =
         (struct live){cluster->incarnation, is_asking ? snapshots->last_given + 1 : LIVE_IS_ALL,
                       buffer_slice(&packed), ++snapshots->sequence};
     snapshots->reported_term = system->term;
     snapshots->reported_below = snapshots->last_given + 1;
-    snapshots->reported_id = is_asking ? 0 : snapshots->ask.id;
+    snapshots->reported_id = is_asking ? 0 : snapshots->rpc.id;
     snapshots->reported_count = count;
     snapshots->reported_first = first;
 }
@@ -172,15 +173,15 @@ void snapshot_on_configuration(struct cluster *cluster) {
     if (system != NULL && system->term != cluster->snapshots.reported_term)
         snapshot_report(cluster);
     cluster->snapshots.retry_at_us = 0;
-    if (cluster->snapshots.ask.state != ASK_SENT) snapshot_send(cluster);
+    if (cluster->snapshots.rpc.state != RPC_SENT) snapshot_send(cluster);
 }
 
 /* SNAPSHOT-3 */
 void snapshot_on_reported(struct cluster *cluster) {
     struct snapshots *snapshots = &cluster->snapshots;
-    struct ask *report = &snapshots->report;
-    if (report->state == ASK_ANSWERED && ask_status(report) == STATUS_OK) return;
-    report->state = ASK_LOST;
+    struct rpc *report = &snapshots->report;
+    if (report->state == RPC_ANSWERED && rpc_status(report) == STATUS_OK) return;
+    report->state = RPC_LOST;
     snapshots->report_at_us = MIN(snapshots->report_at_us, cluster->now_us + REPORT_US);
     effects_deadline(cluster->out, snapshots->report_at_us);
 }
@@ -188,5 +189,5 @@ void snapshot_on_reported(struct cluster *cluster) {
 void snapshot_on_deadline(struct cluster *cluster) {
     struct snapshots *snapshots = &cluster->snapshots;
     if (snapshots->report_at_us <= cluster->now_us) snapshot_report(cluster);
-    if (snapshots->ask.state != ASK_SENT) snapshot_send(cluster);
+    if (snapshots->rpc.state != RPC_SENT) snapshot_send(cluster);
 }

@@ -30,7 +30,7 @@ struct ticket {
 
 struct snapshots {
     struct list waiting, asked;
-    struct ask ask;
+    struct rpc rpc;
     struct message *unsent; /* of this turn: may still be joined (SNAPSHOT-1) */
     struct list live;       /* transactions with a snapshot, rising */
     uint64_t retry_at_us;   /* nothing is asked before: the last ask was refused */
@@ -40,7 +40,7 @@ struct snapshots {
     uint64_t reported_below, reported_count, reported_first;
     uint64_t reported_id;  /* of the last ask, if no answer to it can come any more; 0 */
     uint64_t report_at_us; /* UINT64_MAX: nothing to report */
-    struct ask report;     /* the last one */
+    struct rpc report;     /* the last one */
 };
 
 void snapshots_open(struct snapshots *snapshots);

@@ -57,7 +57,7 @@ struct txn *txn_open(struct cluster *cluster, struct waiter *waiter,
 
 static void txn_free(struct txn *txn, uint64_t *session_floor_out) {
     struct cluster *cluster = txn->cluster;
-    CHECK(!list_holds(&txn->mark.link));
+    CHECK(!list_holds(&txn->watermark_entry.link));
     snapshot_cancel(&txn->ticket);
     snapshot_drop(cluster, txn);
     *session_floor_out = cluster->shown;
@@ -116,7 +116,7 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
     if (status != STATUS_OK) return status;
     const struct route_shard *route = route_shard_find(&cluster->route, shard);
     if (route == NULL) return STATUS_UNAVAILABLE;
-    if (txn->life != TXN_LIFE_OPEN) return STATUS_ABORTED;
+    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
     if (txn->lock_order == LOCK_ORDER_CONFLICTED) return STATUS_LOCK_TIMEOUT; /* LOCK-ORDER-3 */
     struct txn_shard *entry = txn_shard_find(txn, shard);
     /* (V5) Meta does not wait for a dead daemon before it changes a table, so the plans of a
@@ -130,7 +130,7 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
         return STATUS_ABORTED;
     }
     if (entry == NULL) entry = txn_shard_add(txn, shard, route->term);
-    if (txn->mark.number == 0) mark_begin(cluster, &txn->mark);
+    if (txn->watermark_entry.number == 0) low_watermark_add(cluster, &txn->watermark_entry);
     entry->request_count++;
     entry->has_unconfirmed_unlock = false; /* the shard runs this request after it */
     *out = entry;
@@ -260,14 +260,14 @@ static void txn_send_unlock(struct txn *txn, struct txn_shard *entry, struct unl
     struct message *message = txn_tell_shard(txn, entry, MESSAGE_UNLOCK);
     if (message == NULL) return;
     unlock.incarnation = txn->incarnation;
-    unlock.txn_number = txn->mark.number;
+    unlock.txn_number = txn->watermark_entry.number;
     unlock.request_number = entry->request_count;
     unlock.key_hashes = arena_copy(txn->cluster->out->arena, unlock.key_hashes);
     message->unlock = unlock;
 }
 
 void txn_retract_locks(struct txn *txn, uint32_t lock_round) {
-    if (txn->life != TXN_LIFE_OPEN || lock_round == 0) return;
+    if (txn->phase != TXN_PHASE_OPEN || lock_round == 0) return;
     if (lock_round == txn->optimistic_round) return; /* LOCK-ORDER-2 */
     for (uint32_t i = 0; i < txn->shard_count; i++)
         if (txn->shards[i].lock_round == lock_round)
@@ -276,36 +276,36 @@ void txn_retract_locks(struct txn *txn, uint32_t lock_round) {
 
 void txn_unlock_rows(struct txn *txn, uint16_t shard, uint32_t table_id, struct slice key_hashes) {
     struct txn_shard *entry = txn_shard_find(txn, shard);
-    if (txn->life != TXN_LIFE_OPEN || entry == NULL) return;
+    if (txn->phase != TXN_PHASE_OPEN || entry == NULL) return;
     const struct unlock unlock = {
         .lock_round = txn_lock_round(txn), .table_id = table_id, .key_hashes = key_hashes};
     txn_send_unlock(txn, entry, unlock);
 }
 
 /* Asks up to CONFIRMS_AT_ONCE shards other than `shard`, and returns how many it has asked. */
-static uint32_t txn_ask_confirms(struct txn *txn, uint16_t shard, struct ask *asks) {
+static uint32_t txn_ask_confirms(struct txn *txn, uint16_t shard, struct rpc *rpcs) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < txn->shard_count && count < CONFIRMS_AT_ONCE; i++) {
         struct txn_shard *entry = &txn->shards[i];
         if (!entry->has_unconfirmed_unlock || entry->shard == shard) continue;
         entry->has_unconfirmed_unlock = false;
-        asks[count] = (struct ask){.waiter = txn->waiter};
-        ask_shard(txn->cluster, &asks[count++], MESSAGE_UNLOCK, entry->shard)->unlock =
+        rpcs[count] = (struct rpc){.waiter = txn->waiter};
+        rpc_to_shard(txn->cluster, &rpcs[count++], MESSAGE_UNLOCK, entry->shard)->unlock =
             (struct unlock){.incarnation = txn->incarnation,
-                            .txn_number = txn->mark.number,
+                            .txn_number = txn->watermark_entry.number,
                             .request_number = entry->request_count};
     }
     return count;
 }
 
 enum status txn_confirm_unlocks(struct txn *txn, uint16_t shard) {
-    struct ask asks[CONFIRMS_AT_ONCE];
+    struct rpc rpcs[CONFIRMS_AT_ONCE];
     enum status status = STATUS_OK;
-    for (uint32_t count; status == STATUS_OK && (count = txn_ask_confirms(txn, shard, asks)) > 0;) {
+    for (uint32_t count; status == STATUS_OK && (count = txn_ask_confirms(txn, shard, rpcs)) > 0;) {
         for (uint32_t i = 0; i < count; i++) {
-            if (status == STATUS_OK) status = ask_wait(txn->cluster, &asks[i]);
-            if (status == STATUS_OK) status = ask_status(&asks[i]);
-            ask_forget(txn->cluster, &asks[i]);
+            if (status == STATUS_OK) status = rpc_wait(txn->cluster, &rpcs[i]);
+            if (status == STATUS_OK) status = rpc_status(&rpcs[i]);
+            rpc_forget(txn->cluster, &rpcs[i]);
         }
     }
     txn->has_unlocked = false;
@@ -316,7 +316,7 @@ enum status txn_confirm_unlocks(struct txn *txn, uint16_t shard) {
 
 void txn_undo_from(struct txn *txn, uint32_t statement) {
     if (txn->locals != NULL) local_undo_from(txn->locals, statement, txn->waiter);
-    if (txn->life != TXN_LIFE_OPEN) return;
+    if (txn->phase != TXN_PHASE_OPEN) return;
     for (uint32_t i = 0; i < txn->shard_count; i++) {
         struct txn_shard *entry = &txn->shards[i];
         bool has_to = entry->has_written && entry->write_statement >= statement;
@@ -324,22 +324,22 @@ void txn_undo_from(struct txn *txn, uint32_t statement) {
         entry->is_waiting = false;
         struct message *message = txn_tell_shard(txn, entry, MESSAGE_ROLL_BACK);
         if (message == NULL) continue;
-        message->roll_back =
-            (struct roll_back){txn->incarnation, txn->mark.number, entry->request_count, statement};
+        message->roll_back = (struct roll_back){txn->incarnation, txn->watermark_entry.number,
+                                                entry->request_count, statement};
     }
 }
 
 enum status txn_fail_statement(struct txn *txn) {
     txn_undo_from(txn, txn->statement_first);
-    return txn->life == TXN_LIFE_GONE ? STATUS_ABORTED : STATUS_OK;
+    return txn->phase == TXN_PHASE_GONE ? STATUS_ABORTED : STATUS_OK;
 }
 
 bool txn_is_over(const struct txn *txn) {
-    return txn->life == TXN_LIFE_GONE || txn->life == TXN_LIFE_UNKNOWN;
+    return txn->phase == TXN_PHASE_GONE || txn->phase == TXN_PHASE_UNKNOWN;
 }
 
 bool txn_has_written(const struct txn *txn) {
-    if (txn->life == TXN_LIFE_COMMITTED) return true;
+    if (txn->phase == TXN_PHASE_COMMITTED) return true;
     for (uint32_t i = 0; i < txn->shard_count; i++)
         if (txn->shards[i].has_written) return true;
     return false;
@@ -348,13 +348,13 @@ bool txn_has_written(const struct txn *txn) {
 bool txn_has_locks(const struct txn *txn) { return txn->shard_count > 0; }
 
 bool txn_may_have_committed(const struct txn *txn) {
-    return txn->life == TXN_LIFE_COMMITTED || txn->life == TXN_LIFE_UNKNOWN;
+    return txn->phase == TXN_PHASE_COMMITTED || txn->phase == TXN_PHASE_UNKNOWN;
 }
 
 uint32_t txn_savepoint(struct txn *txn) { return txn->statement + 1; }
 
 enum status txn_rollback_to(struct txn *txn, uint32_t savepoint) {
-    if (txn->life != TXN_LIFE_OPEN) return STATUS_ABORTED;
+    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
     CHECK(savepoint >= 1 && savepoint <= txn->statement + 1);
     txn_undo_from(txn, savepoint);
     return STATUS_OK;
@@ -363,9 +363,9 @@ enum status txn_rollback_to(struct txn *txn, uint32_t savepoint) {
 bool txn_is_untouched(const struct txn *txn) { return txn->snapshot == 0 && !txn_has_locks(txn); }
 
 enum status txn_restart(struct txn *txn, uint32_t savepoint) {
-    if (txn->life == TXN_LIFE_OPEN && txn->shard_count > 0) {
-        ending_abort(txn);
-        txn->mark.number = 0; /* the shards refuse the old number from now on */
+    if (txn->phase == TXN_PHASE_OPEN && txn->shard_count > 0) {
+        committer_abort(txn);
+        txn->watermark_entry.number = 0; /* the shards refuse the old number from now on */
     }
     snapshot_drop(txn->cluster, txn);
     return txn_rollback_to(txn, savepoint); /* temporary tables */
@@ -399,10 +399,10 @@ void txn_restart_attempt(struct txn *txn) {
 /* ---- refusals ---- */
 
 void txn_abandon(struct txn *txn) {
-    if (txn->life != TXN_LIFE_OPEN) return;
-    if (txn->shard_count > 0) ending_abort(txn);
-    CHECK(!list_holds(&txn->mark.link) && txn->shard_count == 0);
-    txn->life = TXN_LIFE_GONE;
+    if (txn->phase != TXN_PHASE_OPEN) return;
+    if (txn->shard_count > 0) committer_abort(txn);
+    CHECK(!list_holds(&txn->watermark_entry.link) && txn->shard_count == 0);
+    txn->phase = TXN_PHASE_GONE;
     txn->cluster->abort_count++;
 }
 
@@ -421,8 +421,8 @@ static enum status txn_repeat_counted(struct txn *txn, uint16_t shard, uint64_t 
         return STATUS_ABORTED;
     }
     if (txn->shard_count == 1) { /* X8: under a new number, whatever became of the old one */
-        ending_abort(txn);
-        txn->mark.number = 0;
+        committer_abort(txn);
+        txn->watermark_entry.number = 0;
     } else if (entry != NULL) {
         txn_shard_remove(txn, entry);
     }
@@ -435,7 +435,7 @@ static enum status txn_repeat_counted(struct txn *txn, uint16_t shard, uint64_t 
 }
 
 enum status txn_on_refusal(struct txn *txn, const struct txn_refusal *refusal, uint64_t *since_us) {
-    uint16_t shard = refusal->ask->shard;
+    uint16_t shard = refusal->rpc->shard;
     switch (refusal_of(refusal->status)) {
     case REFUSAL_OF_REQUEST:
         if (refusal->status == STATUS_CANCELLED && refusal->is_counted)
@@ -445,7 +445,7 @@ enum status txn_on_refusal(struct txn *txn, const struct txn_refusal *refusal, u
     case REFUSAL_OF_TXN:
         txn_abandon(txn);
         return refusal->status == STATUS_DEADLOCK ? STATUS_DEADLOCK : STATUS_ABORTED;
-    case REFUSAL_ASK_AGAIN:
+    case REFUSAL_RETRY:
     case REFUSAL_ROUTE_ANEW: break;
     }
     if (refusal->is_counted) return txn_repeat_counted(txn, shard, since_us);
@@ -459,21 +459,21 @@ void txn_note_waiting(struct txn *txn, uint16_t shard) {
     if (entry != NULL) entry->is_waiting = true;
 }
 
-void txn_forget_ask(struct txn *txn, struct ask *ask) {
-    if (ask->state == ASK_SENT) txn_note_waiting(txn, ask->shard);
-    ask_forget(txn->cluster, ask);
+void txn_forget_rpc(struct txn *txn, struct rpc *rpc) {
+    if (rpc->state == RPC_SENT) txn_note_waiting(txn, rpc->shard);
+    rpc_forget(txn->cluster, rpc);
 }
 
 /* ---- the end ---- */
 
-static uint64_t doubt_deadline_us(const struct ending_result *result) {
+static uint64_t doubt_deadline_us(const struct committer_result *result) {
     if (result->state != RESULT_IN_DOUBT) return UINT64_MAX;
     return result->doubt_since_us + DOUBT_TIMEOUT_US;
 }
 
 /* Neither KILL nor a closed connection interrupts a commit, because the session must keep its
  * tables (V4) until the outcome is known. A shutdown leaves the commit to ending.c. */
-static enum status txn_await(struct txn *txn, struct ending_result *result) {
+static enum status txn_await(struct txn *txn, struct committer_result *result) {
     struct waiter *waiter = txn->waiter;
     struct cluster *cluster = txn->cluster;
     enum cancel_cause cause = waiter->cancel;
@@ -490,7 +490,7 @@ static enum status txn_await(struct txn *txn, struct ending_result *result) {
     waiter->deadline_us = deadline_before;
     if (cause != CANCEL_NOT && waiter->cancel == CANCEL_NOT) waiter_cancel(waiter, cause);
     if (result->state != RESULT_CERTAIN) {
-        endings_leave(cluster, result);
+        committers_leave(cluster, result);
         return STATUS_UNKNOWN_OUTCOME;
     }
     if (result->timestamp != 0) return STATUS_OK;
@@ -499,13 +499,13 @@ static enum status txn_await(struct txn *txn, struct ending_result *result) {
 
 enum status txn_resolve_autocommit(struct txn *txn, uint16_t shard,
                                    struct change_result *rows_out) {
-    struct ending_result result = {.waiter = txn->waiter};
+    struct committer_result result = {.waiter = txn->waiter};
     CHECK(txn->shard_count == 1 && txn->shards[0].shard == shard);
-    ending_resolve(txn, &result);
+    committer_resolve(txn, &result);
     enum status status = txn_await(txn, &result);
     *rows_out = result.rows;
-    if (status == STATUS_OK) txn->life = TXN_LIFE_COMMITTED;
-    if (status == STATUS_UNKNOWN_OUTCOME) txn->life = TXN_LIFE_UNKNOWN;
+    if (status == STATUS_OK) txn->phase = TXN_PHASE_COMMITTED;
+    if (status == STATUS_UNKNOWN_OUTCOME) txn->phase = TXN_PHASE_UNKNOWN;
     return status;
 }
 
@@ -513,19 +513,19 @@ enum status txn_cancel_autocommit(struct txn *txn, uint16_t shard, struct change
     const struct route_shard *route = route_shard_find(&txn->cluster->route, shard);
     if (route != NULL && route->is_reachable) {
         struct message *message = cluster_message_to_shard(txn->cluster, MESSAGE_ABORT, route);
-        message->abort = (struct abort){txn->incarnation, txn->mark.number};
+        message->abort = (struct abort){txn->incarnation, txn->watermark_entry.number};
     }
     enum status status = txn_resolve_autocommit(txn, shard, rows_out);
     if (status != STATUS_ABORTED) return status;
-    txn->life = TXN_LIFE_GONE;
+    txn->phase = TXN_PHASE_GONE;
     return STATUS_CANCELLED;
 }
 
 void txn_committed_with_write(struct txn *txn) {
-    CHECK(txn->shard_count == 1 && txn->life == TXN_LIFE_OPEN);
-    mark_end(txn->cluster, &txn->mark);
+    CHECK(txn->shard_count == 1 && txn->phase == TXN_PHASE_OPEN);
+    low_watermark_remove(txn->cluster, &txn->watermark_entry);
     txn->shard_count = 0;
-    txn->life = TXN_LIFE_COMMITTED;
+    txn->phase = TXN_PHASE_COMMITTED;
     txn->cluster->commit_count++;
 }
 
@@ -534,14 +534,14 @@ static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *se
     enum status status = STATUS_OK;
     bool is_outdated = txn->incarnation != 0 && txn->incarnation != txn->cluster->incarnation;
     if (is_outdated && txn->shard_count + txn->read_count > 0) txn_abandon(txn); /* V5 */
-    if (txn->life == TXN_LIFE_GONE) status = STATUS_ABORTED;
-    if (txn->life == TXN_LIFE_UNKNOWN) status = STATUS_UNKNOWN_OUTCOME;
-    if (txn->life == TXN_LIFE_OPEN && txn->shard_count > 0) {
-        struct ending_result result = {.waiter = txn->waiter};
+    if (txn->phase == TXN_PHASE_GONE) status = STATUS_ABORTED;
+    if (txn->phase == TXN_PHASE_UNKNOWN) status = STATUS_UNKNOWN_OUTCOME;
+    if (txn->phase == TXN_PHASE_OPEN && txn->shard_count > 0) {
+        struct committer_result result = {.waiter = txn->waiter};
         if (how == FINISH_PREPARE)
-            ending_hold(txn, &result);
+            committer_hold(txn, &result);
         else
-            ending_commit(txn, &result);
+            committer_commit(txn, &result);
         status = txn_await(txn, &result);
     }
     if (txn->locals != NULL && status == STATUS_OK) local_keep(txn->locals, txn->waiter);

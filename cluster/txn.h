@@ -15,11 +15,11 @@
 #include "cluster/route.h"
 #include "cluster/snapshot.h"
 
-enum txn_life {
-    TXN_LIFE_OPEN,
-    TXN_LIFE_COMMITTED, /* with its only request */
-    TXN_LIFE_GONE,      /* certainly not committed, its shards are told */
-    TXN_LIFE_UNKNOWN,   /* its only request may or may not have committed it */
+enum txn_phase {
+    TXN_PHASE_OPEN,
+    TXN_PHASE_COMMITTED, /* with its only request */
+    TXN_PHASE_GONE,      /* certainly not committed, its shards are told */
+    TXN_PHASE_UNKNOWN,   /* its only request may or may not have committed it */
 };
 
 /* How the current statement orders its locks. lock_order.c draws the states. */
@@ -49,9 +49,9 @@ struct txn {
     struct cluster *cluster;
     struct waiter *waiter;
     struct txn_options options;
-    enum txn_life life;
-    uint32_t incarnation;  /* of the daemon when it began */
-    struct mark_link mark; /* TXN-2 */
+    enum txn_phase phase;
+    uint32_t incarnation;                   /* of the daemon when it began */
+    struct watermark_entry watermark_entry; /* TXN-2 */
     uint64_t snapshot, fence;
     uint32_t snapshot_schema; /* newest dictionary version when the snapshot was asked for */
     uint64_t rows_written;    /* in all shards, for txn_weight */
@@ -100,7 +100,7 @@ MUST_USE enum status txn_need_snapshot(struct txn *txn);
  * for sql/; whatever ends the transaction has ended it. `since_us` starts at 0 and bounds the
  * repetitions. */
 struct txn_refusal {
-    const struct ask *ask;
+    const struct rpc *rpc;
     enum status status; /* of the answer; UNAVAILABLE: lost */
     bool is_counted;    /* a locking or writing request; CANCELLED: it may still wait there */
 };
@@ -120,7 +120,7 @@ MUST_USE enum status txn_cancel_autocommit(struct txn *txn, uint16_t shard,
 /* A killed statement leaves requests behind in this shard. */
 void txn_note_waiting(struct txn *txn, uint16_t shard);
 /* A locking or writing request is given up: one that is under way may still wait there. */
-void txn_forget_ask(struct txn *txn, struct ask *ask);
+void txn_forget_rpc(struct txn *txn, struct rpc *rpc);
 /* The write that carried COMMIT_AFTER was answered OK. */
 void txn_committed_with_write(struct txn *txn);
 /* Rows of a table that is being copied are read, not locked or written: OLD_SCHEMA until its

@@ -12,29 +12,29 @@
 
 struct panel {
     struct list_link link;
-    struct configuration_shard of;  /* WITNESS-2 */
-    uint64_t round, turn;           /* begun last */
-    uint64_t vouched[REPLICAS_MAX]; /* last round of each of `of.replicas` */
-    uint64_t round_due;             /* the last one at the look before */
+    struct configuration_shard of;         /* WITNESS-2 */
+    uint64_t round, turn;                  /* begun last */
+    uint64_t leader_checked[REPLICAS_MAX]; /* last round of each of `of.replicas` */
+    uint64_t round_due;                    /* the last one at the look before */
     uint64_t rest_until_us;
-    struct list asks; /* without proof so far, by round */
+    struct list rpcs; /* without proof so far, by round */
 };
 
-void witnesses_open(struct witnesses *witnesses, struct chunk_source *source) {
-    *witnesses = (struct witnesses){.turn = 1, .look_at_us = UINT64_MAX};
-    map_open(&witnesses->panels, source);
-    list_open(&witnesses->all);
+void leader_checks_open(struct leader_checks *leader_checks, struct chunk_source *source) {
+    *leader_checks = (struct leader_checks){.turn = 1, .look_at_us = UINT64_MAX};
+    map_open(&leader_checks->panels, source);
+    list_open(&leader_checks->all);
 }
 
-void witnesses_close(struct witnesses *witnesses) { map_close(&witnesses->panels); }
+void leader_checks_close(struct leader_checks *leader_checks) { map_close(&leader_checks->panels); }
 
 static struct panel *panel_of(struct cluster *cluster, uint16_t shard) {
-    struct panel *panel = map_find(&cluster->witnesses.panels, shard);
+    struct panel *panel = map_find(&cluster->leader_checks.panels, shard);
     if (panel != NULL) return panel;
     panel = arena_new(&cluster->cluster_arena, struct panel);
-    list_open(&panel->asks);
-    list_push_last(&cluster->witnesses.all, &panel->link);
-    map_put(&cluster->witnesses.panels, shard, panel);
+    list_open(&panel->rpcs);
+    list_push_last(&cluster->leader_checks.all, &panel->link);
+    map_put(&cluster->leader_checks.panels, shard, panel);
     return panel;
 }
 
@@ -46,51 +46,52 @@ static bool panel_is_current(const struct panel *panel, const struct route_shard
 
 static void panel_begin_round(struct cluster *cluster, struct panel *panel,
                               const struct route_shard *route) {
-    struct witnesses *witnesses = &cluster->witnesses;
+    struct leader_checks *leader_checks = &cluster->leader_checks;
     panel->of = *route->configured;
     panel->round++;
-    panel->turn = witnesses->turn;
+    panel->turn = leader_checks->turn;
     for (uint32_t i = 0; i < panel->of.replica_count; i++) {
         if (panel->of.replicas[i].node == route->node) continue;
         const struct route_shard backup = route_to_replica(route, i);
-        cluster_message_to_shard(cluster, MESSAGE_VOUCH, &backup)->vouch.round = panel->round;
+        cluster_message_to_shard(cluster, MESSAGE_CHECK_LEADER, &backup)->check_leader.round =
+            panel->round;
     }
-    witnesses->look_at_us = MIN(witnesses->look_at_us, cluster->now_us + PATIENCE_US);
-    effects_deadline(cluster->out, witnesses->look_at_us);
+    leader_checks->look_at_us = MIN(leader_checks->look_at_us, cluster->now_us + PATIENCE_US);
+    effects_deadline(cluster->out, leader_checks->look_at_us);
 }
 
-void witness_call(struct cluster *cluster, struct ask *ask, struct message *request) {
-    const struct route_shard *route = route_shard_find(&cluster->route, ask->shard);
-    if (ask->state != ASK_SENT || !route->has_all_backups) return;
-    struct panel *panel = panel_of(cluster, ask->shard);
+void leader_checks_begin(struct cluster *cluster, struct rpc *rpc, struct message *request) {
+    const struct route_shard *route = route_shard_find(&cluster->route, rpc->shard);
+    if (rpc->state != RPC_SENT || !route->has_all_backups) return;
+    struct panel *panel = panel_of(cluster, rpc->shard);
     bool is_current = panel_is_current(panel, route);
     if (cluster->now_us < panel->rest_until_us) return;
-    if (!is_current && !list_is_empty(&panel->asks)) return;   /* their review is yet to come */
-    if (!is_current || panel->turn != cluster->witnesses.turn) /* WITNESS-1 */
+    if (!is_current && !list_is_empty(&panel->rpcs)) return;       /* their review is yet to come */
+    if (!is_current || panel->turn != cluster->leader_checks.turn) /* WITNESS-1 */
         panel_begin_round(cluster, panel, route);
     request->header.is_witnessed = 1;
-    ask->witness_round = panel->round;
-    list_push_last(&panel->asks, &ask->witness_link);
+    rpc->leader_check_round = panel->round;
+    list_push_last(&panel->rpcs, &rpc->leader_check_link);
 }
 
 /* The first ask that waits for a round up to that one; NULL: none does. */
-static struct ask *panel_waiting(const struct panel *panel, uint64_t round) {
-    struct list_link *link = list_first(&panel->asks);
-    struct ask *ask = link == NULL ? NULL : CONTAINER_OF(link, struct ask, witness_link);
-    return ask != NULL && ask->witness_round <= round ? ask : NULL;
+static struct rpc *panel_waiting(const struct panel *panel, uint64_t round) {
+    struct list_link *link = list_first(&panel->rpcs);
+    struct rpc *rpc = link == NULL ? NULL : CONTAINER_OF(link, struct rpc, leader_check_link);
+    return rpc != NULL && rpc->leader_check_round <= round ? rpc : NULL;
 }
 
 /* WITNESS-3 */
 static void panel_give_up(struct cluster *cluster, struct panel *panel) {
     panel->rest_until_us = cluster->now_us + REST_US;
-    for (struct ask *ask; (ask = panel_waiting(panel, UINT64_MAX)) != NULL;)
-        cluster_on_ask_ended(cluster, ask_lose(&cluster->asks, ask));
+    for (struct rpc *rpc; (rpc = panel_waiting(panel, UINT64_MAX)) != NULL;)
+        cluster_on_rpc_done(cluster, rpc_lose(&cluster->rpcs, rpc));
 }
 
-void witness_on_vouched(struct cluster *cluster, const struct message *message) {
-    struct panel *panel = map_find(&cluster->witnesses.panels, message->header.shard);
-    if (panel == NULL || message->vouched.round > panel->round) return;
-    if (message->vouched.status != STATUS_OK) {
+void leader_check_on_reply(struct cluster *cluster, const struct message *message) {
+    struct panel *panel = map_find(&cluster->leader_checks.panels, message->header.shard);
+    if (panel == NULL || message->leader_checked.round > panel->round) return;
+    if (message->leader_checked.status != STATUS_OK) {
         panel_give_up(cluster, panel);
         return;
     }
@@ -98,27 +99,27 @@ void witness_on_vouched(struct cluster *cluster, const struct message *message) 
     for (uint32_t i = 0; i < panel->of.replica_count; i++) {
         uint16_t node = panel->of.replicas[i].node;
         if (node == message->header.from_node)
-            panel->vouched[i] = MAX(panel->vouched[i], message->vouched.round);
-        if (node != panel->of.primary) proven = MIN(proven, panel->vouched[i]);
+            panel->leader_checked[i] = MAX(panel->leader_checked[i], message->leader_checked.round);
+        if (node != panel->of.primary) proven = MIN(proven, panel->leader_checked[i]);
     }
-    for (struct ask *ask; (ask = panel_waiting(panel, proven)) != NULL;)
-        if (ask_on_proven(&cluster->asks, ask)) cluster_on_ask_ended(cluster, ask);
+    for (struct rpc *rpc; (rpc = panel_waiting(panel, proven)) != NULL;)
+        if (rpc_on_leader_confirmed(&cluster->rpcs, rpc)) cluster_on_rpc_done(cluster, rpc);
 }
 
-void witness_review(struct cluster *cluster) {
-    struct witnesses *witnesses = &cluster->witnesses;
-    bool is_time = witnesses->look_at_us <= cluster->now_us;
-    if (is_time) witnesses->look_at_us = UINT64_MAX;
-    LIST_EACH(link, &witnesses->all) {
+void leader_checks_review(struct cluster *cluster) {
+    struct leader_checks *leader_checks = &cluster->leader_checks;
+    bool is_time = leader_checks->look_at_us <= cluster->now_us;
+    if (is_time) leader_checks->look_at_us = UINT64_MAX;
+    LIST_EACH(link, &leader_checks->all) {
         struct panel *panel = CONTAINER_OF(link, struct panel, link);
-        if (list_is_empty(&panel->asks)) continue;
+        if (list_is_empty(&panel->rpcs)) continue;
         bool is_late = is_time && panel_waiting(panel, panel->round_due) != NULL;
         if (is_late ||
             !panel_is_current(panel, route_shard_find(&cluster->route, panel->of.shard))) {
             panel_give_up(cluster, panel);
         } else if (is_time) {
             panel->round_due = panel->round;
-            witnesses->look_at_us = cluster->now_us + PATIENCE_US;
+            leader_checks->look_at_us = cluster->now_us + PATIENCE_US;
         }
     }
 }

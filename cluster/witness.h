@@ -18,23 +18,25 @@
 #include "base/map.h"
 #include "cluster/ask.h"
 
-struct witnesses {
+struct leader_checks {
     struct map panels; /* by shard */
     struct list all;
     uint64_t turn;
     uint64_t look_at_us; /* for rounds that take too long */
 };
 
-void witnesses_open(struct witnesses *witnesses, struct chunk_source *source);
-void witnesses_close(struct witnesses *witnesses);
+void leader_checks_open(struct leader_checks *leader_checks, struct chunk_source *source);
+void leader_checks_close(struct leader_checks *leader_checks);
 /* What was sent so far may have left (WITNESS-1). */
-static inline void witnesses_on_turn(struct witnesses *witnesses) { witnesses->turn++; }
+static inline void leader_checks_on_turn(struct leader_checks *leader_checks) {
+    leader_checks->turn++;
+}
 
-/* For a request of ask_shard whose answer needs proof. Does nothing where there is no backup, or
+/* For a request of rpc_to_shard whose answer needs proof. Does nothing where there is no backup, or
  * the primary is to prove (WITNESS-3). */
-void witness_call(struct cluster *cluster, struct ask *ask, struct message *request);
-void witness_on_vouched(struct cluster *cluster, const struct message *message);
+void leader_checks_begin(struct cluster *cluster, struct rpc *rpc, struct message *request);
+void leader_check_on_reply(struct cluster *cluster, const struct message *message);
 /* The configuration or a connection has changed, or look_at_us has come. */
-void witness_review(struct cluster *cluster);
+void leader_checks_review(struct cluster *cluster);
 
 #endif

@@ -63,7 +63,7 @@ struct write_group {
     uint16_t shard;
     uint32_t op_count;
     struct buffer ops, origins;
-    struct ask ask;
+    struct rpc rpc;
     enum status status;
 };
 
@@ -113,7 +113,7 @@ static struct write_group *group_add(struct write_batch *batch, const struct wri
     group->ops = buffer_of(batch->arena);
     group->origins = buffer_of(batch->arena);
     buffer_reserve(&group->ops, batch->group_bytes);
-    group->ask.waiter = batch->txn->waiter;
+    group->rpc.waiter = batch->txn->waiter;
     batch->groups[batch->group_count++] = group;
     return group;
 }
@@ -374,11 +374,11 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
     if (status == STATUS_OK) status = txn_shard_write(txn, group->shard, batch->statement, &entry);
     if (status != STATUS_OK) return status;
     entry->lock_round = batch->lock_round;
-    struct message *message = ask_shard(txn->cluster, &group->ask, MESSAGE_WRITE, group->shard);
+    struct message *message = rpc_to_shard(txn->cluster, &group->rpc, MESSAGE_WRITE, group->shard);
     message->header.schema_version = (uint32_t)batch->spec->table->definition->schema_version;
     message->write = (struct write){
         .incarnation = txn->incarnation,
-        .txn_number = txn->mark.number,
+        .txn_number = txn->watermark_entry.number,
         .request_number = entry->request_count,
         .statement_number = batch->statement,
         .weight = txn_weight(txn),
@@ -395,17 +395,17 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
 
 static void batch_forget(struct write_batch *batch) {
     for (uint32_t i = 0; i < batch->group_count; i++)
-        txn_forget_ask(batch->txn, &batch->groups[i]->ask);
+        txn_forget_rpc(batch->txn, &batch->groups[i]->rpc);
 }
 
 /* Sets the group's status. Returns CANCELLED when the fiber is. */
 static enum status group_await(struct write_batch *batch, struct write_group *group) {
-    group->status = ask_wait(batch->txn->cluster, &group->ask);
+    group->status = rpc_wait(batch->txn->cluster, &group->rpc);
     if (group->status == STATUS_CANCELLED) {
         txn_note_waiting(batch->txn, group->shard);
         return STATUS_CANCELLED;
     }
-    if (group->status == STATUS_OK) group->status = ask_status(&group->ask);
+    if (group->status == STATUS_OK) group->status = rpc_status(&group->rpc);
     struct txn_shard *entry = txn_shard_find(batch->txn, group->shard);
     if (entry != NULL && group->status == STATUS_OK) entry->is_answered = true;
     return STATUS_OK;
@@ -440,8 +440,8 @@ static enum status batch_send_in_order(struct write_batch *batch) {
 
 static struct write_origin group_origin(const struct write_group *group) {
     struct write_origin origin = {0, group->target->index};
-    if (group->ask.state != ASK_ANSWERED) return origin;
-    uint32_t op = group->ask.answer.written.error_detail;
+    if (group->rpc.state != RPC_ANSWERED) return origin;
+    uint32_t op = group->rpc.answer.written.error_detail;
     if (op < group->op_count)
         memcpy(&origin, group->origins.data + op * sizeof origin, sizeof origin);
     return origin;
@@ -473,7 +473,7 @@ static enum status batch_fail(struct write_batch *batch, const struct write_grou
     const struct write_spec *spec = batch->spec;
     struct txn_error error = {
         .status = status, .table = spec->table, .index = origin.index, .op = origin.write};
-    error.is_at_range = status == STATUS_LOCK_NOWAIT && group->ask.answer.written.is_at_range;
+    error.is_at_range = status == STATUS_LOCK_NOWAIT && group->rpc.answer.written.is_at_range;
     if (status == STATUS_DUPLICATE) error.row = spec->writes[origin.write].row;
     txn_set_error(batch->txn, &error);
     txn_undo_from(batch->txn, batch->statement_first); /* WRITE-1 */
@@ -494,7 +494,7 @@ static enum status batch_meet_lock(struct write_batch *batch, const struct write
     if (status != STATUS_OK) return batch_fail(batch, group, status);
     batch->locked_at = MAX(group_origin(group).write, batch->write_first);
     batch->write_end = MAX(batch->locked_at, batch->write_first + 1);
-    batch->checks_entries = group->target->index == 0 && group->ask.answer.written.is_at_range;
+    batch->checks_entries = group->target->index == 0 && group->rpc.answer.written.is_at_range;
     return batch_take_back(batch);
 }
 
@@ -508,7 +508,7 @@ static enum status batch_resolve(struct write_batch *batch, const struct write_g
         txn_abandon(txn);
         return STATUS_ABORTED;
     }
-    txn->mark.number = 0;
+    txn->watermark_entry.number = 0;
     return STATUS_END;
 }
 
@@ -533,11 +533,11 @@ static enum status batch_send_parts(struct write_batch *batch) {
     for (uint32_t i = 0; i < batch->long_count; i++) {
         struct stub_part part = {0};
         while (stub_next_part(&batch->long_rows[i].stub, &part)) {
-            const struct arena_mark mark = arena_mark(batch->arena);
+            const struct arena_mark watermark_entry = arena_mark(batch->arena);
             enum status status = part_send(batch, &batch->long_rows[i], &part);
             if (status != STATUS_OK || batch_refused(batch) != NULL) return status;
             batch->group_count = 0;
-            arena_release(batch->arena, &mark);
+            arena_release(batch->arena, &watermark_entry);
         }
     }
     return STATUS_OK;
@@ -588,12 +588,12 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
         return STATUS_OK;
     }
     bool may_be_committed =
-        batch->is_commit && group->ask.node != 0 && refusal_leaves_doubt(group->status);
+        batch->is_commit && group->rpc.node != 0 && refusal_leaves_doubt(group->status);
     if (may_be_committed) return batch_resolve(batch, group);
     if (group->status == STATUS_LOCK_NOWAIT && !txn_is_in_attempt(txn))
         return batch_meet_lock(batch, group);
     if (!refusal_is_beyond_statement(group->status)) return batch_fail(batch, group, group->status);
-    struct txn_refusal refusal = {&group->ask, group->status, true};
+    struct txn_refusal refusal = {&group->rpc, group->status, true};
     status = txn_on_refusal(txn, &refusal, since_us);
     if (status != STATUS_OK) return batch_fail(batch, group, status);
     return batch_take_back(batch); /* (WRITE-1) what other shards took would meet itself */
@@ -611,19 +611,19 @@ static void batch_next_piece(struct write_batch *batch) {
 }
 
 static enum status batch_write(struct write_batch *batch) {
-    const struct arena_mark mark = arena_mark(batch->arena);
+    const struct arena_mark watermark_entry = arena_mark(batch->arena);
     uint64_t since_us = 0;
     for (;;) {
         enum status status = batch_try(batch, &since_us);
         if (status == STATUS_OK && batch->write_end == batch->spec->count) return STATUS_OK;
         if (status != STATUS_OK && status != STATUS_END) return status;
         if (status == STATUS_OK) batch_next_piece(batch);
-        arena_release(batch->arena, &mark);
+        arena_release(batch->arena, &watermark_entry);
     }
 }
 
 enum status txn_write(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
-    if (txn->life != TXN_LIFE_OPEN) return STATUS_ABORTED;
+    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
     if (table_is_local(spec->table)) return local_write(txn, spec);
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     if (spec->count == 0) return STATUS_OK;

@@ -70,7 +70,7 @@ struct disk {
     struct loop_watch watch;
     struct disk_job stop;
     pthread_t thread;
-    struct life *life;
+    struct liveness_page *liveness_page;
     char directory[PATH_MAX];
     int directory_fd;
     struct at_once at_once; /* the loop's own */
@@ -338,7 +338,7 @@ static void disk_do(struct disk *disk, struct disk_job *job) {
 /* Shape fixed by pthread. */
 static void *disk_main(void *argument) {
     struct disk *disk = argument;
-    life_join(disk->life);
+    liveness_join(disk->liveness_page);
     for (bool stops = false; !stops;) {
         struct mail *mail = mailbox_wait(&disk->requests);
         while (mail != NULL) {
@@ -402,7 +402,8 @@ static void disk_on_finished(struct loop_watch *watch, enum loop_interest what) 
     }
 }
 
-struct disk *disk_open(struct loop *loop, const char *directory, struct life *life) {
+struct disk *disk_open(struct loop *loop, const char *directory,
+                       struct liveness_page *liveness_page) {
     struct disk *disk = calloc(1, sizeof *disk);
     if (disk == NULL) die("no memory for a disk");
     snprintf(disk->directory, sizeof disk->directory, "%s", directory);
@@ -410,7 +411,7 @@ struct disk *disk_open(struct loop *loop, const char *directory, struct life *li
     disk->directory_fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (disk->directory_fd < 0) die("cannot open the directory %s", directory);
     disk->unanswered_end = &disk->unanswered;
-    disk->life = life;
+    disk->liveness_page = liveness_page;
     disk->at_once.fd = -1;
     mailbox_open(&disk->requests);
     mailbox_open(&disk->finished);

@@ -50,8 +50,9 @@ struct disk_job {
     uint32_t entry_count;
 };
 
-/* The directory exists. The thread joins `life`, if there is one. */
-struct disk *disk_open(struct loop *loop, const char *directory, struct life *life);
+/* The directory exists. The thread joins `liveness_page`, if there is one. */
+struct disk *disk_open(struct loop *loop, const char *directory,
+                       struct liveness_page *liveness_page);
 /* Does what was submitted, then ends the thread; done() is not called any more. */
 void disk_close(struct disk *disk);
 /* Jobs are begun in order; a sync covers the writes of its file that were submitted before. A file

@@ -13,38 +13,38 @@
 
 /* ---- to be watched ---- */
 
-struct life;
+struct liveness_page;
 
-#define LIFE_NOTICES_MAX 10240
+#define LIVENESS_NOTICES_MAX 10240
 
 /* Makes a new page at `path`; an older one there is for the dead. The calling thread holds the
  * first mutex. The page is held until the process ends. */
-struct life *life_hold(const char *path);
-/* The calling thread holds one as well; `life` may be NULL. */
-void life_join(struct life *life);
-/* For who holds the page; `life` may be NULL. Others see it when this returns. A notice beyond the
- * last one stays 0. */
-void life_post(struct life *life, uint32_t notice, uint64_t word);
+struct liveness_page *liveness_hold(const char *path);
+/* The calling thread holds one as well; `liveness_page` may be NULL. */
+void liveness_join(struct liveness_page *liveness_page);
+/* For who holds the page; `liveness_page` may be NULL. Others see it when this returns. A notice
+ * beyond the last one stays 0. */
+void liveness_post(struct liveness_page *liveness_page, uint32_t notice, uint64_t word);
 
 /* ---- to read ---- */
 
 /* NULL: there is no such page, or nobody holds it. */
-const struct life *life_map(const char *path);
-/* `life` may be NULL. */
-void life_unmap(const struct life *life);
+const struct liveness_page *liveness_map(const char *path);
+/* `liveness_page` may be NULL. */
+void liveness_unmap(const struct liveness_page *liveness_page);
 /* What was posted there last. 0: nothing, or who posted it is gone. */
-uint64_t life_notice(const struct life *life, uint32_t notice);
+uint64_t liveness_notice(const struct liveness_page *liveness_page, uint32_t notice);
 
 /* ---- to watch ---- */
 
-struct life_watcher;
+struct liveness_watcher;
 
 /* `on_dead` is called in the loop once for each watch whose process is dead. */
-struct life_watcher *life_watcher_open(struct loop *loop, void *context,
-                                       void (*on_dead)(void *context, uint64_t tag));
+struct liveness_watcher *liveness_watcher_open(struct loop *loop, void *context,
+                                               void (*on_dead)(void *context, uint64_t tag));
 /* Watches that still wait are left to the end of this process. */
-void life_watcher_close(struct life_watcher *watcher);
+void liveness_watcher_close(struct liveness_watcher *watcher);
 /* A thread waits for it. A page that is not there, or is none, tells nothing, ever. */
-void life_watch(struct life_watcher *watcher, const char *path, uint64_t tag);
+void liveness_watch(struct liveness_watcher *watcher, const char *path, uint64_t tag);
 
 #endif

@@ -35,7 +35,7 @@ bool constraints_step(struct table_definition *next, const struct table_definiti
 static struct slice bytes_of_rest(const struct table_definition *definition, struct arena *arena) {
     struct table_definition rest = *definition;
     rest.schema_version = 0;
-    rest.check_count = rest.reference_count = 0;
+    rest.check_count = rest.foreign_key_count = 0;
     return job_definition_bytes(&rest, arena);
 }
 
@@ -65,11 +65,11 @@ static void await_begin(struct controller *controller, const struct table_defini
     /* in every shard: a parent may have another map */
     run_begin(controller, &changes->job_run, MAP_DEFAULT);
     await_table(changes, current, round);
-    for (uint32_t i = 0; i < current->reference_count; i++) {
-        const struct reference_definition *reference = &current->references[i];
-        const struct meta_table *parent =
-            dictionary_table(&controller->state.dictionary, reference->database, reference->table);
-        if (reference->state == CONSTRAINT_UNPROVEN && parent != NULL)
+    for (uint32_t i = 0; i < current->foreign_key_count; i++) {
+        const struct foreign_key_definition *foreign_key = &current->foreign_keys[i];
+        const struct meta_table *parent = dictionary_table(
+            &controller->state.dictionary, foreign_key->database, foreign_key->table);
+        if (foreign_key->state == CONSTRAINT_UNPROVEN && parent != NULL)
             await_table(changes, meta_table_definition(parent, arena), round);
     }
 }

@@ -48,7 +48,7 @@ struct controller *controller_open(const struct controller_options *options, uin
     arena_open(&controller->load_arena, options->source, 0);
     state_open(&controller->state, options->source);
     list_open(&controller->inbox);
-    list_open(&controller->free_matters);
+    list_open(&controller->free_pending_requests);
     dictionary_open(controller);
     machine_open(&controller->machine, states, LEASING);
     controller_lease(controller);
@@ -56,10 +56,10 @@ struct controller *controller_open(const struct controller_options *options, uin
 }
 
 void controller_close(struct controller *controller) {
-    list_append(&controller->free_matters, &controller->inbox);
+    list_append(&controller->free_pending_requests, &controller->inbox);
     dictionary_close(controller);
-    LIST_EACH(link, &controller->free_matters)
-    arena_close(&CONTAINER_OF(link, struct matter, link)->matter_arena);
+    LIST_EACH(link, &controller->free_pending_requests)
+    arena_close(&CONTAINER_OF(link, struct pending_request, link)->pending_request_arena);
     state_close(&controller->state);
     arena_close(&controller->load_arena);
     struct arena arena = controller->controller_arena;
@@ -101,7 +101,7 @@ static void controller_push_all(struct controller *controller) {
 
 /* ---- the store ---- */
 
-static void controller_store(struct controller *controller, struct store_op *op) {
+static void controller_store(struct controller *controller, struct config_store_op *op) {
     op->tag = ++controller->tag_last;
     effects_store(controller->out, op);
     if (op->kind == STORE_LEASE)
@@ -111,24 +111,24 @@ static void controller_store(struct controller *controller, struct store_op *op)
 }
 
 static void controller_lease(struct controller *controller) {
-    struct store_op op = {.kind = STORE_LEASE, .lease_ms = LEASE_MS};
+    struct config_store_op op = {.kind = STORE_LEASE, .lease_ms = LEASE_MS};
     controller->lease_at_us = UINT64_MAX;
     controller_store(controller, &op);
 }
 
 static void controller_read(struct controller *controller) {
-    struct store_op op = {.kind = STORE_READ};
+    struct config_store_op op = {.kind = STORE_READ};
     controller_store(controller, &op);
 }
 
 static void controller_load_again(struct controller *controller) {
     LIST_EACH(link, &controller->inbox)
-    CONTAINER_OF(link, struct matter, link)->is_decided = false;
+    CONTAINER_OF(link, struct pending_request, link)->is_decided = false;
     machine_move(&controller->machine, LOADING);
     controller->retry_at_us = controller->now_us; /* reads in this step */
 }
 
-static void on_lease(struct controller *controller, const struct store_done *done) {
+static void on_lease(struct controller *controller, const struct config_store_done *done) {
     if (done->tag != controller->lease_tag) return;
     bool is_leasing = controller->machine.state == LEASING;
     if (done->status != STATUS_OK) {
@@ -143,7 +143,7 @@ static void on_lease(struct controller *controller, const struct store_done *don
     controller_read(controller);
 }
 
-static void on_loaded(struct controller *controller, const struct store_done *done) {
+static void on_loaded(struct controller *controller, const struct config_store_done *done) {
     if (done->status != STATUS_OK) {
         controller->retry_at_us = controller->now_us + RETRY_US;
         return;
@@ -170,40 +170,41 @@ static void on_loaded(struct controller *controller, const struct store_done *do
 
 /* ---- matters ---- */
 
-struct matter *matter_take(struct controller *controller, const struct message *message) {
-    struct list_link *link = list_pop_first(&controller->free_matters);
-    struct matter *matter;
+struct pending_request *pending_request_take(struct controller *controller,
+                                             const struct message *message) {
+    struct list_link *link = list_pop_first(&controller->free_pending_requests);
+    struct pending_request *pending_request;
     if (link != NULL) {
-        matter = CONTAINER_OF(link, struct matter, link);
+        pending_request = CONTAINER_OF(link, struct pending_request, link);
     } else {
-        matter = arena_new(&controller->controller_arena, struct matter);
-        arena_open(&matter->matter_arena, controller->options.source, 0);
+        pending_request = arena_new(&controller->controller_arena, struct pending_request);
+        arena_open(&pending_request->pending_request_arena, controller->options.source, 0);
     }
-    matter->message = message_copy(&matter->matter_arena, message);
-    matter->is_decided = false;
-    matter->status = STATUS_OK;
-    matter->since_us = controller->now_us;
-    return matter;
+    pending_request->message = message_copy(&pending_request->pending_request_arena, message);
+    pending_request->is_decided = false;
+    pending_request->status = STATUS_OK;
+    pending_request->since_us = controller->now_us;
+    return pending_request;
 }
 
-void matter_give(struct controller *controller, struct matter *matter) {
-    if (list_holds(&matter->link)) list_remove(&matter->link);
-    arena_reset(&matter->matter_arena);
-    list_push_first(&controller->free_matters, &matter->link);
+void pending_request_give(struct controller *controller, struct pending_request *pending_request) {
+    if (list_holds(&pending_request->link)) list_remove(&pending_request->link);
+    arena_reset(&pending_request->pending_request_arena);
+    list_push_first(&controller->free_pending_requests, &pending_request->link);
 }
 
 /* One matter a node and kind: a repetition replaces it. */
 static void inbox_add(struct controller *controller, const struct message *message) {
     LIST_EACH(link, &controller->inbox) {
-        struct matter *matter = CONTAINER_OF(link, struct matter, link);
-        const struct message_header *header = &matter->message->header;
+        struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
+        const struct message_header *header = &pending_request->message->header;
         bool is_same = header->kind == message->header.kind &&
                        header->from_node == message->header.from_node &&
                        header->shard == message->header.shard;
-        if (is_same && !matter->is_decided && header->kind == MESSAGE_REGISTER)
-            matter_give(controller, matter);
+        if (is_same && !pending_request->is_decided && header->kind == MESSAGE_REGISTER)
+            pending_request_give(controller, pending_request);
     }
-    list_push_last(&controller->inbox, &matter_take(controller, message)->link);
+    list_push_last(&controller->inbox, &pending_request_take(controller, message)->link);
     controller->is_decision_wanted = true;
 }
 
@@ -276,15 +277,16 @@ static void member_note_stores(struct controller *controller, struct member *mem
     }
 }
 
-static void registration_answer(struct controller *controller, const struct matter *matter) {
-    const struct register_node *request = &matter->message->register_node;
+static void registration_answer(struct controller *controller,
+                                const struct pending_request *pending_request) {
+    const struct register_node *request = &pending_request->message->register_node;
     const struct placement *placement = &controller->state.placement;
     const struct meta_node *node = placement_node(placement, request->node);
     struct message *answer = controller_message(controller, MESSAGE_REGISTERED, request->node);
-    answer->header.request_id = matter->message->header.request_id;
+    answer->header.request_id = pending_request->message->header.request_id;
     bool is_current = node != NULL && node->nonce == request->nonce;
     answer->registered = (struct registered){
-        .status = (uint8_t)matter->status,
+        .status = (uint8_t)pending_request->status,
         .nonce = request->nonce,
         .node = request->node,
         .incarnation = is_current ? node->incarnation : 0,
@@ -292,12 +294,12 @@ static void registration_answer(struct controller *controller, const struct matt
         .dictionary_version = controller->state.dictionary.version,
     };
     struct member *member = member_of(controller, request->node);
-    if (member == NULL || matter->status == STATUS_DENIED) return;
+    if (member == NULL || pending_request->status == STATUS_DENIED) return;
     if (is_current && !member->is_registered)
         controller->is_decision_wanted = true; /* it may lead */
     member->is_registered = is_current;
     controller_push_configuration(controller, request->node);
-    if (matter->status == STATUS_OK && request->role == ROLE_SQL)
+    if (pending_request->status == STATUS_OK && request->role == ROLE_SQL)
         dictionary_push_whole(controller, request->node);
 }
 
@@ -319,20 +321,23 @@ static void registration_note(struct controller *controller, const struct regist
 static void inbox_decide(struct controller *controller, struct decision *decision,
                          enum message_kind kind) {
     LIST_EACH(link, &controller->inbox) {
-        struct matter *matter = CONTAINER_OF(link, struct matter, link);
-        if (matter->message->header.kind != kind) continue;
-        matter->is_decided = true;
+        struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
+        if (pending_request->message->header.kind != kind) continue;
+        pending_request->is_decided = true;
         if (kind == MESSAGE_REGISTER) {
-            registration_note(controller, &matter->message->register_node);
-            matter->status = registration_decide(decision, &matter->message->register_node);
+            registration_note(controller, &pending_request->message->register_node);
+            pending_request->status =
+                registration_decide(decision, &pending_request->message->register_node);
         } else {
-            matter->status = placement_propose(controller, decision, matter->message);
+            pending_request->status =
+                placement_propose(controller, decision, pending_request->message);
         }
     }
 }
 
-static void proposal_answer(struct controller *controller, const struct matter *matter) {
-    const struct message *request = matter->message;
+static void proposal_answer(struct controller *controller,
+                            const struct pending_request *pending_request) {
+    const struct message *request = pending_request->message;
     struct message *answer =
         controller_message(controller, MESSAGE_DECIDED, request->header.from_node);
     answer->header.shard = request->header.shard;
@@ -344,19 +349,20 @@ static void proposal_answer(struct controller *controller, const struct matter *
         answer->header.term = shard->term;
         answer->header.config_version = shard->version;
     }
-    answer->decided = (struct decided){(uint8_t)matter->status, request->propose.proposal_kind,
-                                       request->propose.node, request->propose.node_incarnation};
+    answer->decided =
+        (struct decided){(uint8_t)pending_request->status, request->propose.proposal_kind,
+                         request->propose.node, request->propose.node_incarnation};
 }
 
 static void inbox_answer(struct controller *controller) {
     LIST_EACH(link, &controller->inbox) {
-        struct matter *matter = CONTAINER_OF(link, struct matter, link);
-        if (!matter->is_decided) continue;
-        if (matter->message->header.kind == MESSAGE_REGISTER)
-            registration_answer(controller, matter);
+        struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
+        if (!pending_request->is_decided) continue;
+        if (pending_request->message->header.kind == MESSAGE_REGISTER)
+            registration_answer(controller, pending_request);
         else
-            proposal_answer(controller, matter);
-        matter_give(controller, matter);
+            proposal_answer(controller, pending_request);
+        pending_request_give(controller, pending_request);
     }
 }
 
@@ -426,7 +432,7 @@ static void controller_decide(struct controller *controller) {
         inbox_answer(controller);
         return;
     }
-    struct store_op op = {
+    struct config_store_op op = {
         .kind = STORE_CHANGE, .pairs = decision->pairs, .pair_count = decision->pair_count};
     machine_move(&controller->machine, DECIDING);
     controller_store(controller, &op);
@@ -443,7 +449,7 @@ static void note_room(struct controller *controller, enum status status) {
                          : SLICE_LITERAL("the configuration store takes decisions again"));
 }
 
-static void on_changed(struct controller *controller, const struct store_done *done) {
+static void on_changed(struct controller *controller, const struct config_store_done *done) {
     struct decision *decision = &controller->decision;
     note_room(controller, done->status);
     if (done->status != STATUS_OK) {
@@ -456,7 +462,7 @@ static void on_changed(struct controller *controller, const struct store_done *d
     news_tell(controller, decision);
     bool is_pushed = !decision->is_dictionary_changed || dictionary_push(controller, decision);
     for (uint32_t i = 0; i < decision->pair_count; i++) {
-        struct store_pair pair = decision->pairs[i];
+        struct config_store_pair pair = decision->pairs[i];
         pair.revision = done->revision;
         enum status status = state_apply(&controller->state, &pair);
         CHECK(status == STATUS_OK); /* we wrote it */
@@ -476,7 +482,7 @@ static void on_changed(struct controller *controller, const struct store_done *d
 
 /* ---- events ---- */
 
-static void on_store_done(struct controller *controller, const struct store_done *done) {
+static void on_store_done(struct controller *controller, const struct config_store_done *done) {
     if (done->kind == STORE_LEASE) {
         on_lease(controller, done);
         return;
@@ -506,13 +512,14 @@ static void on_learned(struct controller *controller, const struct message *mess
     controller->is_decision_wanted = true;
 }
 
-static void on_status_ask(struct controller *controller, const struct message *message) {
-    struct message *answer = effects_answer(controller->out, message, MESSAGE_STATUS_TELL);
+static void on_status_request(struct controller *controller, const struct message *message) {
+    struct message *answer = effects_answer(controller->out, message, MESSAGE_STATUS_REPLY);
     struct buffer json = buffer_of(controller->out->arena);
     buffer_append_byte(&json, '{');
     controller_describe(controller, &json);
     buffer_append_byte(&json, '}');
-    answer->status_tell = (struct status_tell){message->status_ask.nonce, buffer_slice(&json)};
+    answer->status_reply =
+        (struct status_reply){message->status_request.nonce, buffer_slice(&json)};
 }
 
 static void on_dictionary_use(struct controller *controller, const struct message *message) {
@@ -549,7 +556,7 @@ static void on_message(struct controller *controller, const struct message *mess
     case MESSAGE_DICTIONARY_NEXT: dictionary_on_next(controller, message); return;
     case MESSAGE_DONE: dictionary_on_done(controller, message); return;
     case MESSAGE_BEAT: on_beat(controller, message); return;
-    case MESSAGE_STATUS_ASK: on_status_ask(controller, message); return;
+    case MESSAGE_STATUS_REQUEST: on_status_request(controller, message); return;
     }
 }
 
@@ -586,7 +593,7 @@ void controller_step(struct controller *controller, const struct event *event,
     switch (event->kind) {
     case EVENT_DEADLINE: break;
     case EVENT_MESSAGE: on_message(controller, event->message); break;
-    case EVENT_STORE_DONE: on_store_done(controller, &event->store_done); break;
+    case EVENT_STORE_DONE: on_store_done(controller, &event->config_store_done); break;
     case EVENT_DISK_DONE: UNREACHABLE(); /* it has no disk */
     }
     on_deadline(controller);

@@ -80,9 +80,9 @@ uint64_t placement_deadline(const struct controller *controller);
 
 /* ---- matters to decide (inbox) ---- */
 
-struct matter {
+struct pending_request {
     struct list_link link;
-    struct arena matter_arena;
+    struct arena pending_request_arena;
     struct message *message; /* REGISTER, PROPOSE or DDL; a copy */
     bool is_decided;         /* by the CHANGE under way */
     enum status status;      /* that its answer will have */
@@ -153,13 +153,14 @@ struct job {
 };
 
 struct changes {
-    struct list queue;   /* struct matter: DDL not begun */
-    struct list answers; /* struct matter: until everybody has learned done.version */
+    struct list queue;   /* struct pending_request: DDL not begun */
+    struct list answers; /* struct pending_request: until everybody has learned done.version */
     struct arena job_arena;
     struct job job;
     struct message_header job_request; /* whom to answer; request_id 0: nobody has asked yet */
     bool is_backfilled;                /* DRAIN: the shards have done their part */
-    bool needs_proof;                  /* of the requester: that the rows meet new constraints */
+    /* of the requester: that the rows meet new constraints */
+    bool needs_validation;
     bool is_fill_asked;
     uint8_t fill_answer;  /* 0: none yet; DDL_FILLED, DDL_UNFILLABLE */
     enum status given_up; /* CANCELLED: by the requester (JOB-4) */
@@ -224,16 +225,16 @@ struct table_definition *job_definition(struct slice bytes, struct arena *arena)
 struct slice job_definition_bytes(const struct table_definition *definition, struct arena *arena);
 /* Foreign keys that name a table whose names change (reference.c): those of one definition, whether
  * there are any; those of all other tables. */
-bool references_follow(struct table_definition *child, const struct table_definition *before,
-                       const struct table_definition *after, struct arena *arena);
-void references_rename(struct decision *decision, const struct table_definition *before,
-                       const struct table_definition *after);
-/* The bytes of the definitions that references_rename would write. */
-uint64_t references_rename_bytes(const struct decision *decision,
-                                 const struct table_definition *before,
-                                 const struct table_definition *after);
+bool foreign_keys_follow(struct table_definition *child, const struct table_definition *before,
+                         const struct table_definition *after, struct arena *arena);
+void foreign_keys_rename(struct decision *decision, const struct table_definition *before,
+                         const struct table_definition *after);
+/* The bytes of the definitions that foreign_keys_rename would write. */
+uint64_t foreign_keys_rename_bytes(const struct decision *decision,
+                                   const struct table_definition *before,
+                                   const struct table_definition *after);
 /* Has a table that refers to the request's one changed since the requester looked? */
-bool references_are_newer(const struct decision *decision, const struct ddl *ddl);
+bool foreign_keys_are_newer(const struct decision *decision, const struct ddl *ddl);
 uint32_t job_map_of(const struct table_definition *definition);
 struct job job_open(const struct message *request);
 struct slice job_encode(const struct job *job, struct arena *arena);
@@ -379,8 +380,8 @@ struct controller {
     struct decision decision;
     bool is_decision_wanted;
     bool is_unbalanced; /* as of the last change of the placement */
-    struct list inbox;  /* struct matter: REGISTER, PROPOSE */
-    struct list free_matters;
+    struct list inbox;  /* struct pending_request: REGISTER, PROPOSE */
+    struct list free_pending_requests;
     struct member *members;
     uint32_t member_count;
     uint64_t placement_changed_us, beat_at_us;
@@ -391,8 +392,9 @@ struct message *controller_message(struct controller *controller, enum message_k
                                    uint16_t to_node);
 struct message *controller_message_to_shard(struct controller *controller, enum message_kind kind,
                                             const struct configuration_shard *shard);
-struct matter *matter_take(struct controller *controller, const struct message *message);
-void matter_give(struct controller *controller, struct matter *matter);
+struct pending_request *pending_request_take(struct controller *controller,
+                                             const struct message *message);
+void pending_request_give(struct controller *controller, struct pending_request *pending_request);
 void controller_push_configuration(struct controller *controller, uint16_t node);
 
 #endif

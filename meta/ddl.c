@@ -112,23 +112,23 @@ static enum status rename_one(const struct ddl_run *run, struct renames *renames
 /* Foreign keys follow the tables that they name. Whether there are any that do. */
 static bool renames_follow(const struct renames *renames, struct table_definition *definition,
                            struct arena *arena) {
-    uint32_t count = definition->reference_count, renamed_count = 0;
-    struct reference_definition *references =
-        arena_array(arena, struct reference_definition, count + 1);
+    uint32_t count = definition->foreign_key_count, renamed_count = 0;
+    struct foreign_key_definition *foreign_keys =
+        arena_array(arena, struct foreign_key_definition, count + 1);
     for (uint32_t i = 0; i < count; i++) {
-        references[i] = definition->references[i];
+        foreign_keys[i] = definition->foreign_keys[i];
         for (uint32_t j = 0; j < renames->count; j++) {
             const struct renamed *renamed = &renames->tables[j];
             bool is_meant =
-                slice_equal(definition->references[i].database, renamed->table->database) &&
-                slice_equal(definition->references[i].table, renamed->table->name);
+                slice_equal(definition->foreign_keys[i].database, renamed->table->database) &&
+                slice_equal(definition->foreign_keys[i].table, renamed->table->name);
             if (!is_meant) continue;
-            references[i].database = renamed->database;
-            references[i].table = renamed->name;
+            foreign_keys[i].database = renamed->database;
+            foreign_keys[i].table = renamed->name;
             renamed_count++;
         }
     }
-    definition->references = references;
+    definition->foreign_keys = foreign_keys;
     return renamed_count > 0;
 }
 
@@ -143,7 +143,7 @@ static struct table_definition *renamed_child(const struct renames *renames,
                                               const struct meta_table *table, struct arena *arena) {
     struct table_head head;
     bool has_some = table_read_head(table->definition_bytes, &head) == STATUS_OK &&
-                    head.reference_count > 0 && !is_renamed(renames, table);
+                    head.foreign_key_count > 0 && !is_renamed(renames, table);
     if (!has_some) return NULL;
     struct table_definition *child = meta_table_definition(table, arena);
     return renames_follow(renames, child, arena) ? child : NULL;
@@ -303,7 +303,7 @@ static bool kind_concerns_children(uint8_t kind) {
 static enum status ddl_carry_out(struct decision *decision, const struct message *request,
                                  uint32_t *refused_out) {
     const struct ddl_run run = {decision, &decision->state->dictionary, &request->ddl, refused_out};
-    if (kind_concerns_children(run.ddl->ddl_kind) && references_are_newer(decision, run.ddl))
+    if (kind_concerns_children(run.ddl->ddl_kind) && foreign_keys_are_newer(decision, run.ddl))
         return STATUS_OLD_SCHEMA;
     switch ((enum ddl_kind)request->ddl.ddl_kind) {
     case DDL_CREATE_DATABASE: return ddl_create_database(&run);

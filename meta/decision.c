@@ -58,14 +58,14 @@ void draft_add_shard(struct decision *decision, const struct configuration_shard
 /* ---- pairs ---- */
 
 /* Thousands of them when a database goes that has many partitions. */
-static struct store_pair *decision_put(struct decision *decision, struct slice key,
-                                       struct slice value) {
-    struct store_pair *pair = slice_map_find(&decision->by_key, key);
+static struct config_store_pair *decision_put(struct decision *decision, struct slice key,
+                                              struct slice value) {
+    struct config_store_pair *pair = slice_map_find(&decision->by_key, key);
     if (pair == NULL) {
-        pair = arena_new(decision->arena, struct store_pair);
+        pair = arena_new(decision->arena, struct config_store_pair);
         (void)slice_map_put(&decision->by_key, key, pair);
     }
-    *pair = (struct store_pair){key, value, UINT64_MAX};
+    *pair = (struct config_store_pair){key, value, UINT64_MAX};
     return pair;
 }
 
@@ -298,9 +298,10 @@ static void put_dictionary(struct decision *decision) {
 bool decision_finish(struct decision *decision) {
     if (decision->is_placement_changed) put_cluster(decision);
     if (decision->is_dictionary_changed) put_dictionary(decision);
-    decision->pairs = arena_array(decision->arena, struct store_pair, decision->by_key.count);
+    decision->pairs =
+        arena_array(decision->arena, struct config_store_pair, decision->by_key.count);
     uint32_t at = 0;
-    for (const struct store_pair *pair;
+    for (const struct config_store_pair *pair;
          (pair = slice_map_next(&decision->by_key, &at, NULL)) != NULL;)
         decision->pairs[decision->pair_count++] = *pair;
     slice_map_close(&decision->by_key);

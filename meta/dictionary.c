@@ -40,8 +40,8 @@ void dictionary_open(struct controller *controller) {
 
 void dictionary_close(struct controller *controller) {
     struct changes *changes = &controller->changes;
-    list_append(&controller->free_matters, &changes->queue);
-    list_append(&controller->free_matters, &changes->answers);
+    list_append(&controller->free_pending_requests, &changes->queue);
+    list_append(&controller->free_pending_requests, &changes->answers);
     run_close(&changes->job_run);
     run_close(&changes->drop_run);
     run_close(&changes->fence_run);
@@ -68,12 +68,15 @@ static const struct meta_done *done_find(const struct meta_state *state, uint64_
 }
 
 /* Of a nonce that is done already (DICTIONARY-1). */
-static bool matter_answer_again(struct controller *controller, struct matter *matter) {
-    const struct meta_done *done = done_find(&controller->state, matter->message->ddl.nonce);
+static bool pending_request_answer_again(struct controller *controller,
+                                         struct pending_request *pending_request) {
+    const struct meta_done *done =
+        done_find(&controller->state, pending_request->message->ddl.nonce);
     if (done == NULL) return false;
-    matter->done = (struct ddl_done){done->status, done->nonce, done->version, done->table_id, 0};
-    if (list_holds(&matter->link)) list_remove(&matter->link);
-    list_push_last(&controller->changes.answers, &matter->link);
+    pending_request->done =
+        (struct ddl_done){done->status, done->nonce, done->version, done->table_id, 0};
+    if (list_holds(&pending_request->link)) list_remove(&pending_request->link);
+    list_push_last(&controller->changes.answers, &pending_request->link);
     return true;
 }
 
@@ -90,24 +93,27 @@ static void on_fill_answer(struct controller *controller, const struct message *
 }
 
 /* DICTIONARY-5 */
-static void matter_end(struct controller *controller, struct matter *matter, enum status status) {
-    struct ddl_done done = {(uint8_t)status, matter->message->ddl.nonce,
+static void pending_request_end(struct controller *controller,
+                                struct pending_request *pending_request, enum status status) {
+    struct ddl_done done = {(uint8_t)status, pending_request->message->ddl.nonce,
                             controller->state.dictionary.version, 0, 0};
-    CHECK(!matter->is_decided);
-    dictionary_answer(controller, &matter->message->header, &done);
-    matter_give(controller, matter);
+    CHECK(!pending_request->is_decided);
+    dictionary_answer(controller, &pending_request->message->header, &done);
+    pending_request_give(controller, pending_request);
 }
 
-static uint64_t matter_late_at(const struct matter *matter) {
-    uint64_t wait_us = (uint64_t)matter->message->ddl.wait_s * 1000000;
-    return wait_us == 0 || matter->is_decided ? UINT64_MAX : matter->since_us + wait_us;
+static uint64_t pending_request_late_at(const struct pending_request *pending_request) {
+    uint64_t wait_us = (uint64_t)pending_request->message->ddl.wait_s * 1000000;
+    return wait_us == 0 || pending_request->is_decided ? UINT64_MAX
+                                                       : pending_request->since_us + wait_us;
 }
 
 /* DICTIONARY-8 */
-static uint64_t matter_yields_at(const struct changes *changes, const struct matter *matter) {
-    bool is_behind_job = changes->job.kind != 0 && !matter->is_decided;
-    if (!is_behind_job || !matter->message->ddl.holds_lock) return UINT64_MAX;
-    return MAX(matter->since_us, changes->since_us) + LOCKED_QUEUE_US;
+static uint64_t pending_request_yields_at(const struct changes *changes,
+                                          const struct pending_request *pending_request) {
+    bool is_behind_job = changes->job.kind != 0 && !pending_request->is_decided;
+    if (!is_behind_job || !pending_request->message->ddl.holds_lock) return UINT64_MAX;
+    return MAX(pending_request->since_us, changes->since_us) + LOCKED_QUEUE_US;
 }
 
 static bool header_is_older(const struct message_header *header,
@@ -124,9 +130,10 @@ static bool ddl_is_late(const struct changes *changes, const struct message *mes
         return header_is_older(&message->header, &changes->job_request);
     for (uint32_t i = 0; i < 2; i++) {
         LIST_EACH(link, lists[i]) {
-            const struct matter *matter = CONTAINER_OF(link, struct matter, link);
-            if (matter->message->ddl.nonce == nonce)
-                return header_is_older(&message->header, &matter->message->header);
+            const struct pending_request *pending_request =
+                CONTAINER_OF(link, struct pending_request, link);
+            if (pending_request->message->ddl.nonce == nonce)
+                return header_is_older(&message->header, &pending_request->message->header);
         }
     }
     return false;
@@ -149,18 +156,21 @@ void dictionary_on_ddl(struct controller *controller, const struct message *mess
         return;
     }
     LIST_EACH(link, &changes->queue) {
-        struct matter *matter = CONTAINER_OF(link, struct matter, link);
-        if (matter->message->ddl.nonce != message->ddl.nonce) continue;
-        matter->message->header = message->header;
-        if (kind == DDL_UNFILLABLE) matter->message->ddl.ddl_kind = kind; /* DICTIONARY-5 */
+        struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
+        if (pending_request->message->ddl.nonce != message->ddl.nonce) continue;
+        pending_request->message->header = message->header;
+        /* DICTIONARY-5 */
+        if (kind == DDL_UNFILLABLE) pending_request->message->ddl.ddl_kind = kind;
         return;
     }
     LIST_EACH(link, &changes->answers) {
-        struct matter *matter = CONTAINER_OF(link, struct matter, link);
-        if (matter->message->ddl.nonce == message->ddl.nonce) matter_give(controller, matter);
+        struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
+        if (pending_request->message->ddl.nonce == message->ddl.nonce)
+            pending_request_give(controller, pending_request);
     }
-    struct matter *matter = matter_take(controller, message);
-    if (!matter_answer_again(controller, matter)) list_push_last(&changes->queue, &matter->link);
+    struct pending_request *pending_request = pending_request_take(controller, message);
+    if (!pending_request_answer_again(controller, pending_request))
+        list_push_last(&changes->queue, &pending_request->link);
 }
 
 void dictionary_on_done(struct controller *controller, const struct message *message) {
@@ -185,10 +195,11 @@ static bool may_pass_job(const struct ddl *ddl) {
 }
 
 /* (DICTIONARY-2) NULL: nobody's turn has come. */
-static struct matter *queue_first(const struct changes *changes) {
+static struct pending_request *queue_first(const struct changes *changes) {
     LIST_EACH(link, &changes->queue) {
-        struct matter *matter = CONTAINER_OF(link, struct matter, link);
-        if (changes->job.kind == 0 || may_pass_job(&matter->message->ddl)) return matter;
+        struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
+        if (changes->job.kind == 0 || may_pass_job(&pending_request->message->ddl))
+            return pending_request;
     }
     return NULL;
 }
@@ -203,28 +214,28 @@ static bool numbers_are_used_up(const struct decision *decision, const struct dd
 
 /* Whether the next request put anything into the decision. */
 static bool queue_decide(struct controller *controller, struct decision *decision) {
-    struct matter *matter = queue_first(&controller->changes);
-    if (matter == NULL) return false;
-    if (matter_answer_again(controller, matter)) return true;
-    const struct ddl *ddl = &matter->message->ddl;
+    struct pending_request *pending_request = queue_first(&controller->changes);
+    if (pending_request == NULL) return false;
+    if (pending_request_answer_again(controller, pending_request)) return true;
+    const struct ddl *ddl = &pending_request->message->ddl;
     uint32_t refused = 0;
     uint32_t pairs_before = decision->by_key.count;
     enum status status = numbers_are_used_up(decision, ddl) ? STATUS_FULL : STATUS_OK;
-    if (incarnation_is_ended(&decision->draft, matter->message->header.from_incarnation))
+    if (incarnation_is_ended(&decision->draft, pending_request->message->header.from_incarnation))
         status = STATUS_ABORTED; /* DICTIONARY-7 */
-    if (status == STATUS_OK) status = ddl_decide(decision, matter->message, &refused);
-    matter->done = (struct ddl_done){
+    if (status == STATUS_OK) status = ddl_decide(decision, pending_request->message, &refused);
+    pending_request->done = (struct ddl_done){
         .status = (uint8_t)status, .nonce = ddl->nonce, .version = decision->dictionary_version};
     if (status != STATUS_OK) {
         CHECK(decision->by_key.count == pairs_before);
-        matter->done.version = controller->state.dictionary.version;
-        matter->done.table_id = refused;
-        dictionary_answer(controller, &matter->message->header, &matter->done);
-        matter_give(controller, matter);
+        pending_request->done.version = controller->state.dictionary.version;
+        pending_request->done.table_id = refused;
+        dictionary_answer(controller, &pending_request->message->header, &pending_request->done);
+        pending_request_give(controller, pending_request);
         controller->is_decision_wanted = true;
         return true;
     }
-    matter->is_decided = true;
+    pending_request->is_decided = true;
     if (kind_is_job(ddl->ddl_kind)) return true;
     struct meta_done done = {ddl->nonce, STATUS_OK, decision->dictionary_version, 0};
     decision_put_done(decision, &done);
@@ -296,16 +307,16 @@ static void fence_work(struct controller *controller) {
 static void queue_settle(struct controller *controller) {
     struct changes *changes = &controller->changes;
     LIST_EACH(link, &changes->queue) {
-        struct matter *matter = CONTAINER_OF(link, struct matter, link);
-        matter->is_decided = false;
-        if (changes->job.kind != 0 && changes->job.nonce == matter->message->ddl.nonce) {
-            changes->job_request = matter->message->header;
-            changes->wait_s = matter->message->ddl.wait_s;
-            if (matter->message->ddl.ddl_kind == DDL_UNFILLABLE)
+        struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
+        pending_request->is_decided = false;
+        if (changes->job.kind != 0 && changes->job.nonce == pending_request->message->ddl.nonce) {
+            changes->job_request = pending_request->message->header;
+            changes->wait_s = pending_request->message->ddl.wait_s;
+            if (pending_request->message->ddl.ddl_kind == DDL_UNFILLABLE)
                 changes->given_up = STATUS_CANCELLED;
-            matter_give(controller, matter);
+            pending_request_give(controller, pending_request);
         } else {
-            (void)matter_answer_again(controller, matter);
+            (void)pending_request_answer_again(controller, pending_request);
         }
     }
 }
@@ -323,8 +334,9 @@ static void job_settle(struct controller *controller) {
     struct message request = {.header = job_request};
     request.ddl.nonce = job_nonce;
     request.header.kind = MESSAGE_DDL;
-    struct matter *matter = matter_take(controller, &request);
-    if (!matter_answer_again(controller, matter)) matter_give(controller, matter);
+    struct pending_request *pending_request = pending_request_take(controller, &request);
+    if (!pending_request_answer_again(controller, pending_request))
+        pending_request_give(controller, pending_request);
 }
 
 void dictionary_on_load(struct controller *controller) {
@@ -340,20 +352,20 @@ void dictionary_on_load(struct controller *controller) {
 void dictionary_work(struct controller *controller) {
     struct changes *changes = &controller->changes;
     LIST_EACH(link, &changes->queue) {
-        struct matter *matter = CONTAINER_OF(link, struct matter, link);
-        bool is_given_up = matter->message->ddl.ddl_kind == DDL_UNFILLABLE;
-        if (is_given_up && !matter->is_decided)
-            matter_end(controller, matter, STATUS_CANCELLED);
-        else if (controller->now_us >= matter_late_at(matter))
-            matter_end(controller, matter, STATUS_TIMEOUT);
-        else if (controller->now_us >= matter_yields_at(changes, matter))
-            matter_end(controller, matter, STATUS_LOCK_NOWAIT);
+        struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
+        bool is_given_up = pending_request->message->ddl.ddl_kind == DDL_UNFILLABLE;
+        if (is_given_up && !pending_request->is_decided)
+            pending_request_end(controller, pending_request, STATUS_CANCELLED);
+        else if (controller->now_us >= pending_request_late_at(pending_request))
+            pending_request_end(controller, pending_request, STATUS_TIMEOUT);
+        else if (controller->now_us >= pending_request_yields_at(changes, pending_request))
+            pending_request_end(controller, pending_request, STATUS_LOCK_NOWAIT);
     }
     LIST_EACH(link, &changes->answers) {
-        struct matter *matter = CONTAINER_OF(link, struct matter, link);
-        if (!members_have_learned(controller, matter->done.version)) continue;
-        dictionary_answer(controller, &matter->message->header, &matter->done);
-        matter_give(controller, matter);
+        struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
+        if (!members_have_learned(controller, pending_request->done.version)) continue;
+        dictionary_answer(controller, &pending_request->message->header, &pending_request->done);
+        pending_request_give(controller, pending_request);
     }
     fence_work(controller);
     job_work(controller);
@@ -373,8 +385,10 @@ uint64_t dictionary_deadline(const struct controller *controller) {
     if (job_late_at(changes) > controller->now_us) at_us = MIN(at_us, job_late_at(changes));
     at_us = MIN(at_us, run_deadline(&changes->fence_run));
     LIST_EACH(link, &changes->queue) {
-        const struct matter *matter = CONTAINER_OF(link, struct matter, link);
-        at_us = MIN(at_us, MIN(matter_late_at(matter), matter_yields_at(changes, matter)));
+        const struct pending_request *pending_request =
+            CONTAINER_OF(link, struct pending_request, link);
+        at_us = MIN(at_us, MIN(pending_request_late_at(pending_request),
+                               pending_request_yields_at(changes, pending_request)));
     }
     return at_us;
 }

@@ -80,7 +80,7 @@ static uint64_t digits_value(struct slice digits) {
 }
 
 /* The entry that a pair of the decision means; false: none. */
-static bool pair_append(struct controller *controller, const struct store_pair *pair,
+static bool pair_append(struct controller *controller, const struct config_store_pair *pair,
                         struct buffer *entries) {
     struct slice rest;
     struct slice bytes =
@@ -139,7 +139,7 @@ bool dictionary_push(struct controller *controller, const struct decision *decis
     push.entries = buffer_of(controller->out->arena);
     for (int pass = 0; pass < 2; pass++)
         for (uint32_t i = 0; i < decision->pair_count; i++) {
-            const struct store_pair *pair = &decision->pairs[i];
+            const struct config_store_pair *pair = &decision->pairs[i];
             if ((pair->value.size == 0) != (pass == 0)) continue;
             push.entry_count += pair_append(controller, pair, &push.entries);
             if (push.entries.size > CHANGE_PARTS_MAX * part_bytes(controller)) return false;
@@ -217,8 +217,8 @@ void dictionary_push_whole(struct controller *controller, uint16_t node) {
     struct transfer *transfer = &member->transfer;
     transfer_end(transfer);
     /* Each life of a controller raises incarnation_last, so an id is never used twice. */
-    uint64_t life = controller->state.placement.incarnation_last;
-    *transfer = (struct transfer){.id = life << 32 | ++controller->changes.transfer_count};
+    uint64_t generation = controller->state.placement.incarnation_last;
+    *transfer = (struct transfer){.id = generation << 32 | ++controller->changes.transfer_count};
     arena_open(&transfer->keys_arena, controller->options.source, 0);
     transfer->keys = reader_of(keys_of(&controller->state.dictionary, &transfer->keys_arena));
     transfer_send_part(controller, member);

@@ -165,7 +165,7 @@ void job_on_decided(struct controller *controller) {
     job_decode(controller->state.dictionary.job, &changes->job_arena, &changes->job);
     changes->job_run.is_active = false;
     changes->is_backfilled = changes->is_fill_asked = false;
-    changes->needs_proof =
+    changes->needs_validation =
         changes->job.kind == DDL_ALTER_TABLE &&
         table_has_constraint(job_definition(changes->job.target, &changes->job_arena),
                              CONSTRAINT_UNPROVEN);
@@ -199,7 +199,7 @@ static void job_publish(struct controller *controller, struct decision *decision
     job.holds_lock = 0;
     struct table_definition *born = job_definition(job.current, decision->arena);
     bool is_new = job.kind != DDL_ALTER_TABLE;
-    bool is_child = is_new && born->reference_count > 0; /* JOB-3 */
+    bool is_child = is_new && born->foreign_key_count > 0; /* JOB-3 */
     if (is_child) born->options |= TABLE_FROZEN;
     if (is_new || job_loses_rows(born, before, decision->arena)) {
         born->born_version = version;
@@ -223,7 +223,7 @@ static void job_publish(struct controller *controller, struct decision *decision
     if (before != NULL) {
         const struct table_definition *then = meta_table_definition(before, decision->arena);
         stored_drop(decision, then, current);
-        references_rename(decision, then, current);
+        foreign_keys_rename(decision, then, current);
     }
     if (alter_is_done(current, target)) {
         job_finish(decision, &job);
@@ -309,7 +309,7 @@ static void job_give_up(struct controller *controller, struct decision *decision
 /* What the requester does itself takes its time. One that a new controller does not hear of may
  * have stopped asking while there was none. */
 uint64_t job_late_at(const struct changes *changes) {
-    bool is_unheard = changes->needs_proof && changes->job_request.request_id == 0;
+    bool is_unheard = changes->needs_validation && changes->job_request.request_id == 0;
     uint32_t wait_s = is_unheard ? UNHEARD_S : changes->wait_s;
     bool waits = changes->job.kind != 0 && changes->job.status == STATUS_OK && wait_s != 0 &&
                  !changes->is_fill_asked;
@@ -320,7 +320,8 @@ enum status job_given_up(const struct controller *controller) {
     const struct changes *changes = &controller->changes;
     if (changes->job.status != STATUS_OK) return STATUS_OK; /* it goes back already */
     if (changes->given_up != STATUS_OK) return changes->given_up;
-    if (changes->needs_proof && !job_is_wanted(controller, &changes->job)) return STATUS_ABORTED;
+    if (changes->needs_validation && !job_is_wanted(controller, &changes->job))
+        return STATUS_ABORTED;
     return controller->now_us >= job_late_at(changes) ? STATUS_TIMEOUT : STATUS_OK;
 }
 
@@ -416,7 +417,7 @@ static void job_thaw(struct controller *controller, struct decision *decision) {
 }
 
 /* Everybody keeps to the unproven constraints: the requester says whether the rows do. */
-static bool job_decide_proof(struct controller *controller, struct decision *decision) {
+static bool job_decide_validation(struct controller *controller, struct decision *decision) {
     struct changes *changes = &controller->changes;
     if (changes->fill_answer == DDL_FILLED) {
         job_next_step(controller, decision);
@@ -440,7 +441,7 @@ static bool job_decide_drained(struct controller *controller, struct decision *d
     struct table_definition *current = job_definition(changes->job.current, decision->arena);
     struct table_definition *target = job_definition(changes->job.target, decision->arena);
     if (table_has_constraint(current, CONSTRAINT_UNPROVEN))
-        return job_decide_proof(controller, decision);
+        return job_decide_validation(controller, decision);
     bool has_unique = alter_has_unfilled(current, target, INDEX_UNIQUE);
     bool has_ordered = alter_has_unfilled(current, target, INDEX_ORDERED);
     bool is_given_up = changes->given_up != STATUS_OK && changes->job.status == STATUS_OK;

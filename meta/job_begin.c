@@ -105,7 +105,7 @@ static enum status alter_begin(struct decision *decision, const struct message *
     if (status != STATUS_OK) return status;
     if (!index_ids_suffice(table, target)) return STATUS_FULL;
     if (!stored_fit(target, decision->arena) ||
-        references_rename_bytes(decision, now, target) > RENAME_BYTES_MAX)
+        foreign_keys_rename_bytes(decision, now, target) > RENAME_BYTES_MAX)
         return STATUS_TOO_LARGE;
     struct job job = job_open(request);
     job.table_id = table->id;

@@ -141,7 +141,8 @@ static const struct configuration_replica *shard_candidate(struct controller *co
     return best;
 }
 
-static void shard_unlist_dead(const struct decision *decision, struct configuration_shard *shard) {
+static void shard_remove_dead_from_in_sync(const struct decision *decision,
+                                           struct configuration_shard *shard) {
     uint8_t kept = 0;
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         struct configuration_replica replica = shard->replicas[i];
@@ -215,7 +216,7 @@ static void shard_decide(struct controller *controller, struct decision *decisio
         return;
     }
     struct configuration_replica chosen = *candidate;
-    shard_unlist_dead(decision, shard);
+    shard_remove_dead_from_in_sync(decision, shard);
     shard_elect(decision, shard, chosen.node, chosen.incarnation);
 }
 
@@ -288,8 +289,9 @@ static enum status propose_list(struct decision *decision, struct configuration_
     return STATUS_OK;
 }
 
-static enum status propose_unlist(struct decision *decision, struct configuration_shard *shard,
-                                  const struct propose *propose) {
+static enum status propose_remove_in_sync(struct decision *decision,
+                                          struct configuration_shard *shard,
+                                          const struct propose *propose) {
     if (propose->node == shard->primary) return STATUS_INVALID;
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         const struct configuration_replica *replica = &shard->replicas[i];
@@ -322,7 +324,7 @@ enum status placement_propose(struct controller *controller, struct decision *de
         return STATUS_OLD_TERM; /* R2 */
     switch ((enum proposal_kind)propose->proposal_kind) {
     case PROPOSAL_LIST: return propose_list(decision, shard, propose);
-    case PROPOSAL_UNLIST: return propose_unlist(decision, shard, propose);
+    case PROPOSAL_REMOVE_IN_SYNC: return propose_remove_in_sync(decision, shard, propose);
     case PROPOSAL_SYNC:
         if (shard->durability == DURABILITY_SYNC) return STATUS_OK;
         shard->durability = DURABILITY_SYNC;

@@ -9,25 +9,25 @@
  */
 #include "meta/controller_private.h"
 
-static bool reference_names(const struct reference_definition *reference, struct slice database,
-                            struct slice name) {
-    return slice_equal(reference->database, database) && slice_equal(reference->table, name);
+static bool foreign_key_names(const struct foreign_key_definition *foreign_key,
+                              struct slice database, struct slice name) {
+    return slice_equal(foreign_key->database, database) && slice_equal(foreign_key->table, name);
 }
 
 /* `after` has the columns of `before` at their places. */
-static bool reference_follow(struct reference_definition *reference,
-                             const struct table_definition *before,
-                             const struct table_definition *after, struct arena *arena) {
-    if (!reference_names(reference, before->database, before->name)) return false;
-    struct slice *columns = arena_array(arena, struct slice, reference->part_count);
-    for (uint16_t i = 0; i < reference->part_count; i++) {
-        int32_t place = table_find_column(before, reference->parent_columns[i]);
+static bool foreign_key_follow(struct foreign_key_definition *foreign_key,
+                               const struct table_definition *before,
+                               const struct table_definition *after, struct arena *arena) {
+    if (!foreign_key_names(foreign_key, before->database, before->name)) return false;
+    struct slice *columns = arena_array(arena, struct slice, foreign_key->part_count);
+    for (uint16_t i = 0; i < foreign_key->part_count; i++) {
+        int32_t place = table_find_column(before, foreign_key->parent_columns[i]);
         bool is_there = place >= 0 && place < after->column_count;
-        columns[i] = is_there ? after->columns[place].name : reference->parent_columns[i];
+        columns[i] = is_there ? after->columns[place].name : foreign_key->parent_columns[i];
     }
-    reference->database = after->database;
-    reference->table = after->name;
-    reference->parent_columns = columns;
+    foreign_key->database = after->database;
+    foreign_key->table = after->name;
+    foreign_key->parent_columns = columns;
     return true;
 }
 
@@ -40,16 +40,16 @@ static bool has_other_names(const struct table_definition *before,
     return false;
 }
 
-bool references_follow(struct table_definition *child, const struct table_definition *before,
-                       const struct table_definition *after, struct arena *arena) {
-    struct reference_definition *references =
-        arena_array(arena, struct reference_definition, child->reference_count);
+bool foreign_keys_follow(struct table_definition *child, const struct table_definition *before,
+                         const struct table_definition *after, struct arena *arena) {
+    struct foreign_key_definition *foreign_keys =
+        arena_array(arena, struct foreign_key_definition, child->foreign_key_count);
     bool is_changed = false;
-    for (uint32_t i = 0; i < child->reference_count; i++) {
-        references[i] = child->references[i];
-        is_changed |= reference_follow(&references[i], before, after, arena);
+    for (uint32_t i = 0; i < child->foreign_key_count; i++) {
+        foreign_keys[i] = child->foreign_keys[i];
+        is_changed |= foreign_key_follow(&foreign_keys[i], before, after, arena);
     }
-    child->references = references;
+    child->foreign_keys = foreign_keys;
     return is_changed;
 }
 
@@ -61,14 +61,14 @@ static struct table_definition *child_after(const struct meta_table *table,
     struct table_head head;
     bool may_refer = table->id != before->id &&
                      table_read_head(table->definition_bytes, &head) == STATUS_OK &&
-                     head.reference_count > 0;
+                     head.foreign_key_count > 0;
     if (!may_refer) return NULL;
     struct table_definition *child = meta_table_definition(table, arena);
-    return references_follow(child, before, after, arena) ? child : NULL;
+    return foreign_keys_follow(child, before, after, arena) ? child : NULL;
 }
 
-void references_rename(struct decision *decision, const struct table_definition *before,
-                       const struct table_definition *after) {
+void foreign_keys_rename(struct decision *decision, const struct table_definition *before,
+                         const struct table_definition *after) {
     uint64_t cursor = 0;
     if (!has_other_names(before, after)) return;
     for (const struct meta_table *table;
@@ -80,9 +80,9 @@ void references_rename(struct decision *decision, const struct table_definition 
     }
 }
 
-uint64_t references_rename_bytes(const struct decision *decision,
-                                 const struct table_definition *before,
-                                 const struct table_definition *after) {
+uint64_t foreign_keys_rename_bytes(const struct decision *decision,
+                                   const struct table_definition *before,
+                                   const struct table_definition *after) {
     uint64_t cursor = 0, bytes = 0;
     struct arena scratch;
     if (!has_other_names(before, after)) return 0;
@@ -97,7 +97,7 @@ uint64_t references_rename_bytes(const struct decision *decision,
     return bytes;
 }
 
-bool references_are_newer(const struct decision *decision, const struct ddl *ddl) {
+bool foreign_keys_are_newer(const struct decision *decision, const struct ddl *ddl) {
     const struct meta_dictionary *dictionary = &decision->state->dictionary;
     uint64_t cursor = 0;
     if (ddl->based_on == 0 || ddl->based_on >= dictionary->version) return false;
@@ -107,8 +107,8 @@ bool references_are_newer(const struct decision *decision, const struct ddl *ddl
         if (table->version <= ddl->based_on ||
             table_read_constraints(table->definition_bytes, decision->arena, &child) != STATUS_OK)
             continue;
-        for (uint32_t i = 0; i < child.reference_count; i++)
-            if (reference_names(&child.references[i], ddl->database, ddl->name)) return true;
+        for (uint32_t i = 0; i < child.foreign_key_count; i++)
+            if (foreign_key_names(&child.foreign_keys[i], ddl->database, ddl->name)) return true;
     }
     return false;
 }

@@ -320,7 +320,7 @@ static uint64_t key_number(struct slice digits) {
     return number;
 }
 
-enum status state_apply(struct meta_state *state, const struct store_pair *pair) {
+enum status state_apply(struct meta_state *state, const struct config_store_pair *pair) {
     struct reader reader = reader_of(pair->value);
     struct meta_dictionary *dictionary = &state->dictionary;
     struct slice rest;

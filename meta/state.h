@@ -119,7 +119,7 @@ struct meta_state {
 void state_open(struct meta_state *state, struct chunk_source *source);
 void state_close(struct meta_state *state);
 /* A pair as the store has it; an empty value: it is gone (STATE-2). CORRUPT. */
-MUST_USE enum status state_apply(struct meta_state *state, const struct store_pair *pair);
+MUST_USE enum status state_apply(struct meta_state *state, const struct config_store_pair *pair);
 
 /* A decision under construction: pairs, and the placement as it will be. */
 struct decision {
@@ -129,8 +129,8 @@ struct decision {
     bool is_placement_changed, is_dictionary_changed;
     bool has_ended_daemon;                      /* it ends the incarnation of a SQL daemon */
     uint32_t dictionary_version, next_table_id; /* as they will be */
-    struct slice_map by_key;  /* key -> struct store_pair, until decision_finish */
-    struct store_pair *pairs; /* from then on */
+    struct slice_map by_key;         /* key -> struct config_store_pair, until decision_finish */
+    struct config_store_pair *pairs; /* from then on */
     uint32_t pair_count;
 };
 void decision_open(struct decision *decision, struct meta_state *state, struct arena *arena);

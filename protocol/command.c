@@ -24,32 +24,32 @@ static void read_query(const struct protocol *protocol, struct reader *reader,
     query->text = reader_take(reader, reader_left(reader));
 }
 
-static void read_execute(struct reader *reader, struct command *command) {
+static void read_execute(struct reader *reader, struct client_command *command) {
     command->execute.statement_id = reader_u32(reader);
     command->execute.flags = reader_u8(reader);
     (void)reader_u32(reader); /* iterations: always 1 */
     command->execute.bytes = reader_take(reader, reader_left(reader));
 }
 
-static void read_field_list(struct reader *reader, struct command *command) {
+static void read_field_list(struct reader *reader, struct client_command *command) {
     command->field_list.table = reader_text_nul(reader);
     command->field_list.wildcard = reader_take(reader, reader_left(reader));
 }
 
-static void read_long_data(struct reader *reader, struct command *command) {
+static void read_long_data(struct reader *reader, struct client_command *command) {
     command->long_data.statement_id = reader_u32(reader);
     command->long_data.parameter_index = reader_u16(reader);
     command->long_data.bytes = reader_take(reader, reader_left(reader));
 }
 
-static void read_fetch(struct reader *reader, struct command *command) {
+static void read_fetch(struct reader *reader, struct client_command *command) {
     command->fetch.statement_id = reader_u32(reader);
     command->fetch.row_count = reader_u32(reader);
 }
 
 /* False: no such command. */
 static bool read_command(const struct protocol *protocol, struct reader *reader,
-                         struct command *command) {
+                         struct client_command *command) {
     switch (command->kind) {
     case COMMAND_QUERY: read_query(protocol, reader, &command->query); return true;
     case COMMAND_INIT_DB:
@@ -83,15 +83,15 @@ static bool read_command(const struct protocol *protocol, struct reader *reader,
 enum status command_decode(struct protocol *protocol, struct slice payload) {
     struct reader reader = reader_of(payload);
     if (payload.size == 0) return STATUS_UNSUPPORTED;
-    struct command *command = &protocol->command;
-    *command = (struct command){.kind = (enum command_kind)reader_u8(&reader)};
+    struct client_command *command = &protocol->command;
+    *command = (struct client_command){.kind = (enum client_command_kind)reader_u8(&reader)};
     if (!read_command(protocol, &reader, command)) return STATUS_UNSUPPORTED;
     return reader.failed ? STATUS_CORRUPT : STATUS_OK;
 }
 
 void command_note_dropped(struct protocol *protocol, struct slice beginning) {
     struct reader reader = reader_of(beginning);
-    protocol->command = (struct command){.kind = COMMAND_DROPPED};
+    protocol->command = (struct client_command){.kind = COMMAND_DROPPED};
     protocol->command.dropped.is_long_data = reader_u8(&reader) == COMMAND_STMT_SEND_LONG_DATA;
     protocol->command.dropped.statement_id = reader_u32(&reader);
 }

@@ -63,9 +63,9 @@ struct protocol *protocol_open(struct chunk_source *source,
     };
     machine_open(&protocol->machine, states, GREETING);
     input_open(&protocol->input, source);
-    input_open(&protocol->squeezed, source);
+    input_open(&protocol->compressed, source);
     output_open(&protocol->output, source);
-    output_open(&protocol->squeezed_out, source);
+    output_open(&protocol->compressed_out, source);
     scramble_nonce(options->nonce_random, protocol->nonce);
     handshake_greet(protocol);
     return protocol;
@@ -74,9 +74,9 @@ struct protocol *protocol_open(struct chunk_source *source,
 void protocol_close(struct protocol *protocol) {
     login_close(protocol);
     input_close(&protocol->input);
-    input_close(&protocol->squeezed);
+    input_close(&protocol->compressed);
     output_close(&protocol->output);
-    output_close(&protocol->squeezed_out);
+    output_close(&protocol->compressed_out);
     protocol->source->give(protocol->source, protocol, sizeof *protocol);
 }
 
@@ -112,8 +112,8 @@ static bool is_stranger(const struct protocol *protocol) {
 
 void protocol_receive(struct protocol *protocol, struct slice bytes) {
     if (protocol->machine.state == CLOSED || bytes.size == 0) return;
-    bool is_squeezed = protocol->compression != COMPRESSION_NONE;
-    struct input *input = is_squeezed ? &protocol->squeezed : &protocol->input;
+    bool uses_compression = protocol->compression != COMPRESSION_NONE;
+    struct input *input = uses_compression ? &protocol->compressed : &protocol->input;
     if (is_stranger(protocol) && input_size(input) + bytes.size > LOGIN_BUFFER_BYTES_MAX) {
         connection_fail(protocol, ER_NET_PACKET_TOO_LARGE, SLICE_EMPTY); /* PROTOCOL-CONNECTION-3 */
         return;
@@ -123,7 +123,7 @@ void protocol_receive(struct protocol *protocol, struct slice bytes) {
 }
 
 static size_t received_size(const struct protocol *protocol) {
-    return input_size(&protocol->input) + input_size(&protocol->squeezed);
+    return input_size(&protocol->input) + input_size(&protocol->compressed);
 }
 
 bool protocol_wants_bytes(const struct protocol *protocol) {
@@ -160,8 +160,8 @@ static void connection_refuse_packet(struct protocol *protocol) {
 
 /* The next packet, or END; a broken stream ends the connection and gives END too. */
 static enum status connection_packet(struct protocol *protocol, struct slice *payload_out) {
-    bool is_squeezed = protocol->compression != COMPRESSION_NONE;
-    enum packet_order order = is_squeezed ? PACKET_ORDER_ADOPTED : PACKET_ORDER_CHECKED;
+    bool uses_compression = protocol->compression != COMPRESSION_NONE;
+    enum packet_order order = uses_compression ? PACKET_ORDER_ADOPTED : PACKET_ORDER_CHECKED;
     size_t bytes_max =
         is_stranger(protocol) ? LOGIN_PACKET_BYTES_MAX : (size_t)protocol->packet_bytes_max;
     enum status status;
@@ -172,8 +172,8 @@ static enum status connection_packet(struct protocol *protocol, struct slice *pa
             connection_refuse_packet(protocol);
             break;
         }
-        if (!is_squeezed) break;
-        status = squeeze_take(protocol);
+        if (!uses_compression) break;
+        status = compression_take(protocol);
     } while (status == STATUS_OK);
     if (status == STATUS_OK || status == STATUS_END) return status;
     if (status == STATUS_TOO_LARGE) {
@@ -210,11 +210,11 @@ static void on_greeting_packet(struct protocol *protocol, struct slice payload) 
 
 /* No command runs any more; the next one counts from 0. The reply gets its numbers before that. */
 static void connection_idle(struct protocol *protocol) {
-    if (protocol->compression != COMPRESSION_NONE) squeeze_output(protocol);
+    if (protocol->compression != COMPRESSION_NONE) compression_output(protocol);
     input_release(&protocol->input);
-    protocol->sequence = protocol->squeeze_sequence = 0;
+    protocol->sequence = protocol->compression_sequence = 0;
     output_shrink(&protocol->output);
-    output_shrink(&protocol->squeezed_out);
+    output_shrink(&protocol->compressed_out);
 }
 
 static void on_change_user(struct protocol *protocol, struct slice payload) {
@@ -339,11 +339,11 @@ void protocol_tls_started(struct protocol *protocol) {
  * stream's. (PROTOCOL-CONNECTION-5) */
 static void compression_begin(struct protocol *protocol) {
     CHECK(protocol->input.joined == 0);
-    CHECK(input_size(&protocol->squeezed) == 0);
-    struct input empty_input = protocol->squeezed;
-    struct output empty_output = protocol->squeezed_out;
-    protocol->squeezed = protocol->input;
-    protocol->squeezed_out = protocol->output;
+    CHECK(input_size(&protocol->compressed) == 0);
+    struct input empty_input = protocol->compressed;
+    struct output empty_output = protocol->compressed_out;
+    protocol->compressed = protocol->input;
+    protocol->compressed_out = protocol->output;
     protocol->input = empty_input;
     protocol->output = empty_output;
     protocol->compression = (uint8_t)handshake_compression(protocol);
@@ -418,21 +418,22 @@ void protocol_set_multi_statements(struct protocol *protocol, enum multi_stateme
 /* ---- Bytes out ---- */
 
 static struct output *output_outer(struct protocol *protocol) {
-    return protocol->compression == COMPRESSION_NONE ? &protocol->output : &protocol->squeezed_out;
+    return protocol->compression == COMPRESSION_NONE ? &protocol->output
+                                                     : &protocol->compressed_out;
 }
 
 struct slice protocol_unsent(struct protocol *protocol) {
-    if (protocol->compression != COMPRESSION_NONE) squeeze_output(protocol);
+    if (protocol->compression != COMPRESSION_NONE) compression_output(protocol);
     return output_whole(output_outer(protocol));
 }
 
 size_t protocol_unsent_size(const struct protocol *protocol) {
-    return output_whole(&protocol->output).size + output_whole(&protocol->squeezed_out).size;
+    return output_whole(&protocol->output).size + output_whole(&protocol->compressed_out).size;
 }
 
 void protocol_sent(struct protocol *protocol, size_t size) {
     output_sent(output_outer(protocol), size);
     if (protocol->machine.state == EXECUTING) return;
     output_shrink(&protocol->output);
-    output_shrink(&protocol->squeezed_out);
+    output_shrink(&protocol->compressed_out);
 }

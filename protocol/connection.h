@@ -45,10 +45,10 @@ struct exchange {
 struct protocol {
     struct machine machine; /* states: connection.c */
     struct chunk_source *source;
-    uint8_t due;              /* enum protocol_effect_kind that protocol_next has yet to say */
-    uint8_t sequence;         /* of the next packet, either way */
-    uint8_t squeeze_sequence; /* the same of compressed packets */
-    uint8_t compression;      /* enum compression that is in force */
+    uint8_t due;                  /* enum protocol_effect_kind that protocol_next has yet to say */
+    uint8_t sequence;             /* of the next packet, either way */
+    uint8_t compression_sequence; /* the same of compressed packets */
+    uint8_t compression;          /* enum compression that is in force */
     uint8_t zstd_level;
     uint8_t transport; /* enum transport */
     uint8_t was_denied;
@@ -57,12 +57,12 @@ struct protocol {
     struct protocol_options options;
     uint8_t nonce[PROTOCOL_NONCE_BYTES]; /* of the greeting */
     struct exchange *exchange;           /* NULL when nobody logs in */
-    struct command command;              /* when a COMMAND is due */
+    struct client_command command;       /* when a COMMAND is due */
     struct slice infile;                 /* when INFILE_DATA is due */
     struct input input;                  /* packets */
-    struct input squeezed;               /* compressed packets, once compression began */
+    struct input compressed;             /* compressed packets, once compression began */
     struct output output;                /* packets */
-    struct output squeezed_out;          /* compressed packets */
+    struct output compressed_out;        /* compressed packets */
 };
 
 static inline bool protocol_has(const struct protocol *protocol, uint32_t capability) {
@@ -103,8 +103,8 @@ void parameters_skip(struct reader *reader, uint64_t count);
 
 /* squeeze.c. Unpacks one compressed packet into the input. END: more bytes are needed; CORRUPT,
  * TOO_LARGE, WRONG_ORDER. */
-MUST_USE enum status squeeze_take(struct protocol *protocol);
-/* Compresses the whole packets of the output into squeezed_out. */
-void squeeze_output(struct protocol *protocol);
+MUST_USE enum status compression_take(struct protocol *protocol);
+/* Compresses the whole packets of the output into compressed_out. */
+void compression_output(struct protocol *protocol);
 
 #endif

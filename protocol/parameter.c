@@ -250,7 +250,8 @@ enum status protocol_decode_attributes(const struct command_query *query, uint16
 }
 
 /* Does the packet say how many values it has? */
-static bool execute_has_count(const struct protocol *protocol, const struct command *command) {
+static bool execute_has_count(const struct protocol *protocol,
+                              const struct client_command *command) {
     return protocol_has(protocol, CAPABILITY_QUERY_ATTRIBUTES) &&
            (command->execute.flags & CURSOR_COUNT_AVAILABLE) != 0;
 }
@@ -277,7 +278,8 @@ static enum status exchange_types(struct reader *reader, struct parameter_bindin
     return STATUS_OK;
 }
 
-enum status protocol_decode_execute(const struct protocol *protocol, const struct command *command,
+enum status protocol_decode_execute(const struct protocol *protocol,
+                                    const struct client_command *command,
                                     struct parameter_binding *binding, struct arena *arena,
                                     struct parameter_list *list_out) {
     CHECK(command->kind == COMMAND_STMT_EXECUTE);

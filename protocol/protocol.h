@@ -107,7 +107,7 @@ enum definition_flag {
     DEFINITION_NUMBER = 32768,
 };
 
-enum command_kind {
+enum client_command_kind {
     COMMAND_QUIT = 1,
     COMMAND_INIT_DB = 2,
     COMMAND_QUERY = 3,
@@ -223,8 +223,8 @@ enum cursor_flag {
     CURSOR_COUNT_AVAILABLE = 8, /* about the packet, not the cursor */
 };
 
-struct command {
-    enum command_kind kind;
+struct client_command {
+    enum client_command_kind kind;
     union {
         struct slice text; /* INIT_DB, STMT_PREPARE */
         struct command_query query;
@@ -262,7 +262,7 @@ struct protocol_effect {
         struct login login;     /* NEED_CREDENTIAL, LOGIN */
         struct slice encrypted; /* NEED_DECRYPTION */
         struct verification verification; /* NEED_VERIFICATION */
-        struct command command;           /* COMMAND */
+        struct client_command command;    /* COMMAND */
         struct slice infile;              /* INFILE_DATA: empty ends the file */
     };
 };
@@ -342,7 +342,7 @@ struct parameter_binding {
 /* Of a COMMAND_STMT_EXECUTE. STATUS_CORRUPT: malformed (1835); STATUS_INVALID: no types bound yet,
  * or an unknown type (1210). List and items live in `arena`, their bytes in the command. */
 MUST_USE enum status protocol_decode_execute(const struct protocol *protocol,
-                                             const struct command *command,
+                                             const struct client_command *command,
                                              struct parameter_binding *binding, struct arena *arena,
                                              struct parameter_list *list_out);
 /* Of a COMMAND_QUERY; STATUS_CORRUPT and STATUS_INVALID as above. Their texts have `collation`. */

@@ -12,29 +12,29 @@
  */
 #include "protocol/connection.h"
 
-#define SQUEEZE_HEADER_BYTES   ((size_t)7)
-#define SQUEEZE_BYTES_MIN      ((size_t)50) /* shorter: not worth it; MySQL's limit */
-#define SQUEEZE_PIECE_BYTES    ((size_t)MIB)
-#define SQUEEZE_ZLIB_LEVEL     6
-#define SQUEEZE_ZSTD_LEVEL     3
-#define SQUEEZE_ZSTD_LEVEL_MAX 22
+#define COMPRESSION_HEADER_BYTES   ((size_t)7)
+#define COMPRESSION_BYTES_MIN      ((size_t)50) /* shorter: not worth it; MySQL's limit */
+#define COMPRESSION_PIECE_BYTES    ((size_t)MIB)
+#define COMPRESSION_ZLIB_LEVEL     6
+#define COMPRESSION_ZSTD_LEVEL     3
+#define COMPRESSION_ZSTD_LEVEL_MAX 22
 
-static_assert(SQUEEZE_PIECE_BYTES <= PACKET_PIECE_BYTES_MAX, "sizes have three bytes");
+static_assert(COMPRESSION_PIECE_BYTES <= PACKET_PIECE_BYTES_MAX, "sizes have three bytes");
 
-static enum compress_method squeeze_method(const struct protocol *protocol) {
+static enum compress_method compression_method(const struct protocol *protocol) {
     CHECK(protocol->compression != COMPRESSION_NONE);
     return protocol->compression == COMPRESSION_ZLIB ? COMPRESS_ZLIB : COMPRESS_ZSTD;
 }
 
-static int squeeze_level(const struct protocol *protocol) {
-    if (protocol->compression == COMPRESSION_ZLIB) return SQUEEZE_ZLIB_LEVEL;
+static int compression_level(const struct protocol *protocol) {
+    if (protocol->compression == COMPRESSION_ZLIB) return COMPRESSION_ZLIB_LEVEL;
     int level = protocol->zstd_level;
-    return level >= 1 && level <= SQUEEZE_ZSTD_LEVEL_MAX ? level : SQUEEZE_ZSTD_LEVEL;
+    return level >= 1 && level <= COMPRESSION_ZSTD_LEVEL_MAX ? level : COMPRESSION_ZSTD_LEVEL;
 }
 
 static enum status unpack(struct protocol *protocol, struct slice packed, size_t size) {
     struct compress_job job = {
-        .method = squeeze_method(protocol),
+        .method = compression_method(protocol),
         .in = packed,
         .out = input_room(&protocol->input, size),
         .out_size = size,
@@ -46,15 +46,15 @@ static enum status unpack(struct protocol *protocol, struct slice packed, size_t
     return STATUS_OK;
 }
 
-enum status squeeze_take(struct protocol *protocol) {
-    struct input *from = &protocol->squeezed;
-    if (input_size(from) < SQUEEZE_HEADER_BYTES) return STATUS_END;
+enum status compression_take(struct protocol *protocol) {
+    struct input *from = &protocol->compressed;
+    if (input_size(from) < COMPRESSION_HEADER_BYTES) return STATUS_END;
     const uint8_t *header = from->data + from->start;
     size_t size = load_le24(header), unpacked_size = load_le24(header + 4);
-    if (header[3] != protocol->squeeze_sequence && header[3] != 0)
+    if (header[3] != protocol->compression_sequence && header[3] != 0)
         return STATUS_WRONG_ORDER; /* SQUEEZE-1 */
-    if (input_size(from) - SQUEEZE_HEADER_BYTES < size) return STATUS_END;
-    struct slice bytes = slice_of(header + SQUEEZE_HEADER_BYTES, size);
+    if (input_size(from) - COMPRESSION_HEADER_BYTES < size) return STATUS_END;
+    struct slice bytes = slice_of(header + COMPRESSION_HEADER_BYTES, size);
     enum status status = STATUS_OK;
     if (unpacked_size != 0) {
         status = unpack(protocol, bytes, unpacked_size);
@@ -62,26 +62,26 @@ enum status squeeze_take(struct protocol *protocol) {
         memcpy(input_room(&protocol->input, size), bytes.data, size);
         input_added(&protocol->input, size);
     }
-    protocol->squeeze_sequence = (uint8_t)(header[3] + 1);
-    from->start += SQUEEZE_HEADER_BYTES + size;
+    protocol->compression_sequence = (uint8_t)(header[3] + 1);
+    from->start += COMPRESSION_HEADER_BYTES + size;
     if (from->start == from->end) input_release(from);
     return status;
 }
 
 /* One piece as one compressed packet. */
-static void squeeze_piece(struct protocol *protocol, struct slice piece) {
-    struct output *to = &protocol->squeezed_out;
-    size_t bound = MAX(compress_bound(squeeze_method(protocol), piece.size), piece.size);
-    uint8_t *header = output_room(to, SQUEEZE_HEADER_BYTES + bound);
+static void compression_piece(struct protocol *protocol, struct slice piece) {
+    struct output *to = &protocol->compressed_out;
+    size_t bound = MAX(compress_bound(compression_method(protocol), piece.size), piece.size);
+    uint8_t *header = output_room(to, COMPRESSION_HEADER_BYTES + bound);
     struct compress_job job = {
-        .method = squeeze_method(protocol),
-        .level = squeeze_level(protocol),
+        .method = compression_method(protocol),
+        .level = compression_level(protocol),
         .in = piece,
-        .out = header + SQUEEZE_HEADER_BYTES,
+        .out = header + COMPRESSION_HEADER_BYTES,
         .out_size = bound,
     };
     size_t size = piece.size, unpacked_size = 0;
-    if (piece.size >= SQUEEZE_BYTES_MIN) {
+    if (piece.size >= COMPRESSION_BYTES_MIN) {
         enum status status = compressor_pack(protocol->options.compressor, &job, &size);
         if (status == STATUS_OK && size < piece.size) unpacked_size = piece.size;
     }
@@ -90,18 +90,18 @@ static void squeeze_piece(struct protocol *protocol, struct slice piece) {
         memcpy(job.out, piece.data, size);
     }
     store_le24(header, (uint32_t)size);
-    header[3] = protocol->squeeze_sequence++;
+    header[3] = protocol->compression_sequence++;
     store_le24(header + 4, (uint32_t)unpacked_size);
-    to->size += SQUEEZE_HEADER_BYTES + size;
+    to->size += COMPRESSION_HEADER_BYTES + size;
 }
 
-void squeeze_output(struct protocol *protocol) {
+void compression_output(struct protocol *protocol) {
     struct output *from = &protocol->output;
     for (;;) {
         struct slice whole = output_whole(from);
         if (whole.size == 0) return;
-        struct slice piece = slice_part(whole, 0, SQUEEZE_PIECE_BYTES);
-        squeeze_piece(protocol, piece);
+        struct slice piece = slice_part(whole, 0, COMPRESSION_PIECE_BYTES);
+        compression_piece(protocol, piece);
         output_sent(from, piece.size);
     }
 }

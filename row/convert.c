@@ -246,7 +246,7 @@ static struct slice trim_spaces_behind(struct slice text) {
 static uint32_t member_of(const struct conversion *c, struct slice name) {
     const struct column_type *type = c->type;
     for (uint16_t i = 0; i < type->member_count; i++) {
-        waiter_count(c->options->waiter, EFFORT_ITEM + name.size);
+        waiter_count(c->options->waiter, WORK_PER_ITEM + name.size);
         if (collation_equal(type->collation, type->members[i], name)) return i + UINT32_C(1);
     }
     return 0;

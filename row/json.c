@@ -31,15 +31,15 @@ static enum status fail_at(struct json_parser *p, const uint8_t *at, const char 
     return STATUS_INVALID;
 }
 
-static enum status pause_now(struct json_parser *p) {
+static enum status yield_now(struct json_parser *p) {
     struct waiter *waiter = p->reading->waiter;
     p->paused_at = p->at;
     bool goes_on = waiter == NULL || waiter_wait(waiter, WAIT_YIELD) == WAIT_WOKEN;
     return goes_on ? STATUS_OK : STATUS_CANCELLED;
 }
 
-static enum status pause_sometimes(struct json_parser *p) {
-    return (size_t)(p->at - p->paused_at) < PIECE_BYTES ? STATUS_OK : pause_now(p);
+static enum status yield_sometimes(struct json_parser *p) {
+    return (size_t)(p->at - p->paused_at) < PIECE_BYTES ? STATUS_OK : yield_now(p);
 }
 
 static bool next_is(const struct json_parser *p, uint8_t byte) {
@@ -49,7 +49,7 @@ static bool next_is(const struct json_parser *p, uint8_t byte) {
 static void skip_space(struct json_parser *p) {
     while (p->at < p->end && (*p->at == ' ' || (*p->at >= '\t' && *p->at <= '\r'))) {
         bool is_due = (size_t)(++p->at - p->start) % PIECE_BYTES == 0;
-        if (is_due && p->reading->waiter != NULL) waiter_pass(p->reading->waiter);
+        if (is_due && p->reading->waiter != NULL) waiter_yield(p->reading->waiter);
     }
 }
 
@@ -119,7 +119,7 @@ static enum status read_piece(struct json_parser *p) {
     for (int i = 1; is_cut && i < UTF8_BYTES_MAX && (*p->at & 0xc0) == 0x80; i++) p->at--;
     size_t size = (size_t)(p->at - start), valid = utf8_valid_size(slice_of(start, size));
     if (valid < size) return fail_at(p, start + valid, "Invalid encoding in string.");
-    return pause_sometimes(p);
+    return yield_sometimes(p);
 }
 
 /* Reads string content up to the next quote, backslash or control character. */
@@ -325,7 +325,7 @@ static enum status grow(struct json_parser *p, struct json *list) {
     for (uint32_t at = 0; at < list->count && status == STATUS_OK; at += ITEMS_MOVED_AT_ONCE) {
         uint32_t count = MIN(list->count - at, ITEMS_MOVED_AT_ONCE);
         memcpy(&items[at], &list->items[at], count * sizeof(*items));
-        if (count == ITEMS_MOVED_AT_ONCE) status = pause_now(p);
+        if (count == ITEMS_MOVED_AT_ONCE) status = yield_now(p);
     }
     list->items = items;
     return status;
@@ -386,10 +386,10 @@ static enum status read_member(struct json_parser *p, struct json *object) {
 /* Sorts the members of a parsed object. A large unsorted object uses a sort that yields. Stored
  * documents are already sorted, so they take the simple path. */
 static enum status sort_members(struct json_parser *p, struct json *object) {
-    struct paced_sort sort = {.count = object->count,
-                              .compare = member_order,
-                              .arena = p->arena,
-                              .waiter = p->reading->waiter};
+    struct yielding_sort sort = {.count = object->count,
+                                 .compare = member_order,
+                                 .arena = p->arena,
+                                 .waiter = p->reading->waiter};
     if (object->count <= MEMBERS_SORTED_AT_ONCE || sort.waiter == NULL ||
         members_are_sorted(object)) {
         json_sort_members(object);
@@ -399,7 +399,7 @@ static enum status sort_members(struct json_parser *p, struct json *object) {
     struct json *items = arena_array(p->arena, struct json, object->count);
     memcpy(items, object->items, object->count * sizeof(*items));
     for (uint32_t i = 0; i < object->count; i++) sort.items[i] = &items[i];
-    enum status status = paced_sort(&sort);
+    enum status status = yielding_sort(&sort);
     if (status != STATUS_OK) return status;
     for (uint32_t i = 0; i < object->count; i++)
         object->items[i] = *(const struct json *)sort.items[i];
@@ -439,7 +439,7 @@ static enum status read_nested(struct json_parser *p, struct json *out) {
 static enum status read_value(struct json_parser *p, struct json *out) {
     skip_space(p);
     if (p->at == p->end) return fail_at(p, p->at, "Invalid value.");
-    enum status status = pause_sometimes(p);
+    enum status status = yield_sometimes(p);
     if (status != STATUS_OK) return status;
     switch (*p->at) {
     case '[':

@@ -198,7 +198,7 @@ struct cursor {
     struct waiter *waiter; /* if not NULL, the fiber yields during a long comparison */
 };
 
-#define VALUE_EFFORT 16 /* the work that is charged for each compared value, in bytes */
+#define VALUE_WORK 16 /* the work that is charged for each compared value, in bytes */
 
 static struct cursor cursor_of(struct slice text) {
     return (struct cursor){
@@ -341,7 +341,7 @@ static int compare_values(struct cursor *a, struct cursor *b, uint32_t depth) {
     int left = (int)(first.kind == JSON_STRING ? class_at(a) : class_of(&first));
     int right = (int)(second.kind == JSON_STRING ? class_at(b) : class_of(&second));
     if (left != right) return left - right;
-    waiter_count(a->waiter, VALUE_EFFORT);
+    waiter_count(a->waiter, VALUE_WORK);
     if (first.kind != JSON_STRING) {
         first.text = take_unquoted(a);
         second.text = take_unquoted(b);

@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "row/json.h"
 
-#define PAUSE_BYTES ((size_t)65536)
+#define YIELD_BYTES ((size_t)65536)
 
 static const char *escape_of(uint8_t byte) {
     switch (byte) {
@@ -57,12 +57,12 @@ size_t json_double_text(char *out, double d) {
 
 /* ---- the writer ---- */
 
-/* Enforces the size limit and yields after every PAUSE_BYTES of output. Returns false once the
+/* Enforces the size limit and yields after every YIELD_BYTES of output. Returns false once the
  * writer has failed. */
 static bool may_go_on(struct json_writer *writer) {
     size_t size = writer->text->size;
     if (writer->status == STATUS_OK && size > writer->bytes_max) writer->status = STATUS_TOO_LARGE;
-    bool is_due = writer->waiter != NULL && size - writer->paused_at >= PAUSE_BYTES;
+    bool is_due = writer->waiter != NULL && size - writer->paused_at >= YIELD_BYTES;
     if (writer->status != STATUS_OK || !is_due) return writer->status == STATUS_OK;
     writer->paused_at = size;
     if (waiter_wait(writer->waiter, WAIT_YIELD) == WAIT_WOKEN) return true;
@@ -73,8 +73,8 @@ static bool may_go_on(struct json_writer *writer) {
 /* Writes a quoted string in pieces, so that the fiber can yield during a long one. */
 static void write_string(struct json_writer *writer, struct slice text) {
     buffer_append_byte(writer->text, '"');
-    for (size_t at = 0; at < text.size && may_go_on(writer); at += PAUSE_BYTES) {
-        print_inside(slice_part(text, at, PAUSE_BYTES), writer->text);
+    for (size_t at = 0; at < text.size && may_go_on(writer); at += YIELD_BYTES) {
+        print_inside(slice_part(text, at, YIELD_BYTES), writer->text);
     }
     buffer_append_byte(writer->text, '"');
 }

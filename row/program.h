@@ -76,10 +76,10 @@ static inline program_operand operand_column(uint32_t index) {
     O(JUMP_UNLESS_TRUE, 25) /* a is false or NULL */                                               \
     O(JUMP_IF_NULL, 26)                                                                            \
     O(JUMP_IF_NOT_NULL, 27)                                                                        \
-    O(STORE, 28)     /* column d = a, converted; in SECTION_ASSIGN only */                         \
-    O(IN_SIEVE, 29)  /* dst = a, a whole number, is perhaps in the sieve b (row/sieve.h) */        \
-    O(LEFT, 30)      /* dst = the first b characters of the text a, collation c */                 \
-    O(RIGHT, 31)     /* the last b */                                                              \
+    O(STORE, 28)           /* column d = a, converted; in SECTION_ASSIGN only */                   \
+    O(IN_BLOOM_FILTER, 29) /* dst = a, a whole number, is perhaps in the sieve b (row/sieve.h) */  \
+    O(LEFT, 30)            /* dst = the first b characters of the text a, collation c */           \
+    O(RIGHT, 31)           /* the last b */                                                        \
     O(SUBSTRING, 32) /* those from the b-th on, from behind when negative; at most d, if any */    \
     O(LOWER, 33)                                                                                   \
     O(UPPER, 34)                                                                                   \
@@ -155,8 +155,8 @@ program_operand program_emit_in(struct program_builder *builder, program_operand
 /* `escape` is a code point below 65536, 0 for none. */
 program_operand program_emit_like(struct program_builder *builder, program_operand a,
                                   program_operand pattern, uint16_t collation, uint16_t escape);
-program_operand program_emit_in_sieve(struct program_builder *builder, program_operand a,
-                                      program_operand sieve);
+program_operand program_emit_in_bloom_filter(struct program_builder *builder, program_operand a,
+                                             program_operand bloom_filter);
 /* LEFT to UPPER; b and d are OPERAND_NONE where the operation, or this use of it, has none. */
 struct program_text {
     enum program_op op;
@@ -237,9 +237,9 @@ MUST_USE enum status program_start(const struct program *program, const struct v
 /* Temporary values (large decimals, cast strings) go here and may be forgotten between rows: the
  * caller resets it. The run's own arena serves until another is given. */
 void program_set_scratch(struct program_run *run, struct arena *scratch);
-struct effort;
+struct work_budget;
 /* Of all rows so far. Who runs the program sets its limit, or on a fiber its waiter. */
-struct effort *program_effort(struct program_run *run);
+struct work_budget *program_work(struct program_run *run);
 /* UINT64_MAX without a limit. */
 uint64_t program_limit(const struct program_run *run);
 /* Warnings so far (division by zero, truncated casts) and the first one's status. */

@@ -499,10 +499,10 @@ static void put_end(uint8_t *ends, uint32_t index, size_t end, uint32_t end_byte
 
 static inline void put_variable(struct waiter *waiter, const struct value *value, uint8_t *at) {
     if (value->bytes == NULL) return;
-    if (value->size <= LENGTHY_PIECE_BYTES)
+    if (value->size <= YIELDING_COPY_CHUNK_BYTES)
         memcpy(at, value->bytes, value->size);
     else
-        lengthy_copy(waiter, at, slice_of(value->bytes, value->size));
+        yielding_copy(waiter, at, slice_of(value->bytes, value->size));
 }
 
 struct slice row_encode_fitting(const struct row_layout *layout, const struct value *values,

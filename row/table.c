@@ -75,7 +75,7 @@ struct slice table_check_name(struct slice table, uint32_t ordinal, struct arena
     return numbered_name(table, "_chk_", ordinal, arena);
 }
 
-struct slice table_reference_name(struct slice table, uint32_t ordinal, struct arena *arena) {
+struct slice table_foreign_key_name(struct slice table, uint32_t ordinal, struct arena *arena) {
     return numbered_name(table, "_ibfk_", ordinal, arena);
 }
 
@@ -331,18 +331,20 @@ static bool check_legal(const struct check_definition *check) {
     return is_named && check->text.size > 0 && text_legal(check->text);
 }
 
-static bool reference_legal(const struct table_definition *table,
-                            const struct reference_definition *reference) {
-    bool is_named = reference->ordinal != 0 || name_legal(reference->name);
-    if (!is_named || !name_legal(reference->database) || !name_legal(reference->table))
+static bool foreign_key_legal(const struct table_definition *table,
+                              const struct foreign_key_definition *foreign_key) {
+    bool is_named = foreign_key->ordinal != 0 || name_legal(foreign_key->name);
+    if (!is_named || !name_legal(foreign_key->database) || !name_legal(foreign_key->table))
         return false;
-    if (reference->part_count == 0 || reference->part_count > INDEX_PART_COUNT_MAX) return false;
-    for (uint16_t i = 0; i < reference->part_count; i++) {
-        if (reference->columns[i] >= table->column_count) return false;
-        if (!name_legal(reference->parent_columns[i])) return false;
+    if (foreign_key->part_count == 0 || foreign_key->part_count > INDEX_PART_COUNT_MAX)
+        return false;
+    for (uint16_t i = 0; i < foreign_key->part_count; i++) {
+        if (foreign_key->columns[i] >= table->column_count) return false;
+        if (!name_legal(foreign_key->parent_columns[i])) return false;
     }
-    if (reference->state > CONSTRAINT_TRUSTED) return false;
-    return reference->on_delete <= REFERENCE_SET_NULL && reference->on_update <= REFERENCE_SET_NULL;
+    if (foreign_key->state > CONSTRAINT_TRUSTED) return false;
+    return foreign_key->on_delete <= FOREIGN_KEY_SET_NULL &&
+           foreign_key->on_update <= FOREIGN_KEY_SET_NULL;
 }
 
 /* HASH needs a number; RANGE and LIST of an expression have one. */
@@ -419,8 +421,8 @@ enum status table_check(const struct table_definition *table) {
     for (uint32_t i = 0; i < table->check_count; i++) {
         if (!check_legal(&table->checks[i])) return STATUS_INVALID;
     }
-    for (uint32_t i = 0; i < table->reference_count; i++) {
-        if (!reference_legal(table, &table->references[i])) return STATUS_INVALID;
+    for (uint32_t i = 0; i < table->foreign_key_count; i++) {
+        if (!foreign_key_legal(table, &table->foreign_keys[i])) return STATUS_INVALID;
     }
     bool prefix_legal = table->partition_part_count >= 1 &&
                         table->partition_part_count <= table->indexes[0].part_count;

@@ -24,7 +24,7 @@
 #define TABLE_INDEX_COUNT_MAX  65 /* the primary key and 64 more, as MySQL */
 #define INDEX_PART_COUNT_MAX   17 /* 16, as MySQL, and an inverted index's list */
 #define TABLE_CHECK_COUNT_MAX  4096
-#define TABLE_REFERENCE_MAX    4096
+#define TABLE_FOREIGN_KEY_MAX  4096
 #define INDEX_KEY_BYTES_MAX    3072 /* of the values, MySQL 1071 */
 #define PARTITION_COUNT_MAX    1024 /* of a table with subpartitions: of these */
 #define TABLE_STORED_MAX       8192 /* tables that shards have of one definition */
@@ -141,21 +141,21 @@ static inline bool check_refuses(const struct check_definition *check) {
 }
 
 /* What becomes of a row whose parent goes or gets another key. */
-enum reference_action {
-    REFERENCE_NO_ACTION = 0, /* as RESTRICT: the parent has to stay */
-    REFERENCE_RESTRICT = 1,
-    REFERENCE_CASCADE = 2,
-    REFERENCE_SET_NULL = 3,
+enum foreign_key_action {
+    FOREIGN_KEY_NO_ACTION = 0, /* as RESTRICT: the parent has to stay */
+    FOREIGN_KEY_RESTRICT = 1,
+    FOREIGN_KEY_CASCADE = 2,
+    FOREIGN_KEY_SET_NULL = 3,
 };
 /* A FOREIGN KEY: values that are a unique key of a row of another table, unless one is NULL. */
-struct reference_definition {
+struct foreign_key_definition {
     struct slice name; /* as a check's, <table>_ibfk_<ordinal> */
     uint32_t ordinal;
     struct slice database, table; /* the parent, by name: it may come later, and go and come back */
     uint16_t part_count;
     const uint16_t *columns;            /* of this table */
     const struct slice *parent_columns; /* by name, for the same reason */
-    uint8_t on_delete, on_update;       /* enum reference_action */
+    uint8_t on_delete, on_update;       /* enum foreign_key_action */
     uint8_t state;                      /* enum constraint_state */
 };
 
@@ -239,15 +239,15 @@ struct table_definition {
      * that were declared before it. */
     const struct index_definition *spatial_keys;
     uint16_t spatial_key_count;
-    uint16_t check_count, reference_count;
+    uint16_t check_count, foreign_key_count;
     const struct check_definition *checks;
-    const struct reference_definition *references;
+    const struct foreign_key_definition *foreign_keys;
     const struct partitioning *partitioning; /* NULL: the table is one */
 };
 
 /* The name of the CHECK of a table that was given none. */
 struct slice table_check_name(struct slice table, uint32_t ordinal, struct arena *arena);
-struct slice table_reference_name(struct slice table, uint32_t ordinal, struct arena *arena);
+struct slice table_foreign_key_name(struct slice table, uint32_t ordinal, struct arena *arena);
 /* As they are listed: check_count of them. */
 const struct check_definition **table_checks_by_name(const struct table_definition *table,
                                                      struct arena *arena);
@@ -317,7 +317,7 @@ struct table_head {
     uint64_t id;
     struct slice database, name;
     uint32_t options;
-    uint32_t check_count, reference_count;
+    uint32_t check_count, foreign_key_count;
 };
 MUST_USE enum status table_read_head(struct slice bytes, struct table_head *head_out);
 /* A definition without columns and indexes: what others ask of a table's constraints. CORRUPT. */

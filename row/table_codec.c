@@ -59,25 +59,26 @@ static void put_check(struct buffer *out, const struct check_definition *check) 
     put_text(out, check->text);
 }
 
-static void put_reference(struct buffer *out, const struct reference_definition *reference) {
-    put_varint(out, reference->ordinal);
-    put_text(out, reference->ordinal == 0 ? reference->name : SLICE_EMPTY);
-    put_text(out, reference->database);
-    put_text(out, reference->table);
-    put_varint(out, reference->state * STATE_UNIT + reference->on_delete);
-    put_varint(out, reference->on_update);
-    put_varint(out, reference->part_count);
-    for (uint16_t i = 0; i < reference->part_count; i++) {
-        put_varint(out, reference->columns[i]);
-        put_text(out, reference->parent_columns[i]);
+static void put_foreign_key(struct buffer *out, const struct foreign_key_definition *foreign_key) {
+    put_varint(out, foreign_key->ordinal);
+    put_text(out, foreign_key->ordinal == 0 ? foreign_key->name : SLICE_EMPTY);
+    put_text(out, foreign_key->database);
+    put_text(out, foreign_key->table);
+    put_varint(out, foreign_key->state * STATE_UNIT + foreign_key->on_delete);
+    put_varint(out, foreign_key->on_update);
+    put_varint(out, foreign_key->part_count);
+    for (uint16_t i = 0; i < foreign_key->part_count; i++) {
+        put_varint(out, foreign_key->columns[i]);
+        put_text(out, foreign_key->parent_columns[i]);
     }
 }
 
 static void put_constraints(struct buffer *out, const struct table_definition *table) {
     put_varint(out, table->check_count);
-    put_varint(out, table->reference_count);
+    put_varint(out, table->foreign_key_count);
     for (uint32_t i = 0; i < table->check_count; i++) put_check(out, &table->checks[i]);
-    for (uint32_t i = 0; i < table->reference_count; i++) put_reference(out, &table->references[i]);
+    for (uint32_t i = 0; i < table->foreign_key_count; i++)
+        put_foreign_key(out, &table->foreign_keys[i]);
 }
 
 static void put_partition(struct buffer *out, const struct table_definition *table,
@@ -214,11 +215,11 @@ static void take_check(struct decoder *decoder, struct slice table,
     check->text = take_text(decoder);
 }
 
-static void take_reference(struct decoder *decoder, struct slice table,
-                           struct reference_definition *out) {
-    *out = (struct reference_definition){.ordinal = (uint32_t)take_number(decoder, UINT32_MAX)};
+static void take_foreign_key(struct decoder *decoder, struct slice table,
+                             struct foreign_key_definition *out) {
+    *out = (struct foreign_key_definition){.ordinal = (uint32_t)take_number(decoder, UINT32_MAX)};
     out->name = take_text(decoder);
-    if (out->ordinal != 0) out->name = table_reference_name(table, out->ordinal, decoder->arena);
+    if (out->ordinal != 0) out->name = table_foreign_key_name(table, out->ordinal, decoder->arena);
     out->database = take_text(decoder);
     out->table = take_text(decoder);
     uint64_t number = take_number(decoder, UINT8_MAX);
@@ -238,17 +239,17 @@ static void take_reference(struct decoder *decoder, struct slice table,
 
 static void take_constraints(struct decoder *decoder, struct table_definition *table) {
     table->check_count = take_count(decoder, TABLE_CHECK_COUNT_MAX);
-    table->reference_count = take_count(decoder, TABLE_REFERENCE_MAX);
+    table->foreign_key_count = take_count(decoder, TABLE_FOREIGN_KEY_MAX);
     struct check_definition *checks =
         arena_array(decoder->arena, struct check_definition, table->check_count);
-    struct reference_definition *references =
-        arena_array(decoder->arena, struct reference_definition, table->reference_count);
+    struct foreign_key_definition *foreign_keys =
+        arena_array(decoder->arena, struct foreign_key_definition, table->foreign_key_count);
     for (uint32_t i = 0; i < table->check_count && !decoder->reader.failed; i++)
         take_check(decoder, table->name, &checks[i]);
-    for (uint32_t i = 0; i < table->reference_count && !decoder->reader.failed; i++)
-        take_reference(decoder, table->name, &references[i]);
+    for (uint32_t i = 0; i < table->foreign_key_count && !decoder->reader.failed; i++)
+        take_foreign_key(decoder, table->name, &foreign_keys[i]);
     table->checks = checks;
-    table->references = references;
+    table->foreign_keys = foreign_keys;
 }
 
 static void take_partition(struct decoder *decoder, const struct table_definition *table,
@@ -346,7 +347,7 @@ enum status table_read_head(struct slice bytes, struct table_head *head_out) {
     head_out->options = (uint32_t)reader_varint(&reader);
     for (int skipped = 3; skipped > 0; skipped--) (void)reader_varint(&reader);
     head_out->check_count = format >= 3 ? (uint32_t)reader_varint(&reader) : 0;
-    head_out->reference_count = format >= 3 ? (uint32_t)reader_varint(&reader) : 0;
+    head_out->foreign_key_count = format >= 3 ? (uint32_t)reader_varint(&reader) : 0;
     return reader.failed ? STATUS_CORRUPT : STATUS_OK;
 }
 

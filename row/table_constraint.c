@@ -10,8 +10,8 @@
 bool table_has_constraint(const struct table_definition *table, enum constraint_state state) {
     for (uint32_t i = 0; i < table->check_count; i++)
         if (table->checks[i].state == state) return true;
-    for (uint32_t i = 0; i < table->reference_count; i++)
-        if (table->references[i].state == state) return true;
+    for (uint32_t i = 0; i < table->foreign_key_count; i++)
+        if (table->foreign_keys[i].state == state) return true;
     return false;
 }
 
@@ -38,17 +38,18 @@ static void checks_settle(struct table_definition *table, enum side side, struct
     table->check_count = count;
 }
 
-static void references_settle(struct table_definition *table, enum side side, struct arena *arena) {
-    struct reference_definition *kept =
-        arena_array(arena, struct reference_definition, table->reference_count);
+static void foreign_keys_settle(struct table_definition *table, enum side side,
+                                struct arena *arena) {
+    struct foreign_key_definition *kept =
+        arena_array(arena, struct foreign_key_definition, table->foreign_key_count);
     uint16_t count = 0;
-    for (uint32_t i = 0; i < table->reference_count; i++) {
-        if (table->references[i].state != CONSTRAINT_PUBLIC && side == SIDE_WITHOUT) continue;
-        kept[count] = table->references[i];
+    for (uint32_t i = 0; i < table->foreign_key_count; i++) {
+        if (table->foreign_keys[i].state != CONSTRAINT_PUBLIC && side == SIDE_WITHOUT) continue;
+        kept[count] = table->foreign_keys[i];
         kept[count++].state = CONSTRAINT_PUBLIC;
     }
-    table->references = kept;
-    table->reference_count = count;
+    table->foreign_keys = kept;
+    table->foreign_key_count = count;
 }
 
 static struct table_definition table_settled(const struct table_definition *table, enum side side,
@@ -56,7 +57,7 @@ static struct table_definition table_settled(const struct table_definition *tabl
     struct table_definition settled = *table;
     if (!table_has_coming(table)) return settled;
     checks_settle(&settled, side, arena);
-    references_settle(&settled, side, arena);
+    foreign_keys_settle(&settled, side, arena);
     return settled;
 }
 

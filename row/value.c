@@ -83,7 +83,7 @@ struct value value_copy_passing(const struct value *value, struct arena *arena,
                                 struct waiter *waiter) {
     if (!has_bytes(value) || value->size < LONG_BYTES) return value_copy(value, arena);
     struct value copy = *value;
-    copy.bytes = lengthy_keep(waiter, arena, value_slice(value)).data;
+    copy.bytes = yielding_arena_copy(waiter, arena, value_slice(value)).data;
     return copy;
 }
 
@@ -208,7 +208,7 @@ int value_compare_passing(const struct value *a, const struct value *b, uint16_t
     if (value_orders_by_int(a, b)) return ORDER(a->i, b->i);
     if (value_are_long_texts(a, b))
         return collation_compare_long(collation, value_slice(a), value_slice(b),
-                                      &(struct effort){.waiter = waiter});
+                                      &(struct work_budget){.waiter = waiter});
     if (a->kind == VALUE_JSON && b->kind == VALUE_JSON)
         return json_text_compare_passing(value_slice(a), value_slice(b), waiter);
     return value_compare_total(a, b, collation);
@@ -521,7 +521,7 @@ static void encode_bytes(const struct value *value, struct waiter *waiter, struc
     store_le16(head, value->collation);
     store_le32(head + 2, value->size);
     buffer_append(out, slice_of(head, sizeof(head)));
-    lengthy_append(waiter, out, value_slice(value));
+    yielding_append(waiter, out, value_slice(value));
 }
 
 static bool kind_has_scale(uint8_t kind) {

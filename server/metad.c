@@ -41,11 +41,11 @@ int main(int argument_count, char **arguments) {
          .help = "when a commit is acknowledged, in a new cluster"},
     };
     daemon_settings(&options, settings + OWN_SETTING_COUNT);
-    struct program program = {.name = "tessera-metad",
-                              .group = "metad",
-                              .usage = usage,
-                              .settings = settings,
-                              .setting_count = ARRAY_COUNT(settings)};
+    struct program_options program = {.name = "tessera-metad",
+                                      .group = "metad",
+                                      .usage = usage,
+                                      .settings = settings,
+                                      .setting_count = ARRAY_COUNT(settings)};
     enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
     if (outcome != SETTING_RUN) return outcome == SETTING_SHOWN ? 0 : 1;
     if (options.data == NULL) die("--data DIR is missing");

@@ -26,7 +26,7 @@ struct sqld {
         durability, event_scheduler, statement_bytes;
     bool is_embedded, is_ready, skip_networking, is_safe_mode;
     struct daemon daemon;
-    struct door *door; /* NULL: clients are this daemon's alone */
+    struct shared_listener *shared_listener; /* NULL: clients are this daemon's alone */
     struct front *front;
     char tls_path[4096], socket_path[4096], socket_address[SOCKET_ADDRESS_BYTES_MAX];
     char tcp_address[SOCKET_ADDRESS_BYTES_MAX], host_name[256];
@@ -156,13 +156,13 @@ static void sqld_listen(struct sqld *sqld, int fds_out[2]) {
 }
 
 /* What clients are told to connect to is the shared address then. */
-static void sqld_open_door(struct sqld *sqld) {
+static void sqld_open_shared_listener(struct sqld *sqld) {
     if (sqld->shared_socket == NULL) return;
     snprintf(sqld->socket_address, sizeof sqld->socket_address, "unix:%.100s", sqld->shared_socket);
     snprintf(sqld->tcp_address, sizeof sqld->tcp_address, "%.60s:%lu", sqld->bind_address,
              (unsigned long)sqld->shared_port);
     snprintf(sqld->port_text, sizeof sqld->port_text, "%lu", (unsigned long)sqld->shared_port);
-    sqld->door = door_open(&(struct door_options){
+    sqld->shared_listener = shared_listener_open(&(struct shared_listener_options){
         .loop = sqld->daemon.loop,
         .path = sqld->shared_socket,
         .address = sqld->tcp_address,
@@ -231,7 +231,7 @@ static void sqld_open_front(struct sqld *sqld, const int fds[2]) {
     });
     front_listen(sqld->front, fds[0]);
     if (fds[1] >= 0) front_listen(sqld->front, fds[1]);
-    if (sqld->door != NULL) front_share(sqld->front, sqld->door);
+    if (sqld->shared_listener != NULL) front_share(sqld->front, sqld->shared_listener);
 }
 
 static void sqld_check(struct sqld *sqld) {
@@ -250,7 +250,7 @@ static int sqld_serve(struct sqld *sqld) {
     tls_begin(); /* the front's worker may be making keys when we end */
     daemon_open(&sqld->daemon, &sqld->options, ROLE_SQL);
     sqld_listen(sqld, fds);
-    sqld_open_door(sqld);
+    sqld_open_shared_listener(sqld);
     if (sqld->tls_directory == NULL) {
         daemon_path(&sqld->daemon, "tls", sqld->tls_path);
         sqld->tls_directory = sqld->tls_path;
@@ -282,11 +282,11 @@ int main(int argument_count, char **arguments) {
     sqld_settings(&sqld, settings);
     sqld_shared_settings(&sqld, settings + OWN_SETTING_COUNT);
     daemon_settings(&sqld.options, settings + OWN_SETTING_COUNT + SHARED_SETTING_COUNT);
-    struct program program = {.name = "tessera-sqld",
-                              .group = "sqld",
-                              .usage = usage,
-                              .settings = settings,
-                              .setting_count = ARRAY_COUNT(settings)};
+    struct program_options program = {.name = "tessera-sqld",
+                                      .group = "sqld",
+                                      .usage = usage,
+                                      .settings = settings,
+                                      .setting_count = ARRAY_COUNT(settings)};
     enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
     if (outcome != SETTING_RUN) return outcome == SETTING_SHOWN ? 0 : 1;
     sqld_check(&sqld);

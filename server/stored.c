@@ -22,11 +22,11 @@ int main(int argument_count, char **arguments) {
     struct setting settings[DAEMON_SETTING_COUNT];
     struct stored stored = {0};
     daemon_settings(&options, settings);
-    struct program program = {.name = "tessera-stored",
-                              .group = "stored",
-                              .usage = usage,
-                              .settings = settings,
-                              .setting_count = ARRAY_COUNT(settings)};
+    struct program_options program = {.name = "tessera-stored",
+                                      .group = "stored",
+                                      .usage = usage,
+                                      .settings = settings,
+                                      .setting_count = ARRAY_COUNT(settings)};
     enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
     if (outcome != SETTING_RUN) return outcome == SETTING_SHOWN ? 0 : 1;
     if (options.data == NULL || options.meta == NULL || options.secret_file == NULL)

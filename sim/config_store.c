@@ -23,7 +23,7 @@ struct entries {
 
 struct watch {
     uint16_t node;
-    uint32_t life;
+    uint32_t generation;
     uint64_t tag;
     uint8_t *prefix;
     size_t prefix_size;
@@ -35,15 +35,15 @@ struct sim_config_store {
     struct watch *watches;
     uint32_t watch_count;
     enum sim_reach reach;
-    struct store_pair *answer; /* of the last perform; borrows from entries and payloads */
+    struct config_store_pair *answer; /* of the last perform; borrows from entries and payloads */
 };
 
 /* What travels in a SIM_STORE event: the operation with its slices in one block, or a watch's
  * news. */
 struct payload {
-    struct store_op op;
+    struct config_store_op op;
     bool is_news;
-    struct store_pair *pairs;
+    struct config_store_pair *pairs;
     uint8_t *block;
 };
 
@@ -154,7 +154,7 @@ static struct entry *entries_insert(struct entries *entries, struct slice key) {
     return &entries->items[place];
 }
 
-static void entries_put(struct entries *entries, const struct store_pair *pair) {
+static void entries_put(struct entries *entries, const struct config_store_pair *pair) {
     struct entry *entry = entries_find(entries, pair->key);
     if (pair->value.size == 0) {
         if (entry != NULL) entries_remove(entries, entry);
@@ -175,19 +175,19 @@ static bool has_prefix(struct slice key, struct slice prefix) {
 
 /* The operation with all its bytes in one block of memory that the event queue frees: the payload
  * comes first, then the pairs, then the bytes. */
-static struct payload *payload_make(const struct store_op *op, size_t *size_out) {
-    size_t size =
-        sizeof(struct payload) + op->pair_count * sizeof(struct store_pair) + op->prefix.size;
+static struct payload *payload_make(const struct config_store_op *op, size_t *size_out) {
+    size_t size = sizeof(struct payload) + op->pair_count * sizeof(struct config_store_pair) +
+                  op->prefix.size;
     for (uint32_t i = 0; i < op->pair_count; i++) {
         size += op->pairs[i].key.size + op->pairs[i].value.size;
     }
     struct payload *payload = calloc(1, size);
     CHECK(payload != NULL);
     payload->op = *op;
-    payload->pairs = (struct store_pair *)(payload + 1);
+    payload->pairs = (struct config_store_pair *)(payload + 1);
     struct writer writer =
         writer_of(payload->pairs + op->pair_count,
-                  size - sizeof *payload - op->pair_count * sizeof(struct store_pair));
+                  size - sizeof *payload - op->pair_count * sizeof(struct config_store_pair));
     payload->op.prefix.data = writer.at;
     writer_bytes(&writer, op->prefix);
     for (uint32_t i = 0; i < op->pair_count; i++) {
@@ -210,26 +210,26 @@ static void payload_push(struct sim_config_store *store, const struct watch *to,
     sim_push(store->sim, (struct sim_event){.at_us = sim_now(store->sim) + takes_us,
                                             .kind = SIM_STORE,
                                             .node = to->node,
-                                            .life = to->life,
+                                            .generation = to->generation,
                                             .payload = payload,
                                             .payload_size = size});
 }
 
-void sim_config_store_submit(struct sim_config_store *store, uint16_t node, uint32_t life,
-                             const struct store_op *op) {
+void sim_config_store_submit(struct sim_config_store *store, uint16_t node, uint32_t generation,
+                             const struct config_store_op *op) {
     size_t size;
     struct payload *payload = payload_make(op, &size);
-    struct watch to = {.node = node, .life = life};
+    struct watch to = {.node = node, .generation = generation};
     payload_push(store, &to, payload, size);
 }
 
-static void tell_watches(struct sim_config_store *store, const struct store_pair *pair) {
+static void tell_watches(struct sim_config_store *store, const struct config_store_pair *pair) {
     for (uint32_t i = 0; i < store->watch_count; i++) {
         const struct watch *watch = &store->watches[i];
         if (!has_prefix(pair->key, slice_of(watch->prefix, watch->prefix_size))) continue;
-        struct store_pair news = *pair;
+        struct config_store_pair news = *pair;
         news.revision = store->now.revision;
-        struct store_op op = {
+        struct config_store_op op = {
             .kind = STORE_WATCH, .tag = watch->tag, .pairs = &news, .pair_count = 1};
         size_t size;
         struct payload *payload = payload_make(&op, &size);
@@ -239,7 +239,7 @@ static void tell_watches(struct sim_config_store *store, const struct store_pair
 }
 
 static enum status perform_change(struct sim_config_store *store, const struct payload *payload) {
-    const struct store_op *op = &payload->op;
+    const struct config_store_op *op = &payload->op;
     for (uint32_t i = 0; i < op->pair_count; i++) {
         if (payload->pairs[i].revision == UINT64_MAX) continue;
         const struct entry *entry = entries_find(&store->now, payload->pairs[i].key);
@@ -255,14 +255,14 @@ static enum status perform_change(struct sim_config_store *store, const struct p
 }
 
 static void perform_read(struct sim_config_store *store, const struct payload *payload,
-                         struct store_done *done) {
+                         struct config_store_done *done) {
     free(store->answer);
     store->answer = calloc(MAX(store->now.count, 1u), sizeof *store->answer);
     CHECK(store->answer != NULL);
     for (uint32_t i = 0; i < store->now.count; i++) {
         const struct entry *entry = &store->now.items[i];
         if (!has_prefix(entry_key(entry), payload->op.prefix)) continue;
-        store->answer[done->pair_count++] = (struct store_pair){
+        store->answer[done->pair_count++] = (struct config_store_pair){
             entry_key(entry), slice_of(entry->value, entry->value_size), entry->revision};
     }
     done->pairs = store->answer;
@@ -273,8 +273,8 @@ static void perform_watch(struct sim_config_store *store, const struct sim_event
     store->watches = realloc(store->watches, (store->watch_count + 1) * sizeof *store->watches);
     CHECK(store->watches != NULL);
     store->watches[store->watch_count++] =
-        (struct watch){event->node, event->life, payload->op.tag, bytes_copy(payload->op.prefix),
-                       payload->op.prefix.size};
+        (struct watch){event->node, event->generation, payload->op.tag,
+                       bytes_copy(payload->op.prefix), payload->op.prefix.size};
 }
 
 static bool answer_is_lost(struct sim_config_store *store, const struct payload *payload) {
@@ -283,10 +283,10 @@ static bool answer_is_lost(struct sim_config_store *store, const struct payload 
 }
 
 void sim_config_store_perform(struct sim_config_store *store, const struct sim_event *event,
-                              struct store_done *done_out) {
+                              struct config_store_done *done_out) {
     struct payload *payload = event->payload;
-    const struct store_op *op = &payload->op;
-    *done_out = (struct store_done){.tag = op->tag, .kind = op->kind, .status = STATUS_OK};
+    const struct config_store_op *op = &payload->op;
+    *done_out = (struct config_store_done){.tag = op->tag, .kind = op->kind, .status = STATUS_OK};
     bool is_lost = answer_is_lost(store, payload);
     bool takes_effect =
         store->reach == SIM_REACHABLE && (!is_lost || random_chance(sim_random(store->sim), 0.5));

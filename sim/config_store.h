@@ -7,11 +7,11 @@
 
 struct sim_config_store *sim_config_store_open(struct sim *sim);
 void sim_config_store_close(struct sim_config_store *store);
-void sim_config_store_submit(struct sim_config_store *store, uint16_t node, uint32_t life,
-                             const struct store_op *op);
+void sim_config_store_submit(struct sim_config_store *store, uint16_t node, uint32_t generation,
+                             const struct config_store_op *op);
 /* The moment of the operation: it takes effect; done_out's pairs live until the next call. */
 void sim_config_store_perform(struct sim_config_store *store, const struct sim_event *event,
-                              struct store_done *done_out);
+                              struct config_store_done *done_out);
 /* Its node died meanwhile; a change may take effect all the same. */
 void sim_config_store_orphan(struct sim_config_store *store, const struct sim_event *event);
 /* Unreachable: every operation answers UNAVAILABLE or, for a change, UNKNOWN_OUTCOME. */

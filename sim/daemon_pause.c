@@ -12,13 +12,13 @@
 #define MOMENT_US    1000000
 #define META_PROCESS 0
 
-static void run_for(struct town *town, uint64_t us) {
-    uint64_t until_us = sim_now(town_sim(town)) + us;
-    while (sim_step(town_sim(town), until_us)) {}
+static void run_for(struct sim_cluster *sim_cluster, uint64_t us) {
+    uint64_t until_us = sim_now(sim_cluster_sim(sim_cluster)) + us;
+    while (sim_step(sim_cluster_sim(sim_cluster), until_us)) {}
 }
 
-static void run_a_while(struct town *town, struct random *random) {
-    run_for(town, random_range(random, STRETCH_US / 6, STRETCH_US));
+static void run_a_while(struct sim_cluster *sim_cluster, struct random *random) {
+    run_for(sim_cluster, random_range(random, STRETCH_US / 6, STRETCH_US));
 }
 
 static bool is_dangerous(const struct ddl_history *history) {
@@ -28,42 +28,45 @@ static bool is_dangerous(const struct ddl_history *history) {
 
 /* The dangerous pause begins while an INSERT sleeps that was planned without a rule, and ends just
  * after a rule was added. */
-static void await_danger(struct town *town) {
-    uint64_t end_us = sim_now(town_sim(town)) + MOMENT_US;
-    while (!is_dangerous(town_ddl_history(town)) && sim_step(town_sim(town), end_us)) {}
+static void await_danger(struct sim_cluster *sim_cluster) {
+    uint64_t end_us = sim_now(sim_cluster_sim(sim_cluster)) + MOMENT_US;
+    while (!is_dangerous(sim_cluster_ddl_history(sim_cluster)) &&
+           sim_step(sim_cluster_sim(sim_cluster), end_us)) {}
 }
 
-static void await_new_rule(struct town *town, uint32_t count) {
-    uint64_t end_us = sim_now(town_sim(town)) + MOMENT_US;
-    while (town_ddl_history(town)->rule_count == count && sim_step(town_sim(town), end_us)) {}
+static void await_new_rule(struct sim_cluster *sim_cluster, uint32_t count) {
+    uint64_t end_us = sim_now(sim_cluster_sim(sim_cluster)) + MOMENT_US;
+    while (sim_cluster_ddl_history(sim_cluster)->rule_count == count &&
+           sim_step(sim_cluster_sim(sim_cluster), end_us)) {}
 }
 
-bool daemon_pause_run(struct town *town, struct random *random) {
-    struct sim *sim = town_sim(town);
+bool daemon_pause_run(struct sim_cluster *sim_cluster, struct random *random) {
+    struct sim *sim = sim_cluster_sim(sim_cluster);
     uint32_t front = random_chance(random, 0.85); /* daemon 1 has the clients that break rules */
-    uint32_t process = town_process_of_front(town, front);
-    run_a_while(town, random);
-    if (front == 1) await_danger(town);
-    const struct cluster *paused = town_cluster(town, front), *other = town_cluster(town, !front);
+    uint32_t process = sim_cluster_process_of_front(sim_cluster, front);
+    run_a_while(sim_cluster, random);
+    if (front == 1) await_danger(sim_cluster);
+    const struct cluster *paused = sim_cluster_cluster(sim_cluster, front),
+                         *other = sim_cluster_cluster(sim_cluster, !front);
     if (paused == NULL || other == NULL || cluster_incarnation(paused) == 0) return false;
     uint32_t incarnation = cluster_incarnation(paused);
     bool loses_news = random_chance(random, 0.2);
-    uint32_t rule_count = town_ddl_history(town)->rule_count;
+    uint32_t rule_count = sim_cluster_ddl_history(sim_cluster)->rule_count;
     sim_pause(sim, process);
     if (loses_news) sim_cut(sim, META_PROCESS, process, SIM_CUT);
     uint64_t end_us = sim_now(sim) + VERDICT_US;
     while (!cluster_incarnation_is_over(other, incarnation) && sim_now(sim) < end_us)
-        run_for(town, LOOK_US);
+        run_for(sim_cluster, LOOK_US);
     bool is_dead = cluster_incarnation_is_over(other, incarnation);
     if (front == 1)
-        await_new_rule(town, rule_count);
+        await_new_rule(sim_cluster, rule_count);
     else
-        run_a_while(town, random);
+        run_a_while(sim_cluster, random);
     sim_resume(sim, process);
-    run_a_while(town, random);
+    run_a_while(sim_cluster, random);
     if (!loses_news) return is_dead;
     sim_cut(sim, META_PROCESS, process, SIM_HEAL);
     sim_break_connections(sim, process);
-    run_a_while(town, random);
+    run_a_while(sim_cluster, random);
     return is_dead;
 }

@@ -6,6 +6,6 @@
 
 /* Pauses one of two SQL daemons, lets the other one work for a while after the verdict, and resumes
  * it. All processes must be running. Returns whether the daemon was declared dead. */
-bool daemon_pause_run(struct town *town, struct random *random);
+bool daemon_pause_run(struct sim_cluster *sim_cluster, struct random *random);
 
 #endif

@@ -7,14 +7,14 @@
 #define RULE_LOOKS   6
 
 static struct history *told_of(const struct ddl_client *client) {
-    return client->talker.options.common.history;
+    return client->sql_client.options.common.history;
 }
 
 /* One pause in ten outlasts the seal of a table lock, so that its owner has to step back. */
 static void hold(struct ddl_client *client) {
-    struct random *random = &client->talker.random;
+    struct random *random = &client->sql_client.random;
     uint64_t us = random_below(random, HOLD_US_MAX);
-    talker_rest(&client->talker, random_chance(random, 0.1) ? 10 * us : us);
+    sql_client_rest(&client->sql_client, random_chance(random, 0.1) ? 10 * us : us);
 }
 
 /* ---- rules (DDL-CLIENT-1) ---- */
@@ -36,27 +36,27 @@ static const struct rule rules[] = {
 #define RULE_TRIGGER (&rules[3])
 
 static void break_rules(struct ddl_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     uint32_t id = ++client->history->row_count;
-    bool is_explicit = random_chance(&client->talker.random, 0.7) && say(&answer, "BEGIN");
-    client->history->inserter = &client->talker;
-    client->history->insert_since_us = client->talker.waiter.now_us;
+    bool is_explicit = random_chance(&client->sql_client.random, 0.7) && say(&answer, "BEGIN");
+    client->history->inserter = &client->sql_client;
+    client->history->insert_since_us = client->sql_client.waiter.now_us;
     (void)say(&answer, "INSERT INTO readings VALUES (%u, SLEEP(0.0%02u) - 1, 7)", id,
-              (unsigned)random_range(&client->talker.random, 10, 60));
+              (unsigned)random_range(&client->sql_client.random, 10, 60));
     if (is_explicit) (void)say(&answer, "COMMIT");
     client->history->inserter = NULL;
-    note(&client->talker, fate_of(&answer));
+    note(&client->sql_client, fate_of(&answer));
 }
 
 /* A rule is kept until the INSERT of a paused daemon has had its chance to break it. */
 static bool is_insert_overdue(const struct ddl_client *client) {
     const struct ddl_history *history = client->history;
-    return history->inserter != NULL && *client->talker.options.common.phase == WORKLOAD_BUSY &&
-           client->talker.waiter.now_us > history->insert_since_us + OVERDUE_US;
+    return history->inserter != NULL && *client->sql_client.options.common.phase == WORKLOAD_BUSY &&
+           client->sql_client.waiter.now_us > history->insert_since_us + OVERDUE_US;
 }
 
 static void watch_rule(struct ddl_client *client, const struct rule *rule) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     if (rule->broken_max == 1 &&
         !say(&answer, "INSERT INTO readings VALUES (%u, -1, NULL)", ++client->history->row_count))
         return;
@@ -71,8 +71,8 @@ static void watch_rule(struct ddl_client *client, const struct rule *rule) {
 
 /* A rule that an earlier turn left behind makes its ADD fail, and is dropped then. */
 static void change_rule(struct ddl_client *client) {
-    const struct rule *rule = &rules[random_below(&client->talker.random, ARRAY_COUNT(rules))];
-    struct answer answer = answer_to(&client->talker);
+    const struct rule *rule = &rules[random_below(&client->sql_client.random, ARRAY_COUNT(rules))];
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     (void)say(&answer, "DELETE FROM readings");
     bool is_in_force = say(&answer, "%s", rule->add);
     if (is_in_force && rule == RULE_TRIGGER) is_in_force = say(&answer, "DELETE FROM readings");
@@ -94,7 +94,7 @@ static void check_tally(struct ddl_client *client, int64_t tally, uint64_t ackno
                           (unsigned long)acknowledged);
 }
 
-static bool read_tally(struct ddl_client *client, struct answer *answer) {
+static bool read_tally(struct ddl_client *client, struct sql_client_answer *answer) {
     uint64_t acknowledged = client->history->increment_count;
     if (!say(answer, "SELECT n FROM tally WHERE id = 1") || answer->row_count != 1) return false;
     told_of(client)->reads++;
@@ -103,7 +103,7 @@ static bool read_tally(struct ddl_client *client, struct answer *answer) {
 }
 
 /* Writes the number after the one that `answer` has read. */
-static bool increment(struct ddl_client *client, struct answer *answer) {
+static bool increment(struct ddl_client *client, struct sql_client_answer *answer) {
     long next = (long)answer->numbers[0] + 1;
     hold(client);
     return say(answer, "UPDATE tally SET n = %ld WHERE id = 1", next);
@@ -112,7 +112,7 @@ static bool increment(struct ddl_client *client, struct answer *answer) {
 /* A deposed primary may answer a locking read, and only the commit finds that out (T10). So the
  * value counts only if the transaction commits. */
 static void increment_under_row_lock(struct ddl_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     bool is_whole = say(&answer, "BEGIN");
     uint64_t acknowledged = client->history->increment_count;
     is_whole = is_whole && say(&answer, "SELECT n FROM tally WHERE id = 1 FOR UPDATE") &&
@@ -126,11 +126,11 @@ static void increment_under_row_lock(struct ddl_client *client) {
         check_tally(client, tally, acknowledged);
         client->history->increment_count++;
     }
-    note(&client->talker, fate_of(&answer));
+    note(&client->sql_client, fate_of(&answer));
 }
 
 static void increment_under_table_lock(struct ddl_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     if (!say(&answer, "LOCK TABLES tally WRITE")) return;
     client->history->lock_count++;
     client->history->increment_count += read_tally(client, &answer) && increment(client, &answer);
@@ -138,8 +138,8 @@ static void increment_under_table_lock(struct ddl_client *client) {
 }
 
 static void read_twice(struct ddl_client *client) {
-    struct answer answer = answer_to(&client->talker);
-    bool is_global = random_chance(&client->talker.random, 0.3);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
+    bool is_global = random_chance(&client->sql_client.random, 0.3);
     if (!say(&answer, is_global ? "FLUSH TABLES WITH READ LOCK" : "LOCK TABLES tally READ")) return;
     client->history->lock_count++;
     bool is_read = read_tally(client, &answer);
@@ -154,15 +154,15 @@ static void read_twice(struct ddl_client *client) {
 }
 
 static void copy_tally(struct ddl_client *client) {
-    struct answer answer = answer_to(&client->talker);
-    const char *type = random_chance(&client->talker.random, 0.5) ? "INT" : "BIGINT";
+    struct sql_client_answer answer = answer_to(&client->sql_client);
+    const char *type = random_chance(&client->sql_client.random, 0.5) ? "INT" : "BIGINT";
     told_of(client)->changes += say(&answer, "ALTER TABLE tally MODIFY n %s", type);
 }
 
 /* ---- pairs (DDL-CLIENT-4) ---- */
 
 static void insert_pair(struct ddl_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     bool is_whole = say(&answer, "BEGIN");
     for (uint32_t i = 0; i < 2 && is_whole; i++) {
         is_whole = say(&answer, "INSERT INTO pairs VALUES (%u)", ++client->history->row_count);
@@ -173,11 +173,11 @@ static void insert_pair(struct ddl_client *client) {
         return;
     }
     (void)say(&answer, "COMMIT");
-    note(&client->talker, fate_of(&answer));
+    note(&client->sql_client, fate_of(&answer));
 }
 
 static void truncate_pairs(struct ddl_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     if (say(&answer, "SELECT COUNT(*) FROM pairs") && answer.numbers[0] % 2 != 0)
         history_violation(told_of(client), FOUND_TABLE_LOCK, "sql: half of a pair among %ld rows",
                           (long)answer.numbers[0]);
@@ -187,7 +187,7 @@ static void truncate_pairs(struct ddl_client *client) {
 /* ---- the client ---- */
 
 static void make_tables(struct ddl_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     bool is_made =
         say(&answer, "CREATE DATABASE IF NOT EXISTS locks") && say(&answer, "USE locks") &&
         say(&answer, "CREATE TABLE IF NOT EXISTS units (id INT PRIMARY KEY)") &&
@@ -197,32 +197,32 @@ static void make_tables(struct ddl_client *client) {
         say(&answer, "CREATE TABLE IF NOT EXISTS pairs (id INT PRIMARY KEY)");
     if (!is_made) return;
     (void)say(&answer, "INSERT INTO tally VALUES (1, 0)");
-    client->talker.is_at_home = answer.error == 0 || answer.error == ER_DUP_ENTRY;
+    client->sql_client.is_at_home = answer.error == 0 || answer.error == ER_DUP_ENTRY;
 }
 
-static void ddl_turn(struct talker *talker) {
+static void ddl_turn(struct sql_client *sql_client) {
     static void (*const lockers[])(struct ddl_client * client) = {
         increment_under_table_lock, increment_under_table_lock, read_twice, copy_tally,
         truncate_pairs};
-    struct ddl_client *client = CONTAINER_OF(talker, struct ddl_client, talker);
-    const struct workload_options *options = &talker->options.common;
+    struct ddl_client *client = CONTAINER_OF(sql_client, struct ddl_client, sql_client);
+    const struct workload_options *options = &sql_client->options.common;
     if (*options->phase == WORKLOAD_AUDIT) return;
-    if (!talker->is_at_home)
+    if (!sql_client->is_at_home)
         make_tables(client);
     else if (client->role == DDL_ROLE_LOCKS)
-        lockers[random_below(&talker->random, ARRAY_COUNT(lockers))](client);
+        lockers[random_below(&sql_client->random, ARRAY_COUNT(lockers))](client);
     else if (client->role == DDL_ROLE_TRANSACTIONS)
-        (random_chance(&talker->random, 0.6) ? increment_under_row_lock : insert_pair)(client);
+        (random_chance(&sql_client->random, 0.6) ? increment_under_row_lock : insert_pair)(client);
     else
         (options->makes_tables ? change_rule : break_rules)(client);
 }
 
-void ddl_client_open(struct ddl_client *client, const struct talker_options *options,
+void ddl_client_open(struct ddl_client *client, const struct sql_client_options *options,
                      struct ddl_history *history, enum ddl_role role) {
     *client = (struct ddl_client){.history = history, .role = role};
-    struct talker_options own = *options;
+    struct sql_client_options own = *options;
     if (role == DDL_ROLE_RULES && !options->common.makes_tables) history->inserter = NULL;
     own.pause_us_max = PAUSE_US_MAX;
     own.turn = ddl_turn;
-    talker_open(&client->talker, &own);
+    sql_client_open(&client->sql_client, &own);
 }

@@ -28,20 +28,20 @@ struct ddl_history {
     uint32_t rule_count;      /* rules that were added */
     bool has_rule;            /* from the end of its ADD to the end of its DROP */
     /* The client that breaks rules, while it is in an INSERT. Valid while its daemon runs. */
-    const struct talker *inserter;
+    const struct sql_client *inserter;
     uint64_t insert_since_us;
     uint32_t row_count; /* ids that were given out */
 };
 
 struct ddl_client {
-    struct talker talker;
+    struct sql_client sql_client;
     struct ddl_history *history;
     enum ddl_role role;
 };
 
 /* The client of DDL_ROLE_RULES changes the rules if options->common.makes_tables is set, and
  * otherwise tries to break them. */
-void ddl_client_open(struct ddl_client *client, const struct talker_options *options,
+void ddl_client_open(struct ddl_client *client, const struct sql_client_options *options,
                      struct ddl_history *history, enum ddl_role role);
 
 #endif

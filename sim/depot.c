@@ -11,12 +11,12 @@
 #define HEAP_PIECE    200
 #define DDL_BURST     12
 
-static struct depot_client *depot_client_of(struct talker *talker) {
-    return CONTAINER_OF(talker, struct depot_client, talker);
+static struct depot_client *depot_client_of(struct sql_client *sql_client) {
+    return CONTAINER_OF(sql_client, struct depot_client, sql_client);
 }
 
 static struct history *told(const struct depot_client *client) {
-    return client->talker.options.common.history;
+    return client->sql_client.options.common.history;
 }
 
 /* ---- parcels ---- */
@@ -48,7 +48,7 @@ static void body_append(struct buffer *text, uint32_t stamp, uint32_t size) {
 /* The format with the id for #, the stamp that is tried for $, and its body for @. */
 static struct slice parcel_text(struct depot_client *client, uint32_t id, const char *format) {
     uint32_t stamp = client->history->parcels[id].next;
-    struct buffer text = buffer_of(&client->talker.arena);
+    struct buffer text = buffer_of(&client->sql_client.arena);
     for (; *format != 0; format++) {
         if (*format == '#')
             buffer_printf(&text, "%u", id);
@@ -72,7 +72,8 @@ static void parcel_try(struct depot_client *client, uint32_t id, uint32_t next) 
 }
 
 /* `answer` is of an autocommit statement, or of the COMMIT. */
-static void parcel_settle(struct depot_client *client, uint32_t id, const struct answer *answer) {
+static void parcel_settle(struct depot_client *client, uint32_t id,
+                          const struct sql_client_answer *answer) {
     struct depot_parcel *parcel = &client->history->parcels[id];
     enum fate fate = fate_of(answer);
     parcel->fate = (uint8_t)fate;
@@ -84,27 +85,27 @@ static void parcel_send(struct depot_client *client) {
     if (history->parcel_count == DEPOT_PARCELS_MAX) return;
     uint32_t id = history->parcel_count++;
     parcel_try(client, id, stamp_draw(client));
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     (void)say_text(&answer, parcel_text(client, id, "INSERT INTO parcel VALUES (#, $, '@')"));
     parcel_settle(client, id, &answer);
     if (client->own_count < DEPOT_OWN_MAX)
         client->own[client->own_count++] = id;
     else
-        client->own[random_below(&client->talker.random, DEPOT_OWN_MAX)] = id;
-    note(&client->talker, fate_of(&answer));
+        client->own[random_below(&client->sql_client.random, DEPOT_OWN_MAX)] = id;
+    note(&client->sql_client, fate_of(&answer));
 }
 
 /* One of its own whose place is known; false: none. */
 static bool parcel_pick(struct depot_client *client, uint32_t *id_out) {
     if (client->own_count == 0) return false;
-    *id_out = client->own[random_below(&client->talker.random, client->own_count)];
+    *id_out = client->own[random_below(&client->sql_client.random, client->own_count)];
     uint8_t fate = client->history->parcels[*id_out].fate;
     return fate == FATE_DONE || fate == FATE_ABSENT;
 }
 
 /* (DEPOT-1), by the count: `rows` are there. */
 static void parcel_count_check(struct depot_client *client, uint32_t id, uint64_t rows,
-                               const struct answer *answer) {
+                               const struct sql_client_answer *answer) {
     if (fate_of(answer) != FATE_DONE || answer->affected == rows) return;
     history_violation(told(client), FOUND_COUNT,
                       "depot: parcel %u: %lu rows changed instead of %lu", id,
@@ -116,12 +117,12 @@ static void parcel_replace(struct depot_client *client) {
     if (!parcel_pick(client, &id)) return;
     if (client->history->parcels[id].stamp == 0) return;
     parcel_try(client, id, stamp_draw(client));
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     (void)say_text(&answer,
                    parcel_text(client, id, "UPDATE parcel SET stamp = $, body = '@' WHERE id = #"));
     parcel_settle(client, id, &answer);
     parcel_count_check(client, id, 1, &answer);
-    note(&client->talker, fate_of(&answer));
+    note(&client->sql_client, fate_of(&answer));
 }
 
 static void parcel_remove(struct depot_client *client) {
@@ -129,11 +130,11 @@ static void parcel_remove(struct depot_client *client) {
     if (!parcel_pick(client, &id)) return;
     uint64_t rows = client->history->parcels[id].stamp != 0;
     parcel_try(client, id, 0);
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     (void)say(&answer, "DELETE FROM parcel WHERE id = %u", id);
     parcel_settle(client, id, &answer);
     parcel_count_check(client, id, rows, &answer);
-    note(&client->talker, fate_of(&answer));
+    note(&client->sql_client, fate_of(&answer));
 }
 
 static bool body_is_of(const struct depot_client *client, uint32_t stamp, const int64_t *numbers) {
@@ -165,7 +166,7 @@ static void parcel_check(struct depot_client *client, uint32_t id, const int64_t
 static void parcel_look(struct depot_client *client) {
     uint32_t id;
     if (!parcel_pick(client, &id)) return;
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     const char *toil = id % 2 == 0 ? " AND body NOT LIKE '%~%'" : ""; /* which no body has */
     if (!say(&answer, PARCEL_COLUMNS "FROM parcel WHERE id = %u%s", id, toil)) return;
     told(client)->reads++;
@@ -175,7 +176,8 @@ static void parcel_look(struct depot_client *client) {
 /* ---- the crowd ---- */
 
 /* DEPOT-2 */
-static bool crowd_look(struct depot_client *client, struct answer *answer, int64_t *wave_out) {
+static bool crowd_look(struct depot_client *client, struct sql_client_answer *answer,
+                       int64_t *wave_out) {
     if (!say(answer, "SELECT COUNT(*), MIN(wave), MAX(wave) FROM crowd")) return false;
     told(client)->snapshots++;
     const int64_t *numbers = answer->numbers;
@@ -192,12 +194,12 @@ static bool crowd_look(struct depot_client *client, struct answer *answer, int64
 /* Undoes a second and perhaps a third change of all rows, and keeps the first. The read that
  * follows at once must not see any row of the undone waves. The snapshot is taken first, because
  * waiting for it would give the undo time to finish. */
-static bool crowd_undo_half(struct depot_client *client, struct answer *answer) {
+static bool crowd_undo_half(struct depot_client *client, struct sql_client_answer *answer) {
     static const char change[] = "UPDATE crowd SET wave = wave + 1000, pad = REPEAT('z', 20)";
     int64_t wave;
     bool is_whole =
         crowd_look(client, answer, &wave) && say(answer, "SAVEPOINT half") && say(answer, change);
-    if (is_whole && random_chance(&client->talker.random, 0.3))
+    if (is_whole && random_chance(&client->sql_client.random, 0.3))
         is_whole =
             say(answer, "SAVEPOINT more") && say(answer, change) && say(answer, "ROLLBACK TO more");
     return is_whole && say(answer, "ROLLBACK TO half") && crowd_look(client, answer, &wave);
@@ -205,8 +207,8 @@ static bool crowd_undo_half(struct depot_client *client, struct answer *answer) 
 
 /* DEPOT-6 */
 static void crowd_move(struct depot_client *client) {
-    struct answer answer = answer_to(&client->talker);
-    struct random *random = &client->talker.random;
+    struct sql_client_answer answer = answer_to(&client->sql_client);
+    struct random *random = &client->sql_client.random;
     int64_t wave;
     if (!client->has_crowd && (!crowd_look(client, &answer, &wave) || !client->has_crowd)) return;
     bool is_whole = say(&answer, "BEGIN") && say(&answer, "UPDATE crowd SET wave = wave + 1");
@@ -218,15 +220,16 @@ static void crowd_move(struct depot_client *client) {
     }
     (void)say(&answer, "COMMIT");
     client->history->waves += fate_of(&answer) == FATE_DONE;
-    note(&client->talker, fate_of(&answer));
+    note(&client->sql_client, fate_of(&answer));
 }
 
 /* DEPOT-5 */
 static void stand_idle(struct depot_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     int64_t before, after;
     bool is_whole = say(&answer, "BEGIN") && crowd_look(client, &answer, &before);
-    if (is_whole) talker_rest(&client->talker, random_below(&client->talker.random, IDLE_US_MAX));
+    if (is_whole)
+        sql_client_rest(&client->sql_client, random_below(&client->sql_client.random, IDLE_US_MAX));
     is_whole = is_whole && crowd_look(client, &answer, &after);
     if (is_whole && before != after)
         history_violation(told(client), FOUND_SNAPSHOT,
@@ -239,7 +242,7 @@ static void stand_idle(struct depot_client *client) {
 
 /* DEPOT-3 */
 static void prize_look(struct depot_client *client, int prize) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     if (!say(&answer, "SELECT version, token FROM prize WHERE id = %d", prize)) return;
     client->versions[prize] = answer.numbers[0];
     int64_t token = answer.numbers[1];
@@ -251,11 +254,11 @@ static void prize_look(struct depot_client *client, int prize) {
 
 static void prize_try(struct depot_client *client) {
     struct depot_history *history = client->history;
-    int prize = (int)random_below(&client->talker.random, DEPOT_PRIZES);
+    int prize = (int)random_below(&client->sql_client.random, DEPOT_PRIZES);
     if (history->token_count + 1 == DEPOT_TOKENS_MAX) return;
     uint32_t token = ++history->token_count;
     history->tokens[token] = FATE_TRYING; /* TALKER-1 */
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     (void)say(&answer,
               "UPDATE prize SET version = version + 1, token = %u WHERE id = %d AND version = %ld",
               token, prize, (long)client->versions[prize]);
@@ -263,7 +266,7 @@ static void prize_try(struct depot_client *client) {
     if (fate == FATE_DONE && answer.affected == 0) fate = FATE_ABSENT; /* it believes the count */
     history->tokens[token] = (uint8_t)fate;
     history->prizes += fate == FATE_DONE;
-    note(&client->talker, fate);
+    note(&client->sql_client, fate);
     if (fate == FATE_DONE)
         client->versions[prize]++;
     else
@@ -273,7 +276,7 @@ static void prize_try(struct depot_client *client) {
 /* ---- heaps ---- */
 
 /* Doubles until it is refused or large; how many rows there are. */
-static uint64_t heap_fill(struct depot_client *client, struct answer *answer) {
+static uint64_t heap_fill(struct depot_client *client, struct sql_client_answer *answer) {
     uint64_t rows = 1;
     if (!say(answer, "INSERT INTO heap%u VALUES (0, REPEAT('h', %u))", client->heap,
              body_bytes(client->heap, client->value_bytes_max)))
@@ -288,7 +291,7 @@ static uint64_t heap_fill(struct depot_client *client, struct answer *answer) {
 
 /* In pieces: one transaction that deletes more rows than the reserve has room for is refused where
  * memory is full (See NOTES: Full memory). */
-static bool heap_delete(struct depot_client *client, struct answer *answer) {
+static bool heap_delete(struct depot_client *client, struct sql_client_answer *answer) {
     do {
         if (!say(answer, "DELETE FROM heap%u LIMIT %d", client->heap, HEAP_PIECE)) return false;
     } while (answer->affected > 0);
@@ -297,8 +300,8 @@ static bool heap_delete(struct depot_client *client, struct answer *answer) {
 
 /* DEPOT-4: only what fitted at once is asked for again, and only where nobody else takes the
  * room. */
-static void heap_empty(struct depot_client *client, struct answer *answer) {
-    bool is_emptied = random_chance(&client->talker.random, 0.5)
+static void heap_empty(struct depot_client *client, struct sql_client_answer *answer) {
+    bool is_emptied = random_chance(&client->sql_client.random, 0.5)
                           ? say(answer, "TRUNCATE TABLE heap%u", client->heap)
                           : heap_delete(client, answer);
     client->history->emptied += is_emptied;
@@ -308,7 +311,7 @@ static void heap_empty(struct depot_client *client, struct answer *answer) {
                           client->heap, (long)answer->numbers[0]);
 }
 
-static void heap_make(struct depot_client *client, struct answer *answer) {
+static void heap_make(struct depot_client *client, struct sql_client_answer *answer) {
     uint32_t heap = ++client->history->heap_count;
     /* Keys of several sizes: rows and versions share cells of each size. */
     bool is_made =
@@ -319,24 +322,24 @@ static void heap_make(struct depot_client *client, struct answer *answer) {
 }
 
 static void heap_use(struct depot_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     if (client->heap == 0) {
         heap_make(client, &answer);
         return;
     }
     (void)heap_fill(client, &answer);
     heap_empty(client, &answer);
-    if (!random_chance(&client->talker.random, 0.3)) return;
+    if (!random_chance(&client->sql_client.random, 0.3)) return;
     if (say(&answer, "DROP TABLE heap%u", client->heap)) client->heap = 0;
 }
 
 /* Changes of the schema in numbers. */
 static void heap_turn_over(struct depot_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     for (uint32_t i = 0; i < DDL_BURST; i++) {
         if (client->heap == 0) heap_make(client, &answer);
         if (client->heap == 0) return;
-        if (random_chance(&client->talker.random, 0.5))
+        if (random_chance(&client->sql_client.random, 0.5))
             (void)say(&answer, "TRUNCATE TABLE heap%u", client->heap);
         else if (say(&answer, "DROP TABLE heap%u", client->heap))
             client->heap = 0;
@@ -347,7 +350,7 @@ static void heap_turn_over(struct depot_client *client) {
 /* ---- making and auditing ---- */
 
 /* All of it or, where no record is that long, nothing. */
-static void crowd_fill(struct depot_client *client, struct answer *answer) {
+static void crowd_fill(struct depot_client *client, struct sql_client_answer *answer) {
     if (!say(answer, "SELECT COUNT(*) FROM crowd") || answer->numbers[0] > 0) return;
     bool is_whole = say(answer, "BEGIN") && say(answer, "INSERT INTO crowd VALUES (0, 0, 'pad')");
     for (uint32_t rows = 1; is_whole && rows < client->crowd_rows; rows *= 2)
@@ -358,7 +361,7 @@ static void crowd_fill(struct depot_client *client, struct answer *answer) {
 }
 
 static void make_tables(struct depot_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     bool is_made =
         say(&answer, "CREATE DATABASE IF NOT EXISTS depot") && say(&answer, "USE depot") &&
         say(&answer, "CREATE TABLE IF NOT EXISTS parcel (id INT PRIMARY KEY, stamp INT NOT NULL, "
@@ -371,11 +374,11 @@ static void make_tables(struct depot_client *client) {
     for (int i = 0; i < DEPOT_PRIZES; i++)
         (void)say(&answer, "INSERT INTO prize VALUES (%d, 0, 0)", i);
     crowd_fill(client, &answer);
-    client->talker.is_at_home = true;
+    client->sql_client.is_at_home = true;
 }
 
-static void audit_parcel(struct talker *talker, const int64_t *numbers) {
-    struct depot_client *client = depot_client_of(talker);
+static void audit_parcel(struct sql_client *sql_client, const int64_t *numbers) {
+    struct depot_client *client = depot_client_of(sql_client);
     if (numbers[0] < 0 || numbers[0] >= client->history->parcel_count) {
         history_violation(told(client), FOUND_GHOST, "depot: parcel %ld was never sent",
                           (long)numbers[0]);
@@ -387,7 +390,7 @@ static void audit_parcel(struct talker *talker, const int64_t *numbers) {
 
 static void audit(struct depot_client *client) {
     struct depot_history *history = client->history;
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     int64_t wave;
     for (uint32_t id = 0; id < history->parcel_count; id++) history->parcels[id].is_seen = false;
     answer.visit = audit_parcel;
@@ -409,17 +412,17 @@ static void act_by_chance(struct depot_client *client) {
         parcel_look, prize_try,   prize_try,      prize_try,      crowd_move,
         stand_idle,  heap_use,    heap_turn_over};
     if (client->only_writes)
-        writes[random_below(&client->talker.random, ARRAY_COUNT(writes))](client);
+        writes[random_below(&client->sql_client.random, ARRAY_COUNT(writes))](client);
     else
-        actions[random_below(&client->talker.random, ARRAY_COUNT(actions))](client);
+        actions[random_below(&client->sql_client.random, ARRAY_COUNT(actions))](client);
 }
 
-static void depot_turn(struct talker *talker) {
-    struct depot_client *client = depot_client_of(talker);
-    const struct workload_options *options = &talker->options.common;
+static void depot_turn(struct sql_client *sql_client) {
+    struct depot_client *client = depot_client_of(sql_client);
+    const struct workload_options *options = &sql_client->options.common;
     bool audits = *options->phase == WORKLOAD_AUDIT;
     if (audits && (!options->audits || client->history->is_audited)) return;
-    if (!talker->is_at_home)
+    if (!sql_client->is_at_home)
         make_tables(client);
     else if (audits)
         audit(client);
@@ -432,8 +435,8 @@ void depot_client_open(struct depot_client *client, const struct depot_options *
                                     .value_bytes_max = options->value_bytes_max,
                                     .crowd_rows = options->crowd_rows,
                                     .only_writes = options->only_writes};
-    struct talker_options talker = options->talker;
-    talker.pause_us_max = PAUSE_US_MAX;
-    talker.turn = depot_turn;
-    talker_open(&client->talker, &talker);
+    struct sql_client_options sql_client = options->sql_client;
+    sql_client.pause_us_max = PAUSE_US_MAX;
+    sql_client.turn = depot_turn;
+    sql_client_open(&client->sql_client, &sql_client);
 }

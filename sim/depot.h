@@ -46,7 +46,7 @@ struct depot_history {
 };
 
 struct depot_client {
-    struct talker talker;
+    struct sql_client sql_client;
     struct depot_history *history;
     uint32_t value_bytes_max, crowd_rows;
     bool only_writes;                       /* all day, without a SELECT */
@@ -57,7 +57,7 @@ struct depot_client {
 };
 
 struct depot_options {
-    struct talker_options talker; /* pause and turn are the depot's own */
+    struct sql_client_options sql_client; /* pause and turn are the depot's own */
     struct depot_history *history;
     uint32_t value_bytes_max, crowd_rows;
     bool only_writes;

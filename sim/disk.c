@@ -193,7 +193,7 @@ static uint64_t done_at_us(struct sim_disk *disk, const struct disk_op *op, uint
     return *free_us;
 }
 
-void sim_disk_submit(struct sim_disk *disk, uint16_t node, uint32_t life,
+void sim_disk_submit(struct sim_disk *disk, uint16_t node, uint32_t generation,
                      const struct disk_op *op) {
     struct payload *payload = malloc(sizeof *payload + op->bytes.size);
     CHECK(payload != NULL);
@@ -207,7 +207,7 @@ void sim_disk_submit(struct sim_disk *disk, uint16_t node, uint32_t life,
     sim_push(disk->sim, (struct sim_event){.at_us = done_at_us(disk, op, takes_us),
                                            .kind = SIM_DISK,
                                            .node = node,
-                                           .life = life,
+                                           .generation = generation,
                                            .payload = payload,
                                            .payload_size = sizeof *payload + op->bytes.size});
 }

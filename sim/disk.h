@@ -10,7 +10,8 @@ struct sim_disk;
 struct sim_disk *sim_disk_open(struct sim *sim);
 void sim_disk_close(struct sim_disk *disk);
 /* Begins the operation of `node`; its done event comes later through the queue. */
-void sim_disk_submit(struct sim_disk *disk, uint16_t node, uint32_t life, const struct disk_op *op);
+void sim_disk_submit(struct sim_disk *disk, uint16_t node, uint32_t generation,
+                     const struct disk_op *op);
 /* The operation's moment has come: it takes effect and `done_out` is filled; bytes live until the
  * next call. false: it failed, which ends the process (D3). */
 bool sim_disk_perform(struct sim_disk *disk, const void *payload, struct disk_done *done_out);

@@ -9,13 +9,13 @@
 #define VERDICT_US   4500000 /* meta declares any silent process dead within this time */
 #define UNNOTICED_US 800000
 
-void link_cuts_open(struct link_cuts *cuts, struct town *town) {
-    *cuts = (struct link_cuts){.town = town};
-    random_open(&cuts->random, town_options(town)->seed ^ 0x11c07);
+void link_cuts_open(struct link_cuts *cuts, struct sim_cluster *sim_cluster) {
+    *cuts = (struct link_cuts){.sim_cluster = sim_cluster};
+    random_open(&cuts->random, sim_cluster_options(sim_cluster)->seed ^ 0x11c07);
 }
 
 static void link_cut(struct link_cuts *cuts, uint32_t a, uint32_t b, uint64_t us) {
-    struct sim *sim = town_sim(cuts->town);
+    struct sim *sim = sim_cluster_sim(cuts->sim_cluster);
     if (a == b) return;
     sim_cut(sim, a, b, SIM_CUT);
     sim_cut(sim, b, a, SIM_CUT);
@@ -25,7 +25,7 @@ static void link_cut(struct link_cuts *cuts, uint32_t a, uint32_t b, uint64_t us
 
 /* TCP does not lose a part of a stream, so a healed link starts with a new connection. */
 static void heal_until(struct link_cuts *cuts, uint64_t until_us) {
-    struct sim *sim = town_sim(cuts->town);
+    struct sim *sim = sim_cluster_sim(cuts->sim_cluster);
     for (uint32_t a = 0; a < SIM_PROCESSES_MAX; a++) {
         for (uint32_t b = a + 1; b < SIM_PROCESSES_MAX; b++) {
             if (cuts->heal_at_us[a][b] == 0 || cuts->heal_at_us[a][b] > until_us) continue;
@@ -40,7 +40,7 @@ static void heal_until(struct link_cuts *cuts, uint64_t until_us) {
 void link_cuts_heal_all(struct link_cuts *cuts) { heal_until(cuts, UINT64_MAX); }
 
 static void run_for(struct link_cuts *cuts, uint64_t us) {
-    struct sim *sim = town_sim(cuts->town);
+    struct sim *sim = sim_cluster_sim(cuts->sim_cluster);
     uint64_t end_us = sim_now(sim) + us;
     while (sim_step(sim, end_us)) {}
 }
@@ -49,39 +49,42 @@ static void run_for(struct link_cuts *cuts, uint64_t us) {
 static uint32_t some_process_of(struct link_cuts *cuts, uint64_t stores) {
     uint64_t skip = random_below(&cuts->random, (uint64_t)__builtin_popcountll(stores));
     for (; skip > 0; skip--) stores &= stores - 1;
-    return town_process_of_store(cuts->town, (uint32_t)__builtin_ctzll(stores));
+    return sim_cluster_process_of_store(cuts->sim_cluster, (uint32_t)__builtin_ctzll(stores));
 }
 
 static uint32_t some_front_process(struct link_cuts *cuts) {
-    uint64_t front = random_below(&cuts->random, town_options(cuts->town)->front_count);
-    return town_process_of_front(cuts->town, (uint32_t)front);
+    uint64_t front =
+        random_below(&cuts->random, sim_cluster_options(cuts->sim_cluster)->front_count);
+    return sim_cluster_process_of_front(cuts->sim_cluster, (uint32_t)front);
 }
 
 /* One storage node is replaced and does not learn of it. A node of the other group misses the news
  * too, so it goes on asking the deposed primary. When the new primary is told to commit a
  * branch, that node loses its links to both sides of the decision, so it misses the outcome too. */
 static void depose_unnoticed(struct link_cuts *cuts) {
-    struct town *town = cuts->town;
-    struct sim *sim = town_sim(town);
-    uint32_t side = (uint32_t)random_below(&cuts->random, 2), deaths = town_deaths(town);
-    uint64_t group = town_group(town, side), other_group = town_group(town, 1 - side);
+    struct sim_cluster *sim_cluster = cuts->sim_cluster;
+    struct sim *sim = sim_cluster_sim(sim_cluster);
+    uint32_t side = (uint32_t)random_below(&cuts->random, 2),
+             deaths = sim_cluster_deaths(sim_cluster);
+    uint64_t group = sim_cluster_group(sim_cluster, side),
+             other_group = sim_cluster_group(sim_cluster, 1 - side);
     if (__builtin_popcountll(group) != 2 || other_group == 0) return;
-    uint32_t deposed = some_process_of(cuts, group), asker = some_process_of(cuts, other_group);
+    uint32_t deposed = some_process_of(cuts, group), requester = some_process_of(cuts, other_group);
     uint32_t successor = deposed;
     while (successor == deposed) successor = some_process_of(cuts, group);
     link_cut(cuts, deposed, successor, CUT_US_MAX);
     link_cut(cuts, deposed, META_PROCESS, CUT_US_MAX);
     uint64_t end_us = sim_now(sim) + VERDICT_US;
-    while (town_deaths(town) == deaths && sim_step(sim, end_us)) {}
-    link_cut(cuts, asker, META_PROCESS, CUT_US_MAX);
-    const struct checker *checker = town_checker(town);
+    while (sim_cluster_deaths(sim_cluster) == deaths && sim_step(sim, end_us)) {}
+    link_cut(cuts, requester, META_PROCESS, CUT_US_MAX);
+    const struct checker *checker = sim_cluster_checker(sim_cluster);
     uint64_t commits = checker->xa_commits;
     end_us = sim_now(sim) + UNNOTICED_US;
     while (checker->xa_commits == commits && sim_step(sim, end_us)) {}
     if (checker->xa_commits != commits) {
         uint32_t front = checker->xa_commit_from - NODE_SQL_FIRST;
-        link_cut(cuts, asker, successor, CUT_US_MAX);
-        link_cut(cuts, asker, town_process_of_front(town, front), CUT_US_MAX);
+        link_cut(cuts, requester, successor, CUT_US_MAX);
+        link_cut(cuts, requester, sim_cluster_process_of_front(sim_cluster, front), CUT_US_MAX);
     }
     run_for(cuts, UNNOTICED_US);
     link_cuts_heal_all(cuts);
@@ -90,24 +93,26 @@ static void depose_unnoticed(struct link_cuts *cuts) {
 /* A SQL daemon is declared dead and does not learn of it. Most storage nodes miss the news too, so
  * they go on accepting the daemon's writes. */
 static void declare_dead_unnoticed(struct link_cuts *cuts) {
-    struct town *town = cuts->town;
-    struct sim *sim = town_sim(town);
-    const struct lock_history *history = town_lock_history(town);
+    struct sim_cluster *sim_cluster = cuts->sim_cluster;
+    struct sim *sim = sim_cluster_sim(sim_cluster);
+    const struct lock_history *history = sim_cluster_lock_history(sim_cluster);
     uint32_t live_count = history->live_count;
     link_cut(cuts, some_front_process(cuts), META_PROCESS, CUT_US_MAX);
     uint64_t end_us = sim_now(sim) + VERDICT_US;
     while (history->live_count >= live_count && sim_step(sim, end_us)) {}
-    for (uint32_t store = 0; store < town_options(town)->store_count; store++) {
-        bool is_system = NODE_STORAGE_FIRST + store == town_checker(town)->system_node;
+    for (uint32_t store = 0; store < sim_cluster_options(sim_cluster)->store_count; store++) {
+        bool is_system =
+            NODE_STORAGE_FIRST + store == sim_cluster_checker(sim_cluster)->system_node;
         if (random_chance(&cuts->random, is_system ? 0.1 : 0.9))
-            link_cut(cuts, town_process_of_store(town, store), META_PROCESS, CUT_US_MAX);
+            link_cut(cuts, sim_cluster_process_of_store(sim_cluster, store), META_PROCESS,
+                     CUT_US_MAX);
     }
     run_for(cuts, UNNOTICED_US);
     link_cuts_heal_all(cuts);
 }
 
 void link_cuts_begin(struct link_cuts *cuts) {
-    const struct town_options *options = town_options(cuts->town);
+    const struct sim_cluster_options *options = sim_cluster_options(cuts->sim_cluster);
     if (!options->has_link_cuts || !(options->has_xa_clients || options->has_lock_clients)) return;
     run_for(cuts, WARM_UP_US);
     if (options->has_xa_clients) depose_unnoticed(cuts);
@@ -117,9 +122,10 @@ void link_cuts_begin(struct link_cuts *cuts) {
 
 void link_cuts_step(struct link_cuts *cuts) {
     struct random *random = &cuts->random;
-    heal_until(cuts, sim_now(town_sim(cuts->town)));
-    if (!town_options(cuts->town)->has_link_cuts || !random_chance(random, 0.4)) return;
-    uint32_t a = (uint32_t)random_below(random, town_process_count(cuts->town));
-    uint32_t b = (uint32_t)random_below(random, town_process_count(cuts->town));
+    heal_until(cuts, sim_now(sim_cluster_sim(cuts->sim_cluster)));
+    if (!sim_cluster_options(cuts->sim_cluster)->has_link_cuts || !random_chance(random, 0.4))
+        return;
+    uint32_t a = (uint32_t)random_below(random, sim_cluster_process_count(cuts->sim_cluster));
+    uint32_t b = (uint32_t)random_below(random, sim_cluster_process_count(cuts->sim_cluster));
     link_cut(cuts, a, b, random_range(random, CUT_US_MIN, CUT_US_MAX));
 }

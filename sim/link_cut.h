@@ -10,13 +10,13 @@
 #include "sim/town.h"
 
 struct link_cuts {
-    struct town *town;
+    struct sim_cluster *sim_cluster;
     struct random random;
     uint64_t heal_at_us[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX]; /* lower process first; 0: not cut */
     uint64_t count;                                            /* of links that were cut */
 };
 
-void link_cuts_open(struct link_cuts *cuts, struct town *town);
+void link_cuts_open(struct link_cuts *cuts, struct sim_cluster *sim_cluster);
 /* Runs the combinations of cuts that endanger XA and named locks, which takes some seconds. The
  * cluster should be healthy, because other faults would only stop the clients. */
 void link_cuts_begin(struct link_cuts *cuts);

@@ -7,12 +7,12 @@
 #define ROUNDS_MAX   16    /* increments under one lock */
 #define COUNTER_ROWS 2     /* for each name, so that its writes go to several shards */
 
-static struct lock_client *lock_client_of(struct talker *talker) {
-    return CONTAINER_OF(talker, struct lock_client, talker);
+static struct lock_client *lock_client_of(struct sql_client *sql_client) {
+    return CONTAINER_OF(sql_client, struct lock_client, sql_client);
 }
 
 static struct history *verdict_of(const struct lock_client *client) {
-    return client->talker.options.common.history;
+    return client->sql_client.options.common.history;
 }
 
 void lock_history_on_configuration(struct lock_history *history,
@@ -32,7 +32,7 @@ static bool holder_is_live(const struct lock_history *history, const struct lock
 }
 
 static struct lock_holder holder_of(const struct lock_client *client) {
-    const struct talker_options *options = &client->talker.options;
+    const struct sql_client_options *options = &client->sql_client.options;
     return (struct lock_holder){cluster_incarnation(options->common.cluster),
                                 options->connection_id};
 }
@@ -59,12 +59,12 @@ static void note_released(struct lock_client *client, uint32_t name,
 
 /* (LOCK-CLIENT-2), (LOCK-CLIENT-3) */
 static void increment(struct lock_client *client, uint32_t name, const struct lock_holder *own) {
-    struct talker *talker = &client->talker;
-    struct answer answer = answer_to(talker);
-    uint32_t row = name * COUNTER_ROWS + (uint32_t)random_below(&talker->random, COUNTER_ROWS);
+    struct sql_client *sql_client = &client->sql_client;
+    struct sql_client_answer answer = answer_to(sql_client);
+    uint32_t row = name * COUNTER_ROWS + (uint32_t)random_below(&sql_client->random, COUNTER_ROWS);
     if (!say(&answer, "SELECT value FROM guarded WHERE id = %u", row)) return;
     long value = (long)answer.numbers[0];
-    talker_rest(talker, random_below(&talker->random, WORK_US_MAX));
+    sql_client_rest(sql_client, random_below(&sql_client->random, WORK_US_MAX));
     bool is_lost = holder_of(client).incarnation != own->incarnation;
     if (!say(&answer, "UPDATE guarded SET value = value + 1 WHERE id = %u AND value = %ld", row,
              value))
@@ -80,7 +80,7 @@ static void increment(struct lock_client *client, uint32_t name, const struct lo
 /* Runs a statement that must return 1 to the holder of a lock, if it succeeds. */
 static bool expect_held(struct lock_client *client, const char *function, uint32_t name,
                         const char *rest) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     if (!say(&answer, "SELECT %s('name%u'%s", function, name, rest)) return false;
     if (answer.numbers[0] != 1)
         history_violation(verdict_of(client), FOUND_LOST,
@@ -90,16 +90,16 @@ static bool expect_held(struct lock_client *client, const char *function, uint32
 }
 
 static void release(struct lock_client *client, uint32_t name) {
-    struct answer answer = answer_to(&client->talker);
-    uint64_t way = random_below(&client->talker.random, 8);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
+    uint64_t way = random_below(&client->sql_client.random, 8);
     if (way < 6 && expect_held(client, "RELEASE_LOCK", name, ")")) return;
     if (way == 6 && say(&answer, "DO RELEASE_ALL_LOCKS()")) return;
     (void)say(&answer, "ROLLBACK RELEASE"); /* closes the connection */
 }
 
 static void lock_and_work(struct lock_client *client) {
-    struct random *random = &client->talker.random;
-    struct answer answer = answer_to(&client->talker);
+    struct random *random = &client->sql_client.random;
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     uint32_t name = (uint32_t)random_below(random, LOCK_CLIENT_NAMES);
     if (!say(&answer, "SELECT GET_LOCK('name%u', %d)", name, (int)random_below(random, 2))) return;
     if (answer.numbers[0] != 1) return;
@@ -115,8 +115,8 @@ static void lock_and_work(struct lock_client *client) {
 }
 
 static void make_tables(struct lock_client *client) {
-    struct answer answer = answer_to(&client->talker);
-    struct buffer insert = buffer_of(&client->talker.arena);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
+    struct buffer insert = buffer_of(&client->sql_client.arena);
     buffer_printf(&insert, "INSERT INTO guarded VALUES (0, 0)");
     for (uint32_t row = 1; row < LOCK_CLIENT_NAMES * COUNTER_ROWS; row++)
         buffer_printf(&insert, ", (%u, 0)", row);
@@ -125,34 +125,35 @@ static void make_tables(struct lock_client *client) {
         say(&answer, "CREATE TABLE IF NOT EXISTS guarded (id INT PRIMARY KEY, value INT)") &&
         say(&answer, "SELECT id FROM guarded LIMIT 1");
     if (!is_made) return;
-    client->talker.is_at_home = answer.row_count > 0 || say_text(&answer, buffer_slice(&insert));
+    client->sql_client.is_at_home =
+        answer.row_count > 0 || say_text(&answer, buffer_slice(&insert));
 }
 
 /* LOCK-CLIENT-4. A name that stays locked keeps the audit from finishing, which is a violation. */
 static void audit(struct lock_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     for (uint32_t name = 0; name < LOCK_CLIENT_NAMES; name++)
         if (!say(&answer, "SELECT IS_FREE_LOCK('name%u')", name) || answer.numbers[0] != 1) return;
     client->history->is_audited = true;
 }
 
-static void lock_turn(struct talker *talker) {
-    struct lock_client *client = lock_client_of(talker);
-    const struct workload_options *options = &talker->options.common;
+static void lock_turn(struct sql_client *sql_client) {
+    struct lock_client *client = lock_client_of(sql_client);
+    const struct workload_options *options = &sql_client->options.common;
     if (*options->phase == WORKLOAD_AUDIT) {
         if (options->audits && !client->history->is_audited) audit(client);
-    } else if (talker->is_at_home) {
+    } else if (sql_client->is_at_home) {
         lock_and_work(client);
     } else {
         make_tables(client);
     }
 }
 
-void lock_client_open(struct lock_client *client, const struct talker_options *options,
+void lock_client_open(struct lock_client *client, const struct sql_client_options *options,
                       struct lock_history *history) {
     *client = (struct lock_client){.history = history};
-    struct talker_options own = *options;
+    struct sql_client_options own = *options;
     own.pause_us_max = PAUSE_US_MAX;
     own.turn = lock_turn;
-    talker_open(&client->talker, &own);
+    sql_client_open(&client->sql_client, &own);
 }

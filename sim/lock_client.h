@@ -32,12 +32,12 @@ struct lock_history {
 };
 
 struct lock_client {
-    struct talker talker;
+    struct sql_client sql_client;
     struct lock_history *history;
 };
 
 /* Overrides the pause and the turn of `options`. */
-void lock_client_open(struct lock_client *client, const struct talker_options *options,
+void lock_client_open(struct lock_client *client, const struct sql_client_options *options,
                       struct lock_history *history);
 /* Called when meta publishes a configuration, before any node has received it. */
 void lock_history_on_configuration(struct lock_history *history,

@@ -39,10 +39,10 @@ static const struct {
     [FAULT_IGNORE_USERS] = {"ignore-users", FOUND_TABLE_LOCK, WORLD_NARROW},
     [FAULT_OPEN_RANGES] = {"open-ranges", FOUND_TWICE, WORLD_NARROW},
     [FAULT_HIDE_HOSTS] = {"hide-hosts", FOUND_HOST, WORLD_NARROW},
-    [FAULT_FALSE_WITNESS] = {"false-witness", FOUND_STALE, WORLD_NARROW},
+    [FAULT_FALSE_LEADER_CHECK] = {"false-witness", FOUND_STALE, WORLD_NARROW},
     [FAULT_READ_UNCOVERED] = {"read-uncovered", FOUND_STALE, WORLD_NARROW},
     [FAULT_PASS_PREPARES] = {"pass-prepares", FOUND_SNAPSHOT, WORLD_NARROW},
-    [FAULT_KEEP_PLEDGE] = {"keep-pledge", FOUND_STALE, WORLD_NARROW},
+    [FAULT_KEEP_PUBLISHED_TERM] = {"keep-pledge", FOUND_STALE, WORLD_NARROW},
     [FAULT_OLD_FLOOR] = {"old-floor", FOUND_FUTURE, WORLD_NARROW},
     [FAULT_UNPROVEN_PROMISE] = {"unproven-promise", FOUND_SNAPSHOT, WORLD_XA},
     [FAULT_FORGET_BRANCH_OWNER] = {"forget-branch-owner", FOUND_OWNER, WORLD_XA},
@@ -56,15 +56,15 @@ static const struct {
 };
 
 struct totals {
-    struct run_result sum;
+    struct seed_result sum;
     uint64_t seed; /* that runs */
     uint64_t seeds, violated;
 };
 
-/* What is added up and printed: (member of struct run_result, its words). */
+/* What is added up and printed: (member of struct seed_result, its words). */
 #define TOTALS_LIST(T)                                                                             \
     T(faults, "faults")                                                                            \
-    T(proofs, "proofs of death")                                                                   \
+    T(leader_checks, "proofs of death")                                                            \
     T(failovers, "fail-overs")                                                                     \
     T(recoveries, "recoveries")                                                                    \
     T(commits, "commits")                                                                          \
@@ -72,7 +72,7 @@ struct totals {
     T(unknowns, "unknown")                                                                         \
     T(reads, "reads")                                                                              \
     T(backup_reads, "requests that backups read")                                                  \
-    T(pledges, "pledges taken")                                                                    \
+    T(published_terms, "pledges taken")                                                            \
     T(snapshots, "snapshots")                                                                      \
     T(statements, "SQL statements")                                                                \
     T(errors, "SQL errors")                                                                        \
@@ -113,8 +113,8 @@ struct totals {
 #define TOTAL_ADD(member, words)   sum->member += result->member;
 #define TOTAL_PRINT(member, words) printf("%llu %s, ", (unsigned long long)sum->member, words);
 
-static void totals_add(struct totals *totals, const struct run_result *result) {
-    struct run_result *sum = &totals->sum;
+static void totals_add(struct totals *totals, const struct seed_result *result) {
+    struct seed_result *sum = &totals->sum;
     totals->seeds++;
     TOTALS_LIST(TOTAL_ADD)
     if (result->found == FOUND_NOTHING) return;
@@ -125,7 +125,7 @@ static void totals_add(struct totals *totals, const struct run_result *result) {
 }
 
 static void totals_print(const struct totals *totals) {
-    const struct run_result *sum = &totals->sum;
+    const struct seed_result *sum = &totals->sum;
     printf("%llu seeds: ", (unsigned long long)totals->seeds);
     TOTALS_LIST(TOTAL_PRINT)
     printf("%llu violated\n", (unsigned long long)totals->violated);
@@ -141,7 +141,7 @@ static bool is_over(const struct totals *totals, uint64_t end, const struct run_
 static void run_some(struct totals *totals, uint64_t end, struct run_options options) {
     for (; !is_over(totals, end, &options); totals->seed++) {
         options.seed = totals->seed;
-        struct run_result result;
+        struct seed_result result;
         run_seed(&options, &result);
         totals_add(totals, &result);
     }
@@ -160,8 +160,8 @@ static bool run_child(struct totals *totals, uint64_t end, const struct run_opti
 
 static void totals_add_broken(struct totals *totals, enum found looked_for) {
     bool counts = looked_for == FOUND_NOTHING || looked_for == FOUND_CHECK;
-    struct run_result broken = {.found = counts ? FOUND_CHECK : FOUND_NOTHING,
-                                .violation = "the process ended"};
+    struct seed_result broken = {.found = counts ? FOUND_CHECK : FOUND_NOTHING,
+                                 .violation = "the process ended"};
     totals_add(totals, &broken);
     totals->seed++;
 }
@@ -173,7 +173,7 @@ static int verdict(const struct totals *totals, const struct run_options *option
                totals->violated > 0 ? "found" : "NOT FOUND", found_name(options->only));
         return totals->violated > 0 ? 0 : 1;
     }
-    const struct run_result *sum = &totals->sum;
+    const struct seed_result *sum = &totals->sum;
     bool counts = sum->commits > 0 && sum->faults > 0 && sum->recoveries > 0;
     if (!counts && totals->seeds >= 20)
         printf("a run without faults, recoveries and commits does not count\n");
@@ -196,7 +196,7 @@ static int run_many(uint64_t from, uint64_t count, const struct run_options *opt
 /* ---- one seed ---- */
 
 static int run_one(struct run_options options) {
-    struct run_result first, second;
+    struct seed_result first, second;
     run_seed(&options, &first);
     options.prints_events = false;
     run_seed(&options, &second);

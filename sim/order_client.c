@@ -15,8 +15,8 @@ struct span {
     uint32_t low, high;
 };
 
-static struct order_client *order_client_of(struct talker *talker) {
-    return CONTAINER_OF(talker, struct order_client, talker);
+static struct order_client *order_client_of(struct sql_client *sql_client) {
+    return CONTAINER_OF(sql_client, struct order_client, sql_client);
 }
 
 /* ---- the check for deadlocks ---- */
@@ -105,9 +105,9 @@ static void append_join(struct buffer *text, struct random *random, struct span 
 
 /* The forms reach each way to lock in several shards: a scan (cluster/lock_scan.c), a change in the
  * shards (cluster/change.c), a batch of writes (cluster/write.c), an upsert and a join. */
-static bool lock_span(struct answer *answer, struct span span) {
-    struct random *random = &answer->talker->random;
-    struct buffer text = buffer_of(&answer->talker->arena);
+static bool lock_span(struct sql_client_answer *answer, struct span span) {
+    struct random *random = &answer->sql_client->random;
+    struct buffer text = buffer_of(&answer->sql_client->arena);
     uint64_t form = random_below(random, 12);
     if (form >= 10) {
         append_join(&text, random, span);
@@ -137,9 +137,9 @@ static bool lock_span(struct answer *answer, struct span span) {
 /* ---- transactions ---- */
 
 static void climb(struct order_client *client) {
-    struct talker *talker = &client->talker;
-    struct random *random = &talker->random;
-    struct answer answer = answer_to(talker);
+    struct sql_client *sql_client = &client->sql_client;
+    struct random *random = &sql_client->random;
+    struct sql_client_answer answer = answer_to(sql_client);
     if (random_chance(random, 0.2))
         (void)say(&answer, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED");
     bool is_whole = say(&answer, "BEGIN");
@@ -150,14 +150,14 @@ static void climb(struct order_client *client) {
         is_whole = lock_span(&answer, (struct span){low, MIN(high, KEY_END)}) ||
                    answer.error == ER_DUP_ENTRY;
         low = high + 1 + (uint32_t)random_below(random, 4);
-        talker_rest(talker, random_below(random, HOLD_US_MAX));
+        sql_client_rest(sql_client, random_below(random, HOLD_US_MAX));
     }
     if (!is_whole || random_chance(random, 0.2)) {
         give_up(&answer);
         return;
     }
     client->history->commit_count += say(&answer, "COMMIT");
-    note(talker, fate_of(&answer));
+    note(sql_client, fate_of(&answer));
 }
 
 /* A summary of the rows in a span. Values only rise, so no two updates cancel each other. */
@@ -171,8 +171,8 @@ struct shared_scan {
     struct span_sums sums; /* as the scan has read them */
 };
 
-static bool sum_span(struct answer *answer, const struct shared_scan *scan, const char *lock,
-                     struct span_sums *sums_out) {
+static bool sum_span(struct sql_client_answer *answer, const struct shared_scan *scan,
+                     const char *lock, struct span_sums *sums_out) {
     if (!say(answer,
              "SELECT COUNT(*), CAST(SUM(id) AS SIGNED), CAST(SUM(value) AS SIGNED) FROM ladder "
              "FORCE INDEX %s BETWEEN %u AND %u %s",
@@ -184,12 +184,12 @@ static bool sum_span(struct answer *answer, const struct shared_scan *scan, cons
 }
 
 /* ORDER-CLIENT-2. Returns false if the rows could not be read. */
-static bool check_unchanged(struct answer *answer, const struct shared_scan *scan,
+static bool check_unchanged(struct sql_client_answer *answer, const struct shared_scan *scan,
                             const char *lock) {
     struct span_sums now;
     if (!sum_span(answer, scan, lock, &now)) return false;
     if (memcmp(&now, &scan->sums, sizeof now) != 0)
-        history_violation(answer->talker->options.common.history, FOUND_SHARED_LOCK,
+        history_violation(answer->sql_client->options.common.history, FOUND_SHARED_LOCK,
                           "keys %u to %u had %ld rows with a sum of %ld, and have %ld with %ld",
                           scan->span.low, scan->span.high, (long)scan->sums.count,
                           (long)scan->sums.values, (long)now.count, (long)now.values);
@@ -198,21 +198,21 @@ static bool check_unchanged(struct answer *answer, const struct shared_scan *sca
 
 /* The session is detached from its prepared branch, so its plain reads see every later commit. */
 static void watch_prepared(struct order_client *client, const struct shared_scan *scan) {
-    struct talker *talker = &client->talker;
-    struct answer answer = answer_to(talker);
-    uint64_t until_us = talker->waiter.now_us + random_below(&talker->random, WATCH_US_MAX);
+    struct sql_client *sql_client = &client->sql_client;
+    struct sql_client_answer answer = answer_to(sql_client);
+    uint64_t until_us = sql_client->waiter.now_us + random_below(&sql_client->random, WATCH_US_MAX);
     client->history->prepared_count++;
-    while (talker->waiter.now_us < until_us && !session_must_close(talker->session)) {
-        talker_rest(talker, WATCH_REST_US);
+    while (sql_client->waiter.now_us < until_us && !session_must_close(sql_client->session)) {
+        sql_client_rest(sql_client, WATCH_REST_US);
         (void)check_unchanged(&answer, scan, "");
     }
 }
 
 /* The branch writes a row above the scan, because only a writing transaction logs its locks. */
 static void scan_in_branch(struct order_client *client) {
-    struct talker *talker = &client->talker;
-    struct random *random = &talker->random;
-    struct answer answer = answer_to(talker);
+    struct sql_client *sql_client = &client->sql_client;
+    struct random *random = &sql_client->random;
+    struct sql_client_answer answer = answer_to(sql_client);
     uint32_t low = (uint32_t)random_below(random, KEY_END / 2);
     struct shared_scan scan = {.span = {low, low + (uint32_t)random_below(random, KEY_END / 2)},
                                .is_by_primary_key = random_chance(random, 0.6)};
@@ -220,7 +220,7 @@ static void scan_in_branch(struct order_client *client) {
     if (!say(&answer, "XA START '%u', '', %u", branch, branch)) return;
     client->history->watched_branches[client->front] = branch;
     bool is_whole = sum_span(&answer, &scan, "FOR SHARE", &scan.sums);
-    talker_rest(talker, random_below(random, 4 * HOLD_US_MAX));
+    sql_client_rest(sql_client, random_below(random, 4 * HOLD_US_MAX));
     is_whole = is_whole && check_unchanged(&answer, &scan, "FOR SHARE") &&
                say(&answer, "UPDATE ladder SET value = value + 1 WHERE id = %u",
                    (scan.span.high + 2) & ~1u);
@@ -231,8 +231,8 @@ static void scan_in_branch(struct order_client *client) {
     client->history->watched_branches[client->front] = 0;
 }
 
-static void note_listed(struct talker *talker, const int64_t *numbers) {
-    struct order_client *client = order_client_of(talker);
+static void note_in_sync(struct sql_client *sql_client, const int64_t *numbers) {
+    struct order_client *client = order_client_of(sql_client);
     for (uint32_t front = 0; front < ORDER_FRONTS_MAX; front++)
         if (client->history->watched_branches[front] == numbers[0]) return;
     client->abandoned_branch = (uint32_t)numbers[0];
@@ -241,8 +241,8 @@ static void note_listed(struct talker *talker, const int64_t *numbers) {
 /* Rolls back one branch that a crash or an error has left prepared. Returns true if none is left.
  */
 static bool roll_back_abandoned(struct order_client *client) {
-    struct answer answer = answer_to(&client->talker);
-    answer.visit = note_listed;
+    struct sql_client_answer answer = answer_to(&client->sql_client);
+    answer.visit = note_in_sync;
     client->abandoned_branch = 0;
     if (!say(&answer, "XA RECOVER")) return false;
     uint32_t branch = client->abandoned_branch;
@@ -253,7 +253,7 @@ static bool roll_back_abandoned(struct order_client *client) {
 /* ---- the client ---- */
 
 static void note_table_id(struct order_client *client) {
-    struct cluster *cluster = client->talker.options.common.cluster;
+    struct cluster *cluster = client->sql_client.options.common.cluster;
     struct schema *schema = schema_hold(cluster);
     const struct table *table =
         schema_table(schema, SLICE_LITERAL("ordered"), SLICE_LITERAL("ladder"));
@@ -262,8 +262,8 @@ static void note_table_id(struct order_client *client) {
 }
 
 static void make_tables(struct order_client *client) {
-    struct answer answer = answer_to(&client->talker);
-    struct buffer insert = buffer_of(&client->talker.arena);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
+    struct buffer insert = buffer_of(&client->sql_client.arena);
     buffer_printf(&insert, "INSERT INTO ladder VALUES (0, 0, 0)");
     for (uint32_t key = 2; key <= KEY_END; key += 2)
         buffer_printf(&insert, ", (%u, %u, 0)", key, key);
@@ -275,16 +275,17 @@ static void make_tables(struct order_client *client) {
                    say(&answer, "SELECT id FROM ladder LIMIT 1");
     if (!is_made) return;
     note_table_id(client);
-    client->talker.is_at_home = answer.row_count > 0 || say_text(&answer, buffer_slice(&insert));
+    client->sql_client.is_at_home =
+        answer.row_count > 0 || say_text(&answer, buffer_slice(&insert));
 }
 
-static void order_turn(struct talker *talker) {
-    struct order_client *client = order_client_of(talker);
-    const struct workload_options *options = &talker->options.common;
+static void order_turn(struct sql_client *sql_client) {
+    struct order_client *client = order_client_of(sql_client);
+    const struct workload_options *options = &sql_client->options.common;
     if (*options->phase == WORKLOAD_AUDIT) {
         if (options->audits && !client->history->is_audited)
             client->history->is_audited = roll_back_abandoned(client);
-    } else if (!talker->is_at_home) {
+    } else if (!sql_client->is_at_home) {
         make_tables(client);
     } else if (!client->is_scanner) {
         climb(client);
@@ -293,11 +294,11 @@ static void order_turn(struct talker *talker) {
     }
 }
 
-void order_client_open(struct order_client *client, const struct talker_options *options) {
+void order_client_open(struct order_client *client, const struct sql_client_options *options) {
     CHECK(client->front < ORDER_FRONTS_MAX);
     client->history->watched_branches[client->front] = 0; /* of the daemon's previous run */
-    struct talker_options own = *options;
+    struct sql_client_options own = *options;
     own.pause_us_max = PAUSE_US_MAX;
     own.turn = order_turn;
-    talker_open(&client->talker, &own);
+    sql_client_open(&client->sql_client, &own);
 }

@@ -35,7 +35,7 @@ struct order_history {
 };
 
 struct order_client {
-    struct talker talker;
+    struct sql_client sql_client;
     struct order_history *history;
     uint32_t front; /* the index of its SQL daemon */
     bool is_scanner;
@@ -43,7 +43,7 @@ struct order_client {
 };
 
 /* The caller has set all members but the talker. Overrides the pause and the turn of `options`. */
-void order_client_open(struct order_client *client, const struct talker_options *options);
+void order_client_open(struct order_client *client, const struct sql_client_options *options);
 /* Called with every step of a SQL daemon. `message` is the one that it has received, or NULL. */
 void order_history_on_step(struct order_history *history, struct history *verdict, uint32_t front,
                            const struct message *message, const struct effects *effects);

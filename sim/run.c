@@ -30,7 +30,7 @@
 #define WATCH_US     20000  /* until clients that are to watch do nothing else */
 
 struct run {
-    struct town *town;
+    struct sim_cluster *sim_cluster;
     struct sim *sim;
     struct random random;
     uint64_t faults, daemon_pauses;
@@ -48,7 +48,7 @@ static void run_until(struct run *run, uint64_t us) {
 /* Power lost, or killed (RUN-2). */
 static void process_down(struct run *run, uint32_t process) {
     if (sim_state(run->sim, process) != SIM_UP) return;
-    bool loses_power = town_options(run->town)->durability == DURABILITY_SYNC;
+    bool loses_power = sim_cluster_options(run->sim_cluster)->durability == DURABILITY_SYNC;
     if (loses_power)
         sim_crash(run->sim, process);
     else
@@ -57,21 +57,22 @@ static void process_down(struct run *run, uint32_t process) {
 }
 
 static void all_down(struct run *run) {
-    for (uint32_t process = 0; process < town_process_count(run->town); process++) {
+    for (uint32_t process = 0; process < sim_cluster_process_count(run->sim_cluster); process++) {
         process_down(run, process);
     }
 }
 
 /* Everything that runs on a host ends at the same moment. */
 static void host_down(struct run *run) {
-    uint32_t host = (uint32_t)random_below(&run->random, town_options(run->town)->host_count);
-    for (uint32_t process = 0; process < town_process_count(run->town); process++)
-        if (town_host_of(run->town, process) == host) process_down(run, process);
+    uint32_t host =
+        (uint32_t)random_below(&run->random, sim_cluster_options(run->sim_cluster)->host_count);
+    for (uint32_t process = 0; process < sim_cluster_process_count(run->sim_cluster); process++)
+        if (sim_cluster_host_of(run->sim_cluster, process) == host) process_down(run, process);
     run->hosts++;
 }
 
 static void all_up(struct run *run) {
-    for (uint32_t process = 0; process < town_process_count(run->town); process++) {
+    for (uint32_t process = 0; process < sim_cluster_process_count(run->sim_cluster); process++) {
         if (sim_state(run->sim, process) == SIM_PAUSED) sim_resume(run->sim, process);
         if (sim_state(run->sim, process) == SIM_DOWN) sim_start(run->sim, process);
     }
@@ -102,18 +103,19 @@ static void cut_for(struct run *run, uint32_t from, uint32_t to, uint64_t us) {
  * whether the old one still leads. */
 static void split_for(struct run *run, uint64_t us) {
     struct sim *sim = run->sim;
-    const struct town_options *town = town_options(run->town);
-    uint32_t store = (uint32_t)random_below(&run->random, town->store_count);
-    uint32_t front = (uint32_t)random_below(&run->random, town->front_count);
-    uint64_t island =
-        BIT(town_process_of_store(run->town, store)) | BIT(town_process_of_front(run->town, front));
-    uint64_t bridge =
-        random_chance(&run->random, 0.4) ? BIT(town_process_of_front(run->town, front)) : 0;
-    town_watch(run->town, front);
+    const struct sim_cluster_options *sim_cluster = sim_cluster_options(run->sim_cluster);
+    uint32_t store = (uint32_t)random_below(&run->random, sim_cluster->store_count);
+    uint32_t front = (uint32_t)random_below(&run->random, sim_cluster->front_count);
+    uint64_t island = BIT(sim_cluster_process_of_store(run->sim_cluster, store)) |
+                      BIT(sim_cluster_process_of_front(run->sim_cluster, front));
+    uint64_t bridge = random_chance(&run->random, 0.4)
+                          ? BIT(sim_cluster_process_of_front(run->sim_cluster, front))
+                          : 0;
+    sim_cluster_watch(run->sim_cluster, front);
     run_until(run, sim_now(sim) + WATCH_US);
     for (int step = SIM_CUT; step >= SIM_HEAL; step--) {
-        for (uint32_t a = 0; a < town_process_count(run->town); a++) {
-            for (uint32_t b = 0; b < town_process_count(run->town); b++) {
+        for (uint32_t a = 0; a < sim_cluster_process_count(run->sim_cluster); a++) {
+            for (uint32_t b = 0; b < sim_cluster_process_count(run->sim_cluster); b++) {
                 bool is_between = ((island >> a) & 1) != ((island >> b) & 1);
                 bool is_bridged = a != 0 && b != 0 && ((BIT(a) | BIT(b)) & bridge) != 0;
                 if (is_between && !is_bridged) sim_cut(sim, a, b, (enum sim_cut)step);
@@ -122,30 +124,30 @@ static void split_for(struct run *run, uint64_t us) {
         if (step == SIM_CUT) run_until(run, sim_now(sim) + us);
     }
     run->faults++;
-    town_work(run->town, front);
-    for (uint32_t a = 0; a < town_process_count(run->town); a++)
+    sim_cluster_work(run->sim_cluster, front);
+    for (uint32_t a = 0; a < sim_cluster_process_count(run->sim_cluster); a++)
         if (((island >> a) & 1) != 0) sim_break_connections(sim, a);
 }
 
 static uint32_t some_process(struct run *run) {
-    return (uint32_t)random_below(&run->random, town_process_count(run->town));
+    return (uint32_t)random_below(&run->random, sim_cluster_process_count(run->sim_cluster));
 }
 
 /* A storage node is away until the log has gone on without it, comes back for a copy, and ends in a
  * stage of it. */
 static void copy_down(struct run *run) {
-    const struct town_options *town = town_options(run->town);
-    if (town->replica_count == 1 || town->log_gap_bytes == 0) return;
+    const struct sim_cluster_options *sim_cluster = sim_cluster_options(run->sim_cluster);
+    if (sim_cluster->replica_count == 1 || sim_cluster->log_gap_bytes == 0) return;
     enum inspect_copy stage = (enum inspect_copy)random_range(&run->random, 1, COPY_STAGES);
     uint64_t steps = stage == INSPECT_FILLING ? 0 : random_below(&run->random, 16);
-    uint32_t store = (uint32_t)random_below(&run->random, town->store_count);
-    uint32_t process = town_process_of_store(run->town, store);
+    uint32_t store = (uint32_t)random_below(&run->random, sim_cluster->store_count);
+    uint32_t process = sim_cluster_process_of_store(run->sim_cluster, store);
     process_down(run, process);
     run_until(run, sim_now(run->sim) + random_range(&run->random, 20000, AWAY_US_MAX));
     if (sim_state(run->sim, process) == SIM_DOWN) sim_start(run->sim, process);
     uint64_t end_us = sim_now(run->sim) + COPY_WAIT_US;
     while (sim_step(run->sim, end_us)) {
-        if (town_copy_of(run->town, store) != stage || steps-- > 0) continue;
+        if (sim_cluster_copy_of(run->sim_cluster, store) != stage || steps-- > 0) continue;
         run->copy_crashes[stage - 1]++;
         process_down(run, process);
         return;
@@ -157,27 +159,30 @@ static void copy_down(struct run *run) {
 /* A disk rots while its node is away and the others go on without it. Whoever finds the damage
  * refuses to serve (D3) and gets a new disk; what is not found does no harm. */
 static void rot(struct run *run) {
-    uint32_t store = (uint32_t)random_below(&run->random, town_options(run->town)->store_count);
-    uint32_t process = town_process_of_store(run->town, store);
-    if (town_options(run->town)->replica_count == 1) return;
+    uint32_t store =
+        (uint32_t)random_below(&run->random, sim_cluster_options(run->sim_cluster)->store_count);
+    uint32_t process = sim_cluster_process_of_store(run->sim_cluster, store);
+    if (sim_cluster_options(run->sim_cluster)->replica_count == 1) return;
     process_down(run, process);
     run_until(run, sim_now(run->sim) + random_range(&run->random, 20000, SILENCE_US));
-    if (sim_state(run->sim, process) != SIM_DOWN || !town_can_spare(run->town, store)) return;
+    if (sim_state(run->sim, process) != SIM_DOWN || !sim_cluster_can_spare(run->sim_cluster, store))
+        return;
     for (uint64_t bits = random_range(&run->random, 1, 4); bits > 0; bits--)
-        town_disk_rots(run->town, store);
+        sim_cluster_disk_rots(run->sim_cluster, store);
     run->faults++;
     sim_start(run->sim, process);
     run_until(run, sim_now(run->sim) + RECOVERY_US);
     bool is_refused = sim_state(run->sim, process) == SIM_DOWN;
     if (!is_refused) return;
-    CHECK(town_can_spare(run->town, store));
-    town_disk_is_new(run->town, store);
+    CHECK(sim_cluster_can_spare(run->sim_cluster, store));
+    sim_cluster_disk_is_new(run->sim_cluster, store);
     sim_start(run->sim, process);
 }
 
 static void fill_disk(struct run *run, uint64_t us) {
-    uint32_t store = (uint32_t)random_below(&run->random, town_options(run->town)->store_count);
-    uint32_t process = town_process_of_store(run->town, store);
+    uint32_t store =
+        (uint32_t)random_below(&run->random, sim_cluster_options(run->sim_cluster)->store_count);
+    uint32_t process = sim_cluster_process_of_store(run->sim_cluster, store);
     sim_disk_suffers(run->sim, process, SIM_DISK_FILLS);
     run->faults++;
     run_until(run, sim_now(run->sim) + us);
@@ -188,7 +193,7 @@ static void fill_disk(struct run *run, uint64_t us) {
 static void meta_down_in_change(struct run *run) {
     uint64_t asked = sim_counts(run->sim)->changes_asked;
     uint64_t end_us = sim_now(run->sim) + MOMENT_US;
-    process_down(run, town_process_of_store(run->town, 0)); /* something to decide */
+    process_down(run, sim_cluster_process_of_store(run->sim_cluster, 0)); /* something to decide */
     while (sim_counts(run->sim)->changes_asked == asked)
         if (!sim_step(run->sim, end_us)) return;
     process_down(run, 0);
@@ -196,26 +201,27 @@ static void meta_down_in_change(struct run *run) {
 
 /* A SQL daemon ends between the PREPAREDs of a transaction. */
 static void front_down_in_commit(struct run *run) {
-    const struct checker *checker = town_checker(run->town);
+    const struct checker *checker = sim_cluster_checker(run->sim_cluster);
     uint64_t prepared = checker->prepared, end_us = sim_now(run->sim) + MOMENT_US;
     while (checker->prepared == prepared)
         if (!sim_step(run->sim, end_us)) return;
     uint32_t front = checker->prepared_to - NODE_SQL_FIRST;
     for (uint64_t steps = random_below(&run->random, 6); steps > 0; steps--)
         (void)sim_step(run->sim, end_us);
-    if (front < town_options(run->town)->front_count)
-        process_down(run, town_process_of_front(run->town, front));
+    if (front < sim_cluster_options(run->sim_cluster)->front_count)
+        process_down(run, sim_cluster_process_of_front(run->sim_cluster, front));
 }
 
 /* A storage node ends while a shared scan is prepared, and the writers get time to meet its
  * successor (ORDER-CLIENT-2). */
 static void store_down_under_scan(struct run *run) {
-    const struct order_history *order = town_order_history(run->town);
+    const struct order_history *order = sim_cluster_order_history(run->sim_cluster);
     uint64_t end_us = sim_now(run->sim) + SILENCE_US;
     while (order->prepared_count == 0)
         if (!sim_step(run->sim, end_us)) return;
-    uint32_t store = (uint32_t)random_below(&run->random, town_options(run->town)->store_count);
-    process_down(run, town_process_of_store(run->town, store));
+    uint32_t store =
+        (uint32_t)random_below(&run->random, sim_cluster_options(run->sim_cluster)->store_count);
+    process_down(run, sim_cluster_process_of_store(run->sim_cluster, store));
     run_until(run, sim_now(run->sim) + random_below(&run->random, MOMENT_US));
     all_up(run);
     run_until(run, sim_now(run->sim) + AWAY_US_MAX);
@@ -255,16 +261,16 @@ static void one_fault(struct run *run) {
 
 /* Every process that is down comes back after a while. */
 static void some_up(struct run *run) {
-    for (uint32_t process = 0; process < town_process_count(run->town); process++) {
+    for (uint32_t process = 0; process < sim_cluster_process_count(run->sim_cluster); process++) {
         bool rises = sim_state(run->sim, process) == SIM_DOWN && random_chance(&run->random, 0.5);
         if (rises) sim_start(run->sim, process);
     }
 }
 
 static void busy(struct run *run) {
-    link_cuts_open(&run->link_cuts, run->town);
+    link_cuts_open(&run->link_cuts, run->sim_cluster);
     link_cuts_begin(&run->link_cuts);
-    if (town_options(run->town)->has_order_clients) store_down_under_scan(run);
+    if (sim_cluster_options(run->sim_cluster)->has_order_clients) store_down_under_scan(run);
     uint64_t end_us = sim_now(run->sim) + BUSY_US;
     while (sim_now(run->sim) < end_us) {
         run_until(run, sim_now(run->sim) + random_range(&run->random, 5000, 150000));
@@ -280,11 +286,11 @@ static void busy(struct run *run) {
 
 static void wait_for_first_commits(struct run *run) {
     uint64_t end_us = sim_now(run->sim) + START_US;
-    while (town_history(run->town)->commits < 5 && sim_now(run->sim) < end_us) {
+    while (sim_cluster_history(run->sim_cluster)->commits < 5 && sim_now(run->sim) < end_us) {
         run_until(run, sim_now(run->sim) + 10000);
     }
-    if (town_history(run->town)->commits < 5) {
-        history_violation(town_history(run->town), FOUND_PROGRESS,
+    if (sim_cluster_history(run->sim_cluster)->commits < 5) {
+        history_violation(sim_cluster_history(run->sim_cluster), FOUND_PROGRESS,
                           "start: no five commits within %d us", START_US);
     }
 }
@@ -292,71 +298,71 @@ static void wait_for_first_commits(struct run *run) {
 /* RUN-1 */
 static void wait_for_audit(struct run *run) {
     uint64_t end_us = sim_now(run->sim) + CALM_US;
-    town_quiet(run->town);
-    while (!town_is_idle(run->town) && sim_now(run->sim) < end_us) {
+    sim_cluster_quiet(run->sim_cluster);
+    while (!sim_cluster_is_idle(run->sim_cluster) && sim_now(run->sim) < end_us) {
         run_until(run, sim_now(run->sim) + 20000);
     }
-    town_audit(run->town);
-    while (!town_is_audited(run->town) && sim_now(run->sim) < end_us) {
+    sim_cluster_audit(run->sim_cluster);
+    while (!sim_cluster_is_audited(run->sim_cluster) && sim_now(run->sim) < end_us) {
         run_until(run, sim_now(run->sim) + 20000);
     }
-    if (!town_is_audited(run->town)) {
-        history_violation(town_history(run->town), FOUND_PROGRESS,
+    if (!sim_cluster_is_audited(run->sim_cluster)) {
+        history_violation(sim_cluster_history(run->sim_cluster), FOUND_PROGRESS,
                           "not audited %d us after the faults", CALM_US);
     }
 }
 
 static void run_tell(const struct run *run, const struct trial_counts *trials,
-                     struct run_result *result_out) {
-    const struct history *history = town_history(run->town);
-    const struct depot_history *depot = town_depot_history(run->town);
+                     struct seed_result *result_out) {
+    const struct history *history = sim_cluster_history(run->sim_cluster);
+    const struct depot_history *depot = sim_cluster_depot_history(run->sim_cluster);
     const struct sim_counts *counts = sim_counts(run->sim);
-    *result_out =
-        (struct run_result){.found = history->found,
-                            .trace_hash = sim_trace_hash(run->sim),
-                            .virtual_us = sim_now(run->sim),
-                            .faults = run->faults + counts->breaks,
-                            .failovers = town_checker(run->town)->failovers,
-                            .copies = town_checker(run->town)->copies,
-                            .copy_parts = town_checker(run->town)->copy_parts,
-                            .backup_reads = town_checker(run->town)->backup_reads,
-                            .pieces_read = town_checker(run->town)->pieces_read,
-                            .commits_held = town_checker(run->town)->commits_held,
-                            .table_locks = town_ddl_history(run->town)->lock_count,
-                            .daemon_pauses = run->daemon_pauses,
-                            .checkpoints = counts->checkpoints,
-                            .statements = history->statements,
-                            .errors = history->errors,
-                            .changes = history->changes,
-                            .comparisons = history->comparisons,
-                            .fulls = history->fulls,
-                            .stays = history->stays,
-                            .branches = town_xa_history(run->town)->decided_count,
-                            .named_locks = town_lock_history(run->town)->grant_count,
-                            .link_cuts = run->link_cuts.count,
-                            .prizes = depot->prizes,
-                            .waves = depot->waves,
-                            .undone = depot->undone,
-                            .emptied = depot->emptied,
-                            .proofs = counts->proofs,
-                            .pledges = counts->pledges,
-                            .rots = counts->rots,
-                            .wipes = counts->wipes,
-                            .full_disks = counts->full_disks,
-                            .orphan_changes = counts->orphan_changes,
-                            .alone = trials->alone,
-                            .alone_undecided = trials->undecided,
-                            .empty = trials->empty,
-                            .hosts = run->hosts + trials->hosts,
-                            .hosts_lost = trials->hosts,
-                            .recoveries = counts->restarts - town_process_count(run->town),
-                            .commits = history->commits,
-                            .aborts = history->aborts,
-                            .unknowns = history->unknowns,
-                            .reads = history->reads,
-                            .snapshots = history->snapshots,
-                            .events = counts->events};
-    const struct order_history *order = town_order_history(run->town);
+    *result_out = (struct seed_result){
+        .found = history->found,
+        .trace_hash = sim_trace_hash(run->sim),
+        .virtual_us = sim_now(run->sim),
+        .faults = run->faults + counts->breaks,
+        .failovers = sim_cluster_checker(run->sim_cluster)->failovers,
+        .copies = sim_cluster_checker(run->sim_cluster)->copies,
+        .copy_parts = sim_cluster_checker(run->sim_cluster)->copy_parts,
+        .backup_reads = sim_cluster_checker(run->sim_cluster)->backup_reads,
+        .pieces_read = sim_cluster_checker(run->sim_cluster)->pieces_read,
+        .commits_held = sim_cluster_checker(run->sim_cluster)->commits_held,
+        .table_locks = sim_cluster_ddl_history(run->sim_cluster)->lock_count,
+        .daemon_pauses = run->daemon_pauses,
+        .checkpoints = counts->checkpoints,
+        .statements = history->statements,
+        .errors = history->errors,
+        .changes = history->changes,
+        .comparisons = history->comparisons,
+        .fulls = history->fulls,
+        .stays = history->stays,
+        .branches = sim_cluster_xa_history(run->sim_cluster)->decided_count,
+        .named_locks = sim_cluster_lock_history(run->sim_cluster)->grant_count,
+        .link_cuts = run->link_cuts.count,
+        .prizes = depot->prizes,
+        .waves = depot->waves,
+        .undone = depot->undone,
+        .emptied = depot->emptied,
+        .leader_checks = counts->leader_checks,
+        .published_terms = counts->published_terms,
+        .rots = counts->rots,
+        .wipes = counts->wipes,
+        .full_disks = counts->full_disks,
+        .orphan_changes = counts->orphan_changes,
+        .alone = trials->alone,
+        .alone_undecided = trials->undecided,
+        .empty = trials->empty,
+        .hosts = run->hosts + trials->hosts,
+        .hosts_lost = trials->hosts,
+        .recoveries = counts->restarts - sim_cluster_process_count(run->sim_cluster),
+        .commits = history->commits,
+        .aborts = history->aborts,
+        .unknowns = history->unknowns,
+        .reads = history->reads,
+        .snapshots = history->snapshots,
+        .events = counts->events};
+    const struct order_history *order = sim_cluster_order_history(run->sim_cluster);
     result_out->ordered_commits = order->commit_count;
     result_out->retractions = order->retract_count;
     result_out->prepared_scans = order->prepared_count;
@@ -364,32 +370,32 @@ static void run_tell(const struct run *run, const struct trial_counts *trials,
     snprintf(result_out->violation, sizeof result_out->violation, "%s", history->violation);
 }
 
-void run_seed(const struct run_options *options, struct run_result *result_out) {
+void run_seed(const struct run_options *options, struct seed_result *result_out) {
     struct run run = {0};
     random_open(&run.random, options->seed ^ 0x5eed);
-    struct town_options shape =
+    struct sim_cluster_options shape =
         shape_of(&run.random, options->world); /* the seed's, whatever it is run for */
     shape.seed = options->seed;
     shape.fault = options->fault;
-    run.town = town_open(&shape);
-    run.sim = town_sim(run.town);
-    town_history(run.town)->only = options->only;
+    run.sim_cluster = sim_cluster_open(&shape);
+    run.sim = sim_cluster_sim(run.sim_cluster);
+    sim_cluster_history(run.sim_cluster)->only = options->only;
     if (options->prints_events) sim_print_events(run.sim);
-    town_start(run.town);
+    sim_cluster_start(run.sim_cluster);
     wait_for_first_commits(&run);
     busy(&run);
     sim_calm(run.sim);
-    for (uint32_t i = 0; i < town_process_count(run.town); i++)
+    for (uint32_t i = 0; i < sim_cluster_process_count(run.sim_cluster); i++)
         sim_disk_suffers(run.sim, i, SIM_DISK_HAS_ROOM);
     all_up(&run);
-    if (shape.has_ddl_clients) run.daemon_pauses += daemon_pause_run(run.town, &run.random);
+    if (shape.has_ddl_clients) run.daemon_pauses += daemon_pause_run(run.sim_cluster, &run.random);
     struct trial_counts trials = {0};
-    trial_run(run.town, options->seed, &trials);
+    trial_run(run.sim_cluster, options->seed, &trials);
     wait_for_audit(&run);
-    trial_end(run.town);
+    trial_end(run.sim_cluster);
     run_until(&run, sim_now(run.sim) + REST_US);
-    town_check_rest(run.town);
-    if (options->prints_events) town_print(run.town);
+    sim_cluster_check_rest(run.sim_cluster);
+    if (options->prints_events) sim_cluster_print(run.sim_cluster);
     run_tell(&run, &trials, result_out);
-    town_close(run.town);
+    sim_cluster_close(run.sim_cluster);
 }

@@ -7,27 +7,28 @@
 
 /* Two seeds of three forget their log soon, so that whoever was away is served from the disk or, in
  * half of them, needs a copy, in many parts; and make checkpoints all the time. */
-static void shape_storage(struct random *random, struct town_options *town) {
+static void shape_storage(struct random *random, struct sim_cluster_options *sim_cluster) {
     if (random_chance(random, 0.67)) {
-        town->tail_bytes = 64u << random_below(random, 5);
-        town->part_bytes = 128u << random_below(random, 4);
-        town->first_rows = 200u * (uint32_t)random_below(random, 3);
+        sim_cluster->tail_bytes = 64u << random_below(random, 5);
+        sim_cluster->part_bytes = 128u << random_below(random, 4);
+        sim_cluster->first_rows = 200u * (uint32_t)random_below(random, 3);
     }
-    if (random_chance(random, 0.67)) town->checkpoint_log_bytes = 16384u << random_below(random, 4);
+    if (random_chance(random, 0.67))
+        sim_cluster->checkpoint_log_bytes = 16384u << random_below(random, 4);
     struct random aside = *random; /* the other choices of a seed stay what they are */
-    if (town->tail_bytes != 0 && random_chance(&aside, 0.5)) town->log_gap_bytes = 1;
-    town->pace_look_us = 500u << random_below(&aside, 4);
-    town->log_held_bytes = (uint64_t)(8 * KIB) << random_below(&aside, 8);
+    if (sim_cluster->tail_bytes != 0 && random_chance(&aside, 0.5)) sim_cluster->log_gap_bytes = 1;
+    sim_cluster->pace_look_us = 500u << random_below(&aside, 4);
+    sim_cluster->log_held_bytes = (uint64_t)(8 * KIB) << random_below(&aside, 8);
 }
 
 /* Table locks and pauses of a SQL daemon need two daemons. The generator is a copy, so that the
  * other choices of a seed stay what they are. */
-static void add_ddl_clients(struct random random, struct town_options *town) {
+static void add_ddl_clients(struct random random, struct sim_cluster_options *sim_cluster) {
     random_open(&random, random_u64(&random));
-    if (town->shop_client_count > 0 || !random_chance(&random, 0.15)) return;
-    town->has_ddl_clients = true;
-    town->front_count = 2;
-    town->client_count = 1;
+    if (sim_cluster->shop_client_count > 0 || !random_chance(&random, 0.15)) return;
+    sim_cluster->has_ddl_clients = true;
+    sim_cluster->front_count = 2;
+    sim_cluster->client_count = 1;
 }
 
 /* Log-uniform: each doubling from `least` is as likely. */
@@ -36,106 +37,113 @@ static uint32_t doubled(struct random *random, uint32_t least, uint32_t doubling
 }
 
 /* Sizes, and clients that use them. */
-static void widen(struct random *random, struct town_options *town) {
-    town->depot_client_count = (uint16_t)random_range(random, 1, 3);
-    town->client_count = 1;
-    town->shop_client_count = 0;
-    town->memory_bytes = doubled(random, 1u << 20, 3);
-    if (town->part_bytes != 0) /* a checkpoint takes a second, however large the memory is */
-        town->part_bytes = MAX(town->part_bytes, (uint32_t)(town->memory_bytes / 1024));
-    town->log_segment_bytes = doubled(random, 256u << 10, 2);
-    town->table_count = doubled(random, 64, 2);
-    town->value_bytes_max = doubled(random, 256, 8);
-    town->crowd_rows = doubled(random, 16, 9);
-    if (random_chance(random, 0.5)) town->faults.sync_ns_a_byte = doubled(random, 50, 4);
-    town->only_writes = random_chance(random, 0.2);
+static void widen(struct random *random, struct sim_cluster_options *sim_cluster) {
+    sim_cluster->depot_client_count = (uint16_t)random_range(random, 1, 3);
+    sim_cluster->client_count = 1;
+    sim_cluster->shop_client_count = 0;
+    sim_cluster->memory_bytes = doubled(random, 1u << 20, 3);
+    if (sim_cluster->part_bytes != 0) /* a checkpoint takes a second, however large the memory is */
+        sim_cluster->part_bytes =
+            MAX(sim_cluster->part_bytes, (uint32_t)(sim_cluster->memory_bytes / 1024));
+    sim_cluster->log_segment_bytes = doubled(random, 256u << 10, 2);
+    sim_cluster->table_count = doubled(random, 64, 2);
+    sim_cluster->value_bytes_max = doubled(random, 256, 8);
+    sim_cluster->crowd_rows = doubled(random, 16, 9);
+    if (random_chance(random, 0.5)) sim_cluster->faults.sync_ns_a_byte = doubled(random, 50, 4);
+    sim_cluster->only_writes = random_chance(random, 0.2);
     struct random aside = *random;
     if (!random_chance(&aside, 0.4)) return;
-    town->value_bytes_max = 64u << 10; /* a sixth of the parcels become stubs */
-    town->row_bytes_max = 14u << 10;
+    sim_cluster->value_bytes_max = 64u << 10; /* a sixth of the parcels become stubs */
+    sim_cluster->row_bytes_max = 14u << 10;
     /* Each part is a round trip, and clients fill the memory in seconds, however large it is. */
     uint32_t drawn_bytes = doubled(&aside, 1000, 4);
-    town->value_part_bytes = MAX(drawn_bytes, (uint32_t)(town->memory_bytes / 500));
+    sim_cluster->value_part_bytes = MAX(drawn_bytes, (uint32_t)(sim_cluster->memory_bytes / 500));
 }
 
 /* XA and named locks need two SQL daemons. With two replicas they also get two node groups, because
  * only then can a shard outlast the fail-over of another one that it depends on. */
-static void add_xa_and_locks(struct random *random, enum world world, struct town_options *town) {
-    town->has_link_cuts = random_chance(random, 0.25);
-    bool is_chosen = town->shop_client_count == 0 && random_chance(random, 0.25);
+static void add_xa_and_locks(struct random *random, enum world world,
+                             struct sim_cluster_options *sim_cluster) {
+    sim_cluster->has_link_cuts = random_chance(random, 0.25);
+    bool is_chosen = sim_cluster->shop_client_count == 0 && random_chance(random, 0.25);
     if (world == WORLD_NARROW && !is_chosen) return;
-    town->has_xa_clients = world == WORLD_NARROW ? random_chance(random, 0.6) : world == WORLD_XA;
-    town->has_lock_clients = !town->has_xa_clients || random_chance(random, 0.1);
-    town->has_link_cuts = random_chance(random, 0.9);
-    town->front_count = 2;
-    town->client_count = 1;
-    town->shop_client_count = 0;
-    if (world == WORLD_XA) town->replica_count = 2;
-    if (town->replica_count != 2) return;
-    town->store_count = 4;
-    town->shards_per_group = MAX(town->shards_per_group, 2);
+    sim_cluster->has_xa_clients =
+        world == WORLD_NARROW ? random_chance(random, 0.6) : world == WORLD_XA;
+    sim_cluster->has_lock_clients = !sim_cluster->has_xa_clients || random_chance(random, 0.1);
+    sim_cluster->has_link_cuts = random_chance(random, 0.9);
+    sim_cluster->front_count = 2;
+    sim_cluster->client_count = 1;
+    sim_cluster->shop_client_count = 0;
+    if (world == WORLD_XA) sim_cluster->replica_count = 2;
+    if (sim_cluster->replica_count != 2) return;
+    sim_cluster->store_count = 4;
+    sim_cluster->shards_per_group = MAX(sim_cluster->shards_per_group, 2);
 }
 
 /* The order of locks matters only with several shards. Some UNLOCKs are so late that the
  * deadlock detector would see the locks that they take back. */
-static void add_order_clients(struct random *random, enum world world, struct town_options *town) {
-    bool has_others = town->shop_client_count > 0 || town->has_ddl_clients ||
-                      town->has_xa_clients || town->has_lock_clients;
+static void add_order_clients(struct random *random, enum world world,
+                              struct sim_cluster_options *sim_cluster) {
+    bool has_others = sim_cluster->shop_client_count > 0 || sim_cluster->has_ddl_clients ||
+                      sim_cluster->has_xa_clients || sim_cluster->has_lock_clients;
     if (world == WORLD_NARROW ? has_others || !random_chance(random, 0.1)
                               : world != WORLD_LOCK_ORDER)
         return;
-    town->has_order_clients = true;
-    town->front_count = ORDER_FRONTS_MAX;
-    town->client_count = 1;
-    town->shop_client_count = 0;
-    town->shards_per_group = MAX(town->shards_per_group, 3);
-    town->step_rows = doubled(random, 4, 3);
-    town->faults.slow_unlock_chance = 50 * (uint32_t)random_below(random, 4);
+    sim_cluster->has_order_clients = true;
+    sim_cluster->front_count = ORDER_FRONTS_MAX;
+    sim_cluster->client_count = 1;
+    sim_cluster->shop_client_count = 0;
+    sim_cluster->shards_per_group = MAX(sim_cluster->shards_per_group, 3);
+    sim_cluster->step_rows = doubled(random, 4, 3);
+    sim_cluster->faults.slow_unlock_chance = 50 * (uint32_t)random_below(random, 4);
 }
 
-struct town_options shape_of(struct random *random, enum world world) {
-    struct town_options town = {.memory_bytes = (size_t)8 << 20, .log_segment_bytes = 256 << 10};
+struct sim_cluster_options shape_of(struct random *random, enum world world) {
+    struct sim_cluster_options sim_cluster = {.memory_bytes = (size_t)8 << 20,
+                                              .log_segment_bytes = 256 << 10};
     uint32_t kind = (uint32_t)random_below(random, 10);
-    town.replica_count = kind < 2 ? 1 : kind < 8 ? 2 : 3;
-    uint32_t groups = town.replica_count == 3 ? 1 : (uint32_t)random_range(random, 1, 2);
-    town.store_count = (uint16_t)(town.replica_count * groups);
-    town.shards_per_group = (uint16_t)random_range(random, 1, 2 * town.replica_count);
-    town.front_count = (uint16_t)random_range(random, 1, 2);
-    town.client_count = (uint16_t)random_range(random, 2, 4);
-    town.durability = random_chance(random, 0.5) ? DURABILITY_SYNC : DURABILITY_REPLICATED;
-    shape_storage(random, &town);
+    sim_cluster.replica_count = kind < 2 ? 1 : kind < 8 ? 2 : 3;
+    uint32_t groups = sim_cluster.replica_count == 3 ? 1 : (uint32_t)random_range(random, 1, 2);
+    sim_cluster.store_count = (uint16_t)(sim_cluster.replica_count * groups);
+    sim_cluster.shards_per_group = (uint16_t)random_range(random, 1, 2 * sim_cluster.replica_count);
+    sim_cluster.front_count = (uint16_t)random_range(random, 1, 2);
+    sim_cluster.client_count = (uint16_t)random_range(random, 2, 4);
+    sim_cluster.durability = random_chance(random, 0.5) ? DURABILITY_SYNC : DURABILITY_REPLICATED;
+    shape_storage(random, &sim_cluster);
     if (random_chance(random, 0.3)) { /* sessions cost more than transactions */
-        town.shop_client_count = town.client_count;
-        town.client_count = 1;
+        sim_cluster.shop_client_count = sim_cluster.client_count;
+        sim_cluster.client_count = 1;
     }
     bool is_stormy = random_chance(random, 0.7);
-    town.faults = (struct sim_faults){.delay_us_min = 20,
-                                      .delay_us_max = random_chance(random, 0.2) ? 3000 : 300,
-                                      .slow_message_chance = is_stormy ? 30 : 0,
-                                      .break_chance = is_stormy ? 10 : 0,
-                                      .repeat_chance = is_stormy ? 50 : 0,
-                                      .reorder_chance = is_stormy ? 50 : 0,
-                                      .proof_chance = 6000,
-                                      .disk_us_min = 30,
-                                      .disk_us_max = 400,
-                                      .slow_disk_chance = is_stormy ? 50 : 0,
-                                      .lost_answer_chance = is_stormy ? 300 : 0,
-                                      .slow_store_chance = is_stormy ? 100 : 0,
-                                      .torn_chance = 3000};
+    sim_cluster.faults =
+        (struct sim_faults){.delay_us_min = 20,
+                            .delay_us_max = random_chance(random, 0.2) ? 3000 : 300,
+                            .slow_message_chance = is_stormy ? 30 : 0,
+                            .break_chance = is_stormy ? 10 : 0,
+                            .repeat_chance = is_stormy ? 50 : 0,
+                            .reorder_chance = is_stormy ? 50 : 0,
+                            .leader_check_probability = 6000,
+                            .disk_us_min = 30,
+                            .disk_us_max = 400,
+                            .slow_disk_chance = is_stormy ? 50 : 0,
+                            .lost_answer_chance = is_stormy ? 300 : 0,
+                            .slow_store_chance = is_stormy ? 100 : 0,
+                            .torn_chance = 3000};
     struct random aside = *random;
-    town.host_count = town.replica_count == 1 ? 1 : (uint16_t)random_range(&aside, 1, 3);
-    town.has_host_blocks = random_chance(&aside, 0.5);
-    if (random_chance(&aside, 0.25)) town.step_effort = 256u << random_below(&aside, 6);
-    town.faults.pledge_chance = 5000 * (uint32_t)random_below(&aside, 3);
-    if (world == WORLD_NARROW) add_ddl_clients(*random, &town);
+    sim_cluster.host_count =
+        sim_cluster.replica_count == 1 ? 1 : (uint16_t)random_range(&aside, 1, 3);
+    sim_cluster.has_host_blocks = random_chance(&aside, 0.5);
+    if (random_chance(&aside, 0.25)) sim_cluster.step_work = 256u << random_below(&aside, 6);
+    sim_cluster.faults.published_term_probability = 5000 * (uint32_t)random_below(&aside, 3);
+    if (world == WORLD_NARROW) add_ddl_clients(*random, &sim_cluster);
     if (world == WORLD_WIDE)
-        widen(random, &town);
+        widen(random, &sim_cluster);
     else if (world != WORLD_LOCK_ORDER)
-        add_xa_and_locks(&aside, world, &town);
-    add_order_clients(&aside, world, &town);
+        add_xa_and_locks(&aside, world, &sim_cluster);
+    add_order_clients(&aside, world, &sim_cluster);
     /* With tiny parts, a transfer of the dictionary takes many round trips and overlaps with DDL,
      * and some changes are too large for one message. */
-    if (random_chance(&aside, town.has_ddl_clients ? 0.7 : 0.2))
-        town.dictionary_part_bytes = doubled(&aside, 8, 5);
-    return town;
+    if (random_chance(&aside, sim_cluster.has_ddl_clients ? 0.7 : 0.2))
+        sim_cluster.dictionary_part_bytes = doubled(&aside, 8, 5);
+    return sim_cluster;
 }

@@ -17,6 +17,6 @@ enum world {
 };
 
 /* All but the seed and the planted fault. */
-struct town_options shape_of(struct random *random, enum world world);
+struct sim_cluster_options shape_of(struct random *random, enum world world);
 
 #endif

@@ -15,8 +15,8 @@
 #define NIGHTS        12
 #define RACKS         4
 
-static struct shop_client *shop_client_of(struct talker *talker) {
-    return CONTAINER_OF(talker, struct shop_client, talker);
+static struct shop_client *shop_client_of(struct sql_client *sql_client) {
+    return CONTAINER_OF(sql_client, struct shop_client, sql_client);
 }
 
 /* ---- codes ---- */
@@ -39,38 +39,38 @@ static void code_own(struct shop_client *client, uint32_t code) {
     if (client->own_count < SHOP_OWN_MAX) {
         client->own[client->own_count++] = code;
     } else {
-        client->own[random_below(&client->talker.random, SHOP_OWN_MAX)] = code;
+        client->own[random_below(&client->sql_client.random, SHOP_OWN_MAX)] = code;
     }
 }
 
 /* Some code of one's own that is there or absent for sure; false: none. */
 static bool code_pick(struct shop_client *client, uint32_t *code_out) {
     if (client->own_count == 0) return false;
-    *code_out = client->own[random_below(&client->talker.random, client->own_count)];
+    *code_out = client->own[random_below(&client->sql_client.random, client->own_count)];
     enum fate fate = (enum fate)code_at(client, *code_out)->fate;
     return fate == FATE_DONE || fate == FATE_ABSENT;
 }
 
 static int some_kind(struct shop_client *client) {
-    return (int)random_below(&client->talker.random, KINDS);
+    return (int)random_below(&client->sql_client.random, KINDS);
 }
 
 /* ---- actions on goods ---- */
 
-static bool insert_code(struct answer *answer, uint32_t code) {
+static bool insert_code(struct sql_client_answer *answer, uint32_t code) {
     return say(answer, "INSERT INTO goods (code, kind, amount) VALUES (%u, %d, %d)", code,
-               some_kind(shop_client_of(answer->talker)),
-               some_kind(shop_client_of(answer->talker)));
+               some_kind(shop_client_of(answer->sql_client)),
+               some_kind(shop_client_of(answer->sql_client)));
 }
 
 static void insert_one(struct shop_client *client) {
     uint32_t code;
     if (!code_draw(client, &code)) return;
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     if (insert_code(&answer, code)) code_at(client, code)->id = (int64_t)answer.last_insert_id;
     code_at(client, code)->fate = (uint8_t)fate_of(&answer);
     code_own(client, code);
-    note(&client->talker, fate_of(&answer));
+    note(&client->sql_client, fate_of(&answer));
 }
 
 /* Rows of several shards in one transaction, committed or rolled back. */
@@ -78,14 +78,14 @@ static void insert_some(struct shop_client *client) {
     uint32_t codes[3];
     for (uint32_t i = 0; i < 3; i++)
         if (!code_draw(client, &codes[i])) return;
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     bool is_whole = say(&answer, "BEGIN");
     for (uint32_t i = 0; i < 3 && is_whole; i++) {
         is_whole = insert_code(&answer, codes[i]);
         code_at(client, codes[i])->id = (int64_t)answer.last_insert_id;
     }
     enum fate fate = FATE_ABSENT;
-    if (is_whole && random_chance(&client->talker.random, 0.8)) {
+    if (is_whole && random_chance(&client->sql_client.random, 0.8)) {
         (void)say(&answer, "COMMIT");
         fate = fate_of(&answer);
     } else {
@@ -95,23 +95,23 @@ static void insert_some(struct shop_client *client) {
         code_at(client, codes[i])->fate = (uint8_t)fate;
         code_own(client, codes[i]);
     }
-    note(&client->talker, fate);
+    note(&client->sql_client, fate);
 }
 
 /* SHOP-2 */
 static void insert_again(struct shop_client *client) {
     uint32_t code;
     if (!code_pick(client, &code) || code_at(client, code)->fate != FATE_DONE) return;
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     if (!insert_code(&answer, code)) return;
-    history_violation(client->talker.options.common.history, FOUND_GHOST,
+    history_violation(client->sql_client.options.common.history, FOUND_GHOST,
                       "sql: code %u was inserted twice", code);
 }
 
 static void upsert(struct shop_client *client) {
     uint32_t code;
     if (!code_pick(client, &code) || code_at(client, code)->fate != FATE_DONE) return;
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     (void)say(&answer,
               "INSERT INTO goods (code, kind, amount) VALUES (%u, 1, 1) ON DUPLICATE KEY UPDATE "
               "amount = amount + 1, kind = %d",
@@ -124,12 +124,12 @@ static void rename_code(struct shop_client *client) {
     if (!code_pick(client, &code) || code_at(client, code)->fate != FATE_DONE) return;
     if (!code_draw(client, &other)) return;
     struct shop_code *from = code_at(client, code), *to = code_at(client, other);
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     from->fate = FATE_TRYING; /* TALKER-1 */
     (void)say(&answer, "UPDATE goods SET code = %u WHERE code = %u", other, code);
     enum fate fate = fate_of(&answer);
     if (fate == FATE_DONE && answer.affected != 1) {
-        history_violation(client->talker.options.common.history, FOUND_COUNT,
+        history_violation(client->sql_client.options.common.history, FOUND_COUNT,
                           "sql: UPDATE of code %u found %lu rows", code,
                           (unsigned long)answer.affected);
     }
@@ -138,46 +138,46 @@ static void rename_code(struct shop_client *client) {
     to->id = from->id;
     if (fate != FATE_ABSENT) from->id = 0;
     code_own(client, other);
-    note(&client->talker, fate);
+    note(&client->sql_client, fate);
 }
 
 static void delete_code(struct shop_client *client) {
     uint32_t code;
     if (!code_pick(client, &code) || code_at(client, code)->fate != FATE_DONE) return;
     struct shop_code *gone = code_at(client, code);
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     gone->fate = FATE_TRYING; /* TALKER-1 */
-    if (random_chance(&client->talker.random, 0.5))
+    if (random_chance(&client->sql_client.random, 0.5))
         (void)say(&answer, "DELETE FROM goods WHERE code = %u", code);
     else
         (void)say(&answer, "DELETE FROM goods WHERE id = %ld", (long)gone->id);
     enum fate fate = fate_of(&answer);
     if (fate == FATE_DONE && answer.affected != 1) {
-        history_violation(client->talker.options.common.history, FOUND_COUNT,
+        history_violation(client->sql_client.options.common.history, FOUND_COUNT,
                           "sql: DELETE of code %u found %lu rows", code,
                           (unsigned long)answer.affected);
     }
     gone->fate = fate == FATE_DONE ? FATE_ABSENT : fate == FATE_ABSENT ? FATE_DONE : FATE_UNKNOWN;
-    note(&client->talker, fate);
+    note(&client->sql_client, fate);
 }
 
 /* Anybody's rows. */
 static void update_kinds(struct shop_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     int kind = some_kind(client);
     (void)say(&answer, "UPDATE goods SET amount = amount + 1, kind = %d WHERE kind = %d LIMIT 5",
               some_kind(client), kind);
-    note(&client->talker, fate_of(&answer));
+    note(&client->sql_client, fate_of(&answer));
 }
 
 /* SHOP-1 */
 static void look_up(struct shop_client *client) {
-    struct history *history = client->talker.options.common.history;
+    struct history *history = client->sql_client.options.common.history;
     uint32_t code;
     if (!code_pick(client, &code)) return;
     const struct shop_code *have = code_at(client, code);
-    struct answer answer = answer_to(&client->talker);
-    bool by_id = have->id != 0 && random_chance(&client->talker.random, 0.5);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
+    bool by_id = have->id != 0 && random_chance(&client->sql_client.random, 0.5);
     bool is_read = by_id ? say(&answer, "SELECT id, code FROM goods WHERE id = %ld", (long)have->id)
                          : say(&answer, "SELECT id, code FROM goods WHERE code = %u", code);
     if (!is_read) return;
@@ -202,7 +202,7 @@ struct sums {
 };
 
 /* false: the question was refused, as when the index has been dropped. */
-static bool sum_goods(struct answer *answer, const char *how, struct sums *sums_out) {
+static bool sum_goods(struct sql_client_answer *answer, const char *how, struct sums *sums_out) {
     if (!say(answer,
              "SELECT COUNT(*), CAST(SUM(id) AS SIGNED), CAST(SUM(amount) AS SIGNED) FROM goods %s",
              how))
@@ -216,8 +216,8 @@ static void compare_indexes(struct shop_client *client) {
     static const char *const ways[] = {
         "FORCE INDEX (by_kind) WHERE kind >= 0", "FORCE INDEX (code) WHERE code >= 0",
         "FORCE INDEX (by_amount) WHERE amount >= 0", "FORCE INDEX (code_kind) WHERE code >= 0"};
-    struct history *history = client->talker.options.common.history;
-    struct answer answer = answer_to(&client->talker);
+    struct history *history = client->sql_client.options.common.history;
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     struct sums all, some;
     bool is_read = say(&answer, "BEGIN") && sum_goods(&answer, "", &all);
     for (uint32_t i = 0; is_read && i < ARRAY_COUNT(ways); i++) {
@@ -242,8 +242,8 @@ static void compare_indexes(struct shop_client *client) {
 
 /* SHOP-4 */
 static void sum_bank(struct shop_client *client) {
-    struct history *history = client->talker.options.common.history;
-    struct answer answer = answer_to(&client->talker);
+    struct history *history = client->sql_client.options.common.history;
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     if (!say(&answer, "SELECT COUNT(*), CAST(SUM(money) AS SIGNED) FROM bank")) return;
     history->snapshots++;
     bool is_whole = answer.numbers[0] == 0 || (answer.numbers[0] == BANK_ACCOUNTS &&
@@ -256,13 +256,13 @@ static void sum_bank(struct shop_client *client) {
 }
 
 static void pay(struct shop_client *client) {
-    int from = (int)random_below(&client->talker.random, BANK_ACCOUNTS);
-    int to =
-        (from + 1 + (int)random_below(&client->talker.random, BANK_ACCOUNTS - 1)) % BANK_ACCOUNTS;
-    int sum = (int)random_range(&client->talker.random, 1, 20);
-    struct answer answer = answer_to(&client->talker);
+    int from = (int)random_below(&client->sql_client.random, BANK_ACCOUNTS);
+    int to = (from + 1 + (int)random_below(&client->sql_client.random, BANK_ACCOUNTS - 1)) %
+             BANK_ACCOUNTS;
+    int sum = (int)random_range(&client->sql_client.random, 1, 20);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     bool is_whole = say(&answer, "BEGIN");
-    if (random_chance(&client->talker.random, 0.5))
+    if (random_chance(&client->sql_client.random, 0.5))
         is_whole =
             is_whole && say(&answer, "SELECT money FROM bank WHERE id = %d FOR UPDATE", from);
     is_whole =
@@ -275,7 +275,7 @@ static void pay(struct shop_client *client) {
         return;
     }
     (void)say(&answer, "COMMIT");
-    note(&client->talker, fate_of(&answer));
+    note(&client->sql_client, fate_of(&answer));
 }
 
 /* ---- reviews (SHOP-7) ---- */
@@ -284,14 +284,14 @@ static void pay(struct shop_client *client) {
 static void review(struct shop_client *client) {
     uint32_t code;
     if (!code_pick(client, &code) || code_at(client, code)->id == 0) return;
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     (void)say(&answer, "INSERT INTO reviews (good) VALUES (%ld)", (long)code_at(client, code)->id);
-    note(&client->talker, fate_of(&answer));
+    note(&client->sql_client, fate_of(&answer));
 }
 
 static void look_for_orphans(struct shop_client *client) {
-    struct history *history = client->talker.options.common.history;
-    struct answer answer = answer_to(&client->talker);
+    struct history *history = client->sql_client.options.common.history;
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     if (!say(&answer, "SELECT COUNT(*) FROM reviews LEFT JOIN goods ON goods.id = good "
                       "WHERE goods.id IS NULL"))
         return;
@@ -305,8 +305,8 @@ static void look_for_orphans(struct shop_client *client) {
 
 /* Without the key, either makes an orphan; the transaction stays open for a while. */
 static void shelve(struct shop_client *client) {
-    struct random *random = &client->talker.random;
-    struct answer answer = answer_to(&client->talker);
+    struct random *random = &client->sql_client.random;
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     int rack = (int)random_below(random, RACKS);
     bool is_whole = say(&answer, "BEGIN");
     if (random_chance(random, 0.7))
@@ -323,12 +323,12 @@ static void shelve(struct shop_client *client) {
 
 /* Only who was told that the key is there drops it. */
 static void constrain(struct shop_client *client) {
-    struct history *history = client->talker.options.common.history;
-    struct answer answer = answer_to(&client->talker);
+    struct history *history = client->sql_client.options.common.history;
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     (void)say(&answer,
               "DELETE boxes FROM boxes LEFT JOIN racks ON racks.id = rack WHERE racks.id IS NULL");
     (void)say(&answer, "INSERT IGNORE INTO racks VALUES (%d)",
-              (int)random_below(&client->talker.random, RACKS));
+              (int)random_below(&client->sql_client.random, RACKS));
     if (!say(&answer,
              "ALTER TABLE boxes ADD CONSTRAINT on_rack FOREIGN KEY (rack) REFERENCES racks (id)"))
         return;
@@ -346,13 +346,13 @@ static void constrain(struct shop_client *client) {
 /* ---- stays (SHOP-8) ---- */
 
 static int some_night(struct shop_client *client) {
-    return (int)random_below(&client->talker.random, NIGHTS);
+    return (int)random_below(&client->sql_client.random, NIGHTS);
 }
 
 /* Whether the night is free, and stays so until the transaction ends: asked for alone, among
  * others, or without a lock where reads have them anyway. */
-static bool ask_for_night(struct answer *answer, int room, int night) {
-    struct random *random = &answer->talker->random;
+static bool ask_for_night(struct sql_client_answer *answer, int room, int night) {
+    struct random *random = &answer->sql_client->random;
     bool is_serializable = random_chance(random, 0.2);
     if (is_serializable) (void)say(answer, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE");
     if (!say(answer, "BEGIN")) return false;
@@ -370,10 +370,10 @@ static bool ask_for_night(struct answer *answer, int room, int night) {
 
 /* A new stay, or one that moves. */
 static void book(struct shop_client *client) {
-    int room = (int)random_below(&client->talker.random, ROOMS), night = some_night(client);
-    struct answer answer = answer_to(&client->talker);
+    int room = (int)random_below(&client->sql_client.random, ROOMS), night = some_night(client);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     bool is_booked = ask_for_night(&answer, room, night);
-    if (is_booked && random_chance(&client->talker.random, 0.3)) {
+    if (is_booked && random_chance(&client->sql_client.random, 0.3)) {
         is_booked =
             say(&answer, "UPDATE stays SET night = %d WHERE room = %d AND night = %d LIMIT 1",
                 night, room, some_night(client));
@@ -386,20 +386,20 @@ static void book(struct shop_client *client) {
         return;
     }
     (void)say(&answer, "COMMIT");
-    client->talker.options.common.history->stays += fate_of(&answer) == FATE_DONE;
-    note(&client->talker, fate_of(&answer));
+    client->sql_client.options.common.history->stays += fate_of(&answer) == FATE_DONE;
+    note(&client->sql_client, fate_of(&answer));
 }
 
 static void leave(struct shop_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     int night = some_night(client);
     (void)say(&answer, "DELETE FROM stays WHERE night BETWEEN %d AND %d", night, night + 2);
-    note(&client->talker, fate_of(&answer));
+    note(&client->sql_client, fate_of(&answer));
 }
 
 static void look_for_doubles(struct shop_client *client) {
-    struct history *history = client->talker.options.common.history;
-    struct answer answer = answer_to(&client->talker);
+    struct history *history = client->sql_client.options.common.history;
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     if (!say(&answer, "SELECT COUNT(*), COUNT(DISTINCT room, night) FROM stays")) return;
     history->snapshots++;
     if (answer.numbers[0] != answer.numbers[1])
@@ -418,13 +418,13 @@ static void change_schema(struct shop_client *client) {
         "ALTER TABLE goods ADD COLUMN added0 INT NOT NULL DEFAULT 5",
         "ALTER TABLE goods ADD COLUMN added1 INT NOT NULL DEFAULT 5",
     };
-    struct answer answer = answer_to(&client->talker);
-    if (say(&answer, "%s", changes[random_below(&client->talker.random, ARRAY_COUNT(changes))]))
-        client->talker.options.common.history->changes++;
+    struct sql_client_answer answer = answer_to(&client->sql_client);
+    if (say(&answer, "%s", changes[random_below(&client->sql_client.random, ARRAY_COUNT(changes))]))
+        client->sql_client.options.common.history->changes++;
 }
 
 static void make_tables(struct shop_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     char rows[ROWS_TEXT_MAX] = "";
     for (int i = 0; i < BANK_ACCOUNTS; i++) {
         size_t size = strlen(rows);
@@ -445,15 +445,15 @@ static void make_tables(struct shop_client *client) {
                      "rack INT, KEY (rack))");
     if (!is_made) return;
     (void)say(&answer, "INSERT INTO bank VALUES %s", rows);
-    client->talker.is_at_home = answer.error == 0 || answer.error == ER_DUP_ENTRY;
+    client->sql_client.is_at_home = answer.error == 0 || answer.error == ER_DUP_ENTRY;
 }
 
 /* ---- the audit ---- */
 
 /* SHOP-1 */
-static void audit_row(struct talker *talker, const int64_t *numbers) {
-    struct shop_history *history = shop_client_of(talker)->history;
-    struct history *told = talker->options.common.history;
+static void audit_row(struct sql_client *sql_client, const int64_t *numbers) {
+    struct shop_history *history = shop_client_of(sql_client)->history;
+    struct history *told = sql_client->options.common.history;
     int64_t id = numbers[0], code = numbers[1];
     if (code < 0 || code >= history->code_count) {
         history_violation(told, FOUND_GHOST, "sql audit: code %ld was never drawn", (long)code);
@@ -475,7 +475,7 @@ static void audit_row(struct talker *talker, const int64_t *numbers) {
 /* (SHOP-1), (SHOP-5) */
 static void audit_codes(struct shop_client *client) {
     const struct shop_history *history = client->history;
-    struct history *told = client->talker.options.common.history;
+    struct history *told = client->sql_client.options.common.history;
     for (uint32_t code = 0; code < history->code_count; code++) {
         const struct shop_code *have = &history->codes[code];
         if (have->fate != FATE_DONE) continue;
@@ -495,7 +495,7 @@ static void audit_codes(struct shop_client *client) {
 static void audit(struct shop_client *client) {
     struct shop_history *history = client->history;
     for (uint32_t i = 0; i < history->code_count; i++) history->codes[i].is_seen = false;
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     answer.visit = audit_row;
     if (!say(&answer, "SELECT id, code FROM goods ORDER BY id")) return;
     audit_codes(client);
@@ -516,20 +516,20 @@ static void act_by_chance(struct shop_client *client) {
         review,      review,     review,      look_for_orphans, book,         book,
         book,        book,       leave,       look_for_doubles, shelve,       constrain,
     };
-    bool changes =
-        client->talker.options.common.makes_tables && random_chance(&client->talker.random, 0.15);
+    bool changes = client->sql_client.options.common.makes_tables &&
+                   random_chance(&client->sql_client.random, 0.15);
     if (changes)
         change_schema(client);
     else
-        actions[random_below(&client->talker.random, ARRAY_COUNT(actions))](client);
+        actions[random_below(&client->sql_client.random, ARRAY_COUNT(actions))](client);
 }
 
-static void shop_turn(struct talker *talker) {
-    struct shop_client *client = shop_client_of(talker);
-    const struct workload_options *options = &client->talker.options.common;
+static void shop_turn(struct sql_client *sql_client) {
+    struct shop_client *client = shop_client_of(sql_client);
+    const struct workload_options *options = &client->sql_client.options.common;
     bool audits = *options->phase == WORKLOAD_AUDIT;
     if (audits && (!options->audits || client->history->is_audited)) return;
-    if (!talker->is_at_home)
+    if (!sql_client->is_at_home)
         make_tables(client);
     else if (audits)
         audit(client);
@@ -537,11 +537,11 @@ static void shop_turn(struct talker *talker) {
         act_by_chance(client);
 }
 
-void shop_client_open(struct shop_client *client, const struct talker_options *options,
+void shop_client_open(struct shop_client *client, const struct sql_client_options *options,
                       struct shop_history *history) {
     *client = (struct shop_client){.history = history};
-    struct talker_options own = *options;
+    struct sql_client_options own = *options;
     own.pause_us_max = PAUSE_US_MAX;
     own.turn = shop_turn;
-    talker_open(&client->talker, &own);
+    sql_client_open(&client->sql_client, &own);
 }

@@ -41,13 +41,13 @@ struct shop_history {
 };
 
 struct shop_client {
-    struct talker talker;
+    struct sql_client sql_client;
     struct shop_history *history;
     uint32_t own[SHOP_OWN_MAX], own_count; /* codes */
 };
 
 /* Pause and turn of the options are the shop's own. */
-void shop_client_open(struct shop_client *client, const struct talker_options *options,
+void shop_client_open(struct shop_client *client, const struct sql_client_options *options,
                       struct shop_history *history);
 
 #endif

@@ -25,9 +25,9 @@ struct node {
     uint32_t process;
     struct sim_machine machine;
     void *context, *state; /* state: the machine, NULL when down */
-    uint32_t life;
-    uint32_t incarnation;             /* as it calls itself; 0: it has not spoken in this life */
-    uint64_t pledges[SIM_SHARDS_MAX]; /* of this life, by shard, as words */
+    uint32_t generation;
+    uint32_t incarnation; /* as it calls itself; 0: it has not spoken in this life */
+    uint64_t published_terms[SIM_SHARDS_MAX]; /* of this life, by shard, as words */
     uint64_t deadline_us;
     struct node_memory memory, effects_memory;
     struct arena arena;
@@ -172,7 +172,7 @@ static struct sim_event frame_event(struct sim *sim, const struct message *messa
     return (struct sim_event){.at_us = sim->now_us,
                               .kind = SIM_MESSAGE,
                               .node = message->header.to_node,
-                              .life = to == NULL ? 0 : to->life,
+                              .generation = to == NULL ? 0 : to->generation,
                               .payload = frame,
                               .payload_size = sizeof *frame + size};
 }
@@ -201,7 +201,7 @@ static void tell_peer(struct sim *sim, const struct node *node, const struct nod
     sim_push(sim, (struct sim_event){.at_us = at_us,
                                      .kind = SIM_PEER,
                                      .node = node->node,
-                                     .life = node->life,
+                                     .generation = node->generation,
                                      .payload = message,
                                      .payload_size = sizeof *message});
 }
@@ -263,22 +263,24 @@ static void send_between(struct sim *sim, const struct message *message, uint32_
 }
 
 /* Who sees a pledge sees it through any cut, and while its maker is paused. */
-static bool is_pledged(struct sim *sim, const struct node *to, const struct message *message) {
-    if (message->header.kind != MESSAGE_VOUCH || !sim_chance(sim, sim->faults.pledge_chance))
+static bool is_term_published(struct sim *sim, const struct node *to,
+                              const struct message *message) {
+    if (message->header.kind != MESSAGE_CHECK_LEADER ||
+        !sim_chance(sim, sim->faults.published_term_probability))
         return false;
     CHECK(message->header.shard < SIM_SHARDS_MAX);
-    return pledge_answers(to->pledges[message->header.shard], message);
+    return published_term_answers(to->published_terms[message->header.shard], message);
 }
 
 static void send_message(struct sim *sim, struct node *from, const struct message *message) {
     CHECK(message->header.from_node == from->node);
     from->incarnation = MAX(from->incarnation, message->header.from_incarnation);
     const struct node *to = node_find(sim, message->header.to_node);
-    if (to != NULL && is_pledged(sim, to, message)) {
+    if (to != NULL && is_term_published(sim, to, message)) {
         struct message answer;
-        pledge_answer(message, &answer);
+        published_term_answer(message, &answer);
         sim_push(sim, frame_event(sim, &answer, from->process));
-        sim->counts.pledges++;
+        sim->counts.published_terms++;
     } else if (to != NULL && to->process != from->process) {
         send_between(sim, message, from->process, to->process);
     } else if (to != NULL || client_find(sim, message->header.to_node) != NULL) {
@@ -313,14 +315,17 @@ static void print_note(const struct sim *sim, const struct node *node, const cha
 static void carry_out(struct sim *sim, struct node *node, const struct effect *effect) {
     switch (effect->kind) {
     case EFFECT_SEND: send_message(sim, node, effect->message); return;
-    case EFFECT_DISK: sim_disk_submit(node->disk, node->node, node->life, &effect->disk_op); return;
-    case EFFECT_STORE:
-        sim->counts.changes_asked += effect->store_op.kind == STORE_CHANGE;
-        sim_config_store_submit(sim->store, node->node, node->life, &effect->store_op);
+    case EFFECT_DISK:
+        sim_disk_submit(node->disk, node->node, node->generation, &effect->disk_op);
         return;
-    case EFFECT_PLEDGE:
-        CHECK(effect->pledge.shard < SIM_SHARDS_MAX);
-        node->pledges[effect->pledge.shard] = pledge_word(&effect->pledge);
+    case EFFECT_STORE:
+        sim->counts.changes_asked += effect->config_store_op.kind == STORE_CHANGE;
+        sim_config_store_submit(sim->store, node->node, node->generation, &effect->config_store_op);
+        return;
+    case EFFECT_PUBLISH_TERM:
+        CHECK(effect->published_term.shard < SIM_SHARDS_MAX);
+        node->published_terms[effect->published_term.shard] =
+            published_term_word(&effect->published_term);
         return;
     case EFFECT_NOTE: print_note(sim, node, "notes", effect->note); return;
     case EFFECT_STOP:
@@ -338,7 +343,7 @@ static void node_arm(struct sim *sim, struct node *node) {
     sim_push(sim, (struct sim_event){.at_us = MAX(node->deadline_us, sim->now_us),
                                      .kind = SIM_DEADLINE,
                                      .node = node->node,
-                                     .life = node->life,
+                                     .generation = node->generation,
                                      .payload_size = 0});
 }
 
@@ -393,7 +398,7 @@ void sim_add_client(struct sim *sim, uint16_t node,
 
 static void node_start(struct sim *sim, struct node *node) {
     CHECK(node->state == NULL);
-    node->life++;
+    node->generation++;
     node->deadline_us = UINT64_MAX;
     node->state =
         node->machine.open(node->context, &node->memory.source, sim->now_us, &node->effects);
@@ -419,16 +424,16 @@ void sim_start(struct sim *sim, uint32_t process) {
 static void node_forget(struct node *node) {
     if (node->machine.forget != NULL) node->machine.forget(node->state);
     node->state = NULL;
-    node->life++;
-    memset(node->pledges, 0, sizeof node->pledges); /* PLEDGE-2 */
+    node->generation++;
+    memset(node->published_terms, 0, sizeof node->published_terms); /* PLEDGE-2 */
     effects_clear(&node->effects);
     node_memory_forget(&node->memory);
 }
 
 /* A watcher on its host saw the process end: proof, for everybody. */
 static void tell_of_death(struct sim *sim, const struct node *dead) {
-    if (dead->incarnation == 0 || !sim_chance(sim, sim->faults.proof_chance)) return;
-    sim->counts.proofs++;
+    if (dead->incarnation == 0 || !sim_chance(sim, sim->faults.leader_check_probability)) return;
+    sim->counts.leader_checks++;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct node *node = &sim->nodes[i];
         if (node->process == dead->process || node->state == NULL) continue;
@@ -437,12 +442,12 @@ static void tell_of_death(struct sim *sim, const struct node *dead) {
     }
 }
 
-enum ending { ENDING_STOP, ENDING_CRASH };
+enum exit_kind { EXIT_STOP, EXIT_CRASH };
 
-static void process_end(struct sim *sim, uint32_t process, enum ending ending) {
+static void process_end(struct sim *sim, uint32_t process, enum exit_kind exit_kind) {
     CHECK(sim->states[process] != SIM_DOWN);
     sim->states[process] = SIM_DOWN;
-    print_process(sim, process, ending == ENDING_CRASH ? "loses power" : "ends");
+    print_process(sim, process, exit_kind == EXIT_CRASH ? "loses power" : "ends");
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct node *node = &sim->nodes[i];
         if (node->process != process) continue;
@@ -450,24 +455,24 @@ static void process_end(struct sim *sim, uint32_t process, enum ending ending) {
         tell_of_death(sim, node);
         node->incarnation = 0;
         sim_config_store_forget(sim->store, node->node);
-        if (ending == ENDING_CRASH) sim_disk_crash(node->disk);
+        if (exit_kind == EXIT_CRASH) sim_disk_crash(node->disk);
     }
     sim_break_connections(sim, process);
 }
 
 /* The process ended by itself: what it had written is with the operating system. */
 static void process_stop(struct sim *sim, uint32_t process) {
-    process_end(sim, process, ENDING_STOP);
+    process_end(sim, process, EXIT_STOP);
 }
 
 void sim_crash(struct sim *sim, uint32_t process) {
     sim->counts.crashes++;
-    process_end(sim, process, ENDING_CRASH);
+    process_end(sim, process, EXIT_CRASH);
 }
 
 void sim_kill(struct sim *sim, uint32_t process) {
     sim->counts.crashes++;
-    process_end(sim, process, ENDING_STOP);
+    process_end(sim, process, EXIT_STOP);
 }
 
 void sim_pause(struct sim *sim, uint32_t process) {
@@ -531,7 +536,7 @@ void sim_disk_suffers(struct sim *sim, uint32_t process, enum sim_disk_fault fau
 }
 
 void sim_calm(struct sim *sim) {
-    struct sim_faults calm = {.pledge_chance = sim->faults.pledge_chance,
+    struct sim_faults calm = {.published_term_probability = sim->faults.published_term_probability,
                               .delay_us_min = sim->faults.delay_us_min,
                               .delay_us_max = sim->faults.delay_us_max,
                               .disk_us_min = sim->faults.disk_us_min,
@@ -602,7 +607,7 @@ static void deliver_node(struct sim *sim, struct node *node, const struct sim_ev
         return;
     case SIM_STORE:
         step.kind = EVENT_STORE_DONE;
-        sim_config_store_perform(sim->store, event, &step.store_done);
+        sim_config_store_perform(sim->store, event, &step.config_store_done);
         node_step(sim, node, &step);
         return;
     case SIM_DEADLINE:
@@ -659,7 +664,7 @@ bool sim_step(struct sim *sim, uint64_t until_us) {
     struct sim_event event = heap_pop(sim);
     sim->now_us = MAX(sim->now_us, event.at_us);
     struct node *node = node_find(sim, event.node);
-    if (node != NULL && (node->state == NULL || node->life != event.life)) {
+    if (node != NULL && (node->state == NULL || node->generation != event.generation)) {
         if (event.kind == SIM_STORE) sim_config_store_orphan(sim->store, &event);
         free(event.payload); /* SIM-2 */
         return true;

@@ -47,8 +47,9 @@ struct sim_faults {
     uint32_t slow_message_chance;        /* it takes up to 50 ms */
     uint32_t slow_unlock_chance;         /* the same for an UNLOCK, which takes up to 150 ms */
     uint32_t break_chance;               /* the connection breaks at this message */
-    uint32_t proof_chance;  /* of a process that ends: its death is seen, not only its silence */
-    uint32_t pledge_chance; /* of a VOUCH: its sender can see the backup's pledge */
+    /* of a process that ends: its death is seen, not only its silence */
+    uint32_t leader_check_probability;
+    uint32_t published_term_probability; /* of a VOUCH: its sender can see the backup's pledge */
     uint32_t repeat_chance, reorder_chance;
     uint32_t disk_us_min, disk_us_max, slow_disk_chance;
     uint32_t sync_ns_a_byte; /* of what is dirty, one thing after the other; 0: neither */
@@ -59,8 +60,8 @@ struct sim_faults {
 struct sim_counts {
     uint64_t events, messages, breaks, repeats, reorders, crashes, restarts, pauses, cuts;
     uint64_t disk_writes, disk_syncs, checkpoints, writes_lost, writes_torn, lost_answers, stops,
-        proofs;
-    uint64_t changes_asked, orphan_changes, full_disks, rots, wipes, pledges;
+        leader_checks;
+    uint64_t changes_asked, orphan_changes, full_disks, rots, wipes, published_terms;
 };
 
 /* What a step got (NULL: no message) and what it answered with; before the effects are carried
@@ -125,8 +126,8 @@ struct sim_event {
     uint64_t at_us, number; /* the order */
     enum sim_event_kind kind;
     uint16_t node;
-    uint32_t life; /* of the node when it was made; another one: it is dropped */
-    void *payload; /* malloc'ed; freed after delivery */
+    uint32_t generation; /* of the node when it was made; another one: it is dropped */
+    void *payload;       /* malloc'ed; freed after delivery */
     size_t payload_size;
 };
 /* Queues an event and owns the payload from now on. */

@@ -18,19 +18,19 @@
 static void answer_columns(struct result_sink *sink, const struct result_column *columns,
                            uint32_t count) {
     (void)sink, (void)columns;
-    CHECK(count <= TALKER_NUMBERS);
+    CHECK(count <= SQL_CLIENT_NUMBERS);
 }
 
 static enum status answer_row(struct result_sink *sink, const struct value *values,
                               uint32_t count) {
-    struct answer *answer = CONTAINER_OF(sink, struct answer, sink);
+    struct sql_client_answer *answer = CONTAINER_OF(sink, struct sql_client_answer, sink);
     for (uint32_t i = 0; i < count; i++) {
         answer->numbers[i] = 0;
         if (value_is_null(&values[i])) continue;
         CHECK(value_to_int(&values[i], &answer->numbers[i]) == STATUS_OK);
     }
     answer->row_count++;
-    if (answer->visit != NULL) answer->visit(answer->talker, answer->numbers);
+    if (answer->visit != NULL) answer->visit(answer->sql_client, answer->numbers);
     return STATUS_OK;
 }
 
@@ -39,7 +39,7 @@ static void answer_end(struct result_sink *sink, const struct result_end *end) {
 }
 
 static void answer_ok(struct result_sink *sink, const struct result_ok *ok) {
-    struct answer *answer = CONTAINER_OF(sink, struct answer, sink);
+    struct sql_client_answer *answer = CONTAINER_OF(sink, struct sql_client_answer, sink);
     answer->affected = ok->affected_rows;
     answer->last_insert_id = ok->last_insert_id;
 }
@@ -54,7 +54,7 @@ static bool asks_for_memory(struct slice text) {
 
 /* What would be an error of this workload's own, or of the front end, is a violation. 1105 tells,
  * too, that nobody was there to be asked. */
-static bool error_is_impossible(const struct answer *answer, uint16_t number,
+static bool error_is_impossible(const struct sql_client_answer *answer, uint16_t number,
                                 struct slice message) {
     static const char excuse[] = "not reachable";
     if (number == ER_UNKNOWN_ERROR)
@@ -66,8 +66,8 @@ static bool error_is_impossible(const struct answer *answer, uint16_t number,
 
 static void answer_error(struct result_sink *sink, uint16_t number, const char *sqlstate,
                          struct slice message) {
-    struct answer *answer = CONTAINER_OF(sink, struct answer, sink);
-    struct history *history = answer->talker->options.common.history;
+    struct sql_client_answer *answer = CONTAINER_OF(sink, struct sql_client_answer, sink);
+    struct history *history = answer->sql_client->options.common.history;
     (void)sqlstate;
     answer->error = number;
     history->errors++;
@@ -88,39 +88,40 @@ static enum status answer_infile_read(struct result_sink *sink, struct slice *pi
     return STATUS_UNSUPPORTED;
 }
 
-struct answer answer_to(struct talker *talker) {
-    return (struct answer){.sink = {answer_columns, answer_row, answer_end, answer_ok, answer_error,
-                                    answer_infile_open, answer_infile_read},
-                           .talker = talker};
+struct sql_client_answer answer_to(struct sql_client *sql_client) {
+    return (struct sql_client_answer){.sink = {answer_columns, answer_row, answer_end, answer_ok,
+                                               answer_error, answer_infile_open,
+                                               answer_infile_read},
+                                      .sql_client = sql_client};
 }
 
-bool say_text(struct answer *answer, struct slice text) {
-    struct talker *talker = answer->talker;
+bool say_text(struct sql_client_answer *answer, struct slice text) {
+    struct sql_client *sql_client = answer->sql_client;
     answer->text = text;
     answer->error = 0;
     answer->row_count = 0;
-    if (talker->session == NULL || session_must_close(talker->session)) {
+    if (sql_client->session == NULL || session_must_close(sql_client->session)) {
         answer->error = ER_UNKNOWN_COM_ERROR; /* the connection is gone */
         return false;
     }
-    talker->options.common.history->statements++;
-    session_query(talker->session, text, &answer->sink);
+    sql_client->options.common.history->statements++;
+    session_query(sql_client->session, text, &answer->sink);
     return answer->error == 0;
 }
 
-bool say(struct answer *answer, const char *format, ...) {
+bool say(struct sql_client_answer *answer, const char *format, ...) {
     char text[TEXT_MAX];
     va_list args;
     va_start(args, format);
     int size = vsnprintf(text, sizeof text, format, args);
     va_end(args);
     CHECK(size > 0 && size < TEXT_MAX);
-    return say_text(answer,
-                    arena_copy(&answer->talker->arena, slice_of((uint8_t *)text, (size_t)size)));
+    return say_text(
+        answer, arena_copy(&answer->sql_client->arena, slice_of((uint8_t *)text, (size_t)size)));
 }
 
-enum fate fate_of(const struct answer *answer) {
-    const struct session *session = answer->talker->session;
+enum fate fate_of(const struct sql_client_answer *answer) {
+    const struct session *session = answer->sql_client->session;
     if (answer->error == 0) return FATE_DONE;
     if (session == NULL || session_must_close(session)) return FATE_UNKNOWN;
     switch (answer->error) {
@@ -136,10 +137,10 @@ enum fate fate_of(const struct answer *answer) {
     }
 }
 
-void give_up(struct answer *answer) { (void)say(answer, "ROLLBACK"); }
+void give_up(struct sql_client_answer *answer) { (void)say(answer, "ROLLBACK"); }
 
-void note(struct talker *talker, enum fate fate) {
-    struct history *history = talker->options.common.history;
+void note(struct sql_client *sql_client, enum fate fate) {
+    struct history *history = sql_client->options.common.history;
     history->commits += fate == FATE_DONE;
     history->aborts += fate == FATE_ABSENT;
     history->unknowns += fate == FATE_UNKNOWN;
@@ -147,94 +148,98 @@ void note(struct talker *talker, enum fate fate) {
 
 /* ---- the client ---- */
 
-void talker_rest(struct talker *talker, uint64_t us) {
-    uint64_t until = talker->waiter.now_us + us;
-    while (talker->waiter.now_us < until) {
-        talker->waiter.deadline_us = until;
-        if (waiter_wait(&talker->waiter, WAIT_DEADLINE) == WAIT_CANCELLED) break;
+void sql_client_rest(struct sql_client *sql_client, uint64_t us) {
+    uint64_t until = sql_client->waiter.now_us + us;
+    while (sql_client->waiter.now_us < until) {
+        sql_client->waiter.deadline_us = until;
+        if (waiter_wait(&sql_client->waiter, WAIT_DEADLINE) == WAIT_CANCELLED) break;
     }
-    talker->waiter.deadline_us = UINT64_MAX;
+    sql_client->waiter.deadline_us = UINT64_MAX;
 }
 
 /* A server closes such a connection at once, even if its client is idle. */
-static void close_if_asked(struct talker *talker) {
-    if (talker->session == NULL || !session_must_close(talker->session)) return;
-    waiter_clear_cancel(&talker->waiter);
-    session_close(talker->session);
-    talker->session = NULL;
-    talker->is_at_home = false;
+static void close_if_asked(struct sql_client *sql_client) {
+    if (sql_client->session == NULL || !session_must_close(sql_client->session)) return;
+    waiter_clear_cancel(&sql_client->waiter);
+    session_close(sql_client->session);
+    sql_client->session = NULL;
+    sql_client->is_at_home = false;
 }
 
 /* The daemon's first client reads the accounts for all. */
-static bool has_session(struct talker *talker) {
-    const struct talker_options *options = &talker->options;
+static bool has_session(struct sql_client *sql_client) {
+    const struct sql_client_options *options = &sql_client->options;
     if (!*options->is_open) {
-        *options->is_open = sql_server_bootstrap(options->server, &talker->waiter) == STATUS_OK;
+        *options->is_open = sql_server_bootstrap(options->server, &sql_client->waiter) == STATUS_OK;
         if (!*options->is_open) return false;
     }
-    if (talker->session != NULL) return true;
+    if (sql_client->session != NULL) return true;
     struct sql_account account;
     const struct slice user = SLICE_LITERAL("root"), host = SLICE_LITERAL("localhost");
-    enum status found = sql_account_find(options->server, &talker->waiter, user, host, &account);
+    enum status found =
+        sql_account_find(options->server, &sql_client->waiter, user, host, &account);
     if (found != STATUS_OK) return false;
-    struct session_options session = {.waiter = &talker->waiter,
+    struct session_options session = {.waiter = &sql_client->waiter,
                                       .connection_id = options->connection_id,
                                       .user = user,
                                       .host = host,
                                       .account_user = account.user,
                                       .account_host = account.host_pattern,
                                       .collation_id = COLLATION_UTF8MB4_0900_AI_CI};
-    talker->session = session_open(options->server, &session);
+    sql_client->session = session_open(options->server, &session);
     return true;
 }
 
-static void talker_run(struct fiber *fiber, void *argument) {
+static void sql_client_run(struct fiber *fiber, void *argument) {
     (void)fiber;
-    struct talker *talker = argument;
+    struct sql_client *sql_client = argument;
     for (;;) {
-        close_if_asked(talker);
-        enum workload_phase phase = *talker->options.common.phase;
+        close_if_asked(sql_client);
+        enum workload_phase phase = *sql_client->options.common.phase;
         bool may_talk = phase == WORKLOAD_BUSY || phase == WORKLOAD_AUDIT;
         if (!may_talk) {
-            talker_rest(talker, 50000);
-        } else if (cluster_wait_ready(talker->options.common.cluster, &talker->waiter, READY_US) ==
-                   STATUS_OK) {
-            talker->is_busy = true;
-            if (has_session(talker)) talker->options.turn(talker);
-            talker->is_busy = false;
-            arena_reset(&talker->arena);
+            sql_client_rest(sql_client, 50000);
+        } else if (cluster_wait_ready(sql_client->options.common.cluster, &sql_client->waiter,
+                                      READY_US) == STATUS_OK) {
+            sql_client->is_busy = true;
+            if (has_session(sql_client)) sql_client->options.turn(sql_client);
+            sql_client->is_busy = false;
+            arena_reset(&sql_client->arena);
         }
-        talker_rest(talker, 200 + random_below(&talker->random, talker->options.pause_us_max));
+        sql_client_rest(sql_client,
+                        200 + random_below(&sql_client->random, sql_client->options.pause_us_max));
     }
 }
 
 static void answerer_run(struct fiber *fiber, void *argument) {
     (void)fiber;
-    struct talker *talker = argument;
-    sql_server_answer_fellows(talker->options.server, &talker->waiter);
+    struct sql_client *sql_client = argument;
+    sql_server_answer_sql_peers(sql_client->options.server, &sql_client->waiter);
 }
 
-static void talker_start(struct talker *talker, const struct talker_options *options,
-                         void (*run)(struct fiber *fiber, void *argument)) {
+static void sql_client_start(struct sql_client *sql_client,
+                             const struct sql_client_options *options,
+                             void (*run)(struct fiber *fiber, void *argument)) {
     const struct workload_options *common = &options->common;
-    *talker = (struct talker){.options = *options};
-    random_open(&talker->random, common->seed);
-    arena_open(&talker->arena, common->source, 0);
-    talker->stack = common->source->take(common->source, FIBER_STACK_BYTES);
-    fiber_open(&talker->fiber, talker->stack, FIBER_STACK_BYTES, run, talker);
-    waiter_open(&talker->waiter, common->queue, &talker->fiber);
-    waiter_wake(&talker->waiter);
+    *sql_client = (struct sql_client){.options = *options};
+    random_open(&sql_client->random, common->seed);
+    arena_open(&sql_client->arena, common->source, 0);
+    sql_client->stack = common->source->take(common->source, FIBER_STACK_BYTES);
+    fiber_open(&sql_client->fiber, sql_client->stack, FIBER_STACK_BYTES, run, sql_client);
+    waiter_open(&sql_client->waiter, common->queue, &sql_client->fiber);
+    waiter_wake(&sql_client->waiter);
 }
 
-void talker_open(struct talker *talker, const struct talker_options *options) {
-    talker_start(talker, options, talker_run);
+void sql_client_open(struct sql_client *sql_client, const struct sql_client_options *options) {
+    sql_client_start(sql_client, options, sql_client_run);
 }
 
-void talker_open_answerer(struct talker *talker, const struct talker_options *options) {
-    talker_start(talker, options, answerer_run);
+void sql_client_open_answerer(struct sql_client *sql_client,
+                              const struct sql_client_options *options) {
+    sql_client_start(sql_client, options, answerer_run);
 }
 
-void talker_forget(struct talker *talker) {
-    waiter_close(&talker->waiter);
-    if (fiber_is_live(&talker->fiber)) fiber_abandon(&talker->fiber);
+void sql_client_forget(struct sql_client *sql_client) {
+    waiter_close(&sql_client->waiter);
+    if (fiber_is_live(&sql_client->fiber)) fiber_abandon(&sql_client->fiber);
 }

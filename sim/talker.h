@@ -16,21 +16,21 @@
 #include "sim/workload.h"
 #include "sql/sql.h"
 
-#define TALKER_NUMBERS 6 /* columns of an answer that are looked at */
+#define SQL_CLIENT_NUMBERS 6 /* columns of an answer that are looked at */
 
-struct talker;
+struct sql_client;
 
-struct talker_options {
+struct sql_client_options {
     struct workload_options common;
     struct sql_server *server;
     bool *is_open; /* accounts have been read: sessions may begin; of the daemon */
     uint64_t connection_id;
-    uint64_t pause_us_max;               /* between two turns */
-    void (*turn)(struct talker *talker); /* with a session */
+    uint64_t pause_us_max;                       /* between two turns */
+    void (*turn)(struct sql_client *sql_client); /* with a session */
 };
 
-struct talker {
-    struct talker_options options;
+struct sql_client {
+    struct sql_client_options options;
     struct fiber fiber;
     struct waiter waiter;
     struct random random;
@@ -43,34 +43,35 @@ struct talker {
 
 /* The owner keeps the talker inside a struct of its own, and may go on with `random` from the
  * seed. */
-void talker_open(struct talker *talker, const struct talker_options *options);
+void sql_client_open(struct sql_client *sql_client, const struct sql_client_options *options);
 /* A fiber without a session, which answers the questions of the other SQL daemons. */
-void talker_open_answerer(struct talker *talker, const struct talker_options *options);
+void sql_client_open_answerer(struct sql_client *sql_client,
+                              const struct sql_client_options *options);
 /* The fiber will not run again. */
-void talker_forget(struct talker *talker);
+void sql_client_forget(struct sql_client *sql_client);
 /* Lets time pass; within a turn the session is idle meanwhile. */
-void talker_rest(struct talker *talker, uint64_t us);
+void sql_client_rest(struct sql_client *sql_client, uint64_t us);
 
-struct answer {
+struct sql_client_answer {
     struct result_sink sink;
-    struct talker *talker;
+    struct sql_client *sql_client;
     struct slice text; /* of the statement */
     uint16_t error;    /* 0: none */
     uint64_t affected, last_insert_id;
-    int64_t numbers[TALKER_NUMBERS]; /* of the last row; NULL is 0 */
+    int64_t numbers[SQL_CLIENT_NUMBERS]; /* of the last row; NULL is 0 */
     uint64_t row_count;
-    void (*visit)(struct talker *talker, const int64_t *numbers); /* NULL: nobody looks */
+    void (*visit)(struct sql_client *sql_client, const int64_t *numbers); /* NULL: nobody looks */
 };
 
-struct answer answer_to(struct talker *talker);
+struct sql_client_answer answer_to(struct sql_client *sql_client);
 /* true: no error. Texts of more than a line come whole; they live until the answer is looked at. */
-bool say_text(struct answer *answer, struct slice text);
-PRINTF_LIKE(2, 3) bool say(struct answer *answer, const char *format, ...);
+bool say_text(struct sql_client_answer *answer, struct slice text);
+PRINTF_LIKE(2, 3) bool say(struct sql_client_answer *answer, const char *format, ...);
 /* What an autocommit statement or a COMMIT has come to. */
-enum fate fate_of(const struct answer *answer);
+enum fate fate_of(const struct sql_client_answer *answer);
 /* A statement of a transaction was refused: nothing of it is there, whatever comes (X7). */
-void give_up(struct answer *answer);
+void give_up(struct sql_client_answer *answer);
 /* Counts what a transaction has come to. */
-void note(struct talker *talker, enum fate fate);
+void note(struct sql_client *sql_client, enum fate fate);
 
 #endif

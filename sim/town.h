@@ -22,11 +22,11 @@
 #include "storage/inspect.h"
 #include "storage/storage.h"
 
-#define TOWN_STORES_MAX  6
-#define TOWN_FRONTS_MAX  3
-#define TOWN_CLIENTS_MAX 8 /* of one SQL daemon */
+#define SIM_CLUSTER_STORES_MAX  6
+#define SIM_CLUSTER_FRONTS_MAX  3
+#define SIM_CLUSTER_CLIENTS_MAX 8 /* of one SQL daemon */
 
-struct town_options {
+struct sim_cluster_options {
     uint64_t seed;
     uint16_t store_count, replica_count, shards_per_group, front_count;
     uint16_t host_count;  /* 1: nobody says which; the first one has meta */
@@ -42,7 +42,7 @@ struct town_options {
     size_t memory_bytes;
     uint32_t log_segment_bytes, table_count, tail_bytes, part_bytes;
     uint64_t checkpoint_log_bytes, log_held_bytes, log_gap_bytes;
-    uint32_t pace_look_us, step_effort;
+    uint32_t pace_look_us, step_work;
     uint32_t step_rows;                       /* also the batch_rows of struct cluster_options */
     uint32_t first_rows;                      /* of struct workload_options */
     uint32_t row_bytes_max, value_part_bytes; /* of struct cluster_options */
@@ -52,61 +52,62 @@ struct town_options {
     bool only_writes;
 };
 
-struct town;
+struct sim_cluster;
 
-struct town *town_open(const struct town_options *options);
-void town_close(struct town *town);
-struct sim *town_sim(struct town *town);
-struct history *town_history(struct town *town);
-const struct depot_history *town_depot_history(const struct town *town);
-const struct xa_history *town_xa_history(const struct town *town);
-const struct lock_history *town_lock_history(const struct town *town);
-const struct order_history *town_order_history(const struct town *town);
+struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options);
+void sim_cluster_close(struct sim_cluster *sim_cluster);
+struct sim *sim_cluster_sim(struct sim_cluster *sim_cluster);
+struct history *sim_cluster_history(struct sim_cluster *sim_cluster);
+const struct depot_history *sim_cluster_depot_history(const struct sim_cluster *sim_cluster);
+const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cluster);
+const struct lock_history *sim_cluster_lock_history(const struct sim_cluster *sim_cluster);
+const struct order_history *sim_cluster_order_history(const struct sim_cluster *sim_cluster);
 /* What messages have shown so far. */
-const struct checker *town_checker(const struct town *town);
+const struct checker *sim_cluster_checker(const struct sim_cluster *sim_cluster);
 /* How far the copies of a running storage node are; INSPECT_NONE when it is down. */
-enum inspect_copy town_copy_of(const struct town *town, uint32_t store);
-const struct ddl_history *town_ddl_history(const struct town *town);
+enum inspect_copy sim_cluster_copy_of(const struct sim_cluster *sim_cluster, uint32_t store);
+const struct ddl_history *sim_cluster_ddl_history(const struct sim_cluster *sim_cluster);
 /* The cluster handle of a SQL daemon; NULL when it is down. */
-const struct cluster *town_cluster(const struct town *town, uint32_t front);
-const struct town_options *town_options(const struct town *town);
+const struct cluster *sim_cluster_cluster(const struct sim_cluster *sim_cluster, uint32_t front);
+const struct sim_cluster_options *sim_cluster_options(const struct sim_cluster *sim_cluster);
 /* Everything is started; clients begin as soon as their daemon is ready. */
-void town_start(struct town *town);
-uint32_t town_process_count(const struct town *town);
-uint32_t town_process_of_store(const struct town *town, uint32_t store);
-uint32_t town_process_of_front(const struct town *town, uint32_t front);
-uint32_t town_host_of(const struct town *town, uint32_t process);
+void sim_cluster_start(struct sim_cluster *sim_cluster);
+uint32_t sim_cluster_process_count(const struct sim_cluster *sim_cluster);
+uint32_t sim_cluster_process_of_store(const struct sim_cluster *sim_cluster, uint32_t store);
+uint32_t sim_cluster_process_of_front(const struct sim_cluster *sim_cluster, uint32_t front);
+uint32_t sim_cluster_host_of(const struct sim_cluster *sim_cluster, uint32_t process);
 /* All other storage nodes run, and whatever this one holds has a primary among them that does not
  * require it (R1: listed, or perhaps about to be): its disk is not needed. */
-bool town_can_spare(const struct town *town, uint32_t store);
+bool sim_cluster_can_spare(const struct sim_cluster *sim_cluster, uint32_t store);
 /* Stores that run and hold shards of the group (from 0), as bits. */
-uint64_t town_group(struct town *town, uint32_t group);
+uint64_t sim_cluster_group(struct sim_cluster *sim_cluster, uint32_t group);
 /* Every shard of the cluster has a primary. */
-bool town_is_led(const struct town *town);
+bool sim_cluster_is_led(const struct sim_cluster *sim_cluster);
 /* Decisions so far by which storage nodes are dead, one or more at a time. */
-uint32_t town_deaths(const struct town *town);
+uint32_t sim_cluster_deaths(const struct sim_cluster *sim_cluster);
 /* All nodes of a group run, and each of its shards has a primary and all replicas in
  * sync. *undecided_out: prepared transactions that these primaries know no outcome of. */
-bool town_group_is_whole(struct town *town, uint32_t group, uint32_t *undecided_out);
+bool sim_cluster_group_is_whole(struct sim_cluster *sim_cluster, uint32_t group,
+                                uint32_t *undecided_out);
 /* A disk rots, or is a new one: whether its node may refuse to start for what it finds
  * there (CHECKER-3). */
-void town_disk_rots(struct town *town, uint32_t store);
-void town_disk_is_new(struct town *town, uint32_t store);
+void sim_cluster_disk_rots(struct sim_cluster *sim_cluster, uint32_t store);
+void sim_cluster_disk_is_new(struct sim_cluster *sim_cluster, uint32_t store);
 /* The clients of a SQL daemon finish what they have begun and then only read, each one counter;
  * they do everything again. */
-void town_watch(struct town *town, uint32_t front);
-void town_work(struct town *town, uint32_t front);
+void sim_cluster_watch(struct sim_cluster *sim_cluster, uint32_t front);
+void sim_cluster_work(struct sim_cluster *sim_cluster, uint32_t front);
 /* From now on clients finish what they have begun and then only wait. */
-void town_quiet(struct town *town);
+void sim_cluster_quiet(struct sim_cluster *sim_cluster);
 /* No client is in the midst of something. */
-bool town_is_idle(const struct town *town);
+bool sim_cluster_is_idle(const struct sim_cluster *sim_cluster);
 /* One client of a running daemon reads everything and compares (sim/checker.h does the
  * comparing). */
-void town_audit(struct town *town);
-bool town_is_audited(const struct town *town);
+void sim_cluster_audit(struct sim_cluster *sim_cluster);
+bool sim_cluster_is_audited(const struct sim_cluster *sim_cluster);
 /* Replicas are equal, indexes agree with rows, nobody holds a lock: once all clients rest. */
-void town_check_rest(struct town *town);
+void sim_cluster_check_rest(struct sim_cluster *sim_cluster);
 /* What every machine says of itself, to stderr. */
-void town_print(const struct town *town);
+void sim_cluster_print(const struct sim_cluster *sim_cluster);
 
 #endif

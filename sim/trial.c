@@ -25,115 +25,126 @@
 #define LONELY_US 1500000
 #define AGAIN_US  10000000
 
-static void run_for(struct town *town, uint64_t us) {
-    uint64_t end_us = sim_now(town_sim(town)) + us;
-    while (sim_step(town_sim(town), end_us)) {}
+static void run_for(struct sim_cluster *sim_cluster, uint64_t us) {
+    uint64_t end_us = sim_now(sim_cluster_sim(sim_cluster)) + us;
+    while (sim_step(sim_cluster_sim(sim_cluster), end_us)) {}
 }
 
 /* false: not in that time. */
-static bool await_whole(struct town *town, uint32_t groups, uint64_t us, uint32_t *undecided_out) {
-    uint64_t end_us = sim_now(town_sim(town)) + us;
-    while (sim_now(town_sim(town)) < end_us) {
+static bool await_whole(struct sim_cluster *sim_cluster, uint32_t groups, uint64_t us,
+                        uint32_t *undecided_out) {
+    uint64_t end_us = sim_now(sim_cluster_sim(sim_cluster)) + us;
+    while (sim_now(sim_cluster_sim(sim_cluster)) < end_us) {
         uint32_t whole = 0, undecided;
         *undecided_out = 0;
         for (uint32_t group = 0; group < groups; group++) {
-            whole += town_group_is_whole(town, group, &undecided);
+            whole += sim_cluster_group_is_whole(sim_cluster, group, &undecided);
             *undecided_out += undecided;
         }
         if (whole == groups) return true;
-        run_for(town, LOOK_US);
+        run_for(sim_cluster, LOOK_US);
     }
     return false;
 }
 
 /* kill -9, all at once: also in `replicated` nothing is lost. */
-static void stores_end(struct town *town) {
-    for (uint32_t i = 0; i < town_options(town)->store_count; i++)
-        if (sim_state(town_sim(town), town_process_of_store(town, i)) == SIM_UP)
-            sim_kill(town_sim(town), town_process_of_store(town, i));
+static void stores_end(struct sim_cluster *sim_cluster) {
+    for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->store_count; i++)
+        if (sim_state(sim_cluster_sim(sim_cluster), sim_cluster_process_of_store(sim_cluster, i)) ==
+            SIM_UP)
+            sim_kill(sim_cluster_sim(sim_cluster), sim_cluster_process_of_store(sim_cluster, i));
 }
 
 /* Those of a set of bits. */
-static void stores_begin(struct town *town, uint64_t stores) {
-    for (uint32_t i = 0; i < town_options(town)->store_count; i++) {
-        uint32_t process = town_process_of_store(town, i);
-        bool begins = (stores >> i & 1) != 0 && sim_state(town_sim(town), process) == SIM_DOWN;
-        if (begins) sim_start(town_sim(town), process);
+static void stores_begin(struct sim_cluster *sim_cluster, uint64_t stores) {
+    for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->store_count; i++) {
+        uint32_t process = sim_cluster_process_of_store(sim_cluster, i);
+        bool begins =
+            (stores >> i & 1) != 0 && sim_state(sim_cluster_sim(sim_cluster), process) == SIM_DOWN;
+        if (begins) sim_start(sim_cluster_sim(sim_cluster), process);
     }
 }
 
 /* TRIAL-1 */
-static void try_alone(struct town *town, struct trial_counts *counts) {
+static void try_alone(struct sim_cluster *sim_cluster, struct trial_counts *counts) {
     uint32_t undecided;
-    uint64_t first = town_group(town, 0);
-    stores_end(town);
-    run_for(town, LOOK_US);
-    stores_begin(town, first);
-    if (!await_whole(town, 1, ALONE_US, &undecided))
-        history_violation(town_history(town), FOUND_PROGRESS,
+    uint64_t first = sim_cluster_group(sim_cluster, 0);
+    stores_end(sim_cluster);
+    run_for(sim_cluster, LOOK_US);
+    stores_begin(sim_cluster, first);
+    if (!await_whole(sim_cluster, 1, ALONE_US, &undecided))
+        history_violation(sim_cluster_history(sim_cluster), FOUND_PROGRESS,
                           "the first node group does not serve alone");
     counts->alone++;
     counts->undecided += undecided;
 }
 
 /* What storage nodes tell meta; what it tells them arrives. */
-static void cut_words(struct town *town, enum sim_cut cut) {
-    for (uint32_t i = 0; i < town_options(town)->store_count; i++)
-        sim_cut(town_sim(town), town_process_of_store(town, i), 0, cut);
+static void cut_words(struct sim_cluster *sim_cluster, enum sim_cut cut) {
+    for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->store_count; i++)
+        sim_cut(sim_cluster_sim(sim_cluster), sim_cluster_process_of_store(sim_cluster, i), 0, cut);
 }
 
 /* (TRIAL-2) Its primary cannot have it unlisted before all end. */
-static void try_empty(struct town *town, struct random *random, struct trial_counts *counts) {
-    uint32_t store = (uint32_t)random_below(random, town_options(town)->store_count);
-    uint32_t process = town_process_of_store(town, store);
-    cut_words(town, SIM_CUT);
-    sim_kill(town_sim(town), process);
-    town_disk_is_new(town, store);
-    sim_cut(town_sim(town), process, 0, SIM_HEAL);
-    sim_start(town_sim(town), process);
-    run_for(town, random_below(random, 50000));
-    stores_end(town);
-    cut_words(town, SIM_HEAL);
-    sim_start(town_sim(town), process);
-    run_for(town, LONELY_US);
+static void try_empty(struct sim_cluster *sim_cluster, struct random *random,
+                      struct trial_counts *counts) {
+    uint32_t store = (uint32_t)random_below(random, sim_cluster_options(sim_cluster)->store_count);
+    uint32_t process = sim_cluster_process_of_store(sim_cluster, store);
+    cut_words(sim_cluster, SIM_CUT);
+    sim_kill(sim_cluster_sim(sim_cluster), process);
+    sim_cluster_disk_is_new(sim_cluster, store);
+    sim_cut(sim_cluster_sim(sim_cluster), process, 0, SIM_HEAL);
+    sim_start(sim_cluster_sim(sim_cluster), process);
+    run_for(sim_cluster, random_below(random, 50000));
+    stores_end(sim_cluster);
+    cut_words(sim_cluster, SIM_HEAL);
+    sim_start(sim_cluster_sim(sim_cluster), process);
+    run_for(sim_cluster, LONELY_US);
     counts->empty++;
 }
 
-static uint32_t group_count(const struct town *town) {
-    return town_options(town)->store_count / town_options(town)->replica_count;
+static uint32_t group_count(const struct sim_cluster *sim_cluster) {
+    return sim_cluster_options(sim_cluster)->store_count /
+           sim_cluster_options(sim_cluster)->replica_count;
 }
 
-static void host_end(struct town *town, uint32_t host) {
-    const struct town_options *options = town_options(town);
-    for (uint32_t process = 1; process < town_process_count(town); process++) {
-        if (town_host_of(town, process) != host) continue;
-        if (sim_state(town_sim(town), process) == SIM_UP) sim_kill(town_sim(town), process);
-        if (process <= options->store_count) town_disk_is_new(town, process - 1);
+static void host_end(struct sim_cluster *sim_cluster, uint32_t host) {
+    const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
+    for (uint32_t process = 1; process < sim_cluster_process_count(sim_cluster); process++) {
+        if (sim_cluster_host_of(sim_cluster, process) != host) continue;
+        if (sim_state(sim_cluster_sim(sim_cluster), process) == SIM_UP)
+            sim_kill(sim_cluster_sim(sim_cluster), process);
+        if (process <= options->store_count) sim_cluster_disk_is_new(sim_cluster, process - 1);
     }
 }
 
 /* TRIAL-4 */
-static void try_host(struct town *town, struct random *random, struct trial_counts *counts) {
-    uint32_t host = (uint32_t)random_range(random, 1, town_options(town)->host_count - 1);
-    uint64_t end_us = sim_now(town_sim(town)) + ALONE_US;
-    uint32_t deaths = town_deaths(town);
-    host_end(town, host);
+static void try_host(struct sim_cluster *sim_cluster, struct random *random,
+                     struct trial_counts *counts) {
+    uint32_t host =
+        (uint32_t)random_range(random, 1, sim_cluster_options(sim_cluster)->host_count - 1);
+    uint64_t end_us = sim_now(sim_cluster_sim(sim_cluster)) + ALONE_US;
+    uint32_t deaths = sim_cluster_deaths(sim_cluster);
+    host_end(sim_cluster, host);
     counts->hosts++;
-    run_for(town, LOOK_US);
-    while (!town_is_led(town) && sim_now(town_sim(town)) < end_us) run_for(town, LOOK_US);
-    if (!town_is_led(town))
-        history_violation(town_history(town), FOUND_HOST,
+    run_for(sim_cluster, LOOK_US);
+    while (!sim_cluster_is_led(sim_cluster) && sim_now(sim_cluster_sim(sim_cluster)) < end_us)
+        run_for(sim_cluster, LOOK_US);
+    if (!sim_cluster_is_led(sim_cluster))
+        history_violation(sim_cluster_history(sim_cluster), FOUND_HOST,
                           "host %u is lost, and a shard that nobody leads now", host);
-    if (town_deaths(town) > deaths + 1)
-        history_violation(town_history(town), FOUND_HOST, "host %u is lost in %u events", host,
-                          town_deaths(town) - deaths);
-    for (uint32_t process = 1; process < town_process_count(town); process++)
-        if (sim_state(town_sim(town), process) == SIM_DOWN) sim_start(town_sim(town), process);
+    if (sim_cluster_deaths(sim_cluster) > deaths + 1)
+        history_violation(sim_cluster_history(sim_cluster), FOUND_HOST,
+                          "host %u is lost in %u events", host,
+                          sim_cluster_deaths(sim_cluster) - deaths);
+    for (uint32_t process = 1; process < sim_cluster_process_count(sim_cluster); process++)
+        if (sim_state(sim_cluster_sim(sim_cluster), process) == SIM_DOWN)
+            sim_start(sim_cluster_sim(sim_cluster), process);
 }
 
 enum trial { TRY_NOTHING, TRY_ALONE, TRY_EMPTY, TRY_HOST };
 
-static enum trial trial_choose(const struct town_options *options, struct random *random) {
+static enum trial trial_choose(const struct sim_cluster_options *options, struct random *random) {
     bool has_groups = options->store_count > options->replica_count;
     if (options->host_count > 1 && random_chance(random, 0.4)) return TRY_HOST;
     if (has_groups && random_chance(random, 0.5)) return TRY_ALONE;
@@ -141,31 +152,37 @@ static enum trial trial_choose(const struct town_options *options, struct random
     return has_others && random_chance(random, 0.3) ? TRY_EMPTY : TRY_NOTHING;
 }
 
-void trial_run(struct town *town, uint64_t seed, struct trial_counts *counts) {
+void trial_run(struct sim_cluster *sim_cluster, uint64_t seed, struct trial_counts *counts) {
     struct random random;
     uint32_t undecided;
     random_open(&random, seed ^ 0x7219);
-    enum trial trial = trial_choose(town_options(town), &random);
-    if (trial == TRY_NOTHING || !await_whole(town, group_count(town), WHOLE_US, &undecided)) return;
-    run_for(town, LOAD_US);
+    enum trial trial = trial_choose(sim_cluster_options(sim_cluster), &random);
+    if (trial == TRY_NOTHING ||
+        !await_whole(sim_cluster, group_count(sim_cluster), WHOLE_US, &undecided))
+        return;
+    run_for(sim_cluster, LOAD_US);
     /* one that has left the set meanwhile is no other copy of what a disk loses */
-    if (trial != TRY_ALONE && !await_whole(town, group_count(town), LOOK_US, &undecided)) return;
+    if (trial != TRY_ALONE &&
+        !await_whole(sim_cluster, group_count(sim_cluster), LOOK_US, &undecided))
+        return;
     switch (trial) {
-    case TRY_ALONE: try_alone(town, counts); break;
-    case TRY_EMPTY: try_empty(town, &random, counts); break;
-    case TRY_HOST: try_host(town, &random, counts); break;
+    case TRY_ALONE: try_alone(sim_cluster, counts); break;
+    case TRY_EMPTY: try_empty(sim_cluster, &random, counts); break;
+    case TRY_HOST: try_host(sim_cluster, &random, counts); break;
     case TRY_NOTHING: break;
     }
-    stores_begin(town, UINT64_MAX);
+    stores_begin(sim_cluster, UINT64_MAX);
 }
 
-void trial_end(struct town *town) {
-    const struct town_options *options = town_options(town);
+void trial_end(struct sim_cluster *sim_cluster) {
+    const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     uint32_t undecided;
     for (uint32_t i = 0; i < options->store_count; i++)
-        if (sim_state(town_sim(town), town_process_of_store(town, i)) != SIM_UP)
+        if (sim_state(sim_cluster_sim(sim_cluster), sim_cluster_process_of_store(sim_cluster, i)) !=
+            SIM_UP)
             return; /* its disk has rotted (CHECKER-3) */
-    if (!await_whole(town, options->store_count / options->replica_count, AGAIN_US, &undecided))
-        history_violation(town_history(town), FOUND_PROGRESS,
+    if (!await_whole(sim_cluster, options->store_count / options->replica_count, AGAIN_US,
+                     &undecided))
+        history_violation(sim_cluster_history(sim_cluster), FOUND_PROGRESS,
                           "not all replicas are in sync %d us after the audit", AGAIN_US);
 }

@@ -13,8 +13,8 @@ struct trial_counts {
 };
 
 /* Everything runs and no fault is left. The seed decides whether anything is tried, and what. */
-void trial_run(struct town *town, uint64_t seed, struct trial_counts *counts);
+void trial_run(struct sim_cluster *sim_cluster, uint64_t seed, struct trial_counts *counts);
 /* After the audit (TRIAL-3). */
-void trial_end(struct town *town);
+void trial_end(struct sim_cluster *sim_cluster);
 
 #endif

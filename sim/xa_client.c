@@ -9,12 +9,12 @@
 /* The database and its two tables cost at least 512 bytes each. */
 #define OWNED_BYTES_MIN 1536
 
-static struct xa_client *xa_client_of(struct talker *talker) {
-    return CONTAINER_OF(talker, struct xa_client, talker);
+static struct xa_client *xa_client_of(struct sql_client *sql_client) {
+    return CONTAINER_OF(sql_client, struct xa_client, sql_client);
 }
 
 static struct history *verdict_of(const struct xa_client *client) {
-    return client->talker.options.common.history;
+    return client->sql_client.options.common.history;
 }
 
 static void note_ended(struct xa_history *history, struct xa_branch *branch) {
@@ -38,7 +38,7 @@ static void note_fate(struct xa_client *client, uint32_t number, enum fate fate)
 
 /* XA-CLIENT-3. No other client locks a row of the journal exclusively. */
 static void check_unlocked(struct xa_client *client, uint32_t number) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     (void)say(&answer, "SELECT branch FROM journal WHERE branch = %u FOR SHARE NOWAIT", number);
     if (answer.error == ER_LOCK_NOWAIT)
         history_violation(verdict_of(client), FOUND_REST,
@@ -47,10 +47,10 @@ static void check_unlocked(struct xa_client *client, uint32_t number) {
 
 static void decide(struct xa_client *client, uint32_t number) {
     struct xa_branch *branch = &client->history->branches[number];
-    struct answer answer = answer_to(&client->talker);
-    bool commits = random_chance(&client->talker.random, 0.75);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
+    bool commits = random_chance(&client->sql_client.random, 0.75);
     bool was_prepared = branch->prepared_tick != 0;
-    uint64_t since_us = client->talker.waiter.now_us;
+    uint64_t since_us = client->sql_client.waiter.now_us;
     branch->is_commit_sent |= commits;
     branch->is_rollback_sent |= !commits;
     (void)say(&answer, "XA %s '%u', '', %u", commits ? "COMMIT" : "ROLLBACK", number, number);
@@ -61,12 +61,12 @@ static void decide(struct xa_client *client, uint32_t number) {
     note_ended(client->history, branch);
     client->history->decided_count++;
     /* The statement stops waiting for a participant that stays unreachable. */
-    bool is_timely = client->talker.waiter.now_us - since_us < BRANCH_COMPLETE_TIMEOUT_US;
+    bool is_timely = client->sql_client.waiter.now_us - since_us < BRANCH_COMPLETE_TIMEOUT_US;
     if (was_prepared && is_timely) check_unlocked(client, number);
 }
 
-static void note_listed(struct talker *talker, const int64_t *numbers) {
-    struct xa_client *client = xa_client_of(talker);
+static void note_in_sync(struct sql_client *sql_client, const int64_t *numbers) {
+    struct xa_client *client = xa_client_of(sql_client);
     if (numbers[0] < 0 || numbers[0] >= client->history->branch_count)
         history_violation(verdict_of(client), FOUND_GHOST, "xa: branch %ld was never started",
                           (long)numbers[0]);
@@ -76,8 +76,8 @@ static void note_listed(struct talker *talker, const int64_t *numbers) {
 
 /* Runs a statement whose first column holds numbers of branches, and fills `is_listed`. */
 static bool list_branches(struct xa_client *client, const char *statement) {
-    struct answer answer = answer_to(&client->talker);
-    answer.visit = note_listed;
+    struct sql_client_answer answer = answer_to(&client->sql_client);
+    answer.visit = note_in_sync;
     memset(client->is_listed, 0, sizeof client->is_listed);
     return say(&answer, "%s", statement);
 }
@@ -107,18 +107,18 @@ static bool recover(struct xa_client *client) {
  * PREPARE. Two managers may decide the same branch at once, and in opposite ways. */
 static void manage(struct xa_client *client) {
     const struct xa_history *history = client->history;
-    bool has_list = random_chance(&client->talker.random, 0.05) && recover(client);
+    bool has_list = random_chance(&client->sql_client.random, 0.05) && recover(client);
     for (uint32_t number = 0; number < history->branch_count; number++) {
         const struct xa_branch *branch = &history->branches[number];
         bool is_open = has_list ? client->is_listed[number] : branch_is_pending(branch);
-        if (!is_open || branch->decide_at_us > client->talker.waiter.now_us) continue;
-        if (random_chance(&client->talker.random, 0.7)) decide(client, number);
+        if (!is_open || branch->decide_at_us > client->sql_client.waiter.now_us) continue;
+        if (random_chance(&client->sql_client.random, 0.7)) decide(client, number);
     }
 }
 
 /* ---- the application ---- */
 
-static bool move_money(struct answer *answer, uint32_t row, int amount) {
+static bool move_money(struct sql_client_answer *answer, uint32_t row, int amount) {
     return say(answer, "UPDATE purse SET money = money + %d, moves = moves + 1 WHERE id = %u",
                amount, row);
 }
@@ -128,20 +128,20 @@ static uint64_t draw_linger_us(struct xa_client *client) {
     uint32_t pending_count = 0;
     for (uint32_t number = 0; number < history->branch_count; number++)
         pending_count += branch_is_pending(&history->branches[number]);
-    if (pending_count >= LINGERING_MAX || random_chance(&client->talker.random, 0.4)) return 0;
-    return random_below(&client->talker.random, LINGER_US_MAX);
+    if (pending_count >= LINGERING_MAX || random_chance(&client->sql_client.random, 0.4)) return 0;
+    return random_below(&client->sql_client.random, LINGER_US_MAX);
 }
 
 static void prepare_branch(struct xa_client *client) {
     struct xa_history *history = client->history;
-    struct random *random = &client->talker.random;
+    struct random *random = &client->sql_client.random;
     if (history->branch_count == XA_BRANCHES_MAX) return;
     uint32_t number = history->branch_count++;
     struct xa_branch *branch = &history->branches[number];
     uint32_t row = branch->first_row = 2 * (uint32_t)random_below(random, PURSE_ROWS / 2);
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     int amount = (int)random_range(random, 1, 20);
-    branch->decide_at_us = client->talker.waiter.now_us + draw_linger_us(client);
+    branch->decide_at_us = client->sql_client.waiter.now_us + draw_linger_us(client);
     if (!say(&answer, "XA START '%u', '', %u", number, number)) return;
     bool is_whole = say(&answer, "SELECT id FROM purse WHERE id = %u FOR UPDATE NOWAIT", row) &&
                     move_money(&answer, row, -amount) && move_money(&answer, row + 1, amount) &&
@@ -162,7 +162,7 @@ struct purse_sums {
     int64_t money, moves;
 };
 
-static bool sum_purse(struct answer *answer, struct purse_sums *sums_out) {
+static bool sum_purse(struct sql_client_answer *answer, struct purse_sums *sums_out) {
     if (!say(answer, "SELECT CAST(SUM(money) AS SIGNED), CAST(SUM(moves) AS SIGNED) FROM purse"))
         return false;
     *sums_out = (struct purse_sums){answer->numbers[0], answer->numbers[1]};
@@ -172,7 +172,7 @@ static bool sum_purse(struct answer *answer, struct purse_sums *sums_out) {
 /* XA-CLIENT-1 */
 static void check_snapshot(struct xa_client *client) {
     struct history *verdict = verdict_of(client);
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     struct purse_sums first, second;
     bool is_read = say(&answer, "BEGIN") && sum_purse(&answer, &first) &&
                    say(&answer, "SELECT COUNT(*) FROM journal");
@@ -204,10 +204,11 @@ static void check_visible(struct xa_client *client, uint32_t number, enum fate f
 static void look_up_branch(struct xa_client *client) {
     const struct xa_history *history = client->history;
     if (history->branch_count == 0) return;
-    uint64_t back = random_below(&client->talker.random, MIN(history->branch_count, RECENT_COUNT));
+    uint64_t back =
+        random_below(&client->sql_client.random, MIN(history->branch_count, RECENT_COUNT));
     uint32_t number = history->branch_count - 1 - (uint32_t)back;
     enum fate fate_before = history->branches[number].fate;
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     if (!say(&answer, "SELECT branch FROM journal WHERE branch = %u", number)) return;
     verdict_of(client)->reads++;
     check_visible(client, number, fate_before, answer.row_count);
@@ -217,7 +218,7 @@ static void look_up_branch(struct xa_client *client) {
  * these reads do not wait for other branches whose first shard is unreachable. */
 static void check_branches_in_decision(struct xa_client *client) {
     const struct xa_history *history = client->history;
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     for (uint32_t number = 0; number < history->branch_count; number++) {
         const struct xa_branch *branch = &history->branches[number];
         if (!branch->is_commit_sent || !branch_is_pending(branch)) continue;
@@ -233,7 +234,7 @@ static void check_branches_in_decision(struct xa_client *client) {
 
 /* XA-CLIENT-5 */
 static void check_branch_owners(struct xa_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     if (say(&answer, "SELECT COUNT(*) FROM information_schema.PREPARED_XA_BRANCHES "
                      "WHERE NOT USER <=> 'root'") &&
         answer.numbers[0] != 0)
@@ -243,7 +244,7 @@ static void check_branch_owners(struct xa_client *client) {
 
 /* XA-CLIENT-5 */
 static void check_entry_owners(struct xa_client *client) {
-    struct answer answer = answer_to(&client->talker);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
     /* The view has no row both if meta is silent and if it has forgotten everything. The new table
      * tells the two apart. */
     if (!say(&answer, "CREATE TABLE IF NOT EXISTS scratch (id INT PRIMARY KEY)")) return;
@@ -258,8 +259,8 @@ static void check_entry_owners(struct xa_client *client) {
 /* ---- the client ---- */
 
 static void make_tables(struct xa_client *client) {
-    struct answer answer = answer_to(&client->talker);
-    struct buffer insert = buffer_of(&client->talker.arena);
+    struct sql_client_answer answer = answer_to(&client->sql_client);
+    struct buffer insert = buffer_of(&client->sql_client.arena);
     buffer_printf(&insert, "INSERT INTO purse (id) VALUES (0)");
     for (uint32_t row = 1; row < PURSE_ROWS; row++) buffer_printf(&insert, ", (%u)", row);
     bool is_made = say(&answer, "CREATE DATABASE IF NOT EXISTS xa") && say(&answer, "USE xa") &&
@@ -269,7 +270,8 @@ static void make_tables(struct xa_client *client) {
                    say(&answer, "SET innodb_lock_wait_timeout = 1") &&
                    say(&answer, "SELECT id FROM purse LIMIT 1");
     if (!is_made) return;
-    client->talker.is_at_home = answer.row_count > 0 || say_text(&answer, buffer_slice(&insert));
+    client->sql_client.is_at_home =
+        answer.row_count > 0 || say_text(&answer, buffer_slice(&insert));
 }
 
 /* Ends all branches that are left, then compares the journal with what clients were told. */
@@ -293,12 +295,12 @@ static void audit(struct xa_client *client) {
     history->is_audited = true;
 }
 
-static void xa_turn(struct talker *talker) {
-    struct xa_client *client = xa_client_of(talker);
-    const struct workload_options *options = &talker->options.common;
+static void xa_turn(struct sql_client *sql_client) {
+    struct xa_client *client = xa_client_of(sql_client);
+    const struct workload_options *options = &sql_client->options.common;
     bool audits = *options->phase == WORKLOAD_AUDIT;
     if (audits && (!options->audits || client->history->is_audited)) return;
-    if (!talker->is_at_home)
+    if (!sql_client->is_at_home)
         make_tables(client);
     else if (audits)
         audit(client);
@@ -308,19 +310,19 @@ static void xa_turn(struct talker *talker) {
         prepare_branch(client);
     else if (client->role == XA_WATCHER)
         check_branches_in_decision(client);
-    else if (random_chance(&talker->random, 0.1))
+    else if (random_chance(&sql_client->random, 0.1))
         check_branch_owners(client);
-    else if (random_chance(&talker->random, 0.5))
+    else if (random_chance(&sql_client->random, 0.5))
         check_snapshot(client);
     else
         look_up_branch(client);
 }
 
-void xa_client_open(struct xa_client *client, const struct talker_options *options,
+void xa_client_open(struct xa_client *client, const struct sql_client_options *options,
                     struct xa_history *history, enum xa_role role) {
     *client = (struct xa_client){.history = history, .role = role};
-    struct talker_options own = *options;
+    struct sql_client_options own = *options;
     own.pause_us_max = PAUSE_US_MAX;
     own.turn = xa_turn;
-    talker_open(&client->talker, &own);
+    sql_client_open(&client->sql_client, &own);
 }

@@ -42,14 +42,14 @@ struct xa_history {
 };
 
 struct xa_client {
-    struct talker talker;
+    struct sql_client sql_client;
     struct xa_history *history;
     enum xa_role role;
     bool is_listed[XA_BRANCHES_MAX]; /* by the last XA RECOVER, or the last scan of the journal */
 };
 
 /* Overrides the pause and the turn of `options`. */
-void xa_client_open(struct xa_client *client, const struct talker_options *options,
+void xa_client_open(struct xa_client *client, const struct sql_client_options *options,
                     struct xa_history *history, enum xa_role role);
 
 #endif

@@ -68,7 +68,7 @@ MUST_USE enum status sql_server_reset_root(struct sql_server *server, struct wai
 
 /* (fiber, one of the server) Answers what other SQL daemons ask about the clients here, until it is
  * cancelled. */
-void sql_server_answer_fellows(struct sql_server *server, struct waiter *waiter);
+void sql_server_answer_sql_peers(struct sql_server *server, struct waiter *waiter);
 
 /* Ids of connections are the cluster's: behind these bits is the place of the SQL daemon
  * (its node number - NODE_SQL_FIRST), so that KILL finds it. */

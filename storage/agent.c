@@ -270,11 +270,12 @@ void agent_on_message(struct store *store, const struct message *message, struct
     case MESSAGE_CONFIGURATION: agent_on_configuration(store, message, out); return;
     case MESSAGE_PEER: agent_on_peer(store, message, out); return;
     case MESSAGE_BEAT: agent_on_beat(store, message, out); return;
-    case MESSAGE_STATUS_ASK: {
+    case MESSAGE_STATUS_REQUEST: {
         struct buffer json = buffer_of(out->arena);
         store_describe(store, &json);
-        struct message *answer = effects_answer(out, message, MESSAGE_STATUS_TELL);
-        answer->status_tell = (struct status_tell){message->status_ask.nonce, buffer_slice(&json)};
+        struct message *answer = effects_answer(out, message, MESSAGE_STATUS_REPLY);
+        answer->status_reply =
+            (struct status_reply){message->status_request.nonce, buffer_slice(&json)};
         return;
     }
     default: return; /* nothing that a storage node is asked */

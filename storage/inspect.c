@@ -17,7 +17,7 @@
 
 static struct inspect_version inspect_version_of(const struct version *version) {
     struct inspect_version seen = {.is_pending = version_is_pending(version),
-                                   .is_deletion = version_is_deletion(version),
+                                   .is_tombstone = version_is_tombstone(version),
                                    .row = version_row(version)};
     if (seen.is_pending) {
         seen.writer = version_writer(version);
@@ -26,7 +26,7 @@ static struct inspect_version inspect_version_of(const struct version *version) 
         seen.timestamp = version_timestamp(version);
         seen.position = version_position(version);
     }
-    CHECK(!seen.is_deletion || seen.row.size == 0);
+    CHECK(!seen.is_tombstone || seen.row.size == 0);
     return seen;
 }
 
@@ -95,7 +95,7 @@ uint64_t inspect_fragment_digest(const struct fragment *fragment) {
             at = version_older(version_at(memory, at));
         if (at == MEMORY_NONE) continue;
         const struct version *version = version_at(memory, at);
-        if (version_is_deletion(version)) continue;
+        if (version_is_tombstone(version)) continue;
         digest = hash_bytes_seeded(row_key(anchor), digest);
         digest = hash_bytes_seeded(version_row(version), digest);
         digest =
@@ -144,8 +144,8 @@ static void verify_entries(const struct verify *verify, uint32_t row,
     const struct fragment *fragment = verify->fragment;
     const struct memory *memory = fragment_memory(fragment);
     bool says_same = (version_flags_of(version) & VERSION_SAME_KEYS) != 0;
-    if (version_is_deletion(version)) CHECK(!says_same);
-    for (uint32_t i = 1; i < fragment->index_count && !version_is_deletion(version); i++) {
+    if (version_is_tombstone(version)) CHECK(!says_same);
+    for (uint32_t i = 1; i < fragment->index_count && !version_is_tombstone(version); i++) {
         bool is_public = fragment->schema->definition->indexes[i].state == INDEX_PUBLIC;
         if (!is_public) continue;
         if (index_is_inverted(fragment, i)) {
@@ -160,7 +160,7 @@ static void verify_entries(const struct verify *verify, uint32_t row,
         CHECK(ordered_index_find(&fragment->indexes[i].tree, buffer_slice(&key)) == row);
         if (!says_same) continue;
         const struct version *older = version_at(memory, version_older(version));
-        CHECK(!version_is_deletion(older));
+        CHECK(!version_is_tombstone(older));
         CHECK(fragment_entry_matches(fragment, i, version_row(older), buffer_slice(&key),
                                      verify->scratch));
     }
@@ -201,7 +201,7 @@ static bool entry_has_version(const struct verify *verify, uint32_t index,
     while (at != MEMORY_NONE) {
         const struct version *version = version_at(memory, at);
         at = version_older(version);
-        if (version_is_deletion(version)) continue;
+        if (version_is_tombstone(version)) continue;
         struct buffer key = buffer_of(verify->scratch);
         if (index_is_inverted(verify->fragment, index)) {
             ordered_key(cursor, &key);
@@ -309,7 +309,7 @@ enum inspect_copy inspect_copy_of(const struct store *store) {
  * time. */
 static uint64_t shard_digest(const struct shard_schema *schema) {
     uint64_t digest = 0;
-    const struct table *table = schema_next(schema, 0);
+    const struct shard_table *table = schema_next(schema, 0);
     while (table != NULL) {
         uint64_t parts[3] = {digest, table->version, inspect_fragment_digest(table->fragment)};
         digest = hash_bytes(slice_of(parts, sizeof parts));

@@ -12,7 +12,7 @@ struct store;
 #define INSPECT_VERSIONS_MAX 64
 
 struct inspect_version {
-    bool is_pending, is_deletion;
+    bool is_pending, is_tombstone;
     uint32_t writer, statement;   /* pending */
     uint64_t timestamp, position; /* committed */
     struct slice row;

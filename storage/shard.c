@@ -64,8 +64,8 @@ struct shard *shard_open(struct store_common *store, uint16_t id) {
     shard->replication = replication_open(shard);
     shard->following = backup_open(shard);
     shard->backup_reads = backup_reads_open(shard);
-    shard->proof = proof_open(shard);
-    shard->coordinator = coordinator_open(shard);
+    shard->leader_check = leader_check_open(shard);
+    shard->orphan_resolver = orphan_resolver_open(shard);
     if (id == SHARD_SYSTEM) shard->system = system_shard_open(shard);
     shard_service_open(shard);
     return shard;
@@ -76,8 +76,8 @@ void shard_close(struct shard *shard) {
     log_tail_reset(&shard->log.tail, 0);
     shard_service_close(shard);
     system_shard_close(shard->system);
-    coordinator_close(shard->coordinator);
-    proof_close(shard->proof);
+    orphan_resolver_close(shard->orphan_resolver);
+    leader_check_close(shard->leader_check);
     backup_reads_close(shard->backup_reads);
     replication_close(shard);
     participants_close(shard->participants);
@@ -118,7 +118,7 @@ void shard_settle(struct shard *shard, struct effects *out) {
         backup_read_on_applied(shard);
     }
     if (!shard_leads(shard)) return;
-    proof_send_proven(shard, out);
+    leader_check_send_proven(shard, out);
     participant_on_round(shard, out);
 }
 
@@ -138,7 +138,7 @@ static bool shard_serves(const struct shard *shard, uint8_t kind) {
     switch (kind) {
     case MESSAGE_COMPLETE:
     case MESSAGE_INQUIRE:
-    case MESSAGE_ASK_OUTCOME: return shard->role.state >= SHARD_FENCING;
+    case MESSAGE_QUERY_OUTCOME: return shard->role.state >= SHARD_FENCING;
     default: return false;
     }
 }
@@ -168,8 +168,8 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_BRANCH_TABLES: branch_on_tables(shard, message, out); return;
     case MESSAGE_BRANCHES: branch_on_list(shard, message, out); return;
     case MESSAGE_DECIDE: branch_on_decide(shard, message, out); return;
-    case MESSAGE_ASK_OUTCOME: coordinator_on_ask_outcome(shard, message, out); return;
-    case MESSAGE_INQUIRE: coordinator_on_inquire(shard, message, out); return;
+    case MESSAGE_QUERY_OUTCOME: coordinator_on_query_outcome(shard, message, out); return;
+    case MESSAGE_INQUIRE: orphan_resolver_on_inquire(shard, message, out); return;
     case MESSAGE_SNAPSHOT:
     case MESSAGE_SEQUENCE:
     case MESSAGE_LIVE:
@@ -179,7 +179,7 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_FENCE: system_on_message(shard, message, out); return;
     case MESSAGE_COVER: backup_read_on_cover(shard, message, out); return;
     case MESSAGE_LOCK_WAITS: wait_list_on_request(shard, message, out); return;
-    case MESSAGE_MARK: shard_on_mark(shard, message, out); return;
+    case MESSAGE_LOW_WATERMARK: shard_on_low_watermark(shard, message, out); return;
     case MESSAGE_STATISTICS: shard_on_statistics(shard, message, out); return;
     case MESSAGE_SCHEMA: shard_on_schema(shard, message, out); return;
     }
@@ -224,14 +224,14 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
         return;
     case MESSAGE_COPIED: replica_on_copied(shard, message, out); return;
     case MESSAGE_INQUIRED:
-        if (shard_leads(shard)) coordinator_on_inquired(shard, message, out);
+        if (shard_leads(shard)) orphan_resolver_on_inquired(shard, message, out);
         return;
     case MESSAGE_VICTIM: wait_report_on_victim(shard, message, out); return;
     case MESSAGE_HORIZON: shard_on_horizon(shard, message); return;
     case MESSAGE_AWAIT_REVISION: system_on_await_revision(shard, message, out); return;
     case MESSAGE_HAS_REVISION: system_on_has_revision(shard, &message->has_revision); return;
     case MESSAGE_FENCED: shard_on_fenced(shard, message, out); return;
-    case MESSAGE_VOUCH: proof_on_vouch(shard, message, out); return;
+    case MESSAGE_CHECK_LEADER: leader_check_on_request(shard, message, out); return;
     case MESSAGE_COVERED: backup_read_on_covered(shard, message); return;
     case MESSAGE_READ: shard_on_read(shard, message, out); return;
     case MESSAGE_LOCK_WAITS:
@@ -248,7 +248,7 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_BRANCH_TABLES:
     case MESSAGE_BRANCHES:
     case MESSAGE_DECIDE:
-    case MESSAGE_ASK_OUTCOME:
+    case MESSAGE_QUERY_OUTCOME:
     case MESSAGE_INQUIRE:
     case MESSAGE_SNAPSHOT:
     case MESSAGE_SEQUENCE:
@@ -257,7 +257,7 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_NAMED_LOCK:
     case MESSAGE_FETCH:
     case MESSAGE_FENCE:
-    case MESSAGE_MARK:
+    case MESSAGE_LOW_WATERMARK:
     case MESSAGE_STATISTICS:
     case MESSAGE_SCHEMA: shard_on_request(shard, message, out); return;
     default: return; /* nothing that a shard is asked */

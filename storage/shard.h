@@ -77,7 +77,8 @@ void shard_on_schema(struct shard *shard, const struct message *message, struct 
 void shard_on_schema_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out);
 void shard_on_statistics(struct shard *shard, const struct message *message, struct effects *out);
 void shard_on_horizon(struct shard *shard, const struct message *message);
-void shard_on_mark(struct shard *shard, const struct message *message, struct effects *out);
+void shard_on_low_watermark(struct shard *shard, const struct message *message,
+                            struct effects *out);
 /* X5: incarnations that meta has ended and that have no transaction left here are ended in the
  * log. */
 void shard_end_incarnations(struct shard *shard, const struct cluster_configuration *configuration,

@@ -39,7 +39,7 @@ static enum status apply_complete(struct shard *shard, const struct record *reco
     CHECK(record->kind == RECORD_COMPLETE);
     const struct record_complete *complete = &record->complete;
     struct writer_id id = {complete->incarnation, complete->txn_number};
-    struct transaction *txn = participant_find(shard, id);
+    struct shard_txn *txn = participant_find(shard, id);
     if (txn != NULL) {
         enum status status =
             participant_apply_complete(shard, txn, complete->timestamp, record->position);
@@ -67,9 +67,9 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
     case RECORD_PREPARE: return participant_apply_prepare(shard, record, bytes);
     case RECORD_PART: chain_apply_part(shard, record, bytes); return STATUS_OK;
     case RECORD_COMPLETE: return apply_complete(shard, record);
-    case RECORD_TOMBSTONE:
-        return apply_outcome(shard, (struct outcome_entry){.id = {record->tombstone.incarnation,
-                                                                  record->tombstone.txn_number},
+    case RECORD_ABORT_MARKER:
+        return apply_outcome(shard, (struct outcome_entry){.id = {record->abort_marker.incarnation,
+                                                                  record->abort_marker.txn_number},
                                                            .position = record->position});
     case RECORD_SCHEMA:
         if (!participant_has_left(shard)) return STATUS_END; /* nobody's versions hold the table */
@@ -77,9 +77,10 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
         if (record->schema.schema_change == SCHEMA_DROP)
             system_drop_sequence(shard, record->schema.table_id);
         return schema_apply(&shard->schema, &record->schema);
-    case RECORD_MARK:
-        return outcome_mark(&shard->outcomes, record->mark.incarnation, record->mark.mark,
-                            record->mark.exceptions);
+    case RECORD_LOW_WATERMARK:
+        return outcome_low_watermark(&shard->outcomes, record->low_watermark.incarnation,
+                                     record->low_watermark.low_watermark,
+                                     record->low_watermark.exceptions);
     case RECORD_ENDED:
         if (record->ended.is_forgotten)
             outcome_forget_daemon(&shard->outcomes, record->ended.incarnation);

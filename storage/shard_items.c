@@ -75,9 +75,10 @@ static void items_append_daemon(struct buffer *items, const struct outcome_daemo
         store_le64(number, daemon->exceptions[i]);
         buffer_append(&exceptions, slice_of(number, sizeof number));
     }
-    struct item mark = {.kind = ITEM_MARK,
-                        .mark = {daemon->incarnation, daemon->mark, buffer_slice(&exceptions)}};
-    item_append(items, &mark);
+    struct item low_watermark = {
+        .kind = ITEM_LOW_WATERMARK,
+        .low_watermark = {daemon->incarnation, daemon->low_watermark, buffer_slice(&exceptions)}};
+    item_append(items, &low_watermark);
     if (daemon->state != OUTCOME_DAEMON_LIVE) {
         struct item ended = {
             .kind = ITEM_ENDED,
@@ -196,7 +197,7 @@ static void items_append_open(struct shard_items *scan, struct buffer *items) {
 
 static void items_append_table(struct shard_items *scan, struct buffer *items) {
     CHECK(scan->stage == ITEMS_TABLES);
-    const struct table *table = schema_next(&scan->shard->schema, scan->table_id);
+    const struct shard_table *table = schema_next(&scan->shard->schema, scan->table_id);
     if (table == NULL) {
         const struct shard_log *log = &scan->shard->log;
         struct item end = {
@@ -237,7 +238,7 @@ static void items_append_batch(struct shard_items *scan, const struct fragment_b
 
 /* false: the table has no more rows. */
 static bool items_append_rows(struct shard_items *scan, struct buffer *items, size_t room) {
-    const struct table *table = schema_peek(&scan->shard->schema, scan->table_id);
+    const struct shard_table *table = schema_peek(&scan->shard->schema, scan->table_id);
     if (table == NULL) return false; /* dropped meanwhile */
     struct fragment_row rows[ITEMS_BATCH_ROWS];
     struct fragment_scan rows_scan = {
@@ -287,7 +288,7 @@ enum status shard_items_next(struct shard_items *scan, struct buffer *items, siz
 
 static enum status apply_row_item(struct shard *shard, const struct item_row *row) {
     CHECK(shard->role.state < SHARD_EQUALISING);
-    struct table *table = schema_find(&shard->schema, row->table_id);
+    struct shard_table *table = schema_find(&shard->schema, row->table_id);
     if (table == NULL) return STATUS_CORRUPT;
     struct fragment_image image = {.key = fragment_key_of(row->key),
                                    .row = row->row,
@@ -340,9 +341,10 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
             .changed = item->outcome.changed};
         return outcome_put(&shard->outcomes, &outcome);
     }
-    case ITEM_MARK:
-        return outcome_mark(&shard->outcomes, item->mark.incarnation, item->mark.mark,
-                            item->mark.exceptions);
+    case ITEM_LOW_WATERMARK:
+        return outcome_low_watermark(&shard->outcomes, item->low_watermark.incarnation,
+                                     item->low_watermark.low_watermark,
+                                     item->low_watermark.exceptions);
     case ITEM_ENDED:
         outcome_end_daemon(&shard->outcomes, item->ended.incarnation);
         if (item->ended.is_forgotten)

@@ -28,7 +28,7 @@ static void log_waiter_notify(struct shard *shard, struct log_waiter *waiter, st
     case WAITER_COMMIT:
     case WAITER_PREPARE:
     case WAITER_COMPLETE: participant_on_confirmed(shard, waiter, out); return;
-    case WAITER_TOMBSTONE: coordinator_on_confirmed(shard, waiter, out); return;
+    case WAITER_ABORT_MARKER: orphan_resolver_on_confirmed(shard, waiter, out); return;
     case WAITER_SCHEMA: shard_on_schema_confirmed(shard, waiter, out); return;
     case WAITER_TERM: shard_on_term_confirmed(shard, out); return;
     case WAITER_COUNTER:

@@ -55,8 +55,8 @@ void shard_role_open(struct shard *shard) {
 static void shard_step_down(struct shard *shard, struct effects *out) {
     CHECK(shard_leads(shard));
     LIST_EACH(link, &shard->takeover->waiting) list_remove(link); /* refused with all others */
-    proof_step_down(shard, out);
-    coordinator_step_down(shard);
+    leader_check_step_down(shard, out);
+    orphan_resolver_step_down(shard);
     system_step_down(shard, out);
     participant_step_down(shard, out);
     shard_service_step_down(shard, out);
@@ -242,7 +242,7 @@ void shard_on_configuration(struct shard *shard, const struct cluster_configurat
     }
     bool is_newer = configuration_is_newer(shard, entry);
     bool is_new_term = is_newer && (entry->term > shard->term || !shard_leads(shard));
-    bool was_listed = configuration_replica_find(&shard->configured, store->options.node) != NULL;
+    bool was_in_sync = configuration_replica_find(&shard->configured, store->options.node) != NULL;
     if (is_newer) {
         shard->configured = *entry;
         shard->term = entry->term;
@@ -265,7 +265,7 @@ void shard_on_configuration(struct shard *shard, const struct cluster_configurat
         shard_follow(shard, SHARD_BACKUP, out);
     } else if (!leads) {
         shard_follow(shard, node->group == entry->group ? SHARD_LEARNER : SHARD_IDLE, out);
-        if (was_listed && listed == NULL) backup_join_again(shard);
+        if (was_in_sync && listed == NULL) backup_join_again(shard);
     }
     if (shard_leads(shard)) {
         replica_on_nodes(shard, configuration, out);

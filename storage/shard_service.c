@@ -126,7 +126,7 @@ void shard_on_schema(struct shard *shard, const struct message *message, struct 
                             .schema = {schema->schema_change, schema->table_id, schema->version,
                                        schema->index_id, schema->definition}};
     enum status status = schema_check(&shard->schema, &record.schema, out->arena);
-    struct table *table = schema_peek(&shard->schema, schema->table_id);
+    struct shard_table *table = schema_peek(&shard->schema, schema->table_id);
     if (status == STATUS_BUSY && schema->schema_change == SCHEMA_ALTER && table->is_closing)
         table->is_closing = schema_stays_closed(shard, schema);
     if (record_size(&record) > redo_record_bytes_max(shard->store->redo)) status = STATUS_TOO_LARGE;
@@ -175,7 +175,7 @@ void shard_service_step_down(struct shard *shard, struct effects *out) {
 static void schema_waits_check(struct shard *shard, struct effects *out) {
     LIST_EACH(link, &shard->service->schema_waiting) {
         struct schema_wait *wait = CONTAINER_OF(link, struct schema_wait, link);
-        const struct table *table = schema_peek(&shard->schema, wait->table_id);
+        const struct shard_table *table = schema_peek(&shard->schema, wait->table_id);
         bool is_open = list_holds(&wait->waiter.link);
         if (is_open) continue;
         if (table == NULL || table->backfill_index_id == 0)
@@ -250,7 +250,7 @@ void shard_work(struct shard *shard, struct effects *out) {
 }
 
 void shard_on_statistics(struct shard *shard, const struct message *message, struct effects *out) {
-    const struct table *table = schema_peek(&shard->schema, message->statistics.table_id);
+    const struct shard_table *table = schema_peek(&shard->schema, message->statistics.table_id);
     if (table == NULL) {
         shard_refuse(shard, message, STATUS_NOT_FOUND, out);
         return;
@@ -318,15 +318,19 @@ void shard_on_horizon(struct shard *shard, const struct message *message) {
     store_want_turn_end(shard->store);
 }
 
-void shard_on_mark(struct shard *shard, const struct message *message, struct effects *out) {
+void shard_on_low_watermark(struct shard *shard, const struct message *message,
+                            struct effects *out) {
     CHECK(shard_is_primary(shard));
-    const struct mark *mark = &message->mark;
-    struct record record = {.kind = RECORD_MARK,
-                            .mark = {mark->incarnation, mark->mark, mark->exceptions}};
-    if (mark->exceptions.size % 8 != 0 || mark->exceptions.size > MIB) return;
-    participant_on_mark(shard, mark, out);
-    uint32_t exception_count = (uint32_t)(mark->exceptions.size / 8);
-    if (!outcome_mark_is_news(&shard->outcomes, mark->incarnation, mark->mark, exception_count))
+    const struct low_watermark *low_watermark = &message->low_watermark;
+    struct record record = {.kind = RECORD_LOW_WATERMARK,
+                            .low_watermark = {low_watermark->incarnation,
+                                              low_watermark->low_watermark,
+                                              low_watermark->exceptions}};
+    if (low_watermark->exceptions.size % 8 != 0 || low_watermark->exceptions.size > MIB) return;
+    participant_on_low_watermark(shard, low_watermark, out);
+    uint32_t exception_count = (uint32_t)(low_watermark->exceptions.size / 8);
+    if (!outcome_low_watermark_is_news(&shard->outcomes, low_watermark->incarnation,
+                                       low_watermark->low_watermark, exception_count))
         return;
     replica_append(shard, &record, out); /* replicas forget alike */
 }

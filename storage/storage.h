@@ -22,20 +22,21 @@ struct store;
  * real run. */
 enum planted_fault {
     FAULT_NONE = 0,
-    FAULT_SKIP_SYNC,           /* confirm before the sync is done */
-    FAULT_SKIP_TERM_CHECK,     /* accept messages of an older term */
-    FAULT_ANSWER_EARLY,        /* answer a commit before every replica confirmed */
-    FAULT_SERVE_UNCONFIRMED,   /* newest reads without proof of still being primary */
-    FAULT_FORGET_OUTCOME,      /* forget outcomes before the mark passed */
-    FAULT_RAISE_TO_COMMIT,     /* raise M to a commit timestamp (T3) */
-    FAULT_KEEP_PLAN,           /* a SQL daemon runs old plans in its next incarnation (V5) */
-    FAULT_IGNORE_USERS,        /* a table lock does not wait for open transactions (V4) */
-    FAULT_OPEN_RANGES,         /* lock rows only, not what lies between them (X12) */
-    FAULT_HIDE_HOSTS,          /* nodes do not tell meta which host they are on (R8) */
-    FAULT_FALSE_WITNESS,       /* a backup vouches for a term that it knows to be over (T10) */
-    FAULT_READ_UNCOVERED,      /* a backup reads what it has, without asking its primary (T11) */
-    FAULT_PASS_PREPARES,       /* a backup reads past undecided prepares (T11) */
-    FAULT_KEEP_PLEDGE,         /* a backup that takes over leaves its pledge standing (T10) */
+    FAULT_SKIP_SYNC,          /* confirm before the sync is done */
+    FAULT_SKIP_TERM_CHECK,    /* accept messages of an older term */
+    FAULT_ANSWER_EARLY,       /* answer a commit before every replica confirmed */
+    FAULT_SERVE_UNCONFIRMED,  /* newest reads without proof of still being primary */
+    FAULT_FORGET_OUTCOME,     /* forget outcomes before the mark passed */
+    FAULT_RAISE_TO_COMMIT,    /* raise M to a commit timestamp (T3) */
+    FAULT_KEEP_PLAN,          /* a SQL daemon runs old plans in its next incarnation (V5) */
+    FAULT_IGNORE_USERS,       /* a table lock does not wait for open transactions (V4) */
+    FAULT_OPEN_RANGES,        /* lock rows only, not what lies between them (X12) */
+    FAULT_HIDE_HOSTS,         /* nodes do not tell meta which host they are on (R8) */
+    FAULT_FALSE_LEADER_CHECK, /* a backup vouches for a term that it knows to be over (T10) */
+    FAULT_READ_UNCOVERED,     /* a backup reads what it has, without asking its primary (T11) */
+    FAULT_PASS_PREPARES,      /* a backup reads past undecided prepares (T11) */
+    /* a backup that takes over leaves its pledge standing (T10) */
+    FAULT_KEEP_PUBLISHED_TERM,
     FAULT_OLD_FLOOR,           /* a commit takes no new value of the counter as its floor (T4) */
     FAULT_UNPROVEN_PROMISE,    /* a deposed primary lets readers pass an XA branch (X13) */
     FAULT_FORGET_BRANCH_OWNER, /* a backup does not keep the owner of an XA branch (X13) */
@@ -69,7 +70,7 @@ struct store_options {
     uint64_t log_held_bytes; /* of log, kept on disk for peers that catch up, at most; 0: default */
     uint32_t pace_look_us;   /* between two looks at who catches up; 0: default */
     uint64_t log_gap_bytes;  /* who has missed more gets a copy; 0: whatever the log has is read */
-    uint32_t step_effort;    /* of a program in one step (base/effort.h); 0: STEP_EFFORT_MAX */
+    uint32_t step_work;      /* of a program in one step (base/effort.h); 0: STEP_WORK_MAX */
     uint32_t step_rows;      /* of work in one step of a shard; 0: STEP_ROWS_MAX */
     uint64_t seed;           /* for hash seeds and jitter; chance is an argument */
     enum planted_fault fault;

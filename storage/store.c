@@ -50,7 +50,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     arena_open(&arena, options->source, 0);
     struct store *store = arena_new(&arena, struct store);
     store->common.options = *options;
-    if (options->step_effort == 0) store->common.options.step_effort = STEP_EFFORT_MAX;
+    if (options->step_work == 0) store->common.options.step_work = STEP_WORK_MAX;
     if (options->step_rows == 0) store->common.options.step_rows = STEP_ROWS_MAX;
     store->common.store_arena = arena;
     store->common.now_us = now_us;
@@ -403,7 +403,7 @@ static void store_step_recovered(struct store *store, const struct event *event,
     }
     store_on_log_moved(store, out);
     for (uint32_t i = 0; i < store->shard_count; i++) {
-        proof_pledge(store->shards[i], out);
+        leader_check_publish_term(store->shards[i], out);
         if (!fragments_step_end(store->shards[i]->fragments, STEP_FREED * store->common.step_rows))
             store_want_turn_end(&store->common);
     }
@@ -453,7 +453,7 @@ static void shard_describe(const struct shard *shard, struct buffer *json) {
                   (unsigned long long)outcome_count(&shard->outcomes),
                   (unsigned long long)fragments_garbage_bytes(shard->fragments));
     buffer_printf(json, "\"backup_reads\":%llu,", (unsigned long long)backup_read_count(shard));
-    coordinator_describe(shard, json);
+    orphan_resolver_describe(shard, json);
     buffer_printf(json, ",\"in_sync\":[");
     for (uint32_t i = 0; i < shard->configured.replica_count; i++)
         buffer_printf(json, "%s%u", i > 0 ? "," : "", shard->configured.replicas[i].node);

@@ -9,13 +9,13 @@
 
 #include "wire/message_field.h"
 
-/* INQUIRE: shard -> participant: what became of it? place_tombstone: the asker knows one of X4's
+/* INQUIRE: shard -> participant: what became of it? place_abort_marker: the asker knows one of X4's
  * three reasons, so an absent prepare is to be blocked for ever. snapshot: the largest one that the
  * asker has served; what is decided for a branch later is above it (X13). Answer: INQUIRED (state:
  * enum outcome_state). */
 #define INQUIRE_FIELDS(F)                                                                          \
     F(u32, incarnation)                                                                            \
-    F(u64, txn_number) F(u16, asking_shard) F(u8, place_tombstone) F(u64, snapshot)
+    F(u64, txn_number) F(u16, requesting_shard) F(u8, place_abort_marker) F(u64, snapshot)
 #define INQUIRED_FIELDS(F)                                                                         \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number) F(u16, answering_shard) F(u8, state) F(u64, timestamp) F(bytes, participants)

@@ -56,14 +56,14 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
 /* PROPOSE: shard primary -> meta: list or unlist a replica, or change the durability in force (R1,
  * R2, R7). DECIDED answers with the shard's configuration after it, which is also pushed as
  * CONFIGURATION. */
-enum proposal_kind { PROPOSAL_LIST = 1, PROPOSAL_UNLIST = 2, PROPOSAL_SYNC = 3 };
+enum proposal_kind { PROPOSAL_LIST = 1, PROPOSAL_REMOVE_IN_SYNC = 2, PROPOSAL_SYNC = 3 };
 #define PROPOSE_FIELDS(F) F(u8, proposal_kind) F(u16, node) F(u32, node_incarnation)
 #define DECIDED_FIELDS(F) F(u8, status) F(u8, proposal_kind) F(u16, node) F(u32, node_incarnation)
 
 /* CONSULT: a SQL daemon asks another one about its clients, or to do something with them; CONSULTED
  * answers. What topic and text mean is the SQL side's affair. */
-#define CONSULT_FIELDS(F)   F(u8, topic) F(bytes, text)
-#define CONSULTED_FIELDS(F) F(u8, status) F(bytes, text)
+#define PEER_QUERY_FIELDS(F)  F(u8, topic) F(bytes, text)
+#define PEER_ANSWER_FIELDS(F) F(u8, status) F(bytes, text)
 
 MESSAGE_STRUCT(challenge, CHALLENGE_FIELDS)
 MESSAGE_STRUCT(hello, HELLO_FIELDS)
@@ -77,7 +77,7 @@ MESSAGE_STRUCT(beat, BEAT_FIELDS)
 MESSAGE_STRUCT(suspect, SUSPECT_FIELDS)
 MESSAGE_STRUCT(propose, PROPOSE_FIELDS)
 MESSAGE_STRUCT(decided, DECIDED_FIELDS)
-MESSAGE_STRUCT(consult, CONSULT_FIELDS)
-MESSAGE_STRUCT(consulted, CONSULTED_FIELDS)
+MESSAGE_STRUCT(peer_query, PEER_QUERY_FIELDS)
+MESSAGE_STRUCT(peer_answer, PEER_ANSWER_FIELDS)
 
 #endif

@@ -34,14 +34,14 @@
     M(10, COMPLETE, complete, COMPLETE_FIELDS)                                                     \
     M(11, ABORT, abort, ABORT_FIELDS)                                                              \
     M(12, DONE, done, DONE_FIELDS)                                                                 \
-    M(13, ASK_OUTCOME, ask_outcome, ASK_OUTCOME_FIELDS)                                            \
+    M(13, QUERY_OUTCOME, query_outcome, QUERY_OUTCOME_FIELDS)                                      \
     M(14, OUTCOME, outcome, OUTCOME_FIELDS)                                                        \
     M(15, SNAPSHOT, snapshot, SNAPSHOT_FIELDS)                                                     \
     M(16, GIVEN, given, GIVEN_FIELDS)                                                              \
     M(17, SEQUENCE, sequence, SEQUENCE_FIELDS)                                                     \
     M(18, DRAWN, drawn, DRAWN_FIELDS)                                                              \
     M(19, LIVE, live, LIVE_FIELDS)                                                                 \
-    M(20, MARK, mark, MARK_FIELDS)                                                                 \
+    M(20, LOW_WATERMARK, low_watermark, LOW_WATERMARK_FIELDS)                                      \
     M(21, NAMED_LOCK, named_lock, NAMED_LOCK_FIELDS)                                               \
     M(22, STATISTICS, statistics, STATISTICS_FIELDS)                                               \
     M(23, COUNTED, counted, COUNTED_FIELDS)                                                        \
@@ -69,8 +69,8 @@
     M(65, JOINED, joined, JOINED_FIELDS)                                                           \
     M(66, COPY, copy, COPY_FIELDS)                                                                 \
     M(67, COPIED, copied, COPIED_FIELDS)                                                           \
-    M(68, VOUCH, vouch, VOUCH_FIELDS)                                                              \
-    M(69, VOUCHED, vouched, VOUCHED_FIELDS)                                                        \
+    M(68, CHECK_LEADER, check_leader, CHECK_LEADER_FIELDS)                                         \
+    M(69, LEADER_CHECKED, leader_checked, LEADER_CHECKED_FIELDS)                                   \
     M(70, COVER, cover, COVER_FIELDS)                                                              \
     M(71, COVERED, covered, COVERED_FIELDS)                                                        \
     M(111, CHALLENGE, challenge, CHALLENGE_FIELDS)                                                 \
@@ -84,8 +84,8 @@
     M(87, SUSPECT, suspect, SUSPECT_FIELDS)                                                        \
     M(88, PROPOSE, propose, PROPOSE_FIELDS)                                                        \
     M(89, DECIDED, decided, DECIDED_FIELDS)                                                        \
-    M(90, CONSULT, consult, CONSULT_FIELDS)                                                        \
-    M(91, CONSULTED, consulted, CONSULTED_FIELDS)                                                  \
+    M(90, PEER_QUERY, peer_query, PEER_QUERY_FIELDS)                                               \
+    M(91, PEER_ANSWER, peer_answer, PEER_ANSWER_FIELDS)                                            \
     M(100, DDL, ddl, DDL_FIELDS)                                                                   \
     M(101, DDL_DONE, ddl_done, DDL_DONE_FIELDS)                                                    \
     M(107, DICTIONARY_USE, dictionary_use, DICTIONARY_USE_FIELDS)                                  \
@@ -93,8 +93,8 @@
     M(102, SCHEMA, put_schema, SCHEMA_FIELDS)                                                      \
     M(103, DICTIONARY, dictionary, DICTIONARY_FIELDS)                                              \
     M(104, LEARNED, learned, LEARNED_FIELDS)                                                       \
-    M(105, STATUS_ASK, status_ask, STATUS_ASK_FIELDS)                                              \
-    M(106, STATUS_TELL, status_tell, STATUS_TELL_FIELDS)                                           \
+    M(105, STATUS_REQUEST, status_request, STATUS_REQUEST_FIELDS)                                  \
+    M(106, STATUS_REPLY, status_reply, STATUS_REPLY_FIELDS)                                        \
     M(109, DICTIONARY_NEXT, dictionary_next, DICTIONARY_NEXT_FIELDS)
 
 #define MESSAGE_ENUM(number, NAME, name, FIELDS) MESSAGE_##NAME = (number),

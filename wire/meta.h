@@ -53,8 +53,9 @@ enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TO
     F(u64, nonce)                                                                                  \
     F(u32, based_on)                                                                               \
     F(bytes, database)                                                                             \
-    F(bytes, name) F(bytes, definition) F(u32, wait_s) F(u8, holds_lock) F(bytes, owner)           \
-        F(u64, owner_bytes_max) F(u64, all_bytes_max)
+    F(bytes, name)                                                                                 \
+    F(bytes, definition) F(u32, wait_s) F(u8, holds_lock) F(bytes, owner) F(u64, owner_bytes_max)  \
+        F(u64, all_bytes_max)
 #define DDL_DONE_FIELDS(F)                                                                         \
     F(u8, status) F(u64, nonce) F(u32, version) F(u32, table_id) F(u64, revision)
 
@@ -106,9 +107,9 @@ enum dictionary_entry {
 #define DICTIONARY_NEXT_FIELDS(F) F(u32, part)
 #define LEARNED_FIELDS(F)         F(u16, node) F(u32, version) F(u32, in_use)
 
-/* STATUS_ASK: tool -> any node; STATUS_TELL: its state as JSON text. */
-#define STATUS_ASK_FIELDS(F)  F(u64, nonce)
-#define STATUS_TELL_FIELDS(F) F(u64, nonce) F(bytes, json)
+/* STATUS_REQUEST: tool -> any node; STATUS_REPLY: its state as JSON text. */
+#define STATUS_REQUEST_FIELDS(F) F(u64, nonce)
+#define STATUS_REPLY_FIELDS(F)   F(u64, nonce) F(bytes, json)
 
 MESSAGE_STRUCT(ddl, DDL_FIELDS)
 MESSAGE_STRUCT(ddl_done, DDL_DONE_FIELDS)
@@ -118,7 +119,7 @@ MESSAGE_STRUCT(put_schema, SCHEMA_FIELDS) /* cluster.h has a struct schema */
 MESSAGE_STRUCT(dictionary, DICTIONARY_FIELDS)
 MESSAGE_STRUCT(dictionary_next, DICTIONARY_NEXT_FIELDS)
 MESSAGE_STRUCT(learned, LEARNED_FIELDS)
-MESSAGE_STRUCT(status_ask, STATUS_ASK_FIELDS)
-MESSAGE_STRUCT(status_tell, STATUS_TELL_FIELDS)
+MESSAGE_STRUCT(status_request, STATUS_REQUEST_FIELDS)
+MESSAGE_STRUCT(status_reply, STATUS_REPLY_FIELDS)
 
 #endif

@@ -39,8 +39,8 @@
 
 /* VOUCH: reader -> listed backup: is the header's term the newest that you know (T10)? VOUCHED:
  * status OK says yes. */
-#define VOUCH_FIELDS(F)   F(u64, round)
-#define VOUCHED_FIELDS(F) F(u8, status) F(u64, round)
+#define CHECK_LEADER_FIELDS(F)   F(u64, round)
+#define LEADER_CHECKED_FIELDS(F) F(u8, status) F(u64, round)
 
 /* COVER: backup -> primary: reads have come to me, at snapshots up to this one (T11). COVERED: all
  * that they may see is in the log up to `position`. */
@@ -53,8 +53,8 @@ MESSAGE_STRUCT(join, JOIN_FIELDS)
 MESSAGE_STRUCT(joined, JOINED_FIELDS)
 MESSAGE_STRUCT(copy, COPY_FIELDS)
 MESSAGE_STRUCT(copied, COPIED_FIELDS)
-MESSAGE_STRUCT(vouch, VOUCH_FIELDS)
-MESSAGE_STRUCT(vouched, VOUCHED_FIELDS)
+MESSAGE_STRUCT(check_leader, CHECK_LEADER_FIELDS)
+MESSAGE_STRUCT(leader_checked, LEADER_CHECKED_FIELDS)
 MESSAGE_STRUCT(cover, COVER_FIELDS)
 MESSAGE_STRUCT(covered, COVERED_FIELDS)
 

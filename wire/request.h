@@ -235,7 +235,7 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
 /* DONE: the answer to ROLL_BACK, COMMIT, COMPLETE, ABORT, SCHEMA and others that return no rows. */
 #define DONE_FIELDS(F) F(u8, status) F(u64, txn_number) F(u64, timestamp) F(u32, error_detail)
 
-/* ASK_OUTCOME: SQL daemon -> any participant, after a fail-over (X7). Answer: OUTCOME; state enum
+/* QUERY_OUTCOME: SQL daemon -> any participant, after a fail-over (X7). Answer: OUTCOME; state enum
  * outcome_state; when committed timestamp, and what the request that carried the commit would have
  * answered in WRITTEN. */
 enum outcome_state {
@@ -245,8 +245,8 @@ enum outcome_state {
     OUTCOME_ABORTED = 3,
     OUTCOME_ACTIVE = 4
 };
-#define ASK_OUTCOME_FIELDS(F)                                                                      \
-    F(u32, incarnation) F(u64, txn_number) F(u16, first_shard) F(u8, place_tombstone)
+#define QUERY_OUTCOME_FIELDS(F)                                                                    \
+    F(u32, incarnation) F(u64, txn_number) F(u16, first_shard) F(u8, place_abort_marker)
 #define OUTCOME_FIELDS(F)                                                                          \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
@@ -302,9 +302,9 @@ enum outcome_state {
 #define LIVE_FIELDS(F)                                                                             \
     F(u32, incarnation) F(u64, complete_below) F(bytes, snapshots) F(u64, sequence)
 
-/* MARK: SQL daemon -> every shard: transactions below `mark` and not in exceptions (packed u64,
- * rising) are known and acknowledged everywhere (X5). No answer. */
-#define MARK_FIELDS(F) F(u32, incarnation) F(u64, mark) F(bytes, exceptions)
+/* MARK: SQL daemon -> every shard: transactions below `low_watermark` and not in exceptions (packed
+ * u64, rising) are known and acknowledged everywhere (X5). No answer. */
+#define LOW_WATERMARK_FIELDS(F) F(u32, incarnation) F(u64, low_watermark) F(bytes, exceptions)
 
 /* NAMED_LOCK: SQL daemon -> system shard (X14). `owner` identifies the session within the daemon.
  * A wait_ms of UINT32_MAX waits without a limit. `sequence` rises with each request of a daemon.
@@ -349,7 +349,7 @@ MESSAGE_STRUCT(prepared, PREPARED_FIELDS)
 MESSAGE_STRUCT(complete, COMPLETE_FIELDS)
 MESSAGE_STRUCT(abort, ABORT_FIELDS)
 MESSAGE_STRUCT(done, DONE_FIELDS)
-MESSAGE_STRUCT(ask_outcome, ASK_OUTCOME_FIELDS)
+MESSAGE_STRUCT(query_outcome, QUERY_OUTCOME_FIELDS)
 MESSAGE_STRUCT(outcome, OUTCOME_FIELDS)
 MESSAGE_STRUCT(branch, BRANCH_FIELDS)
 MESSAGE_STRUCT(branch_tables, BRANCH_TABLES_FIELDS)
@@ -363,7 +363,7 @@ MESSAGE_STRUCT(given, GIVEN_FIELDS)
 MESSAGE_STRUCT(sequence, SEQUENCE_FIELDS)
 MESSAGE_STRUCT(drawn, DRAWN_FIELDS)
 MESSAGE_STRUCT(live, LIVE_FIELDS)
-MESSAGE_STRUCT(mark, MARK_FIELDS)
+MESSAGE_STRUCT(low_watermark, LOW_WATERMARK_FIELDS)
 MESSAGE_STRUCT(named_lock, NAMED_LOCK_FIELDS)
 MESSAGE_STRUCT(statistics, STATISTICS_FIELDS)
 MESSAGE_STRUCT(counted, COUNTED_FIELDS)

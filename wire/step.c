@@ -53,12 +53,12 @@ void effects_disk(struct effects *effects, const struct disk_op *op) {
     effects_add(effects, EFFECT_DISK)->disk_op = *op;
 }
 
-void effects_store(struct effects *effects, const struct store_op *op) {
-    effects_add(effects, EFFECT_STORE)->store_op = *op;
+void effects_store(struct effects *effects, const struct config_store_op *op) {
+    effects_add(effects, EFFECT_STORE)->config_store_op = *op;
 }
 
-void effects_pledge(struct effects *effects, const struct pledge *pledge) {
-    effects_add(effects, EFFECT_PLEDGE)->pledge = *pledge;
+void effects_publish_term(struct effects *effects, const struct published_term *published_term) {
+    effects_add(effects, EFFECT_PUBLISH_TERM)->published_term = *published_term;
 }
 
 void effects_note(struct effects *effects, struct slice text) {

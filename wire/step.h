@@ -66,17 +66,17 @@ struct disk_done {
 
 /* ---- configuration store: meta's four operations ---- */
 
-enum store_op_kind { STORE_READ, STORE_CHANGE, STORE_WATCH, STORE_LEASE };
-struct store_pair {
+enum config_store_op_kind { STORE_READ, STORE_CHANGE, STORE_WATCH, STORE_LEASE };
+struct config_store_pair {
     struct slice key, value; /* an empty value deletes */
     uint64_t
         revision; /* READ: of the last change; CHANGE: expected one, 0 = absent, UINT64_MAX = any */
 };
-struct store_op {
-    enum store_op_kind kind;
+struct config_store_op {
+    enum config_store_op_kind kind;
     uint64_t tag;
-    struct slice prefix;            /* READ, WATCH: all keys with it; empty: all */
-    const struct store_pair *pairs; /* CHANGE: all or none, one compare-and-set */
+    struct slice prefix;                   /* READ, WATCH: all keys with it; empty: all */
+    const struct config_store_pair *pairs; /* CHANGE: all or none, one compare-and-set */
     uint32_t pair_count;
     uint64_t from_revision; /* WATCH */
     uint32_t lease_ms;      /* LEASE: granted or kept until now + lease_ms */
@@ -84,12 +84,12 @@ struct store_op {
 /* status OK; CHANGE: INVALID when an expected revision did not match (nothing changed),
  * UNKNOWN_OUTCOME when the answer was lost: read again; UNAVAILABLE: nothing was done. A WATCH
  * stays until the machine ends, each change is one more done event with the same tag. */
-struct store_done {
+struct config_store_done {
     uint64_t tag;
-    enum store_op_kind kind;
+    enum config_store_op_kind kind;
     enum status status;
     uint64_t revision; /* of the store after the operation */
-    const struct store_pair *pairs;
+    const struct config_store_pair *pairs;
     uint32_t pair_count;
 };
 
@@ -103,7 +103,7 @@ struct event {
     union {
         const struct message *message;
         struct disk_done disk_done;
-        struct store_done store_done;
+        struct config_store_done config_store_done;
     };
 };
 
@@ -111,7 +111,7 @@ enum effect_kind {
     EFFECT_SEND,
     EFFECT_DISK,
     EFFECT_STORE,
-    EFFECT_PLEDGE,
+    EFFECT_PUBLISH_TERM,
     EFFECT_NOTE,
     EFFECT_STOP
 };
@@ -120,8 +120,8 @@ struct effect {
     union {
         const struct message *message; /* to message->header.to_node */
         struct disk_op disk_op;
-        struct store_op store_op;
-        struct pledge pledge;
+        struct config_store_op config_store_op;
+        struct published_term published_term;
         struct slice note; /* a line for the daemon's log */
         const char
             *stop_reason; /* a lost disk, a newer incarnation: leave the cluster, peers take over */
@@ -146,8 +146,8 @@ struct message *effects_message(struct effects *effects, enum message_kind kind)
 struct message *effects_answer(struct effects *effects, const struct message *request,
                                enum message_kind kind);
 void effects_disk(struct effects *effects, const struct disk_op *op);
-void effects_store(struct effects *effects, const struct store_op *op);
-void effects_pledge(struct effects *effects, const struct pledge *pledge);
+void effects_store(struct effects *effects, const struct config_store_op *op);
+void effects_publish_term(struct effects *effects, const struct published_term *published_term);
 /* The text lies in the effects' arena. */
 void effects_note(struct effects *effects, struct slice text);
 void effects_stop(struct effects *effects, const char *reason);

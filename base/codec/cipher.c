@@ -69,7 +69,7 @@ static void stream_run(struct stream *stream, const struct cipher *cipher, struc
                        uint8_t *out, int direction) {
     size_t piece_bytes = piece_bytes_of(cipher->mode);
     for (size_t at = 0; at < bytes.size; at += piece_bytes) {
-        if (at > 0) waiter_pass(cipher->waiter);
+        if (at > 0) waiter_yield(cipher->waiter);
         struct slice piece = slice_part(bytes, at, piece_bytes);
         stream_run_piece(stream, cipher->mode, piece, out + at, direction);
     }

@@ -24,11 +24,11 @@
         for (size_t i = 0; i < part_count; i++) UPDATE(&context, parts[i].data, parts[i].size);    \
         FINAL(out, &context);                                                                      \
     }                                                                                              \
-    void function##_paced(struct slice bytes, struct waiter *waiter, uint8_t *out) {               \
+    void function##_yielding(struct slice bytes, struct waiter *waiter, uint8_t *out) {            \
         CONTEXT context;                                                                           \
         INIT(&context);                                                                            \
         for (size_t at = 0; at < bytes.size; at += PIECE_BYTES) {                                  \
-            if (at > 0) waiter_pass(waiter);                                                       \
+            if (at > 0) waiter_yield(waiter);                                                      \
             struct slice piece = slice_part(bytes, at, PIECE_BYTES);                               \
             UPDATE(&context, piece.data, piece.size);                                              \
         }                                                                                          \

@@ -27,12 +27,12 @@ void digest_sha512(const struct slice *parts, size_t part_count, uint8_t *out);
 
 /* A long text's, on a fiber that gives way; NULL: never. Who is cancelled gets it all the same. */
 struct waiter;
-void digest_md5_paced(struct slice bytes, struct waiter *waiter, uint8_t *out);
-void digest_sha1_paced(struct slice bytes, struct waiter *waiter, uint8_t *out);
-void digest_sha224_paced(struct slice bytes, struct waiter *waiter, uint8_t *out);
-void digest_sha256_paced(struct slice bytes, struct waiter *waiter, uint8_t *out);
-void digest_sha384_paced(struct slice bytes, struct waiter *waiter, uint8_t *out);
-void digest_sha512_paced(struct slice bytes, struct waiter *waiter, uint8_t *out);
+void digest_md5_yielding(struct slice bytes, struct waiter *waiter, uint8_t *out);
+void digest_sha1_yielding(struct slice bytes, struct waiter *waiter, uint8_t *out);
+void digest_sha224_yielding(struct slice bytes, struct waiter *waiter, uint8_t *out);
+void digest_sha256_yielding(struct slice bytes, struct waiter *waiter, uint8_t *out);
+void digest_sha384_yielding(struct slice bytes, struct waiter *waiter, uint8_t *out);
+void digest_sha512_yielding(struct slice bytes, struct waiter *waiter, uint8_t *out);
 /* HMAC-SHA-256 (RFC 2104). */
 void digest_hmac_sha256(struct slice key, struct slice bytes, uint8_t *out);
 

@@ -37,9 +37,9 @@ static struct slice ddl_definition(const struct ddl_change *change, struct arena
     return buffer_slice(&bytes);
 }
 
-static void ddl_send(struct cluster *cluster, struct ask *ask, const struct ddl *ddl) {
+static void ddl_send(struct cluster *cluster, struct rpc *rpc, const struct ddl *ddl) {
     struct arena *arena = cluster->out->arena;
-    struct message *message = ask_meta(cluster, ask, MESSAGE_DDL);
+    struct message *message = rpc_to_meta(cluster, rpc, MESSAGE_DDL);
     message->ddl = *ddl;
     message->ddl.database = arena_copy(arena, ddl->database);
     message->ddl.name = arena_copy(arena, ddl->name);
@@ -66,14 +66,14 @@ static enum status ddl_ask(struct ddl_call *call) {
     while (true) {
         if (call->incarnation != 0 && call->incarnation != cluster->incarnation)
             return call->is_sent ? STATUS_UNKNOWN_OUTCOME : STATUS_UNAVAILABLE;
-        struct ask ask = {.owner = ASK_OF_FIBER, .waiter = call->waiter};
-        ddl_send(cluster, &ask, &call->ddl);
+        struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = call->waiter};
+        ddl_send(cluster, &rpc, &call->ddl);
         call->incarnation = cluster->incarnation;
-        call->is_sent |= ask.state == ASK_SENT;
-        enum status status = ask_wait(cluster, &ask);
+        call->is_sent |= rpc.state == RPC_SENT;
+        enum status status = rpc_wait(cluster, &rpc);
         if (status == STATUS_CANCELLED) return status;
-        if (status == STATUS_OK && ask.answer.header.kind == MESSAGE_DDL_DONE) {
-            call->done = ask.answer.ddl_done;
+        if (status == STATUS_OK && rpc.answer.header.kind == MESSAGE_DDL_DONE) {
+            call->done = rpc.answer.ddl_done;
             return STATUS_OK;
         }
         if (cluster_sees_meta(cluster) || (call->outlasts_meta && call->is_sent))

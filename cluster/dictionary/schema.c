@@ -54,8 +54,8 @@ static struct schema_table *table_open(const struct schema *schema, struct slice
         .partition_key = key_layout_of_partition(definition, layout, &arena),
         .map_number = is_system ? MAP_SYSTEM : MAP_DEFAULT,
     };
-    entry->table.referrer_count = schema_referrers(schema, definition->database, definition->name,
-                                                   &arena, &entry->table.referrers);
+    entry->table.child_key_count = schema_child_keys(schema, definition->database, definition->name,
+                                                     &arena, &entry->table.child_keys);
     for (uint32_t i = 0; i < definition->index_count; i++) {
         keys[i] = key_layout_of_index(definition, i, layout, KEY_INDEX_PARTS, &arena);
         if (definition->indexes[i].kind == INDEX_UNIQUE) hidden_open(entry, i, &arena);
@@ -88,41 +88,41 @@ static const struct table *entry_table(const struct schema *schema, struct schem
 
 static struct schema *schema_make(struct schemas *schemas, uint32_t version) {
     struct schema *schema = schemas->source->take(schemas->source, sizeof *schema);
-    *schema = (struct schema){.version = version, .reference_count = 1, .schemas = schemas};
-    shelf_open(&schema->tables, schemas->source, SHELF_BY_NAME);
-    shelf_open(&schema->ids, schemas->source, SHELF_BY_ID);
-    shelf_open(&schema->databases, schemas->source, SHELF_BY_NAME);
-    shelf_open(&schema->objects, schemas->source, SHELF_BY_NAME);
-    shelf_open(&schema->constraints, schemas->source, SHELF_BY_NAME);
-    shelf_open(&schema->referrers, schemas->source, SHELF_BY_NAME);
+    *schema = (struct schema){.version = version, .foreign_key_count = 1, .schemas = schemas};
+    cow_map_open(&schema->tables, schemas->source, COW_MAP_BY_NAME);
+    cow_map_open(&schema->ids, schemas->source, COW_MAP_BY_ID);
+    cow_map_open(&schema->databases, schemas->source, COW_MAP_BY_NAME);
+    cow_map_open(&schema->objects, schemas->source, COW_MAP_BY_NAME);
+    cow_map_open(&schema->constraints, schemas->source, COW_MAP_BY_NAME);
+    cow_map_open(&schema->child_keys, schemas->source, COW_MAP_BY_NAME);
     return schema;
 }
 
 static struct schema *schema_copy(struct schemas *schemas, const struct schema *from,
                                   uint32_t version) {
     struct schema *schema = schema_make(schemas, version);
-    shelf_copy(&schema->tables, &from->tables);
-    shelf_copy(&schema->ids, &from->ids);
-    shelf_copy(&schema->databases, &from->databases);
-    shelf_copy(&schema->objects, &from->objects);
-    shelf_copy(&schema->constraints, &from->constraints);
-    shelf_copy(&schema->referrers, &from->referrers);
+    cow_map_copy(&schema->tables, &from->tables);
+    cow_map_copy(&schema->ids, &from->ids);
+    cow_map_copy(&schema->databases, &from->databases);
+    cow_map_copy(&schema->objects, &from->objects);
+    cow_map_copy(&schema->constraints, &from->constraints);
+    cow_map_copy(&schema->child_keys, &from->child_keys);
     return schema;
 }
 
 static void schema_free(struct schemas *schemas, struct schema *schema) {
-    shelf_close(&schema->tables);
-    shelf_close(&schema->ids);
-    shelf_close(&schema->databases);
-    shelf_close(&schema->objects);
-    shelf_close(&schema->constraints);
-    shelf_close(&schema->referrers);
+    cow_map_close(&schema->tables);
+    cow_map_close(&schema->ids);
+    cow_map_close(&schema->databases);
+    cow_map_close(&schema->objects);
+    cow_map_close(&schema->constraints);
+    cow_map_close(&schema->child_keys);
     schemas->source->give(schemas->source, schema, sizeof *schema);
 }
 
 static void schema_let_go(struct schemas *schemas, struct schema *schema) {
-    CHECK(schema->reference_count > 0);
-    if (--schema->reference_count > 0) return;
+    CHECK(schema->foreign_key_count > 0);
+    if (--schema->foreign_key_count > 0) return;
     list_remove(&schema->link);
     schema_free(schemas, schema);
 }
@@ -171,17 +171,18 @@ static struct slice constraint_key(enum constraint_kind kind, struct slice name,
 }
 
 /* | parent's name | 00 | child's id, big endian | place among its references | */
-#define REFERRER_BYTES 11
+#define CHILD_KEY_BYTES 11
 
-static struct slice referrer_key(struct slice parent, const struct table_referrer *referrer,
-                                 struct arena *arena) {
-    uint8_t *key = arena_alloc(arena, parent.size + REFERRER_BYTES);
+static struct slice child_key_lookup_key(struct slice parent,
+                                         const struct table_child_key *child_key,
+                                         struct arena *arena) {
+    uint8_t *key = arena_alloc(arena, parent.size + CHILD_KEY_BYTES);
     if (parent.size > 0) memcpy(key, parent.data, parent.size);
     uint8_t *at = key + parent.size;
     *at++ = 0;
-    store_be64(at, referrer->table_id);
-    store_be16(at + 8, (uint16_t)referrer->reference);
-    return slice_of(key, parent.size + REFERRER_BYTES);
+    store_be64(at, child_key->table_id);
+    store_be16(at + 8, (uint16_t)child_key->foreign_key);
+    return slice_of(key, parent.size + CHILD_KEY_BYTES);
 }
 
 enum noting { NOTING_PUT, NOTING_REMOVE };
@@ -195,17 +196,17 @@ struct constraint_notes {
     struct table_definition seen;
 };
 
-static void note_entry(struct constraint_notes *notes, struct shelf *shelf,
+static void note_entry(struct constraint_notes *notes, struct cow_map *cow_map,
                        const struct schema_entry *key) {
     if (notes->noting == NOTING_REMOVE) {
-        const struct schema_entry *found = shelf_find(shelf, key);
+        const struct schema_entry *found = cow_map_find(cow_map, key);
         bool is_own = found != NULL && found->table_id == notes->table_id;
-        if (is_own) shelf_remove(shelf, key);
+        if (is_own) cow_map_remove(cow_map, key);
         return;
     }
-    struct schema_entry *entry = schema_entry_make(shelf->source, key);
-    shelf_put(shelf, entry);
-    schema_entry_release(shelf->source, entry);
+    struct schema_entry *entry = schema_entry_make(cow_map->source, key);
+    cow_map_put(cow_map, entry);
+    schema_entry_release(cow_map->source, entry);
 }
 
 static void note_name(struct constraint_notes *notes, enum constraint_kind kind,
@@ -218,63 +219,65 @@ static void note_name(struct constraint_notes *notes, enum constraint_kind kind,
 }
 
 /* (DICTIONARY-SCHEMA-4) */
-static void parent_begin_anew(struct schema *schema, const struct reference_definition *reference) {
-    struct schema_entry key = {.database = reference->database, .name = reference->table};
-    const struct schema_entry *parent = shelf_find(&schema->tables, &key);
+static void parent_begin_anew(struct schema *schema,
+                              const struct foreign_key_definition *foreign_key) {
+    struct schema_entry key = {.database = foreign_key->database, .name = foreign_key->table};
+    const struct schema_entry *parent = cow_map_find(&schema->tables, &key);
     if (parent == NULL) return;
     struct schema_entry *closed = schema_entry_make(schema->schemas->source, parent);
-    shelf_put(&schema->tables, closed);
-    shelf_put(&schema->ids, closed);
+    cow_map_put(&schema->tables, closed);
+    cow_map_put(&schema->ids, closed);
     schema_entry_release(schema->schemas->source, closed);
 }
 
-static void note_reference(struct constraint_notes *notes, uint32_t place) {
-    const struct reference_definition *reference = &notes->seen.references[place];
-    const struct table_referrer referrer = {notes->table_id, place};
-    struct schema_entry key = {.table_id = notes->table_id,
-                               .database = reference->database,
-                               .name = referrer_key(reference->table, &referrer, &notes->arena)};
-    note_name(notes, CONSTRAINT_REFERENCE, reference->name);
-    note_entry(notes, &notes->schema->referrers, &key);
-    parent_begin_anew(notes->schema, reference);
+static void note_foreign_key(struct constraint_notes *notes, uint32_t place) {
+    const struct foreign_key_definition *foreign_key = &notes->seen.foreign_keys[place];
+    const struct table_child_key child_key = {notes->table_id, place};
+    struct schema_entry key = {
+        .table_id = notes->table_id,
+        .database = foreign_key->database,
+        .name = child_key_lookup_key(foreign_key->table, &child_key, &notes->arena)};
+    note_name(notes, CONSTRAINT_FOREIGN_KEY, foreign_key->name);
+    note_entry(notes, &notes->schema->child_keys, &key);
+    parent_begin_anew(notes->schema, foreign_key);
 }
 
 static void note_constraints(struct schema *schema, const struct schema_entry *entry,
                              enum noting noting) {
     struct table_head head;
     bool has_some = table_read_head(entry->bytes, &head) == STATUS_OK &&
-                    head.check_count + head.reference_count > 0;
+                    head.check_count + head.foreign_key_count > 0;
     if (!has_some) return;
     struct constraint_notes notes = {schema, noting, head.id, {0}, {0}};
     arena_open(&notes.arena, schema->schemas->source, 0);
     if (table_read_constraints(entry->bytes, &notes.arena, &notes.seen) == STATUS_OK) {
         for (uint32_t i = 0; i < notes.seen.check_count; i++)
             note_name(&notes, CONSTRAINT_CHECK, notes.seen.checks[i].name);
-        for (uint32_t i = 0; i < notes.seen.reference_count; i++) note_reference(&notes, i);
+        for (uint32_t i = 0; i < notes.seen.foreign_key_count; i++) note_foreign_key(&notes, i);
     }
     arena_close(&notes.arena);
 }
 
-uint32_t schema_referrers(const struct schema *schema, struct slice database, struct slice name,
-                          struct arena *arena, const struct table_referrer **referrers_out) {
-    const struct table_referrer none = {0};
+uint32_t schema_child_keys(const struct schema *schema, struct slice database, struct slice name,
+                           struct arena *arena, const struct table_child_key **child_keys_out) {
+    const struct table_child_key none = {0};
     const struct schema_entry first = {.database = database,
-                                       .name = referrer_key(name, &none, arena)};
+                                       .name = child_key_lookup_key(name, &none, arena)};
     struct slice prefix = slice_part(first.name, 0, name.size + 1);
-    struct table_referrer *referrers = NULL;
+    struct table_child_key *child_keys = NULL;
     uint32_t count = 0, capacity = 0;
-    struct shelf_place place = shelf_seek(&schema->referrers, &first);
+    struct cow_map_place place = cow_map_seek(&schema->child_keys, &first);
     for (const struct schema_entry *entry;
-         (entry = shelf_next(&schema->referrers, &place)) != NULL;) {
+         (entry = cow_map_next(&schema->child_keys, &place)) != NULL;) {
         bool is_one = slice_equal(entry->database, database) &&
-                      entry->name.size == name.size + REFERRER_BYTES &&
+                      entry->name.size == name.size + CHILD_KEY_BYTES &&
                       slice_equal(slice_part(entry->name, 0, prefix.size), prefix);
         if (!is_one) break;
-        referrers = array_grow(arena, referrers, count, &capacity, sizeof *referrers);
-        const uint8_t *reference = entry->name.data + entry->name.size - 2;
-        referrers[count++] = (struct table_referrer){entry->table_id, load_be16(reference)};
+        child_keys = array_grow(arena, child_keys, count, &capacity, sizeof *child_keys);
+        const uint8_t *foreign_key = entry->name.data + entry->name.size - 2;
+        child_keys[count++] = (struct table_child_key){entry->table_id, load_be16(foreign_key)};
     }
-    *referrers_out = referrers;
+    *child_keys_out = child_keys;
     return count;
 }
 
@@ -284,7 +287,7 @@ uint64_t schema_constraint(const struct schema *schema, struct slice database,
     arena_open(&arena, schema->schemas->source, 0);
     const struct schema_entry key = {.database = database,
                                      .name = constraint_key(kind, name, &arena)};
-    const struct schema_entry *found = shelf_find(&schema->constraints, &key);
+    const struct schema_entry *found = cow_map_find(&schema->constraints, &key);
     arena_close(&arena);
     return found == NULL ? 0 : found->table_id;
 }
@@ -293,9 +296,9 @@ uint64_t schema_constraint(const struct schema *schema, struct slice database,
 
 static void table_remove(struct schema *schema, struct schema_entry *entry) {
     if (entry == NULL) return;
-    entry->reference_count++; /* it is the key of what goes */
-    shelf_remove(&schema->tables, entry);
-    shelf_remove(&schema->ids, entry);
+    entry->foreign_key_count++; /* it is the key of what goes */
+    cow_map_remove(&schema->tables, entry);
+    cow_map_remove(&schema->ids, entry);
     note_constraints(schema, entry, NOTING_REMOVE);
     schema_entry_release(schema->schemas->source, entry);
 }
@@ -305,12 +308,12 @@ static void schemas_begin_anew(struct schemas *schemas) {
     schemas->counts.overflows++;
     const struct schema *old = schemas->newest;
     struct schema *schema = schema_copy(schemas, old, old->version);
-    struct shelf_place place = {0};
-    for (const struct schema_entry *entry; (entry = shelf_next(&old->ids, &place)) != NULL;) {
+    struct cow_map_place place = {0};
+    for (const struct schema_entry *entry; (entry = cow_map_next(&old->ids, &place)) != NULL;) {
         if (entry->table == NULL) continue;
         struct schema_entry *closed = schema_entry_make(schemas->source, entry);
-        shelf_put(&schema->tables, closed);
-        shelf_put(&schema->ids, closed);
+        cow_map_put(&schema->tables, closed);
+        cow_map_put(&schema->ids, closed);
         schema_entry_release(schemas->source, closed);
     }
     schemas_set_newest(schemas, schema);
@@ -323,20 +326,20 @@ static enum status push_table(struct schema *schema, struct schema_entry *key) {
     struct table_head head;
     if (table_read_head(key->bytes, &head) != STATUS_OK) return STATUS_CORRUPT;
     key->table_id = head.id;
-    table_remove(schema, shelf_find(&schema->ids, key));
-    table_remove(schema, shelf_find(&schema->tables, key));
+    table_remove(schema, cow_map_find(&schema->ids, key));
+    table_remove(schema, cow_map_find(&schema->tables, key));
     struct schema_entry *entry = schema_entry_make(schema->schemas->source, key);
-    shelf_put(&schema->tables, entry);
-    shelf_put(&schema->ids, entry);
+    cow_map_put(&schema->tables, entry);
+    cow_map_put(&schema->ids, entry);
     note_constraints(schema, entry, NOTING_PUT);
     schema_entry_release(schema->schemas->source, entry);
     return STATUS_OK;
 }
 
-static void push_name(struct shelf *shelf, const struct schema_entry *key) {
-    struct schema_entry *entry = schema_entry_make(shelf->source, key);
-    shelf_put(shelf, entry);
-    schema_entry_release(shelf->source, entry);
+static void push_name(struct cow_map *cow_map, const struct schema_entry *key) {
+    struct schema_entry *entry = schema_entry_make(cow_map->source, key);
+    cow_map_put(cow_map, entry);
+    schema_entry_release(cow_map->source, entry);
 }
 
 static enum status push_entry(struct schema *schema, struct reader *reader) {
@@ -349,11 +352,11 @@ static enum status push_entry(struct schema *schema, struct reader *reader) {
     case DICTIONARY_DATABASE: push_name(&schema->databases, &key); return STATUS_OK;
     case DICTIONARY_TABLE: return push_table(schema, &key);
     case DICTIONARY_OBJECT: push_name(&schema->objects, &key); return STATUS_OK;
-    case DICTIONARY_DROPPED_DATABASE: shelf_remove(&schema->databases, &key); return STATUS_OK;
+    case DICTIONARY_DROPPED_DATABASE: cow_map_remove(&schema->databases, &key); return STATUS_OK;
     case DICTIONARY_DROPPED_TABLE:
-        table_remove(schema, shelf_find(&schema->tables, &key));
+        table_remove(schema, cow_map_find(&schema->tables, &key));
         return STATUS_OK;
-    case DICTIONARY_DROPPED_OBJECT: shelf_remove(&schema->objects, &key); return STATUS_OK;
+    case DICTIONARY_DROPPED_OBJECT: cow_map_remove(&schema->objects, &key); return STATUS_OK;
     }
     return STATUS_CORRUPT;
 }
@@ -435,7 +438,7 @@ struct schema *schema_hold(struct cluster *cluster) {
     struct schemas *schemas = &cluster->schemas;
     CHECK(schemas->newest != NULL);
     if (schemas->opened_count > TABLES_OPENED_MAX) schemas_begin_anew(schemas);
-    schemas->newest->reference_count++;
+    schemas->newest->foreign_key_count++;
     return schemas->newest;
 }
 
@@ -456,26 +459,26 @@ uint32_t schema_version(const struct schema *schema) { return schema->version; }
 const struct table *schema_table(const struct schema *schema, struct slice database,
                                  struct slice name) {
     struct schema_entry key = {.database = database, .name = name};
-    const struct table *table = entry_table(schema, shelf_find(&schema->tables, &key));
+    const struct table *table = entry_table(schema, cow_map_find(&schema->tables, &key));
     bool is_hidden = table != NULL && (table->definition->options & TABLE_HIDDEN) != 0;
     return is_hidden ? NULL : table; /* The copy that an ALTER fills is reached only by its id. */
 }
 
 const struct table *schema_table_by_id(const struct schema *schema, uint64_t table_id) {
     struct schema_entry key = {.table_id = table_id};
-    return entry_table(schema, shelf_find(&schema->ids, &key));
+    return entry_table(schema, cow_map_find(&schema->ids, &key));
 }
 
 bool schema_has_database(const struct schema *schema, struct slice database) {
     struct schema_entry key = {.database = database};
-    return shelf_find(&schema->databases, &key) != NULL;
+    return cow_map_find(&schema->databases, &key) != NULL;
 }
 
 bool schema_object(const struct schema *schema, struct slice database, struct slice name,
                    struct slice *bytes_out) {
     struct schema_entry key = {.database = database, .name = name};
     const struct schema_entry *found =
-        shelf_find(name.size == 0 ? &schema->databases : &schema->objects, &key);
+        cow_map_find(name.size == 0 ? &schema->databases : &schema->objects, &key);
     if (found == NULL) return false;
     *bytes_out = found->bytes;
     return true;
@@ -483,20 +486,20 @@ bool schema_object(const struct schema *schema, struct slice database, struct sl
 
 bool schema_next_database(const struct schema *schema, struct schema_cursor *cursor,
                           struct slice *name_out) {
-    struct shelf_place place = {cursor->block, cursor->at};
-    const struct schema_entry *entry = shelf_next(&schema->databases, &place);
+    struct cow_map_place place = {cursor->block, cursor->at};
+    const struct schema_entry *entry = cow_map_next(&schema->databases, &place);
     *cursor = (struct schema_cursor){place.block, place.at, true};
     if (entry != NULL) *name_out = entry->database;
     return entry != NULL;
 }
 
 /* The next one of the database; NULL at the end. */
-static struct schema_entry *next_inside(const struct shelf *shelf, struct slice database,
+static struct schema_entry *next_inside(const struct cow_map *cow_map, struct slice database,
                                         struct schema_cursor *cursor) {
     struct schema_entry first = {.database = database};
-    struct shelf_place place = {cursor->block, cursor->at};
-    if (!cursor->is_begun) place = shelf_seek(shelf, &first);
-    struct schema_entry *entry = shelf_next(shelf, &place);
+    struct cow_map_place place = {cursor->block, cursor->at};
+    if (!cursor->is_begun) place = cow_map_seek(cow_map, &first);
+    struct schema_entry *entry = cow_map_next(cow_map, &place);
     if (entry == NULL || !slice_equal(entry->database, database)) return NULL;
     *cursor = (struct schema_cursor){place.block, place.at, true};
     return entry;
@@ -519,7 +522,7 @@ bool schema_next_table(const struct schema *schema, struct slice database,
 struct schema_cursor schema_seek_object(const struct schema *schema, struct slice database,
                                         struct slice name) {
     struct schema_entry key = {.database = database, .name = name};
-    struct shelf_place place = shelf_seek(&schema->objects, &key);
+    struct cow_map_place place = cow_map_seek(&schema->objects, &key);
     return (struct schema_cursor){place.block, place.at, true};
 }
 

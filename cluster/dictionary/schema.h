@@ -40,12 +40,12 @@ void schema_table_close(struct schema_table *table);
 struct schema {
     struct list_link link; /* in schemas->versions, rising */
     uint32_t version;
-    uint32_t reference_count;
+    uint32_t foreign_key_count;
     struct schemas *schemas;
-    struct shelf tables, ids; /* the same, by name and by id */
-    struct shelf databases, objects;
-    struct shelf constraints; /* their names, each with its table's id */
-    struct shelf referrers;   /* DICTIONARY-SCHEMA-4 */
+    struct cow_map tables, ids; /* the same, by name and by id */
+    struct cow_map databases, objects;
+    struct cow_map constraints; /* their names, each with its table's id */
+    struct cow_map child_keys;  /* DICTIONARY-SCHEMA-4 */
 };
 
 struct schemas {

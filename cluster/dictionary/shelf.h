@@ -15,7 +15,7 @@ struct schema_table;
 
 /* A database, table or object, as it came. Immutable but for `table`. */
 struct schema_entry {
-    uint32_t reference_count;    /* blocks that hold it */
+    uint32_t foreign_key_count;  /* blocks that hold it */
     uint64_t table_id;           /* 0: no table */
     struct slice database, name; /* name: empty for databases */
     struct slice bytes;          /* the definition; an object's or a database's own */
@@ -27,30 +27,30 @@ struct schema_entry *schema_entry_make(struct chunk_source *source,
                                        const struct schema_entry *entry);
 void schema_entry_release(struct chunk_source *source, struct schema_entry *entry);
 
-enum shelf_order { SHELF_BY_NAME, SHELF_BY_ID };
-struct shelf_block;
-struct shelf {
+enum cow_map_order { COW_MAP_BY_NAME, COW_MAP_BY_ID };
+struct cow_map_block;
+struct cow_map {
     struct chunk_source *source;
-    enum shelf_order order;
-    struct shelf_block **blocks;
+    enum cow_map_order order;
+    struct cow_map_block **blocks;
     uint32_t block_count, block_room;
 };
-struct shelf_place {
+struct cow_map_place {
     uint32_t block, at;
 };
 
-void shelf_open(struct shelf *shelf, struct chunk_source *source, enum shelf_order order);
-/* `shelf` is closed; from now on it is as `from` is. */
-void shelf_copy(struct shelf *shelf, const struct shelf *from);
-void shelf_close(struct shelf *shelf);
+void cow_map_open(struct cow_map *cow_map, struct chunk_source *source, enum cow_map_order order);
+/* `cow_map` is closed; from now on it is as `from` is. */
+void cow_map_copy(struct cow_map *cow_map, const struct cow_map *from);
+void cow_map_close(struct cow_map *cow_map);
 /* Keys are entries whose table_id, or database and name, count. NULL: there is none. */
-struct schema_entry *shelf_find(const struct shelf *shelf, const struct schema_entry *key);
+struct schema_entry *cow_map_find(const struct cow_map *cow_map, const struct schema_entry *key);
 /* The first place whose entry is not below the key. */
-struct shelf_place shelf_seek(const struct shelf *shelf, const struct schema_entry *key);
+struct cow_map_place cow_map_seek(const struct cow_map *cow_map, const struct schema_entry *key);
 /* The entry there, and the place behind it; NULL at the end. */
-struct schema_entry *shelf_next(const struct shelf *shelf, struct shelf_place *place);
+struct schema_entry *cow_map_next(const struct cow_map *cow_map, struct cow_map_place *place);
 /* Takes a reference of its own. An entry with the same key goes. */
-void shelf_put(struct shelf *shelf, struct schema_entry *entry);
-void shelf_remove(struct shelf *shelf, const struct schema_entry *key);
+void cow_map_put(struct cow_map *cow_map, struct schema_entry *entry);
+void cow_map_remove(struct cow_map *cow_map, const struct schema_entry *key);
 
 #endif

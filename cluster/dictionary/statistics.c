@@ -23,11 +23,11 @@
 #include "cluster/dictionary/schema.h"
 #include "cluster/local.h"
 
-#define REFRESH_US    2000000
-#define ASK_PAUSE_US  10000 /* for each request: of very many partitions less is known */
-#define LOOK_AGAIN_US 1000
-#define FIRST_WAIT_US 20000
-#define PENDING_MAX   4096 /* then no other table is asked about: there may be very many */
+#define REFRESH_US          2000000
+#define REFRESH_INTERVAL_US 10000 /* for each request: of very many partitions less is known */
+#define LOOK_AGAIN_US       1000
+#define FIRST_WAIT_US       20000
+#define PENDING_MAX         4096 /* then no other table is asked about: there may be very many */
 
 /* What is known of a table. */
 struct statistics_entry {
@@ -46,8 +46,8 @@ struct statistics_round {
     struct arena gathered_arena; /* of what was answered */
     uint32_t pending;            /* shards that have not answered */
 };
-struct statistics_ask {
-    struct ask ask;
+struct statistics_request {
+    struct rpc rpc;
     uint32_t index;   /* a unique one, whose table is asked; 0: the table itself */
     uint32_t sampled; /* place among the shards whose samples are kept */
     struct statistics_round *round;
@@ -103,19 +103,19 @@ static uint32_t sampled_place(const struct table_definition *definition,
 static void round_ask(struct cluster *cluster, struct statistics_round *round,
                       const struct table *table, const struct stored_table *stored) {
     const struct route_map *map = route_map_of(&cluster->route, table);
-    struct statistics_ask *asks =
-        arena_array(&round->round_arena, struct statistics_ask, map->shard_count);
+    struct statistics_request *rpcs =
+        arena_array(&round->round_arena, struct statistics_request, map->shard_count);
     for (uint32_t i = 0; i < map->shard_count; i++) {
-        struct ask *ask = &asks[i].ask;
-        asks[i] =
-            (struct statistics_ask){.index = stored->index,
-                                    .sampled = sampled_place(table->definition, stored, map, i),
-                                    .round = round};
-        ask->owner = ASK_OF_STATISTICS;
-        ask->arena = &round->gathered_arena;
-        struct message *message = ask_shard(cluster, ask, MESSAGE_STATISTICS, map->shards[i]);
+        struct rpc *rpc = &rpcs[i].rpc;
+        rpcs[i] =
+            (struct statistics_request){.index = stored->index,
+                                        .sampled = sampled_place(table->definition, stored, map, i),
+                                        .round = round};
+        rpc->owner = RPC_OF_STATISTICS;
+        rpc->arena = &round->gathered_arena;
+        struct message *message = rpc_to_shard(cluster, rpc, MESSAGE_STATISTICS, map->shards[i]);
         message->statistics = (struct statistics){(uint32_t)stored->id};
-        if (ask->state == ASK_SENT) round->pending++;
+        if (rpc->state == RPC_SENT) round->pending++;
     }
 }
 
@@ -149,7 +149,7 @@ static void entry_refresh(struct cluster *cluster, struct statistics_entry *entr
     while (table_next_stored(definition, &stored))
         if (stored.partition > 0 || definition->partitioning == NULL)
             round_ask(cluster, round, table, &stored);
-    entry->pause_us = MAX((uint64_t)REFRESH_US, round->pending * ASK_PAUSE_US);
+    entry->pause_us = MAX((uint64_t)REFRESH_US, round->pending * REFRESH_INTERVAL_US);
     cluster->statistics_asked += round->pending;
     if (round->pending == 0) round_close(round);
 }
@@ -181,13 +181,13 @@ static void counts_gather(struct table_statistics *all, const struct counted *co
     }
 }
 
-void statistics_on_answer(struct cluster *cluster, struct ask *ask) {
-    struct statistics_ask *own = CONTAINER_OF(ask, struct statistics_ask, ask);
+void statistics_on_answer(struct cluster *cluster, struct rpc *rpc) {
+    struct statistics_request *own = CONTAINER_OF(rpc, struct statistics_request, rpc);
     struct statistics_round *round = own->round;
     struct statistics_entry *entry = round->entry;
     CHECK(round->pending > 0 && cluster->statistics_asked > 0);
-    const struct counted *counted = &ask->answer.counted;
-    if (ask->state == ASK_ANSWERED && ask->answer.header.kind == MESSAGE_COUNTED &&
+    const struct counted *counted = &rpc->answer.counted;
+    if (rpc->state == RPC_ANSWERED && rpc->answer.header.kind == MESSAGE_COUNTED &&
         counted->status == STATUS_OK) {
         round->gathered.bytes += counted->bytes_used;
         if (own->index == 0) counts_gather(&round->gathered, counted);
@@ -223,7 +223,7 @@ static double place_between(struct slice low, struct slice high, struct slice ke
 }
 
 /* The share of entries that are below the key. */
-static double share_below(const struct key_sample *sample, struct slice key) {
+static double fraction_below(const struct key_sample *sample, struct slice key) {
     uint32_t low = 0, high = sample->count;
     while (low < high) {
         uint32_t middle = (low + high) / 2;
@@ -237,19 +237,19 @@ static double share_below(const struct key_sample *sample, struct slice key) {
            (sample->count - 1);
 }
 
-bool statistics_share(const struct table_statistics *statistics, uint32_t index,
-                      const struct key_range *range, double *share_out) {
+bool statistics_selectivity(const struct table_statistics *statistics, uint32_t index,
+                            const struct key_range *range, double *selectivity_out) {
     double sum = 0;
     uint32_t count = 0;
     bool is_sampled = index < statistics->sampled_count;
     for (uint32_t i = 0; is_sampled && i < SAMPLED_SHARDS; i++) {
         const struct key_sample *sample = &statistics->samples[index * SAMPLED_SHARDS + i];
         if (sample->count == 0) continue;
-        double above = range->upper.size == 0 ? 1 : share_below(sample, range->upper);
-        sum += MAX(0.0, above - share_below(sample, range->lower));
+        double above = range->upper.size == 0 ? 1 : fraction_below(sample, range->upper);
+        sum += MAX(0.0, above - fraction_below(sample, range->lower));
         count++;
     }
-    *share_out = count > 0 ? sum / count : 0;
+    *selectivity_out = count > 0 ? sum / count : 0;
     return count > 0;
 }
 

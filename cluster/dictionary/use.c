@@ -5,14 +5,14 @@
 
 enum status cluster_dictionary_use(struct cluster *cluster, struct waiter *waiter,
                                    struct arena *arena, struct dictionary_uses *uses_out) {
-    struct ask ask = {.owner = ASK_OF_FIBER, .waiter = waiter, .arena = arena};
-    ask_meta(cluster, &ask, MESSAGE_DICTIONARY_USE)->dictionary_use.node = cluster->options.node;
+    struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = waiter, .arena = arena};
+    rpc_to_meta(cluster, &rpc, MESSAGE_DICTIONARY_USE)->dictionary_use.node = cluster->options.node;
     uint64_t until_us = cluster->now_us + (uint64_t)ANSWER_TIMEOUT_MS * 1000;
-    enum status status = ask_wait_until(cluster, &ask, until_us);
-    if (status == STATUS_OK) status = ask_status(&ask);
+    enum status status = rpc_wait_until(cluster, &rpc, until_us);
+    if (status == STATUS_OK) status = rpc_status(&rpc);
     if (status != STATUS_OK) return status == STATUS_CANCELLED ? status : STATUS_UNAVAILABLE;
     struct buffer uses = buffer_of(arena);
-    struct reader reader = reader_of(ask.answer.dictionary_used.list);
+    struct reader reader = reader_of(rpc.answer.dictionary_used.list);
     while (reader_left(&reader) > 0) {
         struct owner_use use = {.bytes = reader_u64(&reader)};
         uint16_t size = reader_u16(&reader);

@@ -117,10 +117,11 @@ program_operand program_emit_in(struct program_builder *builder, program_operand
                                                       .d = (uint16_t)list->count});
 }
 
-program_operand program_emit_in_sieve(struct program_builder *builder, program_operand a,
-                                      program_operand sieve) {
-    note_operand(builder, sieve);
-    return emit_result(builder, (struct program_code){.op = PROGRAM_IN_SIEVE, .a = a, .b = sieve});
+program_operand program_emit_in_bloom_filter(struct program_builder *builder, program_operand a,
+                                             program_operand bloom_filter) {
+    note_operand(builder, bloom_filter);
+    return emit_result(
+        builder, (struct program_code){.op = PROGRAM_IN_BLOOM_FILTER, .a = a, .b = bloom_filter});
 }
 
 program_operand program_emit_like(struct program_builder *builder, program_operand a,

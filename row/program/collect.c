@@ -84,7 +84,7 @@ static void slots_grow(struct collected *c, struct arena *arena) {
 }
 
 static struct value value_keep(const struct program_run *run, const struct value *value) {
-    return value_copy_passing(value, run->arena, run->effort.waiter);
+    return value_copy_passing(value, run->arena, run->work_budget.waiter);
 }
 
 static struct group *group_new(struct program_run *run, struct slice key, uint64_t hash) {
@@ -219,9 +219,9 @@ static enum status accumulate(struct program_run *run, const struct program_aggr
         enum status status = program_value_as(run, type, value, &fitting);
         if (status == STATUS_UNSUPPORTED) return status;
         if (a->count++ > 0) {
-            effort_add(&run->effort, program_value_effort(&a->value));
-            int order =
-                value_compare_passing(&fitting, &a->value, type->collation, run->effort.waiter);
+            work_budget_add(&run->work_budget, program_value_work(&a->value));
+            int order = value_compare_passing(&fitting, &a->value, type->collation,
+                                              run->work_budget.waiter);
             bool better = item->function == AGGREGATE_MIN ? order < 0 : order > 0;
             if (!better) return STATUS_OK;
         }
@@ -268,19 +268,19 @@ static enum status group_of_row(struct program_run *run, struct group **out) {
 }
 
 /* PROGRAM-COLLECT-4 */
-static uint64_t group_effort(struct program_run *run) {
+static uint64_t group_work(struct program_run *run) {
     const struct program *program = run->program;
     struct value place;
-    uint64_t effort = 0;
+    uint64_t work_budget = 0;
     for (uint32_t i = 0; i < program->group_count; i++)
-        effort +=
-            program_value_effort(program_operand_value(run, program->outputs[i].operand, &place));
+        work_budget +=
+            program_value_work(program_operand_value(run, program->outputs[i].operand, &place));
     for (uint32_t i = 0; i < program->aggregate_count; i++) {
         const struct program_aggregate *item = &program->aggregates[i];
         if (item->operand == OPERAND_NONE || item->function == AGGREGATE_COUNT) continue;
-        effort += program_value_effort(program_operand_value(run, item->operand, &place));
+        work_budget += program_value_work(program_operand_value(run, item->operand, &place));
     }
-    return effort;
+    return work_budget;
 }
 
 static enum status collect_group(struct program_run *run, struct slice row) {
@@ -288,7 +288,7 @@ static enum status collect_group(struct program_run *run, struct slice row) {
     struct group *group = program->group_count == 0 ? collected_of(run)->first : NULL;
     enum status status = program_run_section(run, SECTION_OUTPUT, row);
     if (status == STATUS_OK && program->collects_long_texts)
-        status = program_spend(run, group_effort(run));
+        status = program_spend(run, group_work(run));
     if (status == STATUS_OK && group == NULL) status = group_of_row(run, &group);
     for (uint32_t i = 0; i < program->aggregate_count && status == STATUS_OK; i++) {
         const struct program_aggregate *item = &program->aggregates[i];
@@ -390,7 +390,7 @@ static void kept_fill(struct kept_row *kept, struct slice key, struct slice row,
         kept->data = arena_alloc(run->arena, size);
     }
     if (key.size > 0) memcpy(kept->data, key.data, key.size);
-    lengthy_copy(run->effort.waiter, kept->data + key.size, row);
+    yielding_copy(run->work_budget.waiter, kept->data + key.size, row);
     kept->key_size = (uint32_t)key.size;
     kept->row_size = (uint32_t)row.size;
 }
@@ -474,16 +474,16 @@ static void rows_sort(struct collected *c, struct arena *arena) {
 /* --- the whole --- */
 
 /* (PROGRAM-COLLECT-4) Of the output row's key. */
-static uint64_t order_effort(struct program_run *run, struct slice output) {
+static uint64_t order_work(struct program_run *run, struct slice output) {
     const struct key_layout *order = run->program->order;
-    uint64_t effort = 0;
+    uint64_t work_budget = 0;
     if (output.size < COLLATION_BYTES_SHORT) return output.size;
     for (uint32_t i = 0; i < order->part_count; i++) {
         const struct value key =
             row_value(order->row, output, order->parts[i].column, run->scratch);
-        effort += program_value_effort(&key);
+        work_budget += program_value_work(&key);
     }
-    return effort;
+    return work_budget;
 }
 
 enum status program_collect(struct program_run *run, struct slice row) {
@@ -493,9 +493,9 @@ enum status program_collect(struct program_run *run, struct slice row) {
     struct slice output;
     c->scratch_row.size = 0;
     enum status status = program_output(run, row, &c->scratch_row, &output);
-    if (status == STATUS_OK) status = program_spend(run, order_effort(run, output));
+    if (status == STATUS_OK) status = program_spend(run, order_work(run, output));
     if (status != STATUS_OK) return status;
-    effort_add(&run->effort, effort_of_copy(output.size));
+    work_budget_add(&run->work_budget, work_of_copy(output.size));
     keep_row(run, output, run->limit);
     return STATUS_OK;
 }
@@ -535,7 +535,7 @@ static enum status keep_group(struct program_run *run, struct group *group, uint
     }
     struct slice row;
     run->collected->scratch_row.size = 0;
-    enum status status = row_encode_passing(program->output, values, run->effort.waiter,
+    enum status status = row_encode_passing(program->output, values, run->work_budget.waiter,
                                             &run->collected->scratch_row, &row);
     if (status == STATUS_OK) keep_row(run, row, limit);
     return status;

@@ -58,8 +58,8 @@ struct program {
     const uint16_t *plain_columns;  /* outputs that only copy columns; NULL: expressions */
     const uint16_t *assigned;
     uint32_t assigned_count;
-    uint32_t efforts[SECTION_COUNT]; /* of a row, but for texts and IN lists */
-    bool collects_long_texts;        /* may a group key or an aggregate be of one? */
+    uint32_t work_costs[SECTION_COUNT]; /* of a row, but for texts and IN lists */
+    bool collects_long_texts;           /* may a group key or an aggregate be of one? */
 };
 
 struct collected; /* groups and ordered rows; program/collect.c */
@@ -68,7 +68,7 @@ struct program_run {
     const struct program *program;
     const struct value *params;
     struct arena *arena, *scratch;
-    struct effort effort;
+    struct work_budget work_budget;
     struct convert_options options;
     struct value *registers;
     struct value *row_values;    /* SECTION_ASSIGN works on these instead of the row; else NULL */
@@ -99,12 +99,13 @@ program_operand_value(struct program_run *run, program_operand operand, struct v
 MUST_USE enum status program_value_as(struct program_run *run, const struct column_type *type,
                                       const struct value *value, struct value *out);
 /* Of reading all of it. */
-static inline uint64_t program_value_effort(const struct value *value) {
+static inline uint64_t program_value_work(const struct value *value) {
     return value->kind == VALUE_STRING || value->kind == VALUE_JSON ? value->size : 0;
 }
 /* OK, or BUSY. */
-MUST_USE static inline enum status program_spend(struct program_run *run, uint64_t effort) {
-    return effort == 0 || effort_spend(&run->effort, effort) ? STATUS_OK : STATUS_BUSY;
+MUST_USE static inline enum status program_spend(struct program_run *run, uint64_t work_budget) {
+    return work_budget == 0 || work_budget_spend(&run->work_budget, work_budget) ? STATUS_OK
+                                                                                 : STATUS_BUSY;
 }
 void program_warn(struct program_run *run, enum status status);
 

@@ -116,7 +116,7 @@ static bool code_legal(const struct program *program, uint32_t place,
     case PROGRAM_AND:
     case PROGRAM_OR:
     case PROGRAM_XOR:
-    case PROGRAM_IN_SIEVE: return a_legal && b_legal && dst_legal(program, code);
+    case PROGRAM_IN_BLOOM_FILTER: return a_legal && b_legal && dst_legal(program, code);
     case PROGRAM_ARITHMETIC:
         return a_legal && b_legal && dst_legal(program, code) && code->aux < ARITHMETIC_OP_COUNT;
     case PROGRAM_MOVE:
@@ -275,13 +275,13 @@ static bool may_be_long(const struct program *program, program_operand operand, 
     return column_type_bytes_max(type) >= COLLATION_BYTES_SHORT;
 }
 
-static void derive_efforts(struct program *program) {
+static void derive_work_costs(struct program *program) {
     for (uint32_t i = 0; i < SECTION_COUNT; i++) {
         uint32_t code_count = (uint32_t)(program->sections[i].end - program->sections[i].start);
-        program->efforts[i] = EFFORT_ITEM * code_count;
+        program->work_costs[i] = WORK_PER_ITEM * code_count;
     }
-    program->efforts[SECTION_OUTPUT] +=
-        EFFORT_ITEM * (uint32_t)(program->group_count + program->aggregate_count);
+    program->work_costs[SECTION_OUTPUT] +=
+        WORK_PER_ITEM * (uint32_t)(program->group_count + program->aggregate_count);
     for (uint32_t i = 0; i < program->group_count; i++)
         program->collects_long_texts |=
             may_be_long(program, program->outputs[i].operand, program->outputs[i].type);
@@ -305,7 +305,7 @@ enum status program_open(struct slice bytes, const struct row_layout *input, str
     derive_output(program, arena);
     if (!derive_order(program, &lists, arena)) return STATUS_CORRUPT;
     derive_assigned(program, arena);
-    derive_efforts(program);
+    derive_work_costs(program);
     *out = program;
     return STATUS_OK;
 }

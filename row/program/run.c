@@ -77,14 +77,14 @@ static enum status order_of_others(struct program_run *run, uint16_t collation,
     *order_out = 0;
     if (value_are_long_texts(a, b)) {
         *order_out =
-            collation_compare_long(collation, value_slice(a), value_slice(b), &run->effort);
-        return effort_is_over(&run->effort) ? STATUS_BUSY : STATUS_OK;
+            collation_compare_long(collation, value_slice(a), value_slice(b), &run->work_budget);
+        return work_budget_is_exhausted(&run->work_budget) ? STATUS_BUSY : STATUS_OK;
     }
-    enum status status = program_spend(run, program_value_effort(a) + program_value_effort(b));
+    enum status status = program_spend(run, program_value_work(a) + program_value_work(b));
     if (status != STATUS_OK) return status;
     if (a->kind != VALUE_JSON || b->kind != VALUE_JSON)
         return value_compare_under(a, b, collation, order_out);
-    *order_out = value_compare_passing(a, b, collation, run->effort.waiter);
+    *order_out = value_compare_passing(a, b, collation, run->work_budget.waiter);
     return STATUS_OK;
 }
 
@@ -134,7 +134,7 @@ static enum status in_list(struct program_run *run, const struct program_code *c
     bool has_null = false;
     *out = value_null();
     if (a->kind == VALUE_NULL) return STATUS_OK;
-    if (program_spend(run, code->d * (a->kind == VALUE_STRING ? EFFORT_ITEM : 1u)) != STATUS_OK)
+    if (program_spend(run, code->d * (a->kind == VALUE_STRING ? WORK_PER_ITEM : 1u)) != STATUS_OK)
         return STATUS_BUSY;
     for (uint32_t i = 0; i < code->d; i++) {
         int order;
@@ -161,9 +161,10 @@ static enum status like(struct program_run *run, const struct program_code *code
         return STATUS_OK;
     }
     const struct slice text = value_text(a, a_memory), pattern = value_text(b, b_memory);
-    bool matches = collation_like_long(known_collation(code), text, pattern, code->d, &run->effort);
+    bool matches =
+        collation_like_long(known_collation(code), text, pattern, code->d, &run->work_budget);
     *out = truth(matches);
-    return effort_is_over(&run->effort) ? STATUS_BUSY : STATUS_OK;
+    return work_budget_is_exhausted(&run->work_budget) ? STATUS_BUSY : STATUS_OK;
 }
 
 /* Errors pass; warnings are counted, or are errors in a strict assignment. */
@@ -207,10 +208,11 @@ static enum status store(struct program_run *run, const struct program_code *cod
     return STATUS_OK;
 }
 
-static struct value in_sieve(const struct value *a, const struct value *sieve) {
+static struct value in_bloom_filter(const struct value *a, const struct value *bloom_filter) {
     if (a->kind == VALUE_NULL) return value_null();
-    bool is_asked = (a->kind == VALUE_INT || a->kind == VALUE_UINT) && sieve->kind == VALUE_STRING;
-    return truth(!is_asked || sieve_may_have(value_slice(sieve), a));
+    bool is_asked =
+        (a->kind == VALUE_INT || a->kind == VALUE_UINT) && bloom_filter->kind == VALUE_STRING;
+    return truth(!is_asked || bloom_filter_may_contain(value_slice(bloom_filter), a));
 }
 
 /* --- texts made of one --- */
@@ -272,9 +274,9 @@ static struct slice in_case(struct program_run *run, uint16_t collation, struct 
     buffer_reserve(&changed, text.size);
     for (size_t at = 0; at < text.size;) {
         const struct slice piece = charset_piece(charset, text, at, CASE_PIECE_BYTES);
-        lengthy_append(run->effort.waiter, &changed,
-                       collation_change_case(collation, piece, to, run->scratch));
-        waiter_count(run->effort.waiter, piece.size);
+        yielding_append(run->work_budget.waiter, &changed,
+                        collation_change_case(collation, piece, to, run->scratch));
+        waiter_count(run->work_budget.waiter, piece.size);
         at += piece.size;
     }
     return buffer_slice(&changed);
@@ -316,8 +318,8 @@ static bool jumps(uint8_t op, const struct value *a) {
 }
 
 /* (PROGRAM-RUN-1) Of an instruction whose first operand is a text. */
-static uint64_t text_effort(struct program_run *run, const struct program_code *code,
-                            const struct value *a) {
+static uint64_t text_work(struct program_run *run, const struct program_code *code,
+                          const struct value *a) {
     struct value place;
     int64_t chars;
     switch (code->op) {
@@ -337,8 +339,8 @@ static uint64_t text_effort(struct program_run *run, const struct program_code *
 
 static inline enum status pay_for(struct program_run *run, const struct program_code *code,
                                   const struct value *operand) {
-    if (program_value_effort(operand) == 0) return STATUS_OK;
-    return program_spend(run, text_effort(run, code, operand));
+    if (program_value_work(operand) == 0) return STATUS_OK;
+    return program_spend(run, text_work(run, code, operand));
 }
 
 /* Everything but comparisons and jumps. */
@@ -363,9 +365,9 @@ static enum status operate(struct program_run *run, const struct program_code *c
         b = program_operand_value(run, code->b, &b_place);
         return like(run, code, a, b, dst);
     case PROGRAM_IN: return in_list(run, code, a, dst);
-    case PROGRAM_IN_SIEVE:
+    case PROGRAM_IN_BLOOM_FILTER:
         b = program_operand_value(run, code->b, &b_place);
-        *dst = in_sieve(a, b);
+        *dst = in_bloom_filter(a, b);
         return STATUS_OK;
     case PROGRAM_LEFT:
     case PROGRAM_RIGHT:
@@ -413,7 +415,7 @@ enum status program_run_section(struct program_run *run, enum program_section se
     const struct program *program = run->program;
     struct program_section_range range = program->sections[section];
     run->row = row_open(program->input, row.data);
-    effort_add(&run->effort, program->efforts[section]);
+    work_budget_add(&run->work_budget, program->work_costs[section]);
     if (range.start == range.end) return STATUS_OK;
     memset(run->registers, 0, program->register_count * sizeof(struct value));
     const struct program_code *first = program->code, *end = first + range.end;
@@ -472,8 +474,8 @@ enum status program_start(const struct program *program, const struct value *par
 }
 
 void program_set_scratch(struct program_run *run, struct arena *scratch) { run->scratch = scratch; }
-struct effort *program_effort(struct program_run *run) {
-    return &run->effort;
+struct work_budget *program_work(struct program_run *run) {
+    return &run->work_budget;
 }
 uint64_t program_limit(const struct program_run *run) { return run->limit; }
 uint32_t program_warnings(const struct program_run *run, enum status *first_out) {
@@ -489,7 +491,7 @@ enum status program_accepts(struct program_run *run, struct slice row, bool *acc
     if (status != STATUS_OK) return status;
     struct value place;
     const struct value *condition = program_operand_value(run, program->filter, &place);
-    status = program_spend(run, program_value_effort(condition));
+    status = program_spend(run, program_value_work(condition));
     if (status == STATUS_OK) *accepts_out = truth_in(condition) > 0;
     return status;
 }
@@ -512,17 +514,17 @@ enum status program_output(struct program_run *run, struct slice row, struct buf
                            struct slice *row_out) {
     const struct program *program = run->program;
     size_t start = out->size;
-    bool may_pass = run->effort.waiter != NULL && row.size > LENGTHY_PIECE_BYTES;
+    bool may_yield = run->work_budget.waiter != NULL && row.size > YIELDING_COPY_CHUNK_BYTES;
     CHECK(!program_has_groups(program));
     if (program->output == program->input) {
         buffer_append(out, row);
-    } else if (program->plain_columns != NULL && !may_pass) {
+    } else if (program->plain_columns != NULL && !may_yield) {
         row_project(program->input, row, program->plain_columns, program->output, out);
     } else {
         enum status status = program_run_section(run, SECTION_OUTPUT, row);
         if (status == STATUS_OK) status = output_values(run);
         if (status != STATUS_OK) return status;
-        return row_encode_passing(program->output, run->output_values, run->effort.waiter, out,
+        return row_encode_passing(program->output, run->output_values, run->work_budget.waiter, out,
                                   row_out);
     }
     *row_out = slice_of(out->data + start, out->size - start);
@@ -551,7 +553,7 @@ enum status program_assign(struct program_run *run, struct slice row, enum assig
     run->bad_column = program->assigned_count > 0 ? program->assigned[0] : 0;
     enum status status = program_run_section(run, SECTION_ASSIGN, row);
     if (status == STATUS_OK) {
-        effort_add(&run->effort, effort_of_copy(row.size));
+        work_budget_add(&run->work_budget, work_of_copy(row.size));
         result_out->changed = row_changed(run, row);
         status = row_encode(program->input, values, out, &result_out->row);
     }

@@ -340,8 +340,8 @@ struct slice charset_piece(uint8_t charset, struct slice text, size_t at, size_t
 }
 
 size_t charset_check_passing(uint8_t charset, struct slice text, struct waiter *waiter) {
-    for (size_t at = 0;; waiter_pass(waiter)) {
-        const struct slice piece = charset_piece(charset, text, at, LENGTHY_PIECE_BYTES);
+    for (size_t at = 0;; waiter_yield(waiter)) {
+        const struct slice piece = charset_piece(charset, text, at, YIELDING_COPY_CHUNK_BYTES);
         size_t valid = charset_check(charset, piece);
         at += valid;
         if (valid < piece.size || at == text.size) return at;
@@ -352,7 +352,7 @@ size_t charset_check_passing(uint8_t charset, struct slice text, struct waiter *
 static struct slice read_passing(uint8_t charset, struct slice bytes, struct charset_work work) {
     struct buffer text = buffer_of(work.arena);
     buffer_reserve(&text, bytes.size);
-    for (size_t at = 0; at < bytes.size; waiter_pass(work.waiter))
+    for (size_t at = 0; at < bytes.size; waiter_yield(work.waiter))
         charset_read(charset, bytes, &at, &text);
     return buffer_slice(&text);
 }
@@ -377,8 +377,8 @@ static enum status piece_convert(uint8_t from, uint8_t to, struct slice *piece_i
 static void piece_keep(struct slice before, struct slice piece, struct slice converted,
                        struct buffer *made, struct waiter *waiter) {
     if (made->size == 0 && converted.data == piece.data && converted.size == piece.size) return;
-    if (made->size == 0) lengthy_append(waiter, made, before);
-    lengthy_append(waiter, made, converted);
+    if (made->size == 0) yielding_append(waiter, made, before);
+    yielding_append(waiter, made, converted);
 }
 
 enum status charset_convert_passing(uint8_t from, uint8_t to, struct slice text,
@@ -390,7 +390,7 @@ enum status charset_convert_passing(uint8_t from, uint8_t to, struct slice text,
     }
     struct buffer made = buffer_of(work.arena), converted = made;
     enum status status = STATUS_OK;
-    for (size_t at = 0; at < text.size; waiter_pass(work.waiter)) {
+    for (size_t at = 0; at < text.size; waiter_yield(work.waiter)) {
         uint8_t read_as = from == CHARSET_BINARY ? to : from;
         struct slice piece = charset_piece(read_as, text, at, READ_BYTES), one = piece;
         enum status met = piece_convert(from, to, &one, &converted);

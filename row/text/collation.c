@@ -52,7 +52,7 @@ const struct charset *collation_charset(uint16_t id) {
 struct cursor {
     const uint8_t *at, *end;
     const uint8_t *paid; /* up to here (COLLATION-5); without an effort the end */
-    struct effort *effort;
+    struct work_budget *work_budget;
     const struct collation *collation;
     uint32_t level; /* 1 to 3 */
     uint32_t pending_count;
@@ -70,15 +70,15 @@ static void cursor_open(struct cursor *cursor, const struct collation *collation
 }
 
 /* COLLATION-5; NULL changes nothing. */
-static void cursor_charge(struct cursor *cursor, struct effort *effort) {
-    cursor->effort = effort;
-    if (effort != NULL) cursor->paid = cursor->at;
+static void cursor_charge(struct cursor *cursor, struct work_budget *work_budget) {
+    cursor->work_budget = work_budget;
+    if (work_budget != NULL) cursor->paid = cursor->at;
 }
 
 #define PAID_BYTES 64
 
 __attribute__((noinline)) static bool cursor_pay(struct cursor *cursor) {
-    if (!effort_spend(cursor->effort, PAID_BYTES)) return false;
+    if (!work_budget_spend(cursor->work_budget, PAID_BYTES)) return false;
     cursor->paid = cursor->at + MIN(cursor->end - cursor->at, (ptrdiff_t)PAID_BYTES);
     return true;
 }
@@ -190,12 +190,12 @@ static int compare_to_pad(struct cursor *cursor, int32_t weight, int32_t pad) {
 }
 
 static int compare_level(const struct collation *collation, struct slice a, struct slice b,
-                         uint32_t level, struct effort *effort) {
+                         uint32_t level, struct work_budget *work_budget) {
     struct cursor x, y;
     cursor_open(&x, collation, a, level);
     cursor_open(&y, collation, b, level);
-    cursor_charge(&x, effort);
-    cursor_charge(&y, effort);
+    cursor_charge(&x, work_budget);
+    cursor_charge(&y, work_budget);
     int32_t pad = pad_weight(collation);
     for (;;) {
         int32_t v = cursor_next(&x), w = cursor_next(&y);
@@ -278,33 +278,34 @@ static size_t alike_size(const uint16_t *weights, struct slice a, struct slice b
 
 /* The same, paid for piece by piece (COLLATION-5). */
 static size_t alike_size_paid(const uint16_t *weights, struct slice a, struct slice b,
-                              struct effort *effort) {
+                              struct work_budget *work_budget) {
     size_t alike = 0, more;
     do {
         more = alike_size(weights, slice_part(a, alike, ALIKE_BYTES),
                           slice_part(b, alike, ALIKE_BYTES));
         alike += more;
-    } while ((effort == NULL || effort_spend(effort, 2 * more)) && more == ALIKE_BYTES);
+    } while ((work_budget == NULL || work_budget_spend(work_budget, 2 * more)) &&
+             more == ALIKE_BYTES);
     return alike;
 }
 
 /* The first `same` bytes are equal. Not inline: its cursors would weigh on the short ways. */
 __attribute__((noinline)) static int compare_behind(const struct collation *collation,
                                                     struct slice a, struct slice b, size_t same,
-                                                    struct effort *effort) {
+                                                    struct work_budget *work_budget) {
     if (collation->tailoring != NULL) same = back_to_settled(collation, a, b, same);
     if (charset_is_utf8(collation->charset)) same = back_to_character(a, same);
     a = slice_part(a, same, a.size);
     b = slice_part(b, same, b.size);
     size_t alike =
-        is_plain_ducet(collation) ? alike_size_paid(collation->ducet->ascii, a, b, effort) : 0;
+        is_plain_ducet(collation) ? alike_size_paid(collation->ducet->ascii, a, b, work_budget) : 0;
     const struct slice a_rest = slice_part(a, alike, a.size), b_rest = slice_part(b, alike, b.size);
     if (collation->levels == 1 && a_rest.size + b_rest.size == 0) return 0;
     uint32_t v = first_weight(collation, a_rest), w = first_weight(collation, b_rest);
     if (v != 0 && w != 0 && v != w) return (v > w) - (v < w);
     for (uint32_t level = 1; level <= collation->levels; level++) {
-        int order = level == 1 ? compare_level(collation, a_rest, b_rest, level, effort)
-                               : compare_level(collation, a, b, level, effort);
+        int order = level == 1 ? compare_level(collation, a_rest, b_rest, level, work_budget)
+                               : compare_level(collation, a, b, level, work_budget);
         if (order != 0) return order;
     }
     return 0;
@@ -326,16 +327,17 @@ int collation_compare(uint16_t id, struct slice a, struct slice b) {
     return compare_behind(collation, a, b, same, NULL);
 }
 
-int collation_compare_long(uint16_t id, struct slice a, struct slice b, struct effort *effort) {
+int collation_compare_long(uint16_t id, struct slice a, struct slice b,
+                           struct work_budget *work_budget) {
     const struct collation *collation = collation_known(id);
     size_t same = 0, more;
     do {
         more = common_size(slice_part(a, same, WEIGHTS_BYTES), slice_part(b, same, WEIGHTS_BYTES));
         same += more;
-        if (!effort_spend(effort, effort_of_copy(more))) return 0;
+        if (!work_budget_spend(work_budget, work_of_copy(more))) return 0;
     } while (more == WEIGHTS_BYTES);
     if (same == a.size && same == b.size) return 0;
-    return compare_behind(collation, a, b, same, effort);
+    return compare_behind(collation, a, b, same, work_budget);
 }
 
 bool collation_equal(uint16_t id, struct slice a, struct slice b) {
@@ -343,7 +345,7 @@ bool collation_equal(uint16_t id, struct slice a, struct slice b) {
     return collation_compare(id, a, b) == 0;
 }
 
-uint64_t collation_head(uint16_t id, struct slice text, struct effort *effort) {
+uint64_t collation_head(uint16_t id, struct slice text, struct work_budget *work_budget) {
     const struct collation *collation = collation_known(id);
     if (collation->order == COLLATION_ORDER_BYTES && !collation->pad_space) return slice_head(text);
     if (is_plain_ducet(collation) && text.size >= 8 && are_plain_ascii(text.data)) {
@@ -355,7 +357,7 @@ uint64_t collation_head(uint16_t id, struct slice text, struct effort *effort) {
     const int32_t behind = MAX(pad_weight(collation), 0); /* COLLATION-1 */
     struct cursor cursor;
     cursor_open(&cursor, collation, text, 1);
-    cursor_charge(&cursor, effort);
+    cursor_charge(&cursor, work_budget);
     uint64_t head = 0;
     for (uint32_t filled = 0; filled < 64; filled += bits) {
         int32_t weight = cursor_next(&cursor);

@@ -162,11 +162,12 @@ const struct charset *collation_charset(uint16_t id);
 
 int collation_compare(uint16_t id, struct slice a, struct slice b);
 #define COLLATION_BYTES_SHORT 256 /* a shorter text is not worth counting (base/effort.h) */
-struct effort;
+struct work_budget;
 struct waiter;
 /* The same for texts of any length, at the cost of what is read of them. The result says nothing
  * when the effort is over its limit afterwards. */
-int collation_compare_long(uint16_t id, struct slice a, struct slice b, struct effort *effort);
+int collation_compare_long(uint16_t id, struct slice a, struct slice b,
+                           struct work_budget *work_budget);
 bool collation_equal(uint16_t id, struct slice a, struct slice b);
 /* Equal strings hash equally. */
 uint64_t collation_hash(uint16_t id, struct slice text, uint64_t seed);
@@ -174,8 +175,8 @@ uint64_t collation_hash(uint16_t id, struct slice text, uint64_t seed);
  * (no key is a prefix of another). Equal strings have equal keys. */
 void collation_sort_key(uint16_t id, struct slice text, struct buffer *out);
 /* The first weights as a number that rises with the text, but not strictly (base/head_sort.h).
- * `effort` may be NULL; it has no limit. */
-uint64_t collation_head(uint16_t id, struct slice text, struct effort *effort);
+ * `work_budget` may be NULL; it has no limit. */
+uint64_t collation_head(uint16_t id, struct slice text, struct work_budget *work_budget);
 /* The weights alone, as WEIGHT_STRING shows them; between two levels stands 0. Each call appends
  * those of some 256 KiB of text; false: they were the last. Begins with the first two fields. */
 struct weights_reader {
@@ -196,7 +197,7 @@ bool collation_escape(uint16_t id, struct slice text, uint32_t *escape_out);
 bool collation_like(uint16_t id, struct slice text, struct slice pattern, uint32_t escape);
 /* The same at the cost of what is read, as collation_compare_long. */
 bool collation_like_long(uint16_t id, struct slice text, struct slice pattern, uint32_t escape,
-                         struct effort *effort);
+                         struct work_budget *work_budget);
 /* The same in steps, for who may stop in between: BUSY until the answer is there. */
 struct like_search;
 struct like_search *collation_like_open(uint16_t id, struct slice text, struct slice pattern,

@@ -340,21 +340,21 @@ struct like_search *collation_like_open(uint16_t id, struct slice text, struct s
 }
 
 bool collation_like_long(uint16_t id, struct slice text, struct slice pattern, uint32_t escape,
-                         struct effort *effort) {
+                         struct work_budget *work_budget) {
     struct like_search search; /* what begins to count is filled when it does */
-    bool matches = false, goes_on = effort_spend(effort, pattern.size);
+    bool matches = false, goes_on = work_budget_spend(work_budget, pattern.size);
     search.like = like_of(id, escape);
     like_begin(&search, text, pattern);
-    collation_like_pace(&search, effort->waiter);
+    collation_like_pace(&search, work_budget->waiter);
     while (goes_on) {
         enum status status = collation_like_step(&search, &matches);
-        goes_on = effort_spend(effort, search.taken) && status == STATUS_BUSY;
+        goes_on = work_budget_spend(work_budget, search.taken) && status == STATUS_BUSY;
     }
     return matches;
 }
 
 bool collation_like(uint16_t id, struct slice text, struct slice pattern, uint32_t escape) {
-    return collation_like_long(id, text, pattern, escape, &(struct effort){0});
+    return collation_like_long(id, text, pattern, escape, &(struct work_budget){0});
 }
 
 #define PATTERN_BYTES_LOOKED 65536 /* a longer one counts as slow */

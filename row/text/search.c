@@ -111,7 +111,7 @@ enum status collation_search_step(struct collation_search *search, size_t *place
     CHECK(collation != NULL);
     struct slice text = search->text, what = search->what;
     uint32_t left = SEARCH_CHARS_A_STEP;
-    struct effort effort = {.waiter = search->waiter};
+    struct work_budget work_budget = {.waiter = search->waiter};
     *place_out = 0;
     if (what.size == 0) return STATUS_OK;
     if (text.size < what.size) return STATUS_END;
@@ -129,7 +129,7 @@ enum status collation_search_step(struct collation_search *search, size_t *place
                       weight_sums_may_equal(&search->from, &search->to, &search->whole);
         *place_out = search->at;
         if (may_be && collation_compare_long(search->id, slice_part(text, search->at, what.size),
-                                             what, &effort) == 0)
+                                             what, &work_budget) == 0)
             return STATUS_OK; /* SEARCH-1 */
         search->at += weight_sums_add(&search->from, collation, text.data + search->at, end);
     }

@@ -110,7 +110,7 @@ struct disk_files *disk_files_open(const struct disk_files_options *options) {
     list_open(&files->made);
     directory_distrust(options->directory);
     for (int lane = 0; lane < LANE_COUNT; lane++)
-        files->lanes[lane] = disk_open(options->loop, options->directory, options->life);
+        files->lanes[lane] = disk_open(options->loop, options->directory, options->liveness_page);
     return files;
 }
 

@@ -48,27 +48,27 @@ struct driven {
     struct effects effects;
     uint64_t deadline_us;
     struct disk_files *files;
-    struct store_ops *ops;
+    struct config_store_jobs *ops;
 };
 
-struct letter {
-    struct letter *next;
+struct local_message {
+    struct local_message *next;
     const struct message *message;
 };
 
 struct driver {
     struct driver_options options;
     struct peers *peers;
-    struct lives *lives;
+    struct liveness_monitor *liveness_monitor;
     struct driven machines[MACHINES_MAX];
     uint32_t machine_count;
     struct driver_guest guest;
     struct arena turn_arena, last_arena; /* DRIVER-1 */
     struct arena configuration_arena;
     struct cluster_configuration *configuration;
-    struct letter *letters, **letters_end;
+    struct local_message *local_messages, **local_messages_end;
     uint64_t now_us;
-    uint64_t pledged_count; /* VOUCHes that did not travel */
+    uint64_t published_count; /* VOUCHes that did not travel */
     const char *stop_reason;
 };
 
@@ -79,10 +79,10 @@ static struct driven *driver_find(struct driver *driver, uint16_t node) {
 }
 
 static void driver_post(struct driver *driver, const struct message *message) {
-    struct letter *letter = arena_new(&driver->turn_arena, struct letter);
-    letter->message = message;
-    *driver->letters_end = letter;
-    driver->letters_end = &letter->next;
+    struct local_message *local_message = arena_new(&driver->turn_arena, struct local_message);
+    local_message->message = message;
+    *driver->local_messages_end = local_message;
+    driver->local_messages_end = &local_message->next;
 }
 
 static void driver_learn(struct driver *driver, const struct message *message) { /* DRIVER-6 */
@@ -100,22 +100,24 @@ static void driver_learn(struct driver *driver, const struct message *message) {
     driver->configuration_arena = arena;
     driver->configuration = configuration;
     peers_learn(driver->peers, configuration);
-    lives_learn(driver->lives, configuration);
+    liveness_monitor_learn(driver->liveness_monitor, configuration);
 }
 
-static void driver_answer_pledged(struct driver *driver, const struct message *vouch) {
+static void driver_answer_from_published_terms(struct driver *driver,
+                                               const struct message *check_leader) {
     struct message *answer = arena_alloc(&driver->turn_arena, sizeof *answer);
-    pledge_answer(vouch, answer);
+    published_term_answer(check_leader, answer);
     driver_post(driver, answer);
-    driver->pledged_count++;
+    driver->published_count++;
 }
 
 static void driver_send(struct driver *driver, const struct message *message) {
     driver_learn(driver, message);
     if (driver_find(driver, message->header.to_node) != NULL)
         driver_post(driver, message);
-    else if (message->header.kind == MESSAGE_VOUCH && lives_vouch(driver->lives, message))
-        driver_answer_pledged(driver, message); /* PLEDGE-3 */
+    else if (message->header.kind == MESSAGE_CHECK_LEADER &&
+             liveness_answer_leader_check(driver->liveness_monitor, message))
+        driver_answer_from_published_terms(driver, message); /* PLEDGE-3 */
     else
         peers_send(driver->peers, message);
 }
@@ -144,11 +146,11 @@ void driven_carry_out(struct driven *driven) {
             continue;
         case EFFECT_STORE:
             CHECK(driven->ops != NULL);
-            store_ops_submit(driven->ops, &effect->store_op);
+            config_store_jobs_submit(driven->ops, &effect->config_store_op);
             continue;
-        case EFFECT_PLEDGE: /* PLEDGE-1: messages wait in buffers */
-            life_post(driven->driver->options.life, effect->pledge.shard,
-                      pledge_word(&effect->pledge));
+        case EFFECT_PUBLISH_TERM: /* PLEDGE-1: messages wait in buffers */
+            liveness_post(driven->driver->options.liveness_page, effect->published_term.shard,
+                          published_term_word(&effect->published_term));
             continue;
         case EFFECT_NOTE: driver_note(effect->note); continue;
         case EFFECT_STOP: driven->driver->stop_reason = effect->stop_reason; continue;
@@ -210,9 +212,9 @@ static void driven_on_disk_done(void *context, const struct disk_done *done) {
     driven_step(driven, &event);
 }
 
-static void driven_on_store_done(void *context, const struct store_done *done) {
+static void driven_on_store_done(void *context, const struct config_store_done *done) {
     struct driven *driven = context;
-    struct event event = {.kind = EVENT_STORE_DONE, .store_done = *done};
+    struct event event = {.kind = EVENT_STORE_DONE, .config_store_done = *done};
     driven->driver->now_us = clock_monotonic_us();
     driven_step(driven, &event);
 }
@@ -225,7 +227,7 @@ struct driver *driver_open(const struct driver_options *options) {
     struct driver *driver = calloc(1, sizeof *driver);
     if (driver == NULL) die("no memory for a driver");
     driver->options = *options;
-    driver->letters_end = &driver->letters;
+    driver->local_messages_end = &driver->local_messages;
     driver->now_us = clock_monotonic_us();
     arena_open(&driver->turn_arena, options->source, 0);
     arena_open(&driver->last_arena, options->source, 0);
@@ -239,17 +241,17 @@ struct driver *driver_open(const struct driver_options *options) {
                                                        .deliver = driver_deliver,
                                                        .changed = driver_on_peer,
                                                        .describe = driver_describe_to});
-    driver->lives = lives_open(&(struct lives_options){
-        options->loop, options->role, driver, options->watches_lives ? driver_on_dead : NULL});
+    driver->liveness_monitor = liveness_monitor_open(&(struct liveness_monitor_options){
+        options->loop, options->role, driver, options->watches_liveness ? driver_on_dead : NULL});
     return driver;
 }
 
 void driver_close(struct driver *driver) {
     peers_close(driver->peers);
-    lives_close(driver->lives);
+    liveness_monitor_close(driver->liveness_monitor);
     for (uint32_t i = 0; i < driver->machine_count; i++) {
         if (driver->machines[i].files != NULL) disk_files_close(driver->machines[i].files);
-        if (driver->machines[i].ops != NULL) store_ops_close(driver->machines[i].ops);
+        if (driver->machines[i].ops != NULL) config_store_jobs_close(driver->machines[i].ops);
     }
     arena_close(&driver->turn_arena);
     arena_close(&driver->last_arena);
@@ -268,16 +270,16 @@ enum status driver_add(struct driver *driver, const struct machine_options *opti
     *driven = (struct driven){.driver = driver, .options = *options, .deadline_us = UINT64_MAX};
     effects_open(&driven->effects, &driver->turn_arena);
     if (options->store_path != NULL) {
-        const struct store_ops_options store = {driver->options.loop, options->store_path,
-                                                driven_on_store_done, driven};
-        enum status status = store_ops_open(&store, &driven->ops);
+        const struct config_store_jobs_options store = {driver->options.loop, options->store_path,
+                                                        driven_on_store_done, driven};
+        enum status status = config_store_jobs_open(&store, &driven->ops);
         if (status != STATUS_OK) return status;
     }
     if (options->disk_directory != NULL)
         driven->files = disk_files_open(&(struct disk_files_options){
             .loop = driver->options.loop,
             .directory = options->disk_directory,
-            .life = driver->options.life,
+            .liveness_page = driver->options.liveness_page,
             .arena = &driver->turn_arena,
             .done = driven_on_disk_done,
             .context = driven,
@@ -310,16 +312,16 @@ void driver_set_guest(struct driver *driver, const struct driver_guest *guest) {
     driver->guest = *guest;
 }
 
-static bool driver_deliver_letters(struct driver *driver) {
-    struct letter *letter = driver->letters;
-    bool did_something = letter != NULL;
+static bool driver_deliver_local_messages(struct driver *driver) {
+    struct local_message *local_message = driver->local_messages;
+    bool did_something = local_message != NULL;
     /* those that are written meanwhile are for the next round: (DRIVER-3) */
-    driver->letters = NULL;
-    driver->letters_end = &driver->letters;
-    for (; letter != NULL; letter = letter->next) {
-        struct driven *driven = driver_find(driver, letter->message->header.to_node);
-        struct event event = {.kind = EVENT_MESSAGE, .message = letter->message};
-        driver_learn(driver, letter->message);
+    driver->local_messages = NULL;
+    driver->local_messages_end = &driver->local_messages;
+    for (; local_message != NULL; local_message = local_message->next) {
+        struct driven *driven = driver_find(driver, local_message->message->header.to_node);
+        struct event event = {.kind = EVENT_MESSAGE, .message = local_message->message};
+        driver_learn(driver, local_message->message);
         driven_step(driven, &event);
     }
     return did_something;
@@ -358,12 +360,12 @@ static void driver_run(struct driver *driver) {
     uint32_t guest_rounds = 0;
     while (driver->now_us < end_us) {
         bool goes_on = driver_report_disks(driver);
-        goes_on |= driver_deliver_letters(driver);
+        goes_on |= driver_deliver_local_messages(driver);
         if (driver->guest.run != NULL && driver->guest.run(driver->guest.context, driver->now_us)) {
             if (++guest_rounds > 1) peers_flush(driver->peers); /* DRIVER-7 */
             goes_on = true;
         }
-        if (!goes_on && driver->letters == NULL) goes_on = driver_step_deadlines(driver);
+        if (!goes_on && driver->local_messages == NULL) goes_on = driver_step_deadlines(driver);
         if (driver->stop_reason != NULL || !goes_on) return;
         driver->now_us = clock_monotonic_us();
     }
@@ -371,7 +373,7 @@ static void driver_run(struct driver *driver) {
 }
 
 static uint64_t driver_wake_at_us(struct driver *driver) {
-    if (driver->letters != NULL || peers_has_work(driver->peers)) return 0;
+    if (driver->local_messages != NULL || peers_has_work(driver->peers)) return 0;
     uint64_t wake_at_us = peers_deadline_us(driver->peers);
     for (uint32_t i = 0; i < driver->machine_count; i++) {
         const struct driven *driven = &driver->machines[i];
@@ -385,7 +387,7 @@ static uint64_t driver_wake_at_us(struct driver *driver) {
 /* DRIVER-1 */
 static void driver_forget_turn(struct driver *driver) {
     arena_reset(&driver->last_arena);
-    if (driver->letters == NULL) {
+    if (driver->local_messages == NULL) {
         arena_reset(&driver->turn_arena);
         return;
     }
@@ -451,7 +453,7 @@ void driver_describe(struct driver *driver, struct buffer *json) {
     struct peers_count peers = peers_connected(driver->peers);
     buffer_printf(json, "\"peers\":%u,\"peers_by_rings\":%u,\"busy_percent\":%u", peers.all,
                   peers.by_rings, loop_busy_percent(driver->options.loop));
-    buffer_printf(json, ",\"pledges_taken\":%lu", (unsigned long)driver->pledged_count);
+    buffer_printf(json, ",\"pledges_taken\":%lu", (unsigned long)driver->published_count);
     describe_configuration(driver->configuration, json);
     for (uint32_t i = 0; i < driver->machine_count; i++) {
         struct driven *driven = &driver->machines[i];

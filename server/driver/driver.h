@@ -20,9 +20,9 @@ struct driver_options {
     uint16_t node; /* of the process, as peers know it */
     uint8_t role;
     struct slice secret;
-    struct life *life; /* of this process; may be NULL */
+    struct liveness_page *liveness_page; /* of this process; may be NULL */
     /* Proofs of death of storage nodes on this host are wanted: meta is here. */
-    bool watches_lives;
+    bool watches_liveness;
 };
 
 struct driver *driver_open(const struct driver_options *options);
@@ -39,7 +39,7 @@ struct machine_options {
     const char *store_path;     /* NULL: it has no configuration store */
 };
 /* A place for a machine. Open the machine with the effects of driven_effects, then start it.
- * Statuses of store_ops_open. */
+ * Statuses of config_store_jobs_open. */
 MUST_USE enum status driver_add(struct driver *driver, const struct machine_options *options,
                                 struct driven **driven_out);
 struct effects *driven_effects(struct driven *driven);

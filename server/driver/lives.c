@@ -10,37 +10,39 @@
 
 #include <stdlib.h>
 
-static_assert(SHARDS_TOTAL_MAX < LIFE_NOTICES_MAX, "shards are numbered from 1");
+static_assert(SHARDS_TOTAL_MAX < LIVENESS_NOTICES_MAX, "shards are numbered from 1");
 
-enum { PATH_BYTES_MAX = SOCKET_ADDRESS_BYTES_MAX + sizeof LIFE_SUFFIX };
+enum { PATH_BYTES_MAX = SOCKET_ADDRESS_BYTES_MAX + sizeof LIVENESS_SUFFIX };
 
-struct lives {
-    struct lives_options options;
-    struct life_watcher *watcher; /* NULL: nobody asked for it */
-    struct known_life {
+struct liveness_monitor {
+    struct liveness_monitor_options options;
+    struct liveness_watcher *watcher; /* NULL: nobody asked for it */
+    struct known_page {
         uint32_t incarnation;
-        const struct life *page; /* NULL: none was found */
+        const struct liveness_page *page; /* NULL: none was found */
     } by_node[NODE_SQL_FIRST];
 };
 
-static void lives_on_dead(void *context, uint64_t tag) {
-    const struct lives_options *options = &((struct lives *)context)->options;
+static void liveness_monitor_on_dead(void *context, uint64_t tag) {
+    const struct liveness_monitor_options *options = &((struct liveness_monitor *)context)->options;
     options->on_dead(options->context, (uint16_t)(tag >> 32), (uint32_t)tag);
 }
 
-struct lives *lives_open(const struct lives_options *options) {
-    struct lives *lives = calloc(1, sizeof *lives);
-    if (lives == NULL) die("no memory for the lives of a host");
-    lives->options = *options;
+struct liveness_monitor *liveness_monitor_open(const struct liveness_monitor_options *options) {
+    struct liveness_monitor *liveness_monitor = calloc(1, sizeof *liveness_monitor);
+    if (liveness_monitor == NULL) die("no memory for the lives of a host");
+    liveness_monitor->options = *options;
     if (options->on_dead != NULL)
-        lives->watcher = life_watcher_open(options->loop, lives, lives_on_dead);
-    return lives;
+        liveness_monitor->watcher =
+            liveness_watcher_open(options->loop, liveness_monitor, liveness_monitor_on_dead);
+    return liveness_monitor;
 }
 
-void lives_close(struct lives *lives) {
-    if (lives->watcher != NULL) life_watcher_close(lives->watcher);
-    for (size_t i = 0; i < ARRAY_COUNT(lives->by_node); i++) life_unmap(lives->by_node[i].page);
-    free(lives);
+void liveness_monitor_close(struct liveness_monitor *liveness_monitor) {
+    if (liveness_monitor->watcher != NULL) liveness_watcher_close(liveness_monitor->watcher);
+    for (size_t i = 0; i < ARRAY_COUNT(liveness_monitor->by_node); i++)
+        liveness_unmap(liveness_monitor->by_node[i].page);
+    free(liveness_monitor);
 }
 
 /* False: it is not of this host. */
@@ -49,31 +51,38 @@ static bool page_path(struct slice address, char path_out[PATH_BYTES_MAX]) {
     if (address.size <= prefix.size || address.size >= SOCKET_ADDRESS_BYTES_MAX) return false;
     if (!slice_equal(slice_part(address, 0, prefix.size), prefix)) return false;
     memcpy(path_out, address.data + prefix.size, address.size - prefix.size);
-    memcpy(path_out + address.size - prefix.size, LIFE_SUFFIX, sizeof LIFE_SUFFIX);
+    memcpy(path_out + address.size - prefix.size, LIVENESS_SUFFIX, sizeof LIVENESS_SUFFIX);
     return true;
 }
 
-static void lives_meet(struct lives *lives, const struct configuration_node *node) {
-    struct known_life *known = &lives->by_node[node->node];
+static void liveness_monitor_meet(struct liveness_monitor *liveness_monitor,
+                                  const struct configuration_node *node) {
+    struct known_page *known = &liveness_monitor->by_node[node->node];
     char path[PATH_BYTES_MAX];
     if (known->incarnation == node->incarnation || !page_path(node->address, path)) return;
-    life_unmap(known->page);
-    *known = (struct known_life){node->incarnation,
-                                 lives->options.role == ROLE_SQL ? life_map(path) : NULL};
-    if (lives->watcher != NULL)
-        life_watch(lives->watcher, path, (uint64_t)node->node << 32 | node->incarnation);
+    liveness_unmap(known->page);
+    *known = (struct known_page){
+        node->incarnation, liveness_monitor->options.role == ROLE_SQL ? liveness_map(path) : NULL};
+    if (liveness_monitor->watcher != NULL)
+        liveness_watch(liveness_monitor->watcher, path,
+                       (uint64_t)node->node << 32 | node->incarnation);
 }
 
-void lives_learn(struct lives *lives, const struct cluster_configuration *configuration) {
+void liveness_monitor_learn(struct liveness_monitor *liveness_monitor,
+                            const struct cluster_configuration *configuration) {
     for (uint32_t i = 0; i < configuration->node_count; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
-        if (node->role == ROLE_STORAGE && node->is_live && node->node < ARRAY_COUNT(lives->by_node))
-            lives_meet(lives, node);
+        if (node->role == ROLE_STORAGE && node->is_live &&
+            node->node < ARRAY_COUNT(liveness_monitor->by_node))
+            liveness_monitor_meet(liveness_monitor, node);
     }
 }
 
-bool lives_vouch(const struct lives *lives, const struct message *vouch) {
-    uint16_t node = vouch->header.to_node;
-    const struct life *page = node < ARRAY_COUNT(lives->by_node) ? lives->by_node[node].page : NULL;
-    return page != NULL && pledge_answers(life_notice(page, vouch->header.shard), vouch);
+bool liveness_answer_leader_check(const struct liveness_monitor *liveness_monitor,
+                                  const struct message *check_leader) {
+    uint16_t node = check_leader->header.to_node;
+    const struct liveness_page *page =
+        node < ARRAY_COUNT(liveness_monitor->by_node) ? liveness_monitor->by_node[node].page : NULL;
+    return page != NULL &&
+           published_term_answers(liveness_notice(page, check_leader->header.shard), check_leader);
 }

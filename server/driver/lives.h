@@ -9,11 +9,11 @@
 #include "wire/pledge.h"
 
 /* The life page of a node is at its socket's path with this behind it. */
-#define LIFE_SUFFIX ".alive"
+#define LIVENESS_SUFFIX ".alive"
 
-struct lives;
+struct liveness_monitor;
 
-struct lives_options {
+struct liveness_monitor_options {
     struct loop *loop;
     uint8_t role; /* of this process: only SQL daemons ask for witnesses */
     void *context;
@@ -21,11 +21,13 @@ struct lives_options {
     void (*on_dead)(void *context, uint16_t node, uint32_t incarnation);
 };
 
-struct lives *lives_open(const struct lives_options *options);
-void lives_close(struct lives *lives);
+struct liveness_monitor *liveness_monitor_open(const struct liveness_monitor_options *options);
+void liveness_monitor_close(struct liveness_monitor *liveness_monitor);
 /* Of each newer configuration. */
-void lives_learn(struct lives *lives, const struct cluster_configuration *configuration);
+void liveness_monitor_learn(struct liveness_monitor *liveness_monitor,
+                            const struct cluster_configuration *configuration);
 /* Whether the receiver of this VOUCH lives, and has pledged what it asks for. */
-bool lives_vouch(const struct lives *lives, const struct message *vouch);
+bool liveness_answer_leader_check(const struct liveness_monitor *liveness_monitor,
+                                  const struct message *check_leader);
 
 #endif

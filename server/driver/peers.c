@@ -267,19 +267,19 @@ static bool link_accept_hello(struct link *link, const struct message *message) 
     return true;
 }
 
-static void link_answer_tool(struct link *link, const struct message *ask) {
+static void link_answer_tool(struct link *link, const struct message *request) {
     struct peers *peers = link->peers;
     struct arena arena;
     arena_open(&arena, peers->options.source, 0);
     struct buffer json = buffer_of(&arena);
     peers->options.describe(peers->options.context, &json);
-    struct message tell = {.header = {.kind = MESSAGE_STATUS_TELL,
+    struct message tell = {.header = {.kind = MESSAGE_STATUS_REPLY,
                                       .wire_version = WIRE_VERSION,
                                       .from_node = peers->options.node,
-                                      .to_node = ask->header.from_node,
-                                      .request_id = ask->header.request_id}};
-    tell.status_tell.nonce = ask->status_ask.nonce;
-    tell.status_tell.json = buffer_slice(&json);
+                                      .to_node = request->header.from_node,
+                                      .request_id = request->header.request_id}};
+    tell.status_reply.nonce = request->status_request.nonce;
+    tell.status_reply.json = buffer_slice(&json);
     link_encode(link, &tell);
     arena_close(&arena);
 }
@@ -290,7 +290,7 @@ static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_
     if (message_decode(frame, &message) != STATUS_OK) return false;
     if (link->machine.state == CHALLENGING) return link_accept_challenge(link, &message);
     if (link->machine.state == GREETING) return link_accept_hello(link, &message);
-    if (message.header.kind == MESSAGE_STATUS_ASK) {
+    if (message.header.kind == MESSAGE_STATUS_REQUEST) {
         link_answer_tool(link, &message);
         return true;
     }

@@ -8,8 +8,8 @@
 
 #include "base/list.h"
 
-struct store_ops {
-    struct store_ops_options options;
+struct config_store_jobs {
+    struct config_store_jobs_options options;
     struct config_store *store;
     struct list watches; /* struct store_job of WATCH operations */
     struct list jobs;    /* the others that are under way */
@@ -18,9 +18,9 @@ struct store_ops {
 struct store_job {
     struct config_job job;
     struct list_link link;
-    struct store_ops *ops;
+    struct config_store_jobs *ops;
     uint64_t tag;
-    enum store_op_kind kind;
+    enum config_store_op_kind kind;
     uint8_t *bytes; /* copies of keys and values */
 };
 
@@ -31,27 +31,28 @@ static void store_job_free(struct store_job *job) {
     free(job);
 }
 
-static void store_ops_on_done(struct config_job *config_job, const struct config_pair *pairs,
-                              uint32_t pair_count) {
+static void config_store_jobs_on_done(struct config_job *config_job,
+                                      const struct config_pair *pairs, uint32_t pair_count) {
     struct store_job *job = CONTAINER_OF(config_job, struct store_job, job);
-    struct store_pair *found = calloc(pair_count + 1, sizeof *found);
+    struct config_store_pair *found = calloc(pair_count + 1, sizeof *found);
     if (found == NULL) die("no memory for the configuration store's answer");
     for (uint32_t i = 0; i < pair_count; i++)
-        found[i] = (struct store_pair){pairs[i].key, pairs[i].value, pairs[i].revision};
-    struct store_done done = {.tag = job->tag,
-                              .kind = job->kind,
-                              .status = config_job->status,
-                              .revision = config_job->revision,
-                              .pairs = found,
-                              .pair_count = pair_count};
-    struct store_ops *ops = job->ops;
+        found[i] = (struct config_store_pair){pairs[i].key, pairs[i].value, pairs[i].revision};
+    struct config_store_done done = {.tag = job->tag,
+                                     .kind = job->kind,
+                                     .status = config_job->status,
+                                     .revision = config_job->revision,
+                                     .pairs = found,
+                                     .pair_count = pair_count};
+    struct config_store_jobs *ops = job->ops;
     if (job->kind != STORE_WATCH) store_job_free(job);
     ops->options.done(ops->options.context, &done);
     free(found);
 }
 
-enum status store_ops_open(const struct store_ops_options *options, struct store_ops **ops_out) {
-    struct store_ops *ops = calloc(1, sizeof *ops);
+enum status config_store_jobs_open(const struct config_store_jobs_options *options,
+                                   struct config_store_jobs **ops_out) {
+    struct config_store_jobs *ops = calloc(1, sizeof *ops);
     if (ops == NULL) die("no memory for the configuration store");
     ops->options = *options;
     list_open(&ops->watches);
@@ -64,14 +65,14 @@ enum status store_ops_open(const struct store_ops_options *options, struct store
     return status;
 }
 
-void store_ops_close(struct store_ops *ops) {
+void config_store_jobs_close(struct config_store_jobs *ops) {
     config_store_close(ops->store);
     LIST_EACH(link, &ops->watches) store_job_free(CONTAINER_OF(link, struct store_job, link));
     LIST_EACH(link, &ops->jobs) store_job_free(CONTAINER_OF(link, struct store_job, link));
     free(ops);
 }
 
-static size_t store_op_bytes(const struct store_op *op) {
+static size_t config_store_op_bytes(const struct config_store_op *op) {
     size_t size = op->prefix.size;
     for (uint32_t i = 0; i < op->pair_count; i++)
         size += op->pairs[i].key.size + op->pairs[i].value.size;
@@ -85,7 +86,7 @@ static struct slice bytes_put(uint8_t **at, struct slice bytes) {
     return copy;
 }
 
-static enum config_job_kind job_kind_of(enum store_op_kind kind) {
+static enum config_job_kind job_kind_of(enum config_store_op_kind kind) {
     switch (kind) {
     case STORE_READ: return CONFIG_READ;
     case STORE_CHANGE: return CONFIG_CHANGE;
@@ -95,10 +96,10 @@ static enum config_job_kind job_kind_of(enum store_op_kind kind) {
     UNREACHABLE();
 }
 
-void store_ops_submit(struct store_ops *ops, const struct store_op *op) {
+void config_store_jobs_submit(struct config_store_jobs *ops, const struct config_store_op *op) {
     struct store_job *job = calloc(1, sizeof *job);
     if (job == NULL) die("no memory for a store operation");
-    job->bytes = malloc(store_op_bytes(op) + 1);
+    job->bytes = malloc(config_store_op_bytes(op) + 1);
     job->job.pairs = calloc(op->pair_count + 1, sizeof *job->job.pairs);
     if (job->bytes == NULL || job->job.pairs == NULL) die("no memory for a store operation");
     uint8_t *at = job->bytes;
@@ -106,7 +107,7 @@ void store_ops_submit(struct store_ops *ops, const struct store_op *op) {
     job->tag = op->tag;
     job->kind = op->kind;
     job->job.kind = job_kind_of(op->kind);
-    job->job.done = store_ops_on_done;
+    job->job.done = config_store_jobs_on_done;
     job->job.prefix = bytes_put(&at, op->prefix);
     job->job.from_revision = op->from_revision;
     job->job.lease_ms = op->lease_ms;

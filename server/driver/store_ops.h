@@ -5,21 +5,21 @@
 #include "io/io.h"
 #include "wire/step.h"
 
-struct store_ops;
+struct config_store_jobs;
 
-struct store_ops_options {
+struct config_store_jobs_options {
     struct loop *loop;
     const char *path; /* of the SQLite database */
     /* Called for each done event; its bytes are valid during the call. */
-    void (*done)(void *context, const struct store_done *done);
+    void (*done)(void *context, const struct config_store_done *done);
     void *context;
 };
 
 /* Statuses of config_store_open. */
-MUST_USE enum status store_ops_open(const struct store_ops_options *options,
-                                    struct store_ops **ops_out);
-void store_ops_close(struct store_ops *ops);
+MUST_USE enum status config_store_jobs_open(const struct config_store_jobs_options *options,
+                                            struct config_store_jobs **ops_out);
+void config_store_jobs_close(struct config_store_jobs *ops);
 /* Copies what the operation names. */
-void store_ops_submit(struct store_ops *ops, const struct store_op *op);
+void config_store_jobs_submit(struct config_store_jobs *ops, const struct config_store_op *op);
 
 #endif

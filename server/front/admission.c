@@ -57,7 +57,8 @@ void admission_on_connect(struct connection *connection) {
 
 static void set_logged_in_count(struct front *front, uint32_t count) {
     front->admission.logged_in_count = count;
-    if (front->door != NULL) door_set_logged_in_count(front->door, count);
+    if (front->shared_listener != NULL)
+        shared_listener_set_logged_in_count(front->shared_listener, count);
 }
 
 void admission_on_end(struct connection *connection) {
@@ -77,6 +78,7 @@ uint64_t admission_on_login(struct connection *connection) {
     admission_on_end(connection); /* after COM_CHANGE_USER it has been counted before */
     connection->is_logged_in = true;
     set_logged_in_count(front, front->admission.logged_in_count + 1);
-    if (front->door == NULL) return front->admission.logged_in_count;
-    return door_logged_in_count(front->door, sql_server_limits(front->server).uncontended_max);
+    if (front->shared_listener == NULL) return front->admission.logged_in_count;
+    return shared_listener_logged_in_count(front->shared_listener,
+                                           sql_server_limits(front->server).uncontended_max);
 }

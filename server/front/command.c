@@ -140,7 +140,7 @@ static void reply_unknown_statement(struct connection *connection, uint32_t id, 
 
 /* Values of a command, long data among them; NULL: an error was sent. */
 static struct value *execute_values(struct connection *connection, struct statement *statement,
-                                    const struct command *command, struct arena *arena) {
+                                    const struct client_command *command, struct arena *arena) {
     struct parameter_list list;
     statement->binding.collation = connection->collation_id;
     enum status status =
@@ -178,7 +178,7 @@ static const char too_long_text[] =
     "'max_allowed_packet' bytes";
 
 static void on_execute(struct connection *connection, struct task *task,
-                       const struct command *command) {
+                       const struct client_command *command) {
     uint32_t id = command->execute.statement_id;
     struct result *result = &connection->result;
     struct statement *statement = map_find(&connection->statements, id);
@@ -213,7 +213,7 @@ static void on_execute(struct connection *connection, struct task *task,
 }
 
 static void on_fetch(struct connection *connection, struct task *task,
-                     const struct command *command) {
+                     const struct client_command *command) {
     uint32_t id = command->fetch.statement_id;
     struct result *result = &connection->result;
     struct statement *statement = map_find(&connection->statements, id);
@@ -247,7 +247,7 @@ static bool long_data_reserve(struct statement *statement, struct long_data *dat
     return true;
 }
 
-static void on_long_data(struct connection *connection, const struct command *command) {
+static void on_long_data(struct connection *connection, const struct client_command *command) {
     struct statement *statement =
         map_find(&connection->statements, command->long_data.statement_id);
     uint16_t index = command->long_data.parameter_index;
@@ -271,7 +271,7 @@ static void on_long_data(struct connection *connection, const struct command *co
     statement->long_flags[index] = 1;
 }
 
-static void on_dropped(struct connection *connection, const struct command *command) {
+static void on_dropped(struct connection *connection, const struct client_command *command) {
     if (!command->dropped.is_long_data) {
         session_refuse_for_memory(connection->session, &connection->result.sink);
         return;
@@ -380,7 +380,7 @@ static void on_refresh(struct connection *connection, uint8_t bits) {
 }
 
 static void command_dispatch(struct connection *connection, struct task *task,
-                             const struct command *command) {
+                             const struct client_command *command) {
     struct result_sink *sink = &connection->result.sink;
     switch (command->kind) {
     case COMMAND_QUERY: session_query(connection->session, command->query.text, sink); return;
@@ -422,7 +422,7 @@ static bool command_await_reader(struct connection *connection) {
 }
 
 void command_execute(struct connection *connection, struct task *task,
-                     const struct command *command) {
+                     const struct client_command *command) {
     struct front *front = connection->front;
     front->counters->threads_running++;
     result_begin(&connection->result, RESULT_TEXT, &task->arena);

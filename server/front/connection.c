@@ -207,7 +207,8 @@ static void connection_free(struct connection *connection) {
     if (list_holds(&connection->dirty)) list_remove(&connection->dirty);
     admission_on_end(connection);
     front->connection_count--;
-    if (front->door != NULL) door_on_client_gone(front->door, connection->door_second);
+    if (front->shared_listener != NULL)
+        shared_listener_on_client_gone(front->shared_listener, connection->shared_listener_second);
     front->counters->threads_connected = front->connection_count;
     map_close(&connection->statements);
     free(connection->login_bytes);
@@ -302,7 +303,9 @@ static void connection_on_readable(struct connection *connection) {
         struct slice received = slice_of(front->scratch, size);
         front->counters->bytes_received += size;
         connection->active_us = front->now_us;
-        if (front->door != NULL) door_on_work(front->door, front->now_us, &connection->door_second);
+        if (front->shared_listener != NULL)
+            shared_listener_on_work(front->shared_listener, front->now_us,
+                                    &connection->shared_listener_second);
         if (connection->tls == NULL)
             protocol_receive(connection->protocol, received);
         else
@@ -395,7 +398,8 @@ void connection_open(struct front *front, int fd, const struct socket_peer *peer
     list_push_last(&front->connections, &connection->link);
     admission_on_connect(connection);
     front->connection_count++;
-    if (front->door != NULL) door_on_client(front->door, front->now_us);
+    if (front->shared_listener != NULL)
+        shared_listener_on_client(front->shared_listener, front->now_us);
     front->counters->connections++;
     front->counters->threads_connected = front->connection_count;
     front->counters->max_used_connections =

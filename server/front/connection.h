@@ -22,8 +22,8 @@ struct connection {
     struct tls *tls; /* NULL: in clear */
     struct waiter waiter;
     struct deadline deadline;
-    uint64_t active_us;   /* when bytes came last */
-    uint64_t door_second; /* the door's: door.h */
+    uint64_t active_us;              /* when bytes came last */
+    uint64_t shared_listener_second; /* the door's: door.h */
     uint64_t id;
     struct session *session; /* NULL before the login */
     struct protocol_effect effect;
@@ -77,7 +77,7 @@ void credential_forget_all(struct front *front);
 
 /* command.c (fiber): replies, then the command is done. */
 void command_execute(struct connection *connection, struct task *task,
-                     const struct command *command);
+                     const struct client_command *command);
 /* Statements of a session that ends. */
 void command_forget_statements(struct connection *connection);
 

@@ -71,21 +71,21 @@ static void listener_arm(struct listener *listener) {
     loop_watch_want(&listener->watch, LOOP_READ);
 }
 
-static void front_answer_fellows(struct task *task, void *argument) {
+static void front_answer_sql_peers(struct task *task, void *argument) {
     struct front *front = argument;
-    sql_server_answer_fellows(front->server, task->waiter);
+    sql_server_answer_sql_peers(front->server, task->waiter);
 }
 
-static void front_on_fellows_over(void *argument) { (void)argument; }
+static void front_on_sql_peers_over(void *argument) { (void)argument; }
 
 static void front_on_ready(void *argument) { /* FRONT-1 */
     struct front *front = argument;
     front->is_ready = true;
     LIST_EACH(link, &front->listeners) listener_arm(CONTAINER_OF(link, struct listener, link));
     front->events = front_events_open(front);
-    const struct task_entry answering = {front_answer_fellows, front_on_fellows_over, front};
-    tasks_waiter_open(&front->tasks, &front->fellows);
-    task_start(&front->tasks, &front->fellows, &answering);
+    const struct task_entry answering = {front_answer_sql_peers, front_on_sql_peers_over, front};
+    tasks_waiter_open(&front->tasks, &front->sql_peers);
+    task_start(&front->tasks, &front->sql_peers, &answering);
     if (front->options.on_ready != NULL) front->options.on_ready(front->options.context);
 }
 
@@ -163,12 +163,12 @@ static void listener_on_ready(struct loop_watch *watch, enum loop_interest what)
     struct listener *listener = CONTAINER_OF(watch, struct listener, watch);
     struct front *front = listener->front;
     uint64_t now_us = clock_monotonic_us(); /* an idle front's own time is that of its last turn */
-    if (!listener->is_shared || door_is_ours(front->door, now_us)) {
+    if (!listener->is_shared || shared_listener_is_ours(front->shared_listener, now_us)) {
         listener_take(listener);
         return;
     }
     loop_watch_want(watch, LOOP_NOTHING); /* FRONT-3 */
-    front->look_again_us = MIN(front->look_again_us, now_us + DOOR_PATIENCE_US);
+    front->look_again_us = MIN(front->look_again_us, now_us + SHARED_LISTENER_PATIENCE_US);
 }
 
 static void front_look_again(struct front *front) { /* FRONT-3 */
@@ -176,8 +176,9 @@ static void front_look_again(struct front *front) { /* FRONT-3 */
     LIST_EACH(link, &front->listeners) {
         struct listener *listener = CONTAINER_OF(link, struct listener, link);
         if (!listener->is_shared || listener->watch.interest != LOOP_NOTHING) continue;
-        if (!door_is_ours(front->door, front->now_us) && listener_take(listener))
-            door_wait_was_vain(front->door);
+        if (!shared_listener_is_ours(front->shared_listener, front->now_us) &&
+            listener_take(listener))
+            shared_listener_wait_was_vain(front->shared_listener);
         listener_arm(listener);
     }
 }
@@ -194,10 +195,10 @@ static struct listener *listener_open(struct front *front, int listening_fd) {
 
 void front_listen(struct front *front, int listening_fd) { listener_open(front, listening_fd); }
 
-void front_share(struct front *front, struct door *door) {
-    front->door = door;
-    for (enum door_socket i = 0; i < DOOR_SOCKETS; i++)
-        listener_open(front, door_socket(door, i))->is_shared = true;
+void front_share(struct front *front, struct shared_listener *shared_listener) {
+    front->shared_listener = shared_listener;
+    for (enum shared_listener_socket i = 0; i < SHARED_LISTENER_SOCKETS; i++)
+        listener_open(front, shared_listener_socket(shared_listener, i))->is_shared = true;
 }
 
 uint64_t front_next_connection_id(struct front *front) { /* FRONT-4 */
@@ -353,7 +354,7 @@ void front_close(struct front *front) {
     LIST_EACH(link, &front->connections)
     connection_close(CONTAINER_OF(link, struct connection, link));
     task_abandon(&front->tasks, &front->starter);
-    if (front->is_ready) task_abandon(&front->tasks, &front->fellows);
+    if (front->is_ready) task_abandon(&front->tasks, &front->sql_peers);
     if (front->events != NULL) front_events_close(front->events);
     worker_close(front->worker);
     side_close(front->tasks.queue.side);

@@ -8,7 +8,7 @@
 #include "server/driver/driver.h"
 #include "sql/sql.h"
 
-struct door;
+struct shared_listener;
 struct front;
 
 struct front_variable {
@@ -42,6 +42,6 @@ void front_close(struct front *front);
 void front_listen(struct front *front, int listening_fd);
 /* Accepts those of the host's clients who come to this daemon; the door's sockets are the front's
  * from now on. */
-void front_share(struct front *front, struct door *door);
+void front_share(struct front *front, struct shared_listener *shared_listener);
 
 #endif

@@ -13,7 +13,7 @@
 #define FRONT_SCRATCH_BYTES ((size_t)64 * KIB)
 #define SERVER_VERSION      "8.4.3-tessera-0.1"
 
-struct door;
+struct shared_listener;
 struct front_events;
 
 struct front {
@@ -31,10 +31,11 @@ struct front {
     struct deadline_heap deadlines; /* of idle and silent connections */
     struct waiter starter;          /* of the task that gets us ready */
     struct front_events *events;    /* NULL until it is ready */
-    struct waiter fellows;          /* of the task that answers other SQL daemons */
-    struct door *door;              /* NULL: this daemon has its clients for itself */
-    uint64_t look_again_us;         /* at clients who may be somebody else's; UINT64_MAX: none */
-    uint32_t connection_serial;     /* of the last one: front_next_connection_id */
+    struct waiter sql_peers;        /* of the task that answers other SQL daemons */
+    /* NULL: this daemon has its clients for itself */
+    struct shared_listener *shared_listener;
+    uint64_t look_again_us;     /* at clients who may be somebody else's; UINT64_MAX: none */
+    uint32_t connection_serial; /* of the last one: front_next_connection_id */
     uint64_t now_us;
     uint32_t connection_count;
     struct admission admission;

@@ -138,11 +138,11 @@ static void daemon_choose_address(struct daemon *daemon) {
 }
 
 /* A storage daemon can be proved dead by meta on the same host. */
-static struct life *daemon_hold_life(const struct daemon *daemon, uint8_t role) {
-    char path[SOCKET_ADDRESS_BYTES_MAX + sizeof LIFE_SUFFIX];
+static struct liveness_page *daemon_hold_liveness_page(const struct daemon *daemon, uint8_t role) {
+    char path[SOCKET_ADDRESS_BYTES_MAX + sizeof LIVENESS_SUFFIX];
     if (role != ROLE_STORAGE || strncmp(daemon->listen_address, "unix:", 5) != 0) return NULL;
-    snprintf(path, sizeof path, "%s" LIFE_SUFFIX, daemon->listen_address + 5);
-    return life_hold(path);
+    snprintf(path, sizeof path, "%s" LIVENESS_SUFFIX, daemon->listen_address + 5);
+    return liveness_hold(path);
 }
 
 void daemon_open(struct daemon *daemon, const struct daemon_options *options, uint8_t role) {
@@ -157,13 +157,14 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
     heap_open(&daemon->heap);
     struct slice secret = daemon_secret(daemon);
     daemon_choose_address(daemon);
-    daemon->driver = driver_open(&(struct driver_options){.loop = daemon->loop,
-                                                          .source = &daemon->heap.source,
-                                                          .node = (uint16_t)options->node,
-                                                          .role = role,
-                                                          .secret = secret,
-                                                          .life = daemon_hold_life(daemon, role),
-                                                          .watches_lives = role == ROLE_META});
+    daemon->driver = driver_open(
+        &(struct driver_options){.loop = daemon->loop,
+                                 .source = &daemon->heap.source,
+                                 .node = (uint16_t)options->node,
+                                 .role = role,
+                                 .secret = secret,
+                                 .liveness_page = daemon_hold_liveness_page(daemon, role),
+                                 .watches_liveness = role == ROLE_META});
     secret_free(secret);
     daemon_listen(daemon);
 }

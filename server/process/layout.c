@@ -92,7 +92,7 @@ static struct bound sql_of(const struct topology *topology, const struct layout_
         {layout->loops - MIN(layout->loops, layout->storage), LAYOUT_CORES},
         {topology->memory_bytes / 4 / STATEMENT_BYTES_WANTED, LAYOUT_MEMORY},
         {layout->storage * PARTNERS_MAX, LAYOUT_PARTNER}, /* LAYOUT-4 */
-        {PLAN_SQL_MAX, LAYOUT_LIMIT},
+        {DEPLOYMENT_SQL_MAX, LAYOUT_LIMIT},
     };
     if (wish->sql != 0) return (struct bound){wish->sql, LAYOUT_WISH};
     if (layout->loops < SMALL_LOOPS) return (struct bound){1, LAYOUT_SMALL};

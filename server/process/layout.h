@@ -45,7 +45,7 @@ struct layout {
     uint32_t loops, free_cores; /* that may be kept busy; that are left to everything else */
     enum layout_placement placement;
     /* LAYOUT_BOUND: places in topology.cores */
-    uint16_t storage_cores[NODES_MAX], sql_cores[PLAN_SQL_MAX];
+    uint16_t storage_cores[NODES_MAX], sql_cores[DEPLOYMENT_SQL_MAX];
 };
 
 /* The same answer for the same machine and wish, always. `topology` may know nothing but its

@@ -49,20 +49,20 @@ static void program_path(const char *name, char path_out[PATH_MAX]) {
 }
 
 /* The node's part of this machine, which may not be the one on which the cluster was made. */
-static void arguments_of_layout(const struct plan *plan, const struct plan_node *node,
-                                struct arguments *arguments) {
+static void arguments_of_layout(const struct deployment *deployment,
+                                const struct deployment_node *node, struct arguments *arguments) {
     struct topology topology = {.memory_bytes = topology_memory_bytes()};
     struct layout layout;
     char processors[CORE_LIST_BYTES_MAX];
-    const struct layout_wish wish = {plan->storage,
-                                     plan->replicas,
-                                     plan->sql,
-                                     plan->memory_bytes,
-                                     plan->is_bound ? LAYOUT_BIND : LAYOUT_BIND_NOT,
-                                     plan->shards};
-    if (plan->is_bound) topology_read(&topology);
+    const struct layout_wish wish = {deployment->storage,
+                                     deployment->replicas,
+                                     deployment->sql,
+                                     deployment->memory_bytes,
+                                     deployment->is_bound ? LAYOUT_BIND : LAYOUT_BIND_NOT,
+                                     deployment->shards};
+    if (deployment->is_bound) topology_read(&topology);
     layout_make(&topology, &wish, &layout);
-    if (node->role == ROLE_STORAGE || plan->is_embedded)
+    if (node->role == ROLE_STORAGE || deployment->is_embedded)
         argument_add(arguments, "--memory=%lu", (unsigned long)layout.row_bytes);
     if (node->role != ROLE_STORAGE)
         argument_add(arguments, "--statement-memory=%lu", (unsigned long)layout.statement_bytes);
@@ -74,23 +74,23 @@ static void arguments_of_layout(const struct plan *plan, const struct plan_node 
     argument_add(arguments, "--processors=%s", processors);
 }
 
-static void arguments_of_sql(const struct plan *plan, const struct plan_node *node,
-                             struct arguments *arguments) {
-    char path[PLAN_PATH_BYTES_MAX];
-    plan_socket(plan, node, "mysql.sock", path);
+static void arguments_of_sql(const struct deployment *deployment,
+                             const struct deployment_node *node, struct arguments *arguments) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_socket(deployment, node, "mysql.sock", path);
     argument_add(arguments, "--socket=%s", path);
-    plan_path(plan, NULL, "tls", path);
+    deployment_path(deployment, NULL, "tls", path);
     argument_add(arguments, "--tls-directory=%s", path);
     argument_add(arguments, "--port=%lu", (unsigned long)node->port);
-    if (plan->port != 0) {
-        plan_socket(plan, NULL, "mysql.sock", path);
+    if (deployment->port != 0) {
+        deployment_socket(deployment, NULL, "mysql.sock", path);
         argument_add(arguments, "--shared-socket=%s", path);
-        argument_add(arguments, "--shared-port=%lu", (unsigned long)plan->port);
+        argument_add(arguments, "--shared-port=%lu", (unsigned long)deployment->port);
     }
-    if (plan->is_safe_mode) argument_add(arguments, SAFE_MODE_OPTION);
-    if (!plan->is_embedded) return;
+    if (deployment->is_safe_mode) argument_add(arguments, SAFE_MODE_OPTION);
+    if (!deployment->is_embedded) return;
     argument_add(arguments, "--embedded");
-    argument_add(arguments, "--durability=%s", plan->durability == 0 ? "sync" : "replicated");
+    argument_add(arguments, "--durability=%s", deployment->durability == 0 ? "sync" : "replicated");
 }
 
 static void arguments_of_ports(const struct inherited_ports *ports, struct arguments *arguments) {
@@ -98,37 +98,37 @@ static void arguments_of_ports(const struct inherited_ports *ports, struct argum
     if (ports->shared >= 0) argument_add(arguments, "--shared-port-fd=%d", ports->shared);
 }
 
-static void arguments_of_meta(const struct plan *plan, struct arguments *arguments) {
-    argument_add(arguments, "--storage=%lu", (unsigned long)plan->storage);
-    argument_add(arguments, "--replicas=%lu", (unsigned long)plan->replicas);
-    argument_add(arguments, "--shards=%lu", (unsigned long)plan->shards);
-    argument_add(arguments, "--durability=%s", plan->durability == 0 ? "sync" : "replicated");
+static void arguments_of_meta(const struct deployment *deployment, struct arguments *arguments) {
+    argument_add(arguments, "--storage=%lu", (unsigned long)deployment->storage);
+    argument_add(arguments, "--replicas=%lu", (unsigned long)deployment->replicas);
+    argument_add(arguments, "--shards=%lu", (unsigned long)deployment->shards);
+    argument_add(arguments, "--durability=%s", deployment->durability == 0 ? "sync" : "replicated");
 }
 
-static void arguments_of(const struct plan *plan, const struct plan_node *node,
+static void arguments_of(const struct deployment *deployment, const struct deployment_node *node,
                          struct arguments *arguments) {
-    char path[PLAN_PATH_BYTES_MAX], program[PATH_MAX];
-    struct plan_node meta;
+    char path[DEPLOYMENT_PATH_BYTES_MAX], program[PATH_MAX];
+    struct deployment_node meta;
     program_path(node->role == ROLE_META      ? "tessera-metad"
                  : node->role == ROLE_STORAGE ? "tessera-stored"
                                               : "tessera-sqld",
                  program);
     argument_add(arguments, "%s", program);
-    argument_add(arguments, "--data=%s/%s", plan->directory, node->name);
+    argument_add(arguments, "--data=%s/%s", deployment->directory, node->name);
     argument_add(arguments, "--name=%s", node->name);
     argument_add(arguments, "--node=%u", node->node);
     if (node->host[0] != '\0') argument_add(arguments, "--host=%s", node->host);
-    plan_path(plan, NULL, "secret", path);
+    deployment_path(deployment, NULL, "secret", path);
     argument_add(arguments, "--secret-file=%s", path);
-    plan_socket(plan, node, "peer.sock", path);
+    deployment_socket(deployment, node, "peer.sock", path);
     argument_add(arguments, "--listen=unix:%s", path);
-    if (plan->batch_rows != 0)
-        argument_add(arguments, "--batch-rows=%lu", (unsigned long)plan->batch_rows);
-    if (node->role == ROLE_META) arguments_of_meta(plan, arguments);
-    if (node->role == ROLE_SQL) arguments_of_sql(plan, node, arguments);
-    if (node->role != ROLE_META) arguments_of_layout(plan, node, arguments);
-    if (node->role == ROLE_META || !plan_find(plan, "meta1", &meta)) return;
-    plan_socket(plan, &meta, "peer.sock", path);
+    if (deployment->batch_rows != 0)
+        argument_add(arguments, "--batch-rows=%lu", (unsigned long)deployment->batch_rows);
+    if (node->role == ROLE_META) arguments_of_meta(deployment, arguments);
+    if (node->role == ROLE_SQL) arguments_of_sql(deployment, node, arguments);
+    if (node->role != ROLE_META) arguments_of_layout(deployment, node, arguments);
+    if (node->role == ROLE_META || !deployment_find(deployment, "meta1", &meta)) return;
+    deployment_socket(deployment, &meta, "peer.sock", path);
     argument_add(arguments, "--meta=unix:%s", path);
 }
 
@@ -154,36 +154,37 @@ static _Noreturn void child_run(const struct arguments *arguments, const char *l
     die("cannot start %s", arguments->list[0]);
 }
 
-static int child_start(const struct plan *plan, const struct plan_node *node,
+static int child_start(const struct deployment *deployment, const struct deployment_node *node,
                        const struct arguments *arguments, const struct inherited *inherited) {
-    char log_path[PLAN_PATH_BYTES_MAX], directory[PLAN_PATH_BYTES_MAX];
-    plan_path(plan, node, "log", log_path);
+    char log_path[DEPLOYMENT_PATH_BYTES_MAX], directory[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, node, "log", log_path);
     fflush(stdout); /* or the child has it, too */
     int pid = fork();
     if (pid != 0) return pid;
     /* A core dump contains rows and the secret, so it belongs in the node's private directory. */
-    plan_path(plan, node, "", directory);
+    deployment_path(deployment, node, "", directory);
     if (chdir(directory) != 0) die("cannot enter %s", directory);
     child_run(arguments, log_path, inherited);
 }
 
-int process_start(const struct plan *plan, const struct plan_node *node,
+int process_start(const struct deployment *deployment, const struct deployment_node *node,
                   const struct inherited_ports *ports) {
     struct arguments *arguments = calloc(1, sizeof *arguments);
     if (arguments == NULL) die("no memory to start %s", node->name);
-    arguments_of(plan, node, arguments);
+    arguments_of(deployment, node, arguments);
     arguments_of_ports(ports, arguments);
     const struct inherited inherited = {*ports, PROCESS_LOGS};
-    int pid = child_start(plan, node, arguments, &inherited);
+    int pid = child_start(deployment, node, arguments, &inherited);
     if (pid < 0) die("cannot start %s", node->name);
     free(arguments);
     return pid;
 }
 
-int process_start_keeper(const struct plan *plan, const struct plan_node *node,
-                         const struct inherited *inherited) {
-    char path[PLAN_PATH_BYTES_MAX], program[PATH_MAX];
-    plan_path(plan, NULL, node->name, path);
+int process_start_supervisor(const struct deployment *deployment,
+                             const struct deployment_node *node,
+                             const struct inherited *inherited) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX], program[PATH_MAX];
+    deployment_path(deployment, NULL, node->name, path);
     enum status status = directory_make(path);
     if (status == STATUS_OK && access(path, W_OK) != 0) status = STATUS_DENIED;
     if (status != STATUS_OK) {
@@ -196,7 +197,7 @@ int process_start_keeper(const struct plan *plan, const struct plan_node *node,
         fprintf(stderr,
                 "tessera: uid %u, the owner of %s, may not run %s; install the programs where that "
                 "user can reach them\n",
-                (unsigned)geteuid(), plan->directory, program);
+                (unsigned)geteuid(), deployment->directory, program);
         return -1;
     }
     struct arguments *arguments = calloc(1, sizeof *arguments);
@@ -205,10 +206,10 @@ int process_start_keeper(const struct plan *plan, const struct plan_node *node,
     argument_add(arguments, "keep");
     argument_add(arguments, "%s", node->name);
     argument_add(arguments, "--data");
-    argument_add(arguments, "%s", plan->directory);
-    if (plan->is_safe_mode) argument_add(arguments, SAFE_MODE_OPTION);
+    argument_add(arguments, "%s", deployment->directory);
+    if (deployment->is_safe_mode) argument_add(arguments, SAFE_MODE_OPTION);
     arguments_of_ports(&inherited->ports, arguments);
-    int pid = child_start(plan, node, arguments, inherited);
+    int pid = child_start(deployment, node, arguments, inherited);
     free(arguments);
     if (pid < 0) fprintf(stderr, "tessera: cannot start a process for %s\n", node->name);
     return pid;
@@ -269,9 +270,9 @@ bool process_is_ending(int pid) {
     return is_ending;
 }
 
-void process_show_log(const struct plan *plan, const struct plan_node *node) {
-    char path[PLAN_PATH_BYTES_MAX], text[LOG_TAIL_BYTES];
-    plan_path(plan, node, "log", path);
+void process_show_log(const struct deployment *deployment, const struct deployment_node *node) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX], text[LOG_TAIL_BYTES];
+    deployment_path(deployment, node, "log", path);
     int fd = ownership_open(path, O_RDONLY);
     FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
     if (file != NULL) {
@@ -280,6 +281,6 @@ void process_show_log(const struct plan *plan, const struct plan_node *node) {
         fclose(file);
         if (size > 0) fprintf(stderr, "the end of %s:\n%.*s", path, (int)size, text);
     }
-    if (file_disk_is_full(plan->directory))
-        fprintf(stderr, "tessera: the disk of %s is full\n", plan->directory);
+    if (file_disk_is_full(deployment->directory))
+        fprintf(stderr, "tessera: the disk of %s is full\n", deployment->directory);
 }

@@ -17,11 +17,11 @@ struct inherited {
 };
 
 /* Starts the node's program, whose log is in the node's directory; its process number. */
-int process_start(const struct plan *plan, const struct plan_node *node,
+int process_start(const struct deployment *deployment, const struct deployment_node *node,
                   const struct inherited_ports *ports);
 /* Starts `tessera keep NODE`, which does that (keep.c). -1, with a message: it cannot be. */
-int process_start_keeper(const struct plan *plan, const struct plan_node *node,
-                         const struct inherited *inherited);
+int process_start_supervisor(const struct deployment *deployment,
+                             const struct deployment_node *node, const struct inherited *inherited);
 /* Sends the signal and waits until the process is gone; false: it is still there. */
 bool process_end(int pid, int signal_number, uint32_t timeout_ms);
 /* Stopped by SIGSTOP. */
@@ -31,6 +31,6 @@ bool process_is_in_safe_mode(int pid);
 /* Killed, and still being taken apart: that takes a while with much memory. */
 bool process_is_ending(int pid);
 /* The last lines of the node's log, to stderr; and that the disk is full, which no log can say. */
-void process_show_log(const struct plan *plan, const struct plan_node *node);
+void process_show_log(const struct deployment *deployment, const struct deployment_node *node);
 
 #endif

@@ -40,7 +40,7 @@ static bool name_is(const char *name, const char *given, size_t given_size) {
     return true;
 }
 
-static const struct setting *setting_find(const struct program *program, const char *name,
+static const struct setting *setting_find(const struct program_options *program, const char *name,
                                           size_t size) {
     for (uint32_t i = 0; i < program->setting_count; i++)
         if (name_is(program->settings[i].name, name, size)) return &program->settings[i];
@@ -94,14 +94,14 @@ static bool setting_set(const struct setting *setting, char *text) {
     return is_right;
 }
 
-static enum setting_outcome refuse(const struct program *program, const char *where,
+static enum setting_outcome refuse(const struct program_options *program, const char *where,
                                    const char *problem, const char *name) {
     fprintf(stderr, "%s: %s%s%s; see %s --help\n", program->name, where, problem, name,
             program->name);
     return SETTING_REFUSED;
 }
 
-static enum setting_outcome refuse_value(const struct program *program,
+static enum setting_outcome refuse_value(const struct program_options *program,
                                          const struct setting *setting, const char *given) {
     if (setting->kind == SETTING_CHOICE)
         fprintf(stderr, "%s: --%s is one of %s, not %s\n", program->name, setting->name,
@@ -115,7 +115,7 @@ static enum setting_outcome refuse_value(const struct program *program,
     return SETTING_REFUSED;
 }
 
-static void help_print(const struct program *program) {
+static void help_print(const struct program_options *program) {
     printf("%s\n\nOptions:\n", program->usage);
     for (uint32_t i = 0; i < program->setting_count; i++) {
         const struct setting *setting = &program->settings[i];
@@ -137,7 +137,7 @@ static char *trimmed(char *text) {
     return text;
 }
 
-static enum setting_outcome line_read(const struct program *program, const char *where,
+static enum setting_outcome line_read(const struct program_options *program, const char *where,
                                       char *line) {
     char *equals = strchr(line, '=');
     char *value = equals == NULL ? line + strlen(line) : equals + 1;
@@ -149,7 +149,7 @@ static enum setting_outcome line_read(const struct program *program, const char 
     return setting_set(setting, value) ? SETTING_RUN : refuse_value(program, setting, value);
 }
 
-enum setting_outcome setting_read_file(struct program *program, const char *path) {
+enum setting_outcome setting_read_file(struct program_options *program, const char *path) {
     struct slice bytes;
     char where[300], ours[64];
     bool is_ours = false;
@@ -172,14 +172,14 @@ enum setting_outcome setting_read_file(struct program *program, const char *path
     return outcome;
 }
 
-void setting_close(struct program *program) {
+void setting_close(struct program_options *program) {
     free(program->file_text);
     program->file_text = NULL;
 }
 
 /* One option; *used_out: it took the next argument as well. */
-static enum setting_outcome argument_read(const struct program *program, char *argument, char *next,
-                                          bool *used_out) {
+static enum setting_outcome argument_read(const struct program_options *program, char *argument,
+                                          char *next, bool *used_out) {
     char *name = argument + 2;
     size_t size = strcspn(name, "=");
     const struct setting *setting = setting_find(program, name, size);
@@ -198,7 +198,8 @@ static enum setting_outcome argument_read(const struct program *program, char *a
     return setting_set(setting, value) ? SETTING_RUN : refuse_value(program, setting, value);
 }
 
-enum setting_outcome setting_read(struct program *program, int argument_count, char **arguments) {
+enum setting_outcome setting_read(struct program_options *program, int argument_count,
+                                  char **arguments) {
     static const char defaults[] = "--defaults-file=";
     enum setting_outcome outcome = SETTING_RUN;
     int at = 1;

@@ -28,7 +28,7 @@ struct setting {
     bool *was_given; /* may be NULL */
 };
 
-struct program {
+struct program_options {
     const char *name;  /* "tessera-sqld" */
     const char *group; /* "sqld": of the file, beside "tessera" */
     const char *usage; /* the lines before the options */
@@ -44,12 +44,13 @@ enum setting_outcome { SETTING_RUN, SETTING_SHOWN, SETTING_REFUSED };
 
 /* Reads --defaults-file=FILE if it is the first argument, then the others. Prints --help, --version
  * and what is wrong. Texts point into the arguments and into file_text. */
-enum setting_outcome setting_read(struct program *program, int argument_count, char **arguments);
+enum setting_outcome setting_read(struct program_options *program, int argument_count,
+                                  char **arguments);
 
 /* The options of one file, under [tessera] and [group]. */
-enum setting_outcome setting_read_file(struct program *program, const char *path);
+enum setting_outcome setting_read_file(struct program_options *program, const char *path);
 
-void setting_close(struct program *program);
+void setting_close(struct program_options *program);
 
 /* "512M" to bytes; INVALID, OUT_OF_RANGE. */
 MUST_USE enum status setting_parse_size(const char *text, uint64_t *size_out);

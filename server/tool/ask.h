@@ -8,7 +8,8 @@
  * Returns NOT_FOUND if the secret's file is missing, DENIED if the daemon has another secret, and
  * INVALID if it does not understand the handshake. A daemon that is ending can cause the last two
  * as well. */
-MUST_USE enum status ask_state(const struct plan *plan, const struct plan_node *node,
-                               uint32_t timeout_ms, struct slice *json_out);
+MUST_USE enum status request_state(const struct deployment *deployment,
+                                   const struct deployment_node *node, uint32_t timeout_ms,
+                                   struct slice *json_out);
 
 #endif

@@ -32,30 +32,30 @@
 #define PAUSE_MS_MAX 30000
 #define SOON_US      60000000 /* a life that is longer begins the pauses anew */
 
-enum { END_TIMEOUT_MS = 10000, KEEPER_TIMEOUT_MS = 3 * END_TIMEOUT_MS, HOW_BYTES_MAX = 80 };
+enum { END_TIMEOUT_MS = 10000, SUPERVISOR_TIMEOUT_MS = 3 * END_TIMEOUT_MS, HOW_BYTES_MAX = 80 };
 
 /* ---- the keeper ---- */
 
-struct keeper {
-    struct plan plan;
-    struct plan_node node;
+struct supervisor {
+    struct deployment deployment;
+    struct deployment_node node;
     int lock_fd, signal_fd;
     uint32_t pause_ms, end_count; /* of lives that ended soon */
 };
 
 /* Until the process has ended (pid_fd may be -1: none is waited for), the time is over, or a signal
  * came: its number, else 0. */
-static int keeper_wait(const struct keeper *keeper, int pid_fd, int timeout_ms) {
-    struct pollfd fds[] = {{.fd = keeper->signal_fd, .events = POLLIN},
+static int supervisor_wait(const struct supervisor *supervisor, int pid_fd, int timeout_ms) {
+    struct pollfd fds[] = {{.fd = supervisor->signal_fd, .events = POLLIN},
                            {.fd = pid_fd, .events = POLLIN}};
     struct signalfd_siginfo info;
     while (poll(fds, ARRAY_COUNT(fds), timeout_ms) < 0) continue; /* interrupted */
     if (fds[0].revents == 0) return 0;
-    return read(keeper->signal_fd, &info, sizeof info) == sizeof info ? (int)info.ssi_signo : 0;
+    return read(supervisor->signal_fd, &info, sizeof info) == sizeof info ? (int)info.ssi_signo : 0;
 }
 
 /* False: nobody but a person may start it again (KEEP-5). */
-static bool keeper_learn_end(int pid, char how_out[HOW_BYTES_MAX]) {
+static bool supervisor_learn_end(int pid, char how_out[HOW_BYTES_MAX]) {
     int status;
     if (waitpid(pid, &status, 0) != pid) { /* KEEP-3: not a child of ours */
         snprintf(how_out, HOW_BYTES_MAX, "ended");
@@ -71,71 +71,75 @@ static bool keeper_learn_end(int pid, char how_out[HOW_BYTES_MAX]) {
 }
 
 /* In the node's log (stderr), for who looks at the keeper (KEEP-1), and for who started it. */
-static void keeper_tell(const struct keeper *keeper, const char *text) {
-    file_lock_say(keeper->lock_fd, text);
-    say("%s %s", keeper->node.name, text);
-    printf("%s %s\n", keeper->node.name, text);
+static void supervisor_tell(const struct supervisor *supervisor, const char *text) {
+    file_lock_say(supervisor->lock_fd, text);
+    say("%s %s", supervisor->node.name, text);
+    printf("%s %s\n", supervisor->node.name, text);
     fflush(stdout);
 }
 
-static void keeper_count_end(struct keeper *keeper, uint64_t began_us) { /* KEEP-4 */
+static void supervisor_count_end(struct supervisor *supervisor, uint64_t began_us) { /* KEEP-4 */
     bool is_soon = clock_monotonic_us() < began_us + SOON_US;
-    keeper->end_count = is_soon ? keeper->end_count + 1 : 1;
-    keeper->pause_ms =
-        keeper->end_count == 1 ? PAUSE_MS_MIN : MIN(2 * keeper->pause_ms, PAUSE_MS_MAX);
+    supervisor->end_count = is_soon ? supervisor->end_count + 1 : 1;
+    supervisor->pause_ms =
+        supervisor->end_count == 1 ? PAUSE_MS_MIN : MIN(2 * supervisor->pause_ms, PAUSE_MS_MAX);
 }
 
-enum keeper_next { KEEPER_GOES_ON, KEEPER_IS_TOLD_TO_END, KEEPER_GIVES_UP };
+enum supervisor_next { SUPERVISOR_GOES_ON, SUPERVISOR_IS_TOLD_TO_END, SUPERVISOR_GIVES_UP };
 
-static enum keeper_next keeper_on_end(struct keeper *keeper, int pid, uint64_t began_us) {
+static enum supervisor_next supervisor_on_end(struct supervisor *supervisor, int pid,
+                                              uint64_t began_us) {
     char how[HOW_BYTES_MAX], count[40] = "", text[FILE_SAID_BYTES_MAX];
-    if (!keeper_learn_end(pid, how)) {
-        keeper_tell(keeper, "ended because its disk does not take what is written, and is not "
-                            "started again: look at the disk first");
-        return KEEPER_GIVES_UP;
+    if (!supervisor_learn_end(pid, how)) {
+        supervisor_tell(supervisor,
+                        "ended because its disk does not take what is written, and is not "
+                        "started again: look at the disk first");
+        return SUPERVISOR_GIVES_UP;
     }
-    keeper_count_end(keeper, began_us);
-    if (keeper->end_count > 1)
-        snprintf(count, sizeof count, ", %u times in a row", keeper->end_count);
+    supervisor_count_end(supervisor, began_us);
+    if (supervisor->end_count > 1)
+        snprintf(count, sizeof count, ", %u times in a row", supervisor->end_count);
     snprintf(text, sizeof text, "%s%s; it starts again after %.1f s", how, count,
-             keeper->pause_ms / 1000.0);
-    keeper_tell(keeper, text);
-    bool is_told = keeper_wait(keeper, -1, (int)keeper->pause_ms) != 0;
-    return is_told ? KEEPER_IS_TOLD_TO_END : KEEPER_GOES_ON;
+             supervisor->pause_ms / 1000.0);
+    supervisor_tell(supervisor, text);
+    bool is_told = supervisor_wait(supervisor, -1, (int)supervisor->pause_ms) != 0;
+    return is_told ? SUPERVISOR_IS_TOLD_TO_END : SUPERVISOR_GOES_ON;
 }
 
 /* One life of the daemon, and the pause behind it. */
-static enum keeper_next keeper_live(struct keeper *keeper, const struct inherited_ports *ports) {
+static enum supervisor_next supervisor_live(struct supervisor *supervisor,
+                                            const struct inherited_ports *ports) {
     uint64_t began_us = clock_monotonic_us();
-    int pid = plan_node_pid(&keeper->plan, &keeper->node); /* KEEP-3 */
-    if (pid == 0) pid = process_start(&keeper->plan, &keeper->node, ports);
+    int pid = deployment_node_pid(&supervisor->deployment, &supervisor->node); /* KEEP-3 */
+    if (pid == 0) pid = process_start(&supervisor->deployment, &supervisor->node, ports);
     if (ports->own >= 0) close(ports->own);
     if (ports->shared >= 0) close(ports->shared);
     int pid_fd = (int)syscall(SYS_pidfd_open, pid, 0);
-    int signal_number = pid_fd < 0 ? 0 : keeper_wait(keeper, pid_fd, -1);
+    int signal_number = pid_fd < 0 ? 0 : supervisor_wait(supervisor, pid_fd, -1);
     if (pid_fd >= 0) close(pid_fd);
-    if (signal_number == 0) return keeper_on_end(keeper, pid, began_us);
+    if (signal_number == 0) return supervisor_on_end(supervisor, pid, began_us);
     if (signal_number == SIGQUIT || !process_end(pid, SIGTERM, END_TIMEOUT_MS)) /* KEEP-2 */
         process_end(pid, SIGKILL, END_TIMEOUT_MS);
-    return KEEPER_IS_TOLD_TO_END;
+    return SUPERVISOR_IS_TOLD_TO_END;
 }
 
 /* The exit status. */
-static int keeper_run(struct keeper *keeper, struct inherited_ports ports) {
-    enum keeper_next next;
-    while ((next = keeper_live(keeper, &ports)) == KEEPER_GOES_ON) {
-        struct plan plan;
+static int supervisor_run(struct supervisor *supervisor, struct inherited_ports ports) {
+    enum supervisor_next next;
+    while ((next = supervisor_live(supervisor, &ports)) == SUPERVISOR_GOES_ON) {
+        struct deployment deployment;
         ports = (struct inherited_ports){-1, -1}; /* the first life had them */
-        if (plan_read(keeper->plan.directory, &plan) != STATUS_OK) continue;
-        plan.is_safe_mode = keeper->plan.is_safe_mode; /* it lasts as long as this keeper */
-        keeper->plan = plan; /* `tessera up --memory` may have changed it */
+        if (deployment_read(supervisor->deployment.directory, &deployment) != STATUS_OK) continue;
+        /* it lasts as long as this keeper */
+        deployment.is_safe_mode = supervisor->deployment.is_safe_mode;
+        supervisor->deployment = deployment; /* `tessera up --memory` may have changed it */
     }
-    if (next == KEEPER_GIVES_UP) return 1; /* what it said stays */
-    file_lock_say(keeper->lock_fd, "");
+    if (next == SUPERVISOR_GIVES_UP) return 1; /* what it said stays */
+    file_lock_say(supervisor->lock_fd, "");
     return 0;
 }
 
-static int keeper_signals(void) {
+static int supervisor_signals(void) {
     sigset_t set;
     sigemptyset(&set);
     sigaddset(&set, SIGTERM);
@@ -149,7 +153,7 @@ static int keeper_signals(void) {
 }
 
 int tool_keep(int argument_count, char **arguments) {
-    char path[PLAN_PATH_BYTES_MAX];
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
     uint64_t own = 0, shared = 0;
     int pid = 0;
     bool is_safe_mode = false;
@@ -165,36 +169,37 @@ int tool_keep(int argument_count, char **arguments) {
             {.name = "safe-mode", .kind = SETTING_FLAG, .value = &is_safe_mode},
         }};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
-    call.plan.is_safe_mode = is_safe_mode;
-    struct keeper keeper = {.plan = call.plan, .node = call.node};
-    plan_path(&keeper.plan, &keeper.node, "keeper", path);
-    enum status status = file_lock(path, &keeper.lock_fd, &pid); /* KEEP-1 */
+    call.deployment.is_safe_mode = is_safe_mode;
+    struct supervisor supervisor = {.deployment = call.deployment, .node = call.node};
+    deployment_path(&supervisor.deployment, &supervisor.node, "keeper", path);
+    enum status status = file_lock(path, &supervisor.lock_fd, &pid); /* KEEP-1 */
     if (status != STATUS_OK) {
         fprintf(stderr, "tessera: %s cannot be kept: %s\n", path,
                 status == STATUS_BUSY ? "it is kept already" : status_text(status));
         return 1;
     }
-    keeper.signal_fd = keeper_signals();
-    return keeper_run(&keeper, (struct inherited_ports){own == 0 ? -1 : (int)own,
-                                                        shared == 0 ? -1 : (int)shared});
+    supervisor.signal_fd = supervisor_signals();
+    return supervisor_run(&supervisor, (struct inherited_ports){own == 0 ? -1 : (int)own,
+                                                                shared == 0 ? -1 : (int)shared});
 }
 
 /* ---- the tool's side ---- */
 
-void keeper_look(const struct plan *plan, const struct plan_node *node,
-                 struct keeper_view *view_out) {
-    char path[PLAN_PATH_BYTES_MAX];
-    plan_path(plan, node, "keeper", path);
+void supervisor_look(const struct deployment *deployment, const struct deployment_node *node,
+                     struct supervisor_view *view_out) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, node, "keeper", path);
     view_out->pid = file_lock_look(path, view_out->words);
 }
 
-bool keeper_end(const struct plan *plan, const struct plan_node *node, enum keeper_end way) {
-    struct keeper_view view;
-    keeper_look(plan, node, &view);
-    bool is_kill = way == KEEPER_KILL_NODE;
-    if (view.pid != 0 && !process_end(view.pid, is_kill ? SIGQUIT : SIGTERM, KEEPER_TIMEOUT_MS))
+bool supervisor_end(const struct deployment *deployment, const struct deployment_node *node,
+                    enum supervisor_end way) {
+    struct supervisor_view view;
+    supervisor_look(deployment, node, &view);
+    bool is_kill = way == SUPERVISOR_KILL_NODE;
+    if (view.pid != 0 && !process_end(view.pid, is_kill ? SIGQUIT : SIGTERM, SUPERVISOR_TIMEOUT_MS))
         process_end(view.pid, SIGKILL, END_TIMEOUT_MS);
-    int pid = plan_node_pid(plan, node); /* of a node without keeper */
+    int pid = deployment_node_pid(deployment, node); /* of a node without keeper */
     if (pid == 0) return true;
     return (!is_kill && process_end(pid, SIGTERM, END_TIMEOUT_MS)) ||
            process_end(pid, SIGKILL, END_TIMEOUT_MS);

@@ -4,15 +4,16 @@
 
 #include "server/process/plan.h"
 
-struct keeper_view {
+struct supervisor_view {
     int pid;                         /* 0: there is none */
     char words[FILE_SAID_BYTES_MAX]; /* how the node ended last under it; empty: it never has */
 };
-void keeper_look(const struct plan *plan, const struct plan_node *node,
-                 struct keeper_view *view_out);
+void supervisor_look(const struct deployment *deployment, const struct deployment_node *node,
+                     struct supervisor_view *view_out);
 
 /* Ends the node, by its keeper if it has one, so that it stays down. False: it does not end. */
-enum keeper_end { KEEPER_END_NODE, KEEPER_KILL_NODE /* as a crash would */ };
-bool keeper_end(const struct plan *plan, const struct plan_node *node, enum keeper_end way);
+enum supervisor_end { SUPERVISOR_END_NODE, SUPERVISOR_KILL_NODE /* as a crash would */ };
+bool supervisor_end(const struct deployment *deployment, const struct deployment_node *node,
+                    enum supervisor_end way);
 
 #endif

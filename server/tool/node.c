@@ -13,9 +13,9 @@ static bool call_fail(struct node_call *call) {
     return false;
 }
 
-static bool call_read_plan(struct node_call *call, const char *directory) {
+static bool call_read_deployment(struct node_call *call, const char *directory) {
     if (!ownership_adopt(directory)) return call_fail(call);
-    switch ((int)plan_read(directory, &call->plan)) {
+    switch ((int)deployment_read(directory, &call->deployment)) {
     case STATUS_OK: return true;
     case STATUS_DENIED: return call_fail(call);
     case STATUS_NOT_FOUND:
@@ -38,24 +38,26 @@ bool tool_read_call(struct node_call *call, int argument_count, char **arguments
     uint32_t count = 1;
     for (uint32_t i = 0; i < CALL_OWN_MAX && call->own[i].name != NULL; i++)
         settings[count++] = call->own[i];
-    struct program program = {.name = call->name,
-                              .group = "node",
-                              .usage = call->usage,
-                              .settings = settings,
-                              .setting_count = count,
-                              .words = words,
-                              .word_count_max = call->takes == CALL_WITHOUT_NODE ? 0 : 1};
+    struct program_options program = {.name = call->name,
+                                      .group = "node",
+                                      .usage = call->usage,
+                                      .settings = settings,
+                                      .setting_count = count,
+                                      .words = words,
+                                      .word_count_max = call->takes == CALL_WITHOUT_NODE ? 0 : 1};
     enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
     call->exit_status = outcome == SETTING_SHOWN ? 0 : 1;
     if (outcome != SETTING_RUN) return false;
-    if (!call_read_plan(call, directory == NULL ? TOOL_DATA_DEFAULT : directory)) return false;
+    if (!call_read_deployment(call, directory == NULL ? TOOL_DATA_DEFAULT : directory))
+        return false;
     call->has_node = words[0] != NULL;
     if (call->takes == CALL_WITH_NODE && !call->has_node) {
         fprintf(stderr, "tessera: which node? see %s --help\n", call->name);
         return call_fail(call);
     }
-    if (call->has_node && !plan_find(&call->plan, words[0], &call->node)) {
-        fprintf(stderr, "tessera: there is no node %s in %s\n", words[0], call->plan.directory);
+    if (call->has_node && !deployment_find(&call->deployment, words[0], &call->node)) {
+        fprintf(stderr, "tessera: there is no node %s in %s\n", words[0],
+                call->deployment.directory);
         return call_fail(call);
     }
     return true;
@@ -63,17 +65,17 @@ bool tool_read_call(struct node_call *call, int argument_count, char **arguments
 
 /* ---- all nodes ---- */
 
-bool tool_end_all(const struct plan *plan) {
-    struct plan_node nodes[PLAN_NODES_MAX];
+bool tool_end_all(const struct deployment *deployment) {
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     bool all_ended = true;
-    for (uint32_t i = plan_nodes(plan, nodes); i-- > 0;) {
-        struct keeper_view keeper;
-        int pid = plan_node_pid(plan, &nodes[i]);
-        keeper_look(plan, &nodes[i], &keeper);
-        if (pid == 0 && keeper.pid == 0) continue;
-        printf("  ending %s (%d)\n", nodes[i].name, pid != 0 ? pid : keeper.pid);
+    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;) {
+        struct supervisor_view supervisor;
+        int pid = deployment_node_pid(deployment, &nodes[i]);
+        supervisor_look(deployment, &nodes[i], &supervisor);
+        if (pid == 0 && supervisor.pid == 0) continue;
+        printf("  ending %s (%d)\n", nodes[i].name, pid != 0 ? pid : supervisor.pid);
         fflush(stdout);
-        all_ended &= keeper_end(plan, &nodes[i], KEEPER_END_NODE);
+        all_ended &= supervisor_end(deployment, &nodes[i], SUPERVISOR_END_NODE);
     }
     return all_ended;
 }
@@ -84,22 +86,23 @@ int tool_down(int argument_count, char **arguments) {
                                       "Its data stays; `tessera up` starts from it.",
                              .takes = CALL_WITHOUT_NODE};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
-    if (!tool_end_all(&call.plan)) {
+    if (!tool_end_all(&call.deployment)) {
         fprintf(stderr, "tessera: not every daemon ended\n");
         return 1;
     }
-    printf("the cluster in %s is down\n", call.plan.directory);
+    printf("the cluster in %s is down\n", call.deployment.directory);
     return 0;
 }
 
 /* ---- one node ---- */
 
-static int node_end(const struct node_call *call, int pid, enum keeper_end way) {
-    if (!keeper_end(&call->plan, &call->node, way)) {
+static int node_end(const struct node_call *call, int pid, enum supervisor_end way) {
+    if (!supervisor_end(&call->deployment, &call->node, way)) {
         fprintf(stderr, "tessera: %s (%d) does not end\n", call->node.name, pid);
         return 1;
     }
-    printf("%s (%d) is %s\n", call->node.name, pid, way == KEEPER_KILL_NODE ? "killed" : "stopped");
+    printf("%s (%d) is %s\n", call->node.name, pid,
+           way == SUPERVISOR_KILL_NODE ? "killed" : "stopped");
     return 0;
 }
 
@@ -113,16 +116,16 @@ static int node_signal(const struct node_call *call, int pid, int number, const 
 }
 
 static int node_do(const struct node_call *call, const char *command) {
-    struct keeper_view keeper;
-    int pid = plan_node_pid(&call->plan, &call->node);
-    keeper_look(&call->plan, &call->node, &keeper);
+    struct supervisor_view supervisor;
+    int pid = deployment_node_pid(&call->deployment, &call->node);
+    supervisor_look(&call->deployment, &call->node, &supervisor);
     bool is_end = strcmp(command, "stop") == 0 || strcmp(command, "kill") == 0;
-    if (pid == 0 && (!is_end || keeper.pid == 0)) {
+    if (pid == 0 && (!is_end || supervisor.pid == 0)) {
         fprintf(stderr, "tessera: %s is not running\n", call->node.name);
         return 1;
     }
-    if (strcmp(command, "stop") == 0) return node_end(call, pid, KEEPER_END_NODE);
-    if (strcmp(command, "kill") == 0) return node_end(call, pid, KEEPER_KILL_NODE);
+    if (strcmp(command, "stop") == 0) return node_end(call, pid, SUPERVISOR_END_NODE);
+    if (strcmp(command, "kill") == 0) return node_end(call, pid, SUPERVISOR_KILL_NODE);
     if (strcmp(command, "pause") == 0) return node_signal(call, pid, SIGSTOP, "paused");
     if (strcmp(command, "resume") == 0) return node_signal(call, pid, SIGCONT, "going on");
     printf("%d\n", pid);

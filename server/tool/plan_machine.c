@@ -138,7 +138,7 @@ struct plan_call {
     bool binds, gave_bind;
 };
 
-static void plan_settings(struct plan_call *call, struct setting rows_out[SETTING_COUNT]) {
+static void deployment_settings(struct plan_call *call, struct setting rows_out[SETTING_COUNT]) {
     const struct setting rows[SETTING_COUNT] = {
         {.name = "topology",
          .kind = SETTING_TEXT,
@@ -177,7 +177,7 @@ static void plan_settings(struct plan_call *call, struct setting rows_out[SETTIN
          .kind = SETTING_NUMBER,
          .value = &call->wish.sql,
          .least = 1,
-         .greatest = PLAN_SQL_MAX,
+         .greatest = DEPLOYMENT_SQL_MAX,
          .what = "N",
          .help = "SQL daemons"},
         {.name = "bind",
@@ -194,12 +194,12 @@ int tool_plan(int argument_count, char **arguments) {
     struct plan_call call = {0};
     struct topology topology;
     struct layout layout;
-    plan_settings(&call, settings);
-    struct program program = {.name = "tessera plan",
-                              .group = "up",
-                              .usage = usage,
-                              .settings = settings,
-                              .setting_count = SETTING_COUNT};
+    deployment_settings(&call, settings);
+    struct program_options program = {.name = "tessera plan",
+                                      .group = "up",
+                                      .usage = usage,
+                                      .settings = settings,
+                                      .setting_count = SETTING_COUNT};
     enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
     if (outcome != SETTING_RUN) return outcome == SETTING_SHOWN ? 0 : 1;
     if (call.gave_bind) call.wish.binding = call.binds ? LAYOUT_BIND : LAYOUT_BIND_NOT;

@@ -33,11 +33,12 @@ struct setting tool_safe_mode_setting(bool *value) {
         .help = "(re)start the SQL daemons without events and persisted variables, for repairs"};
 }
 
-void tool_say_safe_mode(const struct plan *plan) {
-    struct plan_node nodes[PLAN_NODES_MAX];
-    uint32_t node_count = plan_nodes(plan, nodes), safe_count = 0;
+void tool_say_safe_mode(const struct deployment *deployment) {
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    uint32_t node_count = deployment_nodes(deployment, nodes), safe_count = 0;
     for (uint32_t i = 0; i < node_count; i++) {
-        if (nodes[i].role != ROLE_SQL || !process_is_in_safe_mode(plan_node_pid(plan, &nodes[i])))
+        if (nodes[i].role != ROLE_SQL ||
+            !process_is_in_safe_mode(deployment_node_pid(deployment, &nodes[i])))
             continue;
         printf("%s%s", safe_count++ == 0 ? "note: in safe mode: " : ", ", nodes[i].name);
     }
@@ -47,35 +48,39 @@ void tool_say_safe_mode(const struct plan *plan) {
            "      Then run `tessera down` and `tessera up` to leave safe mode.\n");
 }
 
-static void end_unless_in_safe_mode(const struct plan *plan, const struct plan_node *node) {
-    struct keeper_view keeper;
-    keeper_look(plan, node, &keeper);
-    int pid = plan_node_pid(plan, node);
-    if (pid == 0) pid = keeper.pid;
+static void end_unless_in_safe_mode(const struct deployment *deployment,
+                                    const struct deployment_node *node) {
+    struct supervisor_view supervisor;
+    supervisor_look(deployment, node, &supervisor);
+    int pid = deployment_node_pid(deployment, node);
+    if (pid == 0) pid = supervisor.pid;
     if (pid == 0 || process_is_in_safe_mode(pid)) return;
     printf("  ending %s (%d), to start it in safe mode\n", node->name, pid);
     fflush(stdout);
-    keeper_end(plan, node, KEEPER_END_NODE);
+    supervisor_end(deployment, node, SUPERVISOR_END_NODE);
 }
 
 /* ---- starting ---- */
 
-enum start_need start_need(const struct plan *plan, const struct plan_node *node) {
-    struct keeper_view keeper;
-    if (plan->is_safe_mode && node->role == ROLE_SQL) end_unless_in_safe_mode(plan, node);
-    keeper_look(plan, node, &keeper);
-    if (plan_node_pid(plan, node) != 0) return keeper.pid == 0 ? START_KEEPER : START_NOTHING;
-    if (keeper.pid != 0 && keeper.words[0] == '\0') return START_NOTHING; /* START-1 */
-    if (keeper.pid != 0) keeper_end(plan, node, KEEPER_END_NODE);
+enum start_need start_need(const struct deployment *deployment,
+                           const struct deployment_node *node) {
+    struct supervisor_view supervisor;
+    if (deployment->is_safe_mode && node->role == ROLE_SQL)
+        end_unless_in_safe_mode(deployment, node);
+    supervisor_look(deployment, node, &supervisor);
+    if (deployment_node_pid(deployment, node) != 0)
+        return supervisor.pid == 0 ? START_SUPERVISOR : START_NOTHING;
+    if (supervisor.pid != 0 && supervisor.words[0] == '\0') return START_NOTHING; /* START-1 */
+    if (supervisor.pid != 0) supervisor_end(deployment, node, SUPERVISOR_END_NODE);
     return START_NODE;
 }
 
-bool start_begin(const struct plan *plan, struct start *start, enum start_need need,
+bool start_begin(const struct deployment *deployment, struct start *start, enum start_need need,
                  const struct inherited *inherited) {
-    start->was_running = need == START_KEEPER;
+    start->was_running = need == START_SUPERVISOR;
     if (need == START_NOTHING) return true;
-    int pid = process_start_keeper(plan, &start->node, inherited);
-    start->keeper_pid = MAX(pid, 0);
+    int pid = process_start_supervisor(deployment, &start->node, inherited);
+    start->supervisor_pid = MAX(pid, 0);
     return pid >= 0;
 }
 
@@ -92,24 +97,24 @@ void starts_hold_signals(void) {
 }
 
 /* START_LATE: nothing is known yet. */
-static enum start_outcome start_look(const struct plan *plan, struct start *start) {
-    struct keeper_view keeper;
-    start->serves = start->serves || plan_node_serves(plan, &start->node);
+static enum start_outcome start_look(const struct deployment *deployment, struct start *start) {
+    struct supervisor_view supervisor;
+    start->serves = start->serves || deployment_node_serves(deployment, &start->node);
     if (start->serves) return START_SERVES;
-    bool is_ours = start->keeper_pid != 0 && waitpid(start->keeper_pid, NULL, WNOHANG) == 0;
-    if (!is_ours) start->keeper_pid = 0; /* START-1 */
-    keeper_look(plan, &start->node, &keeper);
-    bool has_ended = keeper.words[0] != '\0' && keeper.pid == start->keeper_pid;
+    bool is_ours = start->supervisor_pid != 0 && waitpid(start->supervisor_pid, NULL, WNOHANG) == 0;
+    if (!is_ours) start->supervisor_pid = 0; /* START-1 */
+    supervisor_look(deployment, &start->node, &supervisor);
+    bool has_ended = supervisor.words[0] != '\0' && supervisor.pid == start->supervisor_pid;
     if (is_ours) return has_ended && !start->was_running ? START_ENDED : START_LATE; /* START-2 */
-    bool is_there = keeper.pid != 0 || plan_node_pid(plan, &start->node) != 0;
+    bool is_there = supervisor.pid != 0 || deployment_node_pid(deployment, &start->node) != 0;
     return is_there ? START_LATE : START_ENDED;
 }
 
-static enum start_outcome starts_look(const struct plan *plan, struct start *starts, uint32_t count,
-                                      const struct start **failed_out) {
+static enum start_outcome starts_look(const struct deployment *deployment, struct start *starts,
+                                      uint32_t count, const struct start **failed_out) {
     enum start_outcome outcome = START_SERVES;
     for (uint32_t i = 0; i < count; i++) {
-        enum start_outcome one = start_look(plan, &starts[i]);
+        enum start_outcome one = start_look(deployment, &starts[i]);
         if (one == START_SERVES) continue;
         *failed_out = &starts[i];
         if (one == START_ENDED) return one;
@@ -118,26 +123,26 @@ static enum start_outcome starts_look(const struct plan *plan, struct start *sta
     return outcome;
 }
 
-enum start_outcome starts_await(const struct plan *plan, struct start *starts, uint32_t count,
-                                const struct start **failed_out) {
+enum start_outcome starts_await(const struct deployment *deployment, struct start *starts,
+                                uint32_t count, const struct start **failed_out) {
     const struct timespec pause = {.tv_nsec = LOOK_NS};
     uint64_t began_us = clock_monotonic_us(), say_at_us = began_us + QUIET_US, said = 0;
     sigset_t set;
     signals_of_people(&set);
     for (;;) {
-        enum start_outcome outcome = starts_look(plan, starts, count, failed_out);
+        enum start_outcome outcome = starts_look(deployment, starts, count, failed_out);
         uint64_t now_us = clock_monotonic_us();
         if (outcome != START_LATE || now_us >= began_us + TIMEOUT_US) return outcome;
         if (now_us >= say_at_us) {
-            tool_say_reasons(plan, &said);
+            tool_say_reasons(deployment, &said);
             say_at_us = now_us + QUIET_US;
         }
         if (sigtimedwait(&set, NULL, &pause) > 0) return START_INTERRUPTED;
     }
 }
 
-void starts_undo(const struct plan *plan, const struct start *starts, uint32_t count) {
+void starts_undo(const struct deployment *deployment, const struct start *starts, uint32_t count) {
     for (uint32_t i = count; i-- > 0;)
-        if (starts[i].keeper_pid != 0 && !starts[i].was_running)
-            keeper_end(plan, &starts[i].node, KEEPER_KILL_NODE);
+        if (starts[i].supervisor_pid != 0 && !starts[i].was_running)
+            supervisor_end(deployment, &starts[i].node, SUPERVISOR_KILL_NODE);
 }

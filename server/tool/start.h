@@ -6,17 +6,17 @@
 #include "server/process/process.h"
 
 struct start {
-    struct plan_node node;
-    int keeper_pid;   /* a child of ours; 0: somebody else has it started */
-    bool was_running; /* it lacked a keeper, nothing else */
+    struct deployment_node node;
+    int supervisor_pid; /* a child of ours; 0: somebody else has it started */
+    bool was_running;   /* it lacked a keeper, nothing else */
     bool serves;
 };
 
 /* Whether it runs, or will in a moment. A node that pauses because it ended gives its pause up. */
-enum start_need { START_NOTHING, START_KEEPER, START_NODE };
-enum start_need start_need(const struct plan *plan, const struct plan_node *node);
+enum start_need { START_NOTHING, START_SUPERVISOR, START_NODE };
+enum start_need start_need(const struct deployment *deployment, const struct deployment_node *node);
 /* Starts what start_need said. False: it cannot be; a message was printed. */
-bool start_begin(const struct plan *plan, struct start *start, enum start_need need,
+bool start_begin(const struct deployment *deployment, struct start *start, enum start_need need,
                  const struct inherited *inherited);
 
 /* Ctrl-C and SIGTERM are seen by starts_await alone from now on. */
@@ -28,9 +28,9 @@ enum start_outcome {
     START_INTERRUPTED, /* by Ctrl-C or SIGTERM */
 };
 /* Says meanwhile for whom they wait. */
-enum start_outcome starts_await(const struct plan *plan, struct start *starts, uint32_t count,
-                                const struct start **failed_out);
+enum start_outcome starts_await(const struct deployment *deployment, struct start *starts,
+                                uint32_t count, const struct start **failed_out);
 /* Ends those that start_begin started. */
-void starts_undo(const struct plan *plan, const struct start *starts, uint32_t count);
+void starts_undo(const struct deployment *deployment, const struct start *starts, uint32_t count);
 
 #endif

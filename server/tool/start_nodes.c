@@ -12,8 +12,8 @@
 
 /* Nodes that are to serve; those that failed are taken out. */
 struct tool_start {
-    struct plan plan;
-    struct start starts[PLAN_NODES_MAX];
+    struct deployment deployment;
+    struct start starts[DEPLOYMENT_NODES_MAX];
     uint32_t count;
     bool has_failed;
 };
@@ -25,34 +25,35 @@ static void start_drop(struct tool_start *all, const struct start *failed) {
     all->has_failed = true;
 }
 
-static void start_add(struct tool_start *all, const struct plan_node *node) {
+static void start_add(struct tool_start *all, const struct deployment_node *node) {
     struct start *start = &all->starts[all->count++];
     const struct inherited inherited = {{-1, -1}, PROCESS_SILENT};
     *start = (struct start){.node = *node};
-    enum start_need need = start_need(&all->plan, node);
-    if (need == START_NOTHING && plan_node_serves(&all->plan, node)) {
-        printf("%s is running already (%d)\n", node->name, plan_node_pid(&all->plan, node));
+    enum start_need need = start_need(&all->deployment, node);
+    if (need == START_NOTHING && deployment_node_serves(&all->deployment, node)) {
+        printf("%s is running already (%d)\n", node->name,
+               deployment_node_pid(&all->deployment, node));
         all->count--;
-    } else if (!start_begin(&all->plan, start, need, &inherited)) {
+    } else if (!start_begin(&all->deployment, start, need, &inherited)) {
         start_drop(all, start);
     }
 }
 
 static void start_report_failure(const struct tool_start *all, const struct start *failed) {
     fprintf(stderr, "tessera: %s ended before it served\n", failed->node.name);
-    process_show_log(&all->plan, &failed->node);
-    starts_undo(&all->plan, failed, 1);
+    process_show_log(&all->deployment, &failed->node);
+    starts_undo(&all->deployment, failed, 1);
 }
 
 /* The exit status. */
 static int starts_finish(struct tool_start *all) {
     for (;;) {
         const struct start *failed = NULL;
-        switch (starts_await(&all->plan, all->starts, all->count, &failed)) {
+        switch (starts_await(&all->deployment, all->starts, all->count, &failed)) {
         case START_SERVES:
             for (uint32_t i = 0; i < all->count; i++)
                 printf("%s serves (%d)\n", all->starts[i].node.name,
-                       plan_node_pid(&all->plan, &all->starts[i].node));
+                       deployment_node_pid(&all->deployment, &all->starts[i].node));
             return all->has_failed ? 1 : 0;
         case START_ENDED:
             start_report_failure(all, failed);
@@ -62,24 +63,24 @@ static int starts_finish(struct tool_start *all) {
             fprintf(stderr, "tessera: %s runs and does not serve yet; see tessera status\n",
                     failed->node.name);
             return 1;
-        case START_INTERRUPTED: starts_undo(&all->plan, all->starts, all->count); return 1;
+        case START_INTERRUPTED: starts_undo(&all->deployment, all->starts, all->count); return 1;
         }
         UNREACHABLE();
     }
 }
 
 /* Starts one node, or all if `node` is NULL. Returns the exit status. */
-static int start_nodes(const struct plan *plan, const struct plan_node *node) {
-    struct plan_node nodes[PLAN_NODES_MAX];
+static int start_nodes(const struct deployment *deployment, const struct deployment_node *node) {
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     struct tool_start *all = calloc(1, sizeof *all);
     if (all == NULL) die("no memory");
-    all->plan = *plan;
-    uint32_t count = node != NULL ? 1 : plan_nodes(plan, nodes);
+    all->deployment = *deployment;
+    uint32_t count = node != NULL ? 1 : deployment_nodes(deployment, nodes);
     if (node != NULL) nodes[0] = *node;
     starts_hold_signals();
     for (uint32_t i = 0; i < count; i++) start_add(all, &nodes[i]);
     int exit_status = starts_finish(all);
-    tool_say_safe_mode(&all->plan);
+    tool_say_safe_mode(&all->deployment);
     free(all);
     return exit_status;
 }
@@ -94,15 +95,15 @@ int tool_start(int argument_count, char **arguments) {
         .takes = CALL_WITH_ANY_NODE,
         .own = {tool_safe_mode_setting(&is_safe_mode)}};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
-    if (!plan_check_for_start(&call.plan)) return 1;
-    call.plan.is_safe_mode = is_safe_mode;
-    return start_nodes(&call.plan, call.has_node ? &call.node : NULL);
+    if (!deployment_check_for_start(&call.deployment)) return 1;
+    call.deployment.is_safe_mode = is_safe_mode;
+    return start_nodes(&call.deployment, call.has_node ? &call.node : NULL);
 }
 
 /* Prints the password only if the daemon has removed the file, which it does after the change. */
-static int reset_root(const struct plan *plan, const struct plan_node *node) {
-    char path[PLAN_PATH_BYTES_MAX], socket_path[PLAN_PATH_BYTES_MAX];
-    plan_path(plan, node, SECRET_ROOT_PASSWORD_FILE, path);
+static int reset_root(const struct deployment *deployment, const struct deployment_node *node) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX], socket_path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, node, SECRET_ROOT_PASSWORD_FILE, path);
     (void)unlink(path); /* An interrupted call may have left it. */
     enum status status = secret_make(path);
     if (status != STATUS_OK) {
@@ -112,15 +113,15 @@ static int reset_root(const struct plan *plan, const struct plan_node *node) {
     struct slice password = secret_read(path);
     starts_hold_signals();
     printf("  restarting %s, which resets the account\n", node->name);
-    keeper_end(plan, node, KEEPER_END_NODE);
-    int exit_status = start_nodes(plan, NULL);
+    supervisor_end(deployment, node, SUPERVISOR_END_NODE);
+    int exit_status = start_nodes(deployment, NULL);
     if (file_exists(path)) {
         (void)unlink(path);
         fprintf(stderr,
                 "tessera: the reset did not finish. Run it again when the cluster serves\n");
         exit_status = 1;
     } else {
-        plan_socket(plan, node, "mysql.sock", socket_path);
+        deployment_socket(deployment, node, "mysql.sock", socket_path);
         printf("the new password of root@localhost is %.*s\n"
                "log in with: mysql --socket=%s --user=root --password\n",
                (int)password.size, (const char *)password.data, socket_path);
@@ -138,10 +139,12 @@ int tool_reset_root(int argument_count, char **arguments) {
                  "necessary. The command restarts sql1, and starts all nodes that are down.",
         .takes = CALL_WITHOUT_NODE,
         .own = {tool_safe_mode_setting(&is_safe_mode)}};
-    struct plan_node node;
+    struct deployment_node node;
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
-    if (!plan_check_for_start(&call.plan) || !plan_find(&call.plan, "sql1", &node)) return 1;
-    call.plan.is_safe_mode =
-        is_safe_mode || process_is_in_safe_mode(plan_node_pid(&call.plan, &node));
-    return reset_root(&call.plan, &node);
+    if (!deployment_check_for_start(&call.deployment) ||
+        !deployment_find(&call.deployment, "sql1", &node))
+        return 1;
+    call.deployment.is_safe_mode =
+        is_safe_mode || process_is_in_safe_mode(deployment_node_pid(&call.deployment, &node));
+    return reset_root(&call.deployment, &node);
 }

@@ -15,29 +15,30 @@
 #include "server/tool/keep.h"
 #include "server/tool/tool.h"
 
-enum { ASK_TIMEOUT_MS = 1000, NOTE_BYTES_MAX = 400 };
+enum { STATUS_TIMEOUT_MS = 1000, NOTE_BYTES_MAX = 400 };
 
 struct node_state {
-    struct plan_node node;
+    struct deployment_node node;
     int pid;
     const char *state;
     struct slice told;    /* its answer; empty: none */
     const char *mismatch; /* Why the daemon and this tool cannot talk, or NULL. */
-    struct keeper_view keeper;
-    char address[PLAN_PATH_BYTES_MAX];
+    struct supervisor_view supervisor;
+    char address[DEPLOYMENT_PATH_BYTES_MAX];
     char note[NOTE_BYTES_MAX]; /* what a person should know; empty: nothing */
 };
 
 struct status_report {
-    struct plan plan;
-    struct node_state nodes[PLAN_NODES_MAX];
+    struct deployment deployment;
+    struct node_state nodes[DEPLOYMENT_NODES_MAX];
     uint32_t count;
     struct slice shards; /* of the newest configuration: text between the brackets */
 };
 
 /* Number of the node that holds rows: inside an embedded process it is a node of its own. */
-static uint16_t storing_node(const struct status_report *report, const struct plan_node *node) {
-    return report->plan.is_embedded ? NODE_STORAGE_FIRST : node->node;
+static uint16_t storing_node(const struct status_report *report,
+                             const struct deployment_node *node) {
+    return report->deployment.is_embedded ? NODE_STORAGE_FIRST : node->node;
 }
 
 static bool list_has(struct slice list, uint64_t number) {
@@ -56,7 +57,7 @@ static uint32_t shards_in_sync(const struct status_report *report, uint16_t node
 }
 
 static const char *state_of(const struct status_report *report, const struct node_state *node) {
-    if (node->pid == 0) return node->keeper.pid == 0 ? "down" : "ended";
+    if (node->pid == 0) return node->supervisor.pid == 0 ? "down" : "ended";
     if (process_is_paused(node->pid)) return "paused";
     if (node->told.size == 0) return "silent";
     if (node->node.role == ROLE_STORAGE)
@@ -73,22 +74,22 @@ static const char *mismatch_of(enum status status) {
 }
 
 static void node_look(struct status_report *report, struct node_state *node) {
-    char path[PLAN_PATH_BYTES_MAX];
-    const struct plan *plan = &report->plan;
-    node->pid = plan_node_pid(plan, &node->node);
-    keeper_look(plan, &node->node, &node->keeper);
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    const struct deployment *deployment = &report->deployment;
+    node->pid = deployment_node_pid(deployment, &node->node);
+    supervisor_look(deployment, &node->node, &node->supervisor);
     if (node->node.role == ROLE_SQL) {
         snprintf(node->address, sizeof node->address, "127.0.0.1:%lu",
                  (unsigned long)node->node.port);
     } else {
-        plan_socket(plan, &node->node, "peer.sock", path);
+        deployment_socket(deployment, &node->node, "peer.sock", path);
         snprintf(node->address, sizeof node->address, "unix:%.500s", path);
     }
     if (node->pid == 0 || process_is_paused(node->pid)) return;
-    enum status status = ask_state(plan, &node->node, ASK_TIMEOUT_MS, &node->told);
+    enum status status = request_state(deployment, &node->node, STATUS_TIMEOUT_MS, &node->told);
     if (status == STATUS_OK) return;
     node->told = SLICE_EMPTY;
-    if (plan_node_serves(plan, &node->node)) node->mismatch = mismatch_of(status);
+    if (deployment_node_serves(deployment, &node->node)) node->mismatch = mismatch_of(status);
 }
 
 /* ---- notes ---- */
@@ -108,7 +109,8 @@ static struct node_state *report_find(struct status_report *report, uint64_t num
 
 /* Why a storage node does not serve yet. */
 struct storage_wait {
-    bool is_awaited[PLAN_NODES_MAX]; /* down, with the newest rows of a shard that nobody leads */
+    /* down, with the newest rows of a shard that nobody leads */
+    bool is_awaited[DEPLOYMENT_NODES_MAX];
     const struct node_state *leader; /* of a shard that somebody leads; NULL: there is none */
 };
 
@@ -161,7 +163,7 @@ static void note_of_waiting(struct status_report *report, struct node_state *nod
         node_note(node, "cannot join meta1");
     else if (node->node.role == ROLE_STORAGE)
         note_of_storage(report, node);
-    else if (node->node.role == ROLE_SQL && !report->plan.is_embedded)
+    else if (node->node.role == ROLE_SQL && !report->deployment.is_embedded)
         node_note(node, "waits until every row has a storage daemon that serves it");
     else
         node_note(node, "is starting");
@@ -174,23 +176,23 @@ static bool is_undecided(const struct node_state *node) {
 
 static void report_note(struct status_report *report, struct node_state *node) {
     bool is_up = node->pid != 0;
-    if (!is_up && node->keeper.words[0] != '\0')
-        node_note(node, "%s", node->keeper.words);
+    if (!is_up && node->supervisor.words[0] != '\0')
+        node_note(node, "%s", node->supervisor.words);
     else if (node->mismatch != NULL)
         node_note(node, "%s. Run `tessera down`, then `tessera up`", node->mismatch);
     else if (is_up && !process_is_paused(node->pid) &&
-             !plan_node_serves(&report->plan, &node->node))
+             !deployment_node_serves(&report->deployment, &node->node))
         note_of_waiting(report, node);
     else if (is_up && is_undecided(node))
         node_note(node, "decides nothing, because its disk is full");
-    else if (is_up && node->keeper.pid == 0)
+    else if (is_up && node->supervisor.pid == 0)
         node_note(node, "is not started again if it ends; `tessera start` changes that");
 }
 
 static void report_take(struct status_report *report) {
-    struct plan_node nodes[PLAN_NODES_MAX];
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     uint64_t newest = 0;
-    report->count = plan_nodes(&report->plan, nodes);
+    report->count = deployment_nodes(&report->deployment, nodes);
     for (uint32_t i = 0; i < report->count; i++) {
         struct node_state *node = &report->nodes[i];
         node->node = nodes[i];
@@ -212,10 +214,10 @@ static void report_free(struct status_report *report) {
     free(report);
 }
 
-static struct status_report *report_open(const struct plan *plan) {
+static struct status_report *report_open(const struct deployment *deployment) {
     struct status_report *report = calloc(1, sizeof *report);
     if (report == NULL) die("no memory");
-    report->plan = *plan;
+    report->deployment = *deployment;
     report_take(report);
     return report;
 }
@@ -229,15 +231,15 @@ static size_t notes_print(const struct status_report *report, char *out, size_t 
         if (report->nodes[i].note[0] != '\0')
             used += (size_t)snprintf(out + used, size - used, "%s %s\n", report->nodes[i].node.name,
                                      report->nodes[i].note);
-    if (used < size && file_disk_is_full(report->plan.directory))
+    if (used < size && file_disk_is_full(report->deployment.directory))
         used += (size_t)snprintf(out + used, size - used, "the disk of %s is full\n",
-                                 report->plan.directory);
+                                 report->deployment.directory);
     return MIN(used, size - 1);
 }
 
-void tool_say_reasons(const struct plan *plan, uint64_t *said_io) {
+void tool_say_reasons(const struct deployment *deployment, uint64_t *said_io) {
     char notes[4096];
-    struct status_report *report = report_open(plan);
+    struct status_report *report = report_open(deployment);
     uint64_t hash = hash_bytes(slice_of(notes, notes_print(report, notes, sizeof notes)));
     report_free(report);
     if (hash == *said_io) return;
@@ -272,7 +274,7 @@ static void replicas_print(const struct status_report *report, uint16_t node, en
     size_t used = 0;
     out[0] = '\0';
     for (uint32_t i = 0; i < report->count && used < size; i++) {
-        const struct plan_node *other = &report->nodes[i].node;
+        const struct deployment_node *other = &report->nodes[i].node;
         struct slice shard, rest = report->shards;
         bool is_replica = false;
         while (!is_replica && json_next(&rest, &shard))
@@ -322,23 +324,24 @@ static void report_print(const struct status_report *report) {
         shards_print(report, number, LIST_TEXT, shards, sizeof shards);
         replicas_print(report, number, LIST_TEXT, replicas, sizeof replicas);
         printf("%-8s %-9s %-8s %-9s %-12s %-16s %s%s%s\n", node->node.name,
-               plan_role_name(&report->plan, &node->node), pid, node->state,
+               deployment_role_name(&report->deployment, &node->node), pid, node->state,
                shards[0] == '\0' ? "-" : shards, replicas[0] == '\0' ? "-" : replicas,
                node->address, node->node.host[0] == '\0' ? "" : " on ", node->node.host);
     }
-    if (report->plan.port != 0)
-        printf("\nclients of all SQL daemons: 127.0.0.1:%lu\n", (unsigned long)report->plan.port);
+    if (report->deployment.port != 0)
+        printf("\nclients of all SQL daemons: 127.0.0.1:%lu\n",
+               (unsigned long)report->deployment.port);
     if (notes_print(report, notes, sizeof notes) > 0) printf("\n%s", notes);
     waits_print(report);
-    if (!report->plan.is_embedded)
+    if (!report->deployment.is_embedded)
         printf("\nnote: one meta daemon over SQLite; there is no redundancy for it\n");
 }
 
 static void report_print_json(const struct status_report *report) {
     char shards[512], replicas[512];
-    const struct plan *plan = &report->plan;
-    printf("{\"data\":\"%s\",\"clients\":\"127.0.0.1:%lu\",\"nodes\":[", plan->directory,
-           (unsigned long)(plan->port != 0 ? plan->port : plan->ports[0]));
+    const struct deployment *deployment = &report->deployment;
+    printf("{\"data\":\"%s\",\"clients\":\"127.0.0.1:%lu\",\"nodes\":[", deployment->directory,
+           (unsigned long)(deployment->port != 0 ? deployment->port : deployment->ports[0]));
     for (uint32_t i = 0; i < report->count; i++) {
         const struct node_state *node = &report->nodes[i];
         uint16_t number = storing_node(report, &node->node);
@@ -348,8 +351,9 @@ static void report_print_json(const struct status_report *report) {
             "%s\n{\"name\":\"%s\",\"host\":\"%s\",\"role\":\"%s\",\"pid\":%d,\"address\":\"%s\","
             "\"state\":\"%s\",\"shards\":[%s],\"in_sync\":[%s],\"note\":\"%s\",\"detail\":{%.*s}}",
             i == 0 ? "" : ",", node->node.name, node->node.host,
-            plan_role_name(&report->plan, &node->node), node->pid, node->address, node->state,
-            shards, replicas, node->note, (int)node->told.size, (const char *)node->told.data);
+            deployment_role_name(&report->deployment, &node->node), node->pid, node->address,
+            node->state, shards, replicas, node->note, (int)node->told.size,
+            (const char *)node->told.data);
     }
     printf("]}\n");
 }
@@ -364,12 +368,12 @@ int tool_status(int argument_count, char **arguments) {
         .own = {
             {.name = "json", .kind = SETTING_FLAG, .value = &wants_json, .help = "for programs"}}};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
-    struct status_report *report = report_open(&call.plan);
+    struct status_report *report = report_open(&call.deployment);
     if (wants_json)
         report_print_json(report);
     else
         report_print(report);
-    if (!wants_json) tool_say_safe_mode(&call.plan);
+    if (!wants_json) tool_say_safe_mode(&call.deployment);
     report_free(report);
     return 0;
 }

@@ -28,8 +28,8 @@ struct node_call {
     enum { CALL_WITHOUT_NODE, CALL_WITH_ANY_NODE, CALL_WITH_NODE } takes;
     struct setting own[CALL_OWN_MAX]; /* more options; without a name: none */
     /* What was read. */
-    struct plan plan;
-    struct plan_node node;
+    struct deployment deployment;
+    struct deployment_node node;
     bool has_node;
     int exit_status;
 };
@@ -43,11 +43,11 @@ bool tool_make_layout(const struct topology *topology, const struct layout_wish 
 /* The option --safe-mode of `up` and `start`. */
 struct setting tool_safe_mode_setting(bool *value);
 /* Tells which SQL daemons run in safe mode, if any do, and how to leave it. */
-void tool_say_safe_mode(const struct plan *plan);
+void tool_say_safe_mode(const struct deployment *deployment);
 
 /* All nodes that run, in the reverse order of their start; progress to stdout. */
-bool tool_end_all(const struct plan *plan);
+bool tool_end_all(const struct deployment *deployment);
 /* Prints why nodes do not serve, unless that is what it said last; *said_io is 0 at first. */
-void tool_say_reasons(const struct plan *plan, uint64_t *said_io);
+void tool_say_reasons(const struct deployment *deployment, uint64_t *said_io);
 
 #endif

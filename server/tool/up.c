@@ -36,21 +36,21 @@ static const char usage[] =
 
 #define UP_LOCK "up.lock"
 
-enum { OWN_SETTING_COUNT = 4, COUNT_SETTING_COUNT = 6, PLAN_SETTING_COUNT = 5 };
+enum { OWN_SETTING_COUNT = 4, COUNT_SETTING_COUNT = 6, DEPLOYMENT_SETTING_COUNT = 5 };
 enum { PORT_DEFAULT = 3306 };
-enum { UP_SETTING_COUNT = OWN_SETTING_COUNT + COUNT_SETTING_COUNT + PLAN_SETTING_COUNT };
+enum { UP_SETTING_COUNT = OWN_SETTING_COUNT + COUNT_SETTING_COUNT + DEPLOYMENT_SETTING_COUNT };
 
 struct up {
-    struct plan plan;
+    struct deployment deployment;
     char *directory;
     uint64_t port;
     bool is_in_background, is_new, is_directory_new;
     bool gave_port, gave_storage, gave_replicas, gave_shards, gave_sql, gave_embedded,
         gave_durability, gave_memory, gave_hosts, gave_bind, gave_batch_rows;
-    int port_fds[PLAN_SQL_MAX], shared_port_fd;
-    struct plan_node nodes[PLAN_NODES_MAX];
-    enum start_need needs[PLAN_NODES_MAX];
-    struct start starts[PLAN_NODES_MAX]; /* one a node */
+    int port_fds[DEPLOYMENT_SQL_MAX], shared_port_fd;
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    enum start_need needs[DEPLOYMENT_NODES_MAX];
+    struct start starts[DEPLOYMENT_NODES_MAX]; /* one a node */
     uint32_t node_count;
     int lock_fd;
 };
@@ -73,17 +73,17 @@ static void up_own_settings(struct up *up, struct setting rows_out[OWN_SETTING_C
          .kind = SETTING_FLAG,
          .value = &up->is_in_background,
          .help = "return when it serves"},
-        tool_safe_mode_setting(&up->plan.is_safe_mode),
+        tool_safe_mode_setting(&up->deployment.is_safe_mode),
     };
     memcpy(rows_out, rows, sizeof rows);
 }
 
 static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTING_COUNT]) {
-    struct plan *plan = &up->plan;
+    struct deployment *deployment = &up->deployment;
     const struct setting rows[COUNT_SETTING_COUNT] = {
         {.name = "storage",
          .kind = SETTING_NUMBER,
-         .value = &plan->storage,
+         .value = &deployment->storage,
          .least = 1,
          .greatest = NODES_MAX,
          .what = "N",
@@ -91,7 +91,7 @@ static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTI
          .was_given = &up->gave_storage},
         {.name = "replicas",
          .kind = SETTING_NUMBER,
-         .value = &plan->replicas,
+         .value = &deployment->replicas,
          .least = 1,
          .greatest = REPLICAS_MAX,
          .what = "N",
@@ -99,7 +99,7 @@ static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTI
          .was_given = &up->gave_replicas},
         {.name = "shards",
          .kind = SETTING_NUMBER,
-         .value = &plan->shards,
+         .value = &deployment->shards,
          .least = 1,
          .greatest = SHARDS_MAX,
          .what = "N",
@@ -107,22 +107,22 @@ static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTI
          .was_given = &up->gave_shards},
         {.name = "meta",
          .kind = SETTING_NUMBER,
-         .value = &plan->meta,
+         .value = &deployment->meta,
          .least = 1,
          .greatest = META_NODES_MAX,
          .what = "N",
          .help = "meta daemons; more than 1 needs etcd, which is not supported yet (1)"},
         {.name = "sql",
          .kind = SETTING_NUMBER,
-         .value = &plan->sql,
+         .value = &deployment->sql,
          .least = 1,
-         .greatest = PLAN_SQL_MAX,
+         .greatest = DEPLOYMENT_SQL_MAX,
          .what = "N",
          .help = "SQL daemons (as `tessera plan` says)",
          .was_given = &up->gave_sql},
         {.name = "hosts",
          .kind = SETTING_NUMBER,
-         .value = &plan->hosts,
+         .value = &deployment->hosts,
          .least = 1,
          .greatest = NODES_MAX,
          .what = "N",
@@ -132,23 +132,24 @@ static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTI
     memcpy(rows_out, rows, sizeof rows);
 }
 
-static void up_plan_settings(struct up *up, struct setting rows_out[PLAN_SETTING_COUNT]) {
-    struct plan *plan = &up->plan;
-    const struct setting rows[PLAN_SETTING_COUNT] = {
+static void up_deployment_settings(struct up *up,
+                                   struct setting rows_out[DEPLOYMENT_SETTING_COUNT]) {
+    struct deployment *deployment = &up->deployment;
+    const struct setting rows[DEPLOYMENT_SETTING_COUNT] = {
         {.name = "embedded",
          .kind = SETTING_FLAG,
-         .value = &plan->is_embedded,
+         .value = &deployment->is_embedded,
          .help = "one process with everything in it, no replica",
          .was_given = &up->gave_embedded},
         {.name = "durability",
          .kind = SETTING_CHOICE,
-         .value = &plan->durability,
+         .value = &deployment->durability,
          .choices = "sync|replicated",
          .help = "when a commit is acknowledged (sync)",
          .was_given = &up->gave_durability},
         {.name = "memory",
          .kind = SETTING_SIZE,
-         .value = &plan->memory_bytes,
+         .value = &deployment->memory_bytes,
          .least = 128 * MIB,
          .greatest = UINT64_MAX,
          .what = "SIZE",
@@ -156,12 +157,12 @@ static void up_plan_settings(struct up *up, struct setting rows_out[PLAN_SETTING
          .was_given = &up->gave_memory},
         {.name = "bind",
          .kind = SETTING_FLAG,
-         .value = &plan->is_bound,
+         .value = &deployment->is_bound,
          .help = "each daemon to a core (on 8 cores and more, if no number of daemons is given)",
          .was_given = &up->gave_bind},
         {.name = "batch-rows",
          .kind = SETTING_NUMBER,
-         .value = &plan->batch_rows,
+         .value = &deployment->batch_rows,
          .least = 1,
          .greatest = STEP_ROWS_MAX,
          .what = "N",
@@ -178,24 +179,25 @@ static int refuse(const char *text) {
 
 static enum layout_binding up_binding(const struct up *up) {
     if (!up->gave_bind) return LAYOUT_BIND_WHOLE;
-    return up->plan.is_bound ? LAYOUT_BIND : LAYOUT_BIND_NOT;
+    return up->deployment.is_bound ? LAYOUT_BIND : LAYOUT_BIND_NOT;
 }
 
 /* What was not asked for is as the machine wants it. */
 static bool up_choose_layout(struct up *up) {
-    struct plan *plan = &up->plan;
+    struct deployment *deployment = &up->deployment;
     struct topology topology;
     struct layout layout;
-    const struct layout_wish wish = {plan->storage,      plan->replicas, plan->sql,
-                                     plan->memory_bytes, up_binding(up), plan->shards};
+    const struct layout_wish wish = {deployment->storage, deployment->replicas,
+                                     deployment->sql,     deployment->memory_bytes,
+                                     up_binding(up),      deployment->shards};
     topology_read(&topology);
     if (!tool_make_layout(&topology, &wish, &layout)) return false;
-    plan->storage = layout.storage;
-    plan->replicas = layout.replicas;
-    plan->shards = layout.shards;
-    plan->sql = layout.sql;
-    plan->memory_bytes = layout.memory_bytes;
-    plan->is_bound = layout.placement == LAYOUT_BOUND;
+    deployment->storage = layout.storage;
+    deployment->replicas = layout.replicas;
+    deployment->shards = layout.shards;
+    deployment->sql = layout.sql;
+    deployment->memory_bytes = layout.memory_bytes;
+    deployment->is_bound = layout.placement == LAYOUT_BOUND;
     return true;
 }
 
@@ -203,22 +205,23 @@ static const char goes_alone[] = "--embedded is one process: it goes without --s
                                  "--replicas, --shards, --sql, --hosts and --bind";
 
 static int up_check(struct up *up) {
-    struct plan *plan = &up->plan;
-    if (plan->meta > 1)
+    struct deployment *deployment = &up->deployment;
+    if (deployment->meta > 1)
         return refuse(
             "--meta above 1 needs a configuration store on several hosts (etcd), which is "
             "not supported yet");
-    if (plan->is_embedded && (up->gave_storage || up->gave_replicas || up->gave_shards ||
-                              up->gave_sql || up->gave_hosts || up->gave_bind))
+    if (deployment->is_embedded && (up->gave_storage || up->gave_replicas || up->gave_shards ||
+                                    up->gave_sql || up->gave_hosts || up->gave_bind))
         return refuse(goes_alone);
-    if (plan->is_embedded) plan->storage = plan->replicas = plan->shards = plan->sql = 1;
+    if (deployment->is_embedded)
+        deployment->storage = deployment->replicas = deployment->shards = deployment->sql = 1;
     return up_choose_layout(up) ? 0 : 1;
 }
 
 /* What this `up` asks for is refused when it is more than there is; what the first one asked for
  * may have been another machine's. */
 static int up_check_memory(const struct up *up) {
-    double asked = (double)up->plan.memory_bytes / GIB,
+    double asked = (double)up->deployment.memory_bytes / GIB,
            there = (double)topology_memory_bytes() / GIB;
     if (asked <= there) return 0;
     if (up->gave_memory)
@@ -232,16 +235,16 @@ static int up_check_memory(const struct up *up) {
 }
 
 /* TOOL-UP-3 */
-static int up_compare(const struct up *up, const struct plan *kept) {
-    const struct plan *plan = &up->plan;
-    if ((up->gave_storage && plan->storage != kept->storage) ||
-        (up->gave_replicas && plan->replicas != kept->replicas) ||
-        (up->gave_shards && plan->shards != kept->shards) ||
-        (up->gave_sql && plan->sql != kept->sql) ||
-        (up->gave_hosts && plan->hosts != MAX(kept->hosts, (uint64_t)1)) ||
-        (up->gave_batch_rows && plan->batch_rows != kept->batch_rows) ||
-        (up->gave_embedded && plan->is_embedded != kept->is_embedded) ||
-        (up->gave_durability && plan->durability != kept->durability)) {
+static int up_compare(const struct up *up, const struct deployment *kept) {
+    const struct deployment *deployment = &up->deployment;
+    if ((up->gave_storage && deployment->storage != kept->storage) ||
+        (up->gave_replicas && deployment->replicas != kept->replicas) ||
+        (up->gave_shards && deployment->shards != kept->shards) ||
+        (up->gave_sql && deployment->sql != kept->sql) ||
+        (up->gave_hosts && deployment->hosts != MAX(kept->hosts, (uint64_t)1)) ||
+        (up->gave_batch_rows && deployment->batch_rows != kept->batch_rows) ||
+        (up->gave_embedded && deployment->is_embedded != kept->is_embedded) ||
+        (up->gave_durability && deployment->durability != kept->durability)) {
         fprintf(stderr,
                 "tessera: %s holds a cluster that was made with other options (see its "
                 "cluster.conf)\n",
@@ -271,37 +274,39 @@ static int port_bind(uint64_t *port) {
 
 /* Those that run hold the shared port, and have their own. */
 static bool up_starts_all_sql(const struct up *up) {
-    for (uint32_t i = up->node_count - (uint32_t)up->plan.sql; i < up->node_count; i++)
+    for (uint32_t i = up->node_count - (uint32_t)up->deployment.sql; i < up->node_count; i++)
         if (up->needs[i] != START_NODE) return false;
     return true;
 }
 
 /* One SQL node has the port for itself; several share it, and have one more each behind it. */
 static void up_choose_ports(struct up *up) {
-    struct plan *plan = &up->plan;
-    uint32_t first_sql = up->node_count - (uint32_t)plan->sql;
-    uint64_t first = up->port == 0 ? 0 : up->port + (plan->sql > 1);
-    if (plan->sql > 1 && up_starts_all_sql(up)) plan->port = up->port;
-    for (uint64_t i = 0; i < plan->sql; i++)
-        if (up->needs[first_sql + i] == START_NODE) plan->ports[i] = first == 0 ? 0 : first + i;
+    struct deployment *deployment = &up->deployment;
+    uint32_t first_sql = up->node_count - (uint32_t)deployment->sql;
+    uint64_t first = up->port == 0 ? 0 : up->port + (deployment->sql > 1);
+    if (deployment->sql > 1 && up_starts_all_sql(up)) deployment->port = up->port;
+    for (uint64_t i = 0; i < deployment->sql; i++)
+        if (up->needs[first_sql + i] == START_NODE)
+            deployment->ports[i] = first == 0 ? 0 : first + i;
 }
 
 static bool up_bind_ports(struct up *up) {
-    uint32_t first_sql = up->node_count - (uint32_t)up->plan.sql;
-    bool is_shared = up->plan.sql > 1 && (up->is_new || up->plan.port != 0);
+    uint32_t first_sql = up->node_count - (uint32_t)up->deployment.sql;
+    bool is_shared = up->deployment.sql > 1 && (up->is_new || up->deployment.port != 0);
     if (up->is_new || up->gave_port) up_choose_ports(up);
-    for (uint64_t i = 0; i < up->plan.sql; i++) up->port_fds[i] = -1;
+    for (uint64_t i = 0; i < up->deployment.sql; i++) up->port_fds[i] = -1;
     up->shared_port_fd = -1;
     if (is_shared && up_starts_all_sql(up)) {
-        up->shared_port_fd = port_bind(&up->plan.port);
+        up->shared_port_fd = port_bind(&up->deployment.port);
         if (up->shared_port_fd < 0) return false;
     }
-    for (uint64_t i = 0; i < up->plan.sql; i++) {
+    for (uint64_t i = 0; i < up->deployment.sql; i++) {
         if (up->needs[first_sql + i] != START_NODE) continue; /* it has its port */
-        up->port_fds[i] = port_bind(&up->plan.ports[i]);
+        up->port_fds[i] = port_bind(&up->deployment.ports[i]);
         if (up->port_fds[i] < 0) return false;
     }
-    up->node_count = plan_nodes(&up->plan, up->nodes); /* with the ports that were picked */
+    /* with the ports that were picked */
+    up->node_count = deployment_nodes(&up->deployment, up->nodes);
     return true;
 }
 
@@ -310,14 +315,15 @@ static bool up_bind_ports(struct up *up) {
 static const char *const up_files[] = {"cluster.conf", "secret", "tls", UP_LOCK};
 
 /* The files of all nodes, then the nodes' directories. */
-static void up_path(const struct up *up, size_t i, char path_out[PLAN_PATH_BYTES_MAX]) {
+static void up_path(const struct up *up, size_t i, char path_out[DEPLOYMENT_PATH_BYTES_MAX]) {
     size_t count = ARRAY_COUNT(up_files);
-    plan_path(&up->plan, NULL, i < count ? up_files[i] : up->nodes[i - count].name, path_out);
+    deployment_path(&up->deployment, NULL, i < count ? up_files[i] : up->nodes[i - count].name,
+                    path_out);
 }
 
 /* TOOL-UP-2 */
 static bool up_finds_nothing(const struct up *up) {
-    char path[PLAN_PATH_BYTES_MAX];
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
     for (size_t i = 0; i < ARRAY_COUNT(up_files) + up->node_count; i++) {
         up_path(up, i, path);
         if (!file_exists(path) || strcmp(strrchr(path, '/') + 1, UP_LOCK) == 0) continue;
@@ -331,29 +337,29 @@ static bool up_finds_nothing(const struct up *up) {
 }
 
 static bool up_lock(struct up *up) { /* TOOL-UP-4 */
-    char path[PLAN_PATH_BYTES_MAX];
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
     int pid = 0;
-    plan_path(&up->plan, NULL, UP_LOCK, path);
+    deployment_path(&up->deployment, NULL, UP_LOCK, path);
     enum status status = file_lock(path, &up->lock_fd, &pid);
     if (status == STATUS_BUSY)
         fprintf(stderr, "tessera: another `tessera up` (%d) is at work in %s\n", pid,
-                up->plan.directory);
+                up->deployment.directory);
     else if (status != STATUS_OK)
-        fprintf(stderr, "tessera: cannot write into %s: %s\n", up->plan.directory,
+        fprintf(stderr, "tessera: cannot write into %s: %s\n", up->deployment.directory,
                 status_text(status));
     return status == STATUS_OK;
 }
 
 /* ---- starting ---- */
 
-static enum status up_make_secret(const struct plan *plan) {
-    char path[PLAN_PATH_BYTES_MAX];
-    plan_path(plan, NULL, "secret", path);
+static enum status up_make_secret(const struct deployment *deployment) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, NULL, "secret", path);
     return secret_make(path);
 }
 
 static bool up_start_all(struct up *up) {
-    uint32_t first_sql = up->node_count - (uint32_t)up->plan.sql;
+    uint32_t first_sql = up->node_count - (uint32_t)up->deployment.sql;
     for (uint32_t i = 0; i < up->node_count; i++) {
         const struct inherited_ports none = {-1, -1};
         const struct inherited inherited = {
@@ -363,7 +369,7 @@ static bool up_start_all(struct up *up) {
             up->is_in_background ? PROCESS_SILENT : PROCESS_SPEAKS};
         up->starts[i].node = up->nodes[i];
         if (up->needs[i] == START_NODE) printf("  starting %s\n", up->nodes[i].name);
-        if (!start_begin(&up->plan, &up->starts[i], up->needs[i], &inherited)) return false;
+        if (!start_begin(&up->deployment, &up->starts[i], up->needs[i], &inherited)) return false;
         if (inherited.ports.own >= 0) close(inherited.ports.own);
     }
     if (up->shared_port_fd >= 0) close(up->shared_port_fd);
@@ -372,10 +378,10 @@ static bool up_start_all(struct up *up) {
 }
 
 static void up_undo(struct up *up) { /* TOOL-UP-2 */
-    starts_undo(&up->plan, up->starts, up->node_count);
+    starts_undo(&up->deployment, up->starts, up->node_count);
     if (!up->is_new) return;
     for (size_t i = 0; i < ARRAY_COUNT(up_files) + up->node_count; i++) {
-        char path[PLAN_PATH_BYTES_MAX];
+        char path[DEPLOYMENT_PATH_BYTES_MAX];
         up_path(up, i, path);
         pid_t pid = fork();
         if (pid == 0) {
@@ -384,28 +390,28 @@ static void up_undo(struct up *up) { /* TOOL-UP-2 */
         }
         waitpid(pid, NULL, 0);
     }
-    if (up->is_directory_new) (void)rmdir(up->plan.directory);
+    if (up->is_directory_new) (void)rmdir(up->deployment.directory);
 }
 
 static void up_print(const struct up *up) {
-    char path[PLAN_PATH_BYTES_MAX];
-    const struct plan *plan = &up->plan;
-    if (plan->port != 0) {
-        plan_socket(plan, NULL, "mysql.sock", path);
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    const struct deployment *deployment = &up->deployment;
+    if (deployment->port != 0) {
+        deployment_socket(deployment, NULL, "mysql.sock", path);
         printf("MySQL clients are served at 127.0.0.1:%lu and %s, by whoever has least to do:\n",
-               (unsigned long)plan->port, path);
+               (unsigned long)deployment->port, path);
     }
     for (uint32_t i = 0; i < up->node_count; i++) {
-        const struct plan_node *node = &up->nodes[i];
+        const struct deployment_node *node = &up->nodes[i];
         if (node->role != ROLE_SQL) continue;
-        plan_socket(plan, node, "mysql.sock", path);
+        deployment_socket(deployment, node, "mysql.sock", path);
         printf("%s serves MySQL clients at 127.0.0.1:%lu and %s\n", node->name,
                (unsigned long)node->port, path);
     }
-    if (!plan->is_embedded)
+    if (!deployment->is_embedded)
         printf(
             "note: one meta daemon; while it is down there is no fail-over, DDL or LOCK TABLES\n");
-    tool_say_safe_mode(plan);
+    tool_say_safe_mode(deployment);
     fflush(stdout);
 }
 
@@ -421,12 +427,12 @@ static int up_stay(const struct up *up) {
         bool is_any_kept = false;
         while (waitpid(-1, NULL, WNOHANG) > 0) continue;
         for (uint32_t i = 0; i < up->node_count; i++) {
-            struct keeper_view keeper;
-            keeper_look(&up->plan, &up->nodes[i], &keeper);
-            is_any_kept |= keeper.pid != 0;
+            struct supervisor_view supervisor;
+            supervisor_look(&up->deployment, &up->nodes[i], &supervisor);
+            is_any_kept |= supervisor.pid != 0;
         }
         if (!is_any_kept) return 0;
-        if (sigwaitinfo(&set, NULL) != SIGCHLD) return tool_end_all(&up->plan) ? 0 : 1;
+        if (sigwaitinfo(&set, NULL) != SIGCHLD) return tool_end_all(&up->deployment) ? 0 : 1;
     }
 }
 
@@ -437,7 +443,7 @@ static int up_fail(struct up *up, const char *text) {
 
 static int up_report_end(struct up *up, const struct start *failed) {
     char text[128];
-    process_show_log(&up->plan, &failed->node);
+    process_show_log(&up->deployment, &failed->node);
     snprintf(text, sizeof text, "%s ended before it served; what was started is ended again",
              failed->node.name);
     return up_fail(up, text);
@@ -457,15 +463,15 @@ static int up_report_late(struct up *up, const struct start *failed) {
 static int up_run(struct up *up) {
     const struct start *failed = NULL;
     starts_hold_signals();
-    enum status status = plan_write(&up->plan);
-    if (status == STATUS_OK) status = up_make_secret(&up->plan);
+    enum status status = deployment_write(&up->deployment);
+    if (status == STATUS_OK) status = up_make_secret(&up->deployment);
     if (status != STATUS_OK) {
-        fprintf(stderr, "tessera: cannot write into %s: %s\n", up->plan.directory,
+        fprintf(stderr, "tessera: cannot write into %s: %s\n", up->deployment.directory,
                 status_text(status));
         return up_fail(up, "nothing was started");
     }
     if (!up_start_all(up)) return up_fail(up, "nothing was started");
-    switch (starts_await(&up->plan, up->starts, up->node_count, &failed)) {
+    switch (starts_await(&up->deployment, up->starts, up->node_count, &failed)) {
     case START_SERVES:
         up_print(up);
         file_unlock(up->lock_fd);
@@ -480,7 +486,7 @@ static int up_run(struct up *up) {
 static bool up_all_run(struct up *up) {
     bool all_run = true;
     for (uint32_t i = 0; i < up->node_count; i++) {
-        up->needs[i] = start_need(&up->plan, &up->nodes[i]);
+        up->needs[i] = start_need(&up->deployment, &up->nodes[i]);
         all_run &= up->needs[i] != START_NODE;
     }
     return all_run;
@@ -488,11 +494,11 @@ static bool up_all_run(struct up *up) {
 
 /* A new secret would keep each daemon that restarts from joining those that run. */
 static bool up_check_secret(const struct up *up) {
-    char path[PLAN_PATH_BYTES_MAX];
-    plan_path(&up->plan, NULL, "secret", path);
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(&up->deployment, NULL, "secret", path);
     if (file_exists(path)) return true;
     for (uint32_t i = 0; i < up->node_count; i++) {
-        if (plan_node_pid(&up->plan, &up->nodes[i]) == 0) continue;
+        if (deployment_node_pid(&up->deployment, &up->nodes[i]) == 0) continue;
         fprintf(stderr,
                 "tessera: %s is missing, and %s still runs with that secret. Restore the file, or "
                 "run `tessera down` first\n",
@@ -503,17 +509,18 @@ static bool up_check_secret(const struct up *up) {
     return true;
 }
 
-static int up_again(struct up *up, struct plan *kept) {
+static int up_again(struct up *up, struct deployment *kept) {
     int outcome = up_compare(up, kept);
     if (outcome != 0) return outcome;
     if (kept->is_embedded && up->gave_bind) return refuse(goes_alone);
-    if (up->gave_memory) kept->memory_bytes = up->plan.memory_bytes;
-    if (up->gave_bind) kept->is_bound = up->plan.is_bound;
-    kept->is_safe_mode = up->plan.is_safe_mode;
-    up->plan = *kept;
+    if (up->gave_memory) kept->memory_bytes = up->deployment.memory_bytes;
+    if (up->gave_bind) kept->is_bound = up->deployment.is_bound;
+    kept->is_safe_mode = up->deployment.is_safe_mode;
+    up->deployment = *kept;
     if (up->gave_bind && !up_choose_layout(up)) return 1;
-    up->node_count = plan_nodes(&up->plan, up->nodes);
-    if (up_check_memory(up) != 0 || !plan_check_for_start(&up->plan) || !up_lock(up)) return 1;
+    up->node_count = deployment_nodes(&up->deployment, up->nodes);
+    if (up_check_memory(up) != 0 || !deployment_check_for_start(&up->deployment) || !up_lock(up))
+        return 1;
     if (!up_check_secret(up)) return 1;
     if (up_all_run(up)) {
         printf("the cluster in %s is running already\n", kept->directory);
@@ -531,31 +538,31 @@ static int up_first(struct up *up) {
     if (outcome == 0) outcome = up_check_memory(up);
     if (outcome != 0) return outcome;
     up->is_new = true;
-    up->node_count = plan_nodes(&up->plan, up->nodes);
+    up->node_count = deployment_nodes(&up->deployment, up->nodes);
     for (uint32_t i = 0; i < up->node_count; i++) up->needs[i] = START_NODE;
     if (!up_bind_ports(up)) return 1;
     up->is_directory_new = !file_exists(up->directory);
     enum status status = directory_make(up->directory);
-    if (status == STATUS_OK) status = plan_set_directory(&up->plan, up->directory);
+    if (status == STATUS_OK) status = deployment_set_directory(&up->deployment, up->directory);
     if (status != STATUS_OK) {
         fprintf(stderr, "tessera: cannot make the directory %s: %s\n", up->directory,
                 status_text(status));
         return 1;
     }
-    if (!up_finds_nothing(up) || !plan_check_for_start(&up->plan)) return 1;
+    if (!up_finds_nothing(up) || !deployment_check_for_start(&up->deployment)) return 1;
     if (!up_lock(up) || !up_finds_nothing(up)) return 1;
-    printf("making a cluster in %s\n", up->plan.directory);
+    printf("making a cluster in %s\n", up->deployment.directory);
     return up_run(up);
 }
 
 static int up_in_directory(struct up *up) {
-    struct plan kept;
+    struct deployment kept;
     uid_t caller = geteuid();
     if (!ownership_adopt(up->directory)) return 1;
     if (geteuid() != caller)
         printf("note: the cluster runs as uid %u, because that user owns %s\n", (unsigned)geteuid(),
                up->directory);
-    switch ((int)plan_read(up->directory, &kept)) {
+    switch ((int)deployment_read(up->directory, &kept)) {
     case STATUS_OK: return up_again(up, &kept);
     case STATUS_NOT_FOUND: return up_first(up);
     case STATUS_DENIED: return 1;
@@ -567,16 +574,16 @@ int tool_up(int argument_count, char **arguments) {
     struct setting settings[UP_SETTING_COUNT];
     struct up *up = calloc(1, sizeof *up);
     if (up == NULL) die("no memory");
-    up->plan = (struct plan){.meta = 1, .hosts = 1};
+    up->deployment = (struct deployment){.meta = 1, .hosts = 1};
     up->port = PORT_DEFAULT;
     up_own_settings(up, settings);
     up_count_settings(up, settings + OWN_SETTING_COUNT);
-    up_plan_settings(up, settings + OWN_SETTING_COUNT + COUNT_SETTING_COUNT);
-    struct program program = {.name = "tessera up",
-                              .group = "up",
-                              .usage = usage,
-                              .settings = settings,
-                              .setting_count = UP_SETTING_COUNT};
+    up_deployment_settings(up, settings + OWN_SETTING_COUNT + COUNT_SETTING_COUNT);
+    struct program_options program = {.name = "tessera up",
+                                      .group = "up",
+                                      .usage = usage,
+                                      .settings = settings,
+                                      .setting_count = UP_SETTING_COUNT};
     enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
     int result = outcome == SETTING_SHOWN ? 0 : 1;
     if (outcome == SETTING_RUN) {

@@ -16,7 +16,7 @@ struct with_scope {
 };
 
 static bool goes_on(struct walk *walk) {
-    if (walk->status == STATUS_OK) walk->status = bind_pause(&walk->binder);
+    if (walk->status == STATUS_OK) walk->status = bind_yield(&walk->binder);
     return walk->status == STATUS_OK;
 }
 

@@ -22,9 +22,9 @@ void *bind_push_bytes(struct arena *arena, void *items, uint32_t *count, size_t 
     return (uint8_t *)list + (*count)++ * each;
 }
 
-enum status bind_pause(struct binder *binder) {
+enum status bind_yield(struct binder *binder) {
     struct waiter *waiter = binder->input->waiter;
-    waiter_count(waiter, BIND_NODE_EFFORT);
+    waiter_count(waiter, BIND_NODE_WORK);
     if (waiter_must_stop(waiter)) return diagnostics_status(binder->diagnostics, STATUS_CANCELLED);
     if (arena_over_budget(binder->arena)) return diagnostics_over_budget(binder->diagnostics);
     return stack_check(waiter, binder->diagnostics);

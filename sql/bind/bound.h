@@ -68,7 +68,7 @@ struct bound_column {
     const struct bound_table *table;
     uint32_t column; /* position in the table definition, or in a derived table's select list */
     uint32_t slot;
-    uint32_t reference_count; /* number of expression nodes that read the column */
+    uint32_t foreign_key_count; /* number of expression nodes that read the column */
     struct expr_name name;
     struct column_type type;
 };
@@ -91,7 +91,7 @@ struct bound_cte {
     struct bound_query *query;
     uint8_t is_recursive;
     uint8_t is_open; /* The CTE's query is being bound, so a reference to it now is recursive. */
-    uint32_t reference_count;
+    uint32_t foreign_key_count;
     uint32_t depth;             /* nesting depth of its query, counting the CTEs that it reads */
     const struct scope *around; /* the scope around its WITH clause; valid only during binding */
     const struct slice *column_names;

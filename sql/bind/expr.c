@@ -341,7 +341,7 @@ static enum status bind_node(struct binder *binder, const struct ast_expr *ast, 
 
 enum status bind_expr(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
     const uint64_t expanded_before = binder->expanded_count;
-    enum status status = bind_pause(binder);
+    enum status status = bind_yield(binder);
     if (status == STATUS_OK) status = bind_node(binder, ast, out);
     return status == STATUS_OK ? bind_admit(binder, *out, expanded_before) : status;
 }

@@ -169,7 +169,7 @@ static enum status bind_cte_table(struct binder *binder, const struct ast_table_
         }
         cte->is_recursive = 1;
     }
-    cte->reference_count++;
+    cte->foreign_key_count++;
     /* A query that uses the CTE inherits the CTE's outer references. */
     for (uint32_t i = 0; !cte->is_open && i < cte->query->outer_slot_count; i++)
         bind_note_outer(binder, cte->around, cte->query->outer_slots[i]);
@@ -231,7 +231,7 @@ static enum status bind_partitions(struct binder *binder, const struct ast_table
                                      bind_text(binder, ref->partitions.items[i]),
                                      bind_text(binder, table->name));
         bind_count(binder, rule->partitioning->count); /* The search for the name is linear. */
-        enum status status = bind_pause(binder);
+        enum status status = bind_yield(binder);
         if (status != STATUS_OK) return status;
     }
     struct partition_set *set = arena_new(binder->arena, struct partition_set);
@@ -389,7 +389,7 @@ static enum status merge_column(struct binder *binder, const struct join_span *s
     struct side right = {.from = span->middle, .to = span->end};
     if (scope->merged_count == COLUMNS_MAX) /* This bounds the search for a column name. */
         return diagnostics_error(binder->diagnostics, ER_TOO_MANY_FIELDS);
-    enum status status = bind_pause(binder);
+    enum status status = bind_yield(binder);
     if (status != STATUS_OK) return status;
     uint32_t left_count = side_find(scope, &left, name);
     uint32_t right_count = side_find(scope, &right, name);

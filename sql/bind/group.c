@@ -333,7 +333,7 @@ static enum status lift_column(const struct lift_context *context, const struct 
     bool is_checked = (binder->input->sql_mode & SQL_MODE_ONLY_FULL_GROUP_BY) != 0;
     if (!is_checked) binder->statement->has_ungrouped_columns = 1;
     if (is_checked && !context->is_any && !is_dependent(binder, select, column)) {
-        enum status status = bind_pause(binder); /* After a KILL the dependencies are incomplete. */
+        enum status status = bind_yield(binder); /* After a KILL the dependencies are incomplete. */
         return status != STATUS_OK ? status : tell_not_grouped(context, column);
     }
     struct bound_aggregate *any =
@@ -456,7 +456,7 @@ static bool is_call_of(const struct expr *expr, const char *name) {
 static enum status lift(const struct lift_context *context, struct expr **expr_in_out) {
     struct expr *expr = *expr_in_out;
     const struct bound_select *select = context->select;
-    if (waiter_must_stop(context->binder->input->waiter)) return bind_pause(context->binder);
+    if (waiter_must_stop(context->binder->input->waiter)) return bind_yield(context->binder);
     int32_t key = bind_find_key(context->binder, context->binder->scope, expr);
     if (key >= 0) {
         *expr_in_out = bind_key_slot(context->binder, select, (uint32_t)key);

@@ -271,11 +271,11 @@ enum status bind_hint_comments(struct binder *binder) {
     number_blocks(binder);
     for (uint32_t i = 0; i < binder->block_count && status == STATUS_OK; i++) {
         block_name(binder, &binder->blocks[i]);
-        status = bind_pause(binder);
+        status = bind_yield(binder);
     }
     for (uint32_t i = 0; i < binder->block_count && status == STATUS_OK; i++) {
         block_hints(binder, &binder->blocks[i]);
-        status = bind_pause(binder);
+        status = bind_yield(binder);
     }
     return status;
 }

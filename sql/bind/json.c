@@ -139,7 +139,7 @@ static enum status add_name(struct table_maker *maker, struct slice name) {
         bind_list(binder, maker->names, sizeof name, maker->column_count + 1, NULL);
     if (hash_index_find_name(table->name_index, known, name) != maker->column_count)
         return diagnostics_error(binder->diagnostics, ER_DUP_FIELDNAME, bind_text(binder, name));
-    return bind_pause(binder);
+    return bind_yield(binder);
 }
 
 static enum status add_column(struct table_maker *maker, const struct ast_json_column *ast,

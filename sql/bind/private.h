@@ -19,7 +19,7 @@
 #include "sql/expr/node.h"
 #include "sql/parse/parse.h"
 
-#define BIND_NODE_EFFORT (WAIT_TURN_BYTES / 2048) /* work charged for binding one node */
+#define BIND_NODE_WORK (WAIT_TURN_BYTES / 2048) /* work charged for binding one node */
 
 /* The clause that is being bound. It decides what is allowed, and error messages name it. */
 enum clause {
@@ -185,13 +185,13 @@ void *bind_push_bytes(struct arena *arena, void *items, uint32_t *count, size_t 
     ((__typeof__(*(items)))bind_push_bytes((arena), (items), (count), sizeof **(items)))
 uint32_t bind_new_slot(struct binder *binder);
 /* Counts `step_count` steps of a search or a walk, and yields when a turn's work is done. The next
- * bind_pause notices a KILL. */
+ * bind_yield notices a KILL. */
 static inline void bind_count(const struct binder *binder, uint64_t step_count) {
-    waiter_count(binder->input->waiter, step_count * (BIND_NODE_EFFORT / 16));
+    waiter_count(binder->input->waiter, step_count * (BIND_NODE_WORK / 16));
 }
 /* Counts the work of binding one node, and yields the fiber when its time slice is used up. Fails
  * if the statement was killed or has exhausted its stack or memory. */
-MUST_USE enum status bind_pause(struct binder *binder);
+MUST_USE enum status bind_yield(struct binder *binder);
 /* Measures a new use of an expression, and refuses one that is too deep or too large to traverse.
  * `expanded_before` is binder->expanded_count from before its arguments were bound. */
 MUST_USE enum status bind_admit(struct binder *binder, struct expr *expr, uint64_t expanded_before);

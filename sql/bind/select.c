@@ -135,7 +135,7 @@ static enum status star_column(struct binder *binder, struct bound_select *selec
         bind_need_whole(binder, table, NEED_SELECT);
     }
     enum status status = bind_admit(binder, item->expr, binder->expanded_count);
-    return status == STATUS_OK ? bind_pause(binder) : status;
+    return status == STATUS_OK ? bind_yield(binder) : status;
 }
 
 static bool is_shown(const struct bound_table *table, uint32_t column) {
@@ -480,7 +480,7 @@ static enum status bind_order_items(struct binder *binder, const struct ast_orde
     bool is_one_group = select->group_count == 0 && select->aggregate_count > 0;
     for (uint32_t i = 0; i < ast->count; i++) {
         const struct ast_expr *by = ast->items[i].expr;
-        enum status status = bind_pause(binder);
+        enum status status = bind_yield(binder);
         if (status == STATUS_OK) status = order_item(binder, by, select, &items[i]);
         if (status != STATUS_OK) return status;
         if (items[i] >= 0) continue;

@@ -1,7 +1,7 @@
 /* fellow.c: how are several SQL daemons one server to a client?
  *
  *   statement -> own clients' part + a question to each other daemon -> one result
- *   other daemon: one fiber takes questions (sql_server_answer_fellows) -> the subject's file
+ *   other daemon: one fiber takes questions (sql_server_answer_sql_peers) -> the subject's file
  *
  * What they answer is as old as the way of a message; nothing is kept.
  */
@@ -17,12 +17,12 @@
 #define ANSWER_TIMEOUT_MS 1000
 #define JOIN_TIMEOUT_MS   300 /* of a start: many may start at once, and answer later */
 
-enum status fellows_ask(struct session *session, enum fellow_topic topic, struct slice text,
-                        struct consult_answers *answers_out) {
-    const struct consult_spec spec = {
+enum status sql_peers_query(struct session *session, enum sql_peer_topic topic, struct slice text,
+                            struct peer_query_answers *answers_out) {
+    const struct peer_query_spec spec = {
         .topic = (uint8_t)topic, .text = text, .timeout_ms = ANSWER_TIMEOUT_MS};
-    return cluster_consult(session_cluster(session), session->waiter, &spec, session->frame->arena,
-                           answers_out);
+    return cluster_query_peers(session_cluster(session), session->waiter, &spec,
+                               session->frame->arena, answers_out);
 }
 
 /* ---- KILL ---- */
@@ -35,7 +35,7 @@ static void order_encode(const struct kill_order *order, struct buffer *out) {
     for (size_t i = 0; i < ARRAY_COUNT(values); i++) value_encode(&values[i], out);
 }
 
-struct slice fellow_text(const struct value *value) {
+struct slice sql_peer_text(const struct value *value) {
     return value->kind == VALUE_STRING ? value_slice(value) : SLICE_EMPTY;
 }
 
@@ -45,7 +45,7 @@ static struct kill_order order_decode(struct reader *reader, struct arena *arena
     if (reader->failed) return (struct kill_order){0}; /* nobody has that number */
     return (struct kill_order){.connection_id = values[0].u,
                                .kind = values[1].u == KILL_QUERY ? KILL_QUERY : KILL_CONNECTION,
-                               .by = {fellow_text(&values[2]), fellow_text(&values[3])},
+                               .by = {sql_peer_text(&values[2]), sql_peer_text(&values[3])},
                                .is_admin = values[4].u != 0,
                                .is_system = values[4].u == 2};
 }
@@ -82,19 +82,19 @@ static enum status kill_here(struct sql_server *server, const struct kill_order 
     return STATUS_OK;
 }
 
-enum status fellow_kill(struct session *killer, const struct kill_order *order) {
+enum status sql_peer_kill(struct session *killer, const struct kill_order *order) {
     uint64_t place = order->connection_id >> CONNECTION_SERIAL_BITS;
     if (place == killer->id >> CONNECTION_SERIAL_BITS) return kill_here(killer->server, order);
     if (place >= SQL_NODES_MAX) return STATUS_NOT_FOUND;
     struct buffer text = buffer_of(killer->frame->arena);
     order_encode(order, &text);
-    const struct consult_spec spec = {.topic = FELLOW_KILL,
-                                      .node = (uint16_t)(NODE_SQL_FIRST + place),
-                                      .text = buffer_slice(&text),
-                                      .timeout_ms = ANSWER_TIMEOUT_MS};
-    struct consult_answers answers;
-    enum status status = cluster_consult(session_cluster(killer), killer->waiter, &spec,
-                                         killer->frame->arena, &answers);
+    const struct peer_query_spec spec = {.topic = SQL_PEER_KILL,
+                                         .node = (uint16_t)(NODE_SQL_FIRST + place),
+                                         .text = buffer_slice(&text),
+                                         .timeout_ms = ANSWER_TIMEOUT_MS};
+    struct peer_query_answers answers;
+    enum status status = cluster_query_peers(session_cluster(killer), killer->waiter, &spec,
+                                             killer->frame->arena, &answers);
     if (status != STATUS_OK) return status;
     return answers.count == 0 ? STATUS_NOT_FOUND : answers.items[0].status;
 }
@@ -129,7 +129,7 @@ static void settings_take(struct sql_server *server, struct slice text, enum set
     while (reader_left(&reader) > 0) {
         const struct value name = value_decode(&reader, arena);
         const struct value value = value_decode(&reader, arena);
-        enum variable variable = variable_find(fellow_text(&name));
+        enum variable variable = variable_find(sql_peer_text(&name));
         bool is_known =
             variable != VARIABLE_COUNT && variable_info(variable)->change != VARIABLE_FIXED;
         if (reader.failed || !is_known) continue;
@@ -139,23 +139,23 @@ static void settings_take(struct sql_server *server, struct slice text, enum set
     }
 }
 
-enum status fellows_set(struct session *session, enum variable variable) {
+enum status sql_peers_set(struct session *session, enum variable variable) {
     struct buffer text = buffer_of(session->frame->arena);
-    struct consult_answers answers;
+    struct peer_query_answers answers;
     setting_encode(session->server, variable, &text);
-    return fellows_ask(session, FELLOW_SETTING, buffer_slice(&text), &answers);
+    return sql_peers_query(session, SQL_PEER_SETTING, buffer_slice(&text), &answers);
 }
 
-enum status fellows_join(struct sql_server *server, struct waiter *waiter) {
-    const struct consult_spec spec = {.topic = FELLOW_SETTINGS, .timeout_ms = JOIN_TIMEOUT_MS};
+enum status sql_peers_join(struct sql_server *server, struct waiter *waiter) {
+    const struct peer_query_spec spec = {.topic = SQL_PEER_SETTINGS, .timeout_ms = JOIN_TIMEOUT_MS};
     struct cluster *cluster = server->options.cluster;
-    struct consult_answers answers = {0};
+    struct peer_query_answers answers = {0};
     struct arena arena;
     /* In safe mode the other daemons' values are not wanted: they include the persisted ones. */
     if (!persisted_is_loaded(server)) return STATUS_OK;
     arena_open(&arena, server->source, 0);
-    enum status status = cluster_wait_fellows(cluster, waiter, JOIN_TIMEOUT_MS);
-    if (status == STATUS_OK) status = cluster_consult(cluster, waiter, &spec, &arena, &answers);
+    enum status status = cluster_wait_sql_peers(cluster, waiter, JOIN_TIMEOUT_MS);
+    if (status == STATUS_OK) status = cluster_query_peers(cluster, waiter, &spec, &arena, &answers);
     if (status == STATUS_OK && answers.count > 0)
         settings_take(server, answers.items[0].text, SETTING_WAS_SET,
                       &arena); /* all have the same */
@@ -165,32 +165,32 @@ enum status fellows_join(struct sql_server *server, struct waiter *waiter) {
 
 /* ---- answering ---- */
 
-static void answer(struct sql_server *server, struct consultation *question) {
+static void answer(struct sql_server *server, struct incoming_query *question) {
     struct reader reader = reader_of(question->text);
     struct arena arena;
     enum status status = STATUS_OK;
     arena_open(&arena, server->source, 0);
     struct buffer text = buffer_of(&arena);
-    if (question->topic == FELLOW_KILL) {
+    if (question->topic == SQL_PEER_KILL) {
         const struct kill_order order = order_decode(&reader, &arena);
         status = kill_here(server, &order);
-    } else if (question->topic == FELLOW_CONNECTIONS) {
+    } else if (question->topic == SQL_PEER_CONNECTIONS) {
         connections_answer(server, &reader, &text);
-    } else if (question->topic == FELLOW_COUNTERS) {
+    } else if (question->topic == SQL_PEER_COUNTERS) {
         counters_answer(server, &text);
-    } else if (question->topic == FELLOW_SETTING) {
+    } else if (question->topic == SQL_PEER_SETTING) {
         settings_take(server, question->text, SETTING_IS_SET, &arena);
-    } else if (question->topic == FELLOW_SETTINGS) {
+    } else if (question->topic == SQL_PEER_SETTINGS) {
         settings_encode(server, &text);
-    } else if (question->topic == FELLOW_USE) {
+    } else if (question->topic == SQL_PEER_USE) {
         limit_answer(server, &reader, &arena, &text);
-    } else if (question->topic == FELLOW_TABLE_USES) {
+    } else if (question->topic == SQL_PEER_TABLE_USES) {
         status = table_use_answer(server, &reader, &arena);
-    } else if (question->topic == FELLOW_QUOTA_USE) {
+    } else if (question->topic == SQL_PEER_QUOTA_USE) {
         quota_use_answer(server, &text);
-    } else if (question->topic == FELLOW_QUOTA_CONNECTIONS) {
+    } else if (question->topic == SQL_PEER_QUOTA_CONNECTIONS) {
         quota_connections_answer(server, question->text, &text);
-    } else if (question->topic == FELLOW_FORGET_USE) {
+    } else if (question->topic == SQL_PEER_FORGET_USE) {
         limit_forget_all(server);
     } else {
         status = STATUS_UNSUPPORTED; /* of a newer daemon */
@@ -199,9 +199,9 @@ static void answer(struct sql_server *server, struct consultation *question) {
     arena_close(&arena);
 }
 
-void sql_server_answer_fellows(struct sql_server *server, struct waiter *waiter) {
+void sql_server_answer_sql_peers(struct sql_server *server, struct waiter *waiter) {
     struct cluster *cluster = server->options.cluster;
-    for (struct consultation *question;
-         (question = cluster_next_consultation(cluster, waiter)) != NULL;)
+    for (struct incoming_query *question;
+         (question = cluster_next_peer_query(cluster, waiter)) != NULL;)
         answer(server, question);
 }

@@ -8,25 +8,27 @@
 #include "sql/session/session.h"
 
 /* Texts are values, one after the other (row/value.h). */
-enum fellow_topic {
-    FELLOW_CONNECTIONS = 1, /* info_server.c: viewer, lock waits -> rows of PROCESSLIST */
-    FELLOW_KILL,            /* fellow.c: which, how, by whom -> the status alone */
-    FELLOW_COUNTERS,        /* info_state.c: nothing -> the numbers of SHOW STATUS, in its order */
-    FELLOW_SETTING,         /* fellow.c: a global variable and its new value -> nothing */
-    FELLOW_SETTINGS,        /* fellow.c: nothing -> all that differ from how a daemon starts */
-    FELLOW_USE,             /* limit.c: an account's user and host -> what it has done */
-    FELLOW_FORGET_USE,      /* limit.c: nothing -> nothing: FLUSH USER_RESOURCES */
-    FELLOW_TABLE_USES,      /* session/table_use.c: table locks -> BUSY if a use is in their way */
-    FELLOW_QUOTA_USE,       /* info_quota.c: nothing -> the use of resources by each account */
-    FELLOW_QUOTA_CONNECTIONS, /* quota.c: an account's key -> the number of its connections */
+enum sql_peer_topic {
+    SQL_PEER_CONNECTIONS = 1, /* info_server.c: viewer, lock waits -> rows of PROCESSLIST */
+    SQL_PEER_KILL,            /* fellow.c: which, how, by whom -> the status alone */
+    /* info_state.c: nothing -> the numbers of SHOW STATUS, in its order */
+    SQL_PEER_COUNTERS,
+    SQL_PEER_SETTING,    /* fellow.c: a global variable and its new value -> nothing */
+    SQL_PEER_SETTINGS,   /* fellow.c: nothing -> all that differ from how a daemon starts */
+    SQL_PEER_USE,        /* limit.c: an account's user and host -> what it has done */
+    SQL_PEER_FORGET_USE, /* limit.c: nothing -> nothing: FLUSH USER_RESOURCES */
+    /* session/table_use.c: table locks -> BUSY if a use is in their way */
+    SQL_PEER_TABLE_USES,
+    SQL_PEER_QUOTA_USE,         /* info_quota.c: nothing -> the use of resources by each account */
+    SQL_PEER_QUOTA_CONNECTIONS, /* quota.c: an account's key -> the number of its connections */
 };
 
 /* (fiber) Asks all others; who does not answer soon is left out. In the statement's arena. */
-MUST_USE enum status fellows_ask(struct session *session, enum fellow_topic topic,
-                                 struct slice text, struct consult_answers *answers_out);
+MUST_USE enum status sql_peers_query(struct session *session, enum sql_peer_topic topic,
+                                     struct slice text, struct peer_query_answers *answers_out);
 
 /* Of a value that another daemon sent; empty when it is none. */
-struct slice fellow_text(const struct value *value);
+struct slice sql_peer_text(const struct value *value);
 
 /* Who looks at the list of connections. */
 struct viewer {
@@ -43,9 +45,9 @@ void limit_answer(struct sql_server *server, struct reader *question, struct are
                   struct buffer *out);
 
 /* (fiber) SET GLOBAL has changed the variable here: the others take its value over. */
-MUST_USE enum status fellows_set(struct session *session, enum variable variable);
+MUST_USE enum status sql_peers_set(struct session *session, enum variable variable);
 /* (fiber) A daemon that starts has what SET GLOBAL changed since the others run. */
-MUST_USE enum status fellows_join(struct sql_server *server, struct waiter *waiter);
+MUST_USE enum status sql_peers_join(struct sql_server *server, struct waiter *waiter);
 
 struct kill_order {
     uint64_t connection_id;
@@ -56,6 +58,6 @@ struct kill_order {
 };
 /* (fiber) Wherever the connection is. OK, DENIED; NOT_FOUND, also when its daemon does not
  * answer. */
-MUST_USE enum status fellow_kill(struct session *killer, const struct kill_order *order);
+MUST_USE enum status sql_peer_kill(struct session *killer, const struct kill_order *order);
 
 #endif

@@ -31,18 +31,18 @@ static void put_usage(struct info_row *row, const struct table_definition *defin
     info_text(row, definition->columns[column].name);
 }
 
-static enum status usage_of_reference(struct info_row *row,
-                                      const struct table_definition *definition,
-                                      const struct reference_definition *reference) {
+static enum status usage_of_foreign_key(struct info_row *row,
+                                        const struct table_definition *definition,
+                                        const struct foreign_key_definition *foreign_key) {
     enum status status = STATUS_OK;
-    for (uint16_t i = 0; i < reference->part_count && status == STATUS_OK; i++) {
-        if (!privilege_sees_column(row->session, definition, reference->columns[i])) continue;
-        put_usage(row, definition, reference->name, reference->columns[i]);
+    for (uint16_t i = 0; i < foreign_key->part_count && status == STATUS_OK; i++) {
+        if (!privilege_sees_column(row->session, definition, foreign_key->columns[i])) continue;
+        put_usage(row, definition, foreign_key->name, foreign_key->columns[i]);
         info_uint(row, i + 1u);
         info_uint(row, i + 1u);
-        info_text(row, reference->database);
-        info_text(row, reference->table);
-        info_text(row, reference->parent_columns[i]);
+        info_text(row, foreign_key->database);
+        info_text(row, foreign_key->table);
+        info_text(row, foreign_key->parent_columns[i]);
         status = info_emit(row);
     }
     return status;
@@ -67,8 +67,8 @@ static enum status rows_of_usage(struct info_row *row, const struct table_defini
         }
     }
     const struct table_definition shown = table_without_coming(definition, row->arena);
-    for (uint32_t i = 0; i < shown.reference_count && status == STATUS_OK; i++)
-        status = usage_of_reference(row, definition, &shown.references[i]);
+    for (uint32_t i = 0; i < shown.foreign_key_count && status == STATUS_OK; i++)
+        status = usage_of_foreign_key(row, definition, &shown.foreign_keys[i]);
     return status;
 }
 
@@ -107,8 +107,8 @@ static enum status rows_of_constraints(struct info_row *row,
         if (is_constraint(definition, i)) status = emit_constraint(row, definition, &key);
     }
     const struct table_definition shown = table_without_coming(definition, row->arena);
-    for (uint32_t i = 0; i < shown.reference_count && status == STATUS_OK; i++) {
-        const struct constraint_row key = {shown.references[i].name, "FOREIGN KEY", 1};
+    for (uint32_t i = 0; i < shown.foreign_key_count && status == STATUS_OK; i++) {
+        const struct constraint_row key = {shown.foreign_keys[i].name, "FOREIGN KEY", 1};
         status = emit_constraint(row, definition, &key);
     }
     const struct check_definition **checks = table_checks_by_name(&shown, row->arena);
@@ -147,34 +147,34 @@ enum status info_check_constraints(struct info_row *row) {
 
 /* ---- REFERENTIAL_CONSTRAINTS ---- */
 
-static enum status rows_of_references(struct info_row *row,
-                                      const struct table_definition *definition,
-                                      const struct table *base) {
+static enum status rows_of_foreign_keys(struct info_row *row,
+                                        const struct table_definition *definition,
+                                        const struct table *base) {
     enum status status = STATUS_OK;
-    for (uint32_t i = 0; base != NULL && i < definition->reference_count && status == STATUS_OK;
+    for (uint32_t i = 0; base != NULL && i < definition->foreign_key_count && status == STATUS_OK;
          i++) {
-        const struct reference_definition *reference = &definition->references[i];
+        const struct foreign_key_definition *foreign_key = &definition->foreign_keys[i];
         struct relation relation;
-        if (reference->state != CONSTRAINT_PUBLIC) continue;
+        if (foreign_key->state != CONSTRAINT_PUBLIC) continue;
         info_literal(row, CATALOG);
         info_text(row, definition->database);
-        info_text(row, reference->name);
+        info_text(row, foreign_key->name);
         info_literal(row, CATALOG);
-        info_text(row, reference->database);
+        info_text(row, foreign_key->database);
         if (relation_resolve(row->session->schema, base, i, &relation))
             info_text(row, relation.parent->definition->indexes[relation.parent_index].name);
         else
             info_null(row);
         info_literal(row, "NONE");
-        info_literal(row, reference_action_text(reference->on_update));
-        info_literal(row, reference_action_text(reference->on_delete));
+        info_literal(row, foreign_key_action_text(foreign_key->on_update));
+        info_literal(row, foreign_key_action_text(foreign_key->on_delete));
         info_text(row, definition->name);
-        info_text(row, reference->table);
+        info_text(row, foreign_key->table);
         status = info_emit(row);
     }
     return status;
 }
 
 enum status info_referential_constraints(struct info_row *row) {
-    return info_each_table(row, rows_of_references);
+    return info_each_table(row, rows_of_foreign_keys);
 }

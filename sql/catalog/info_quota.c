@@ -57,7 +57,7 @@ static void add_report(struct usage_table *table, struct slice report) {
         for (size_t i = 0; i < ARRAY_COUNT(values); i++)
             values[i] = value_decode(&reader, table->arena);
         if (reader.failed) return;
-        const struct account_name name = {fellow_text(&values[0]), fellow_text(&values[1])};
+        const struct account_name name = {sql_peer_text(&values[0]), sql_peer_text(&values[1])};
         uint64_t resource = values[2].u, amount = values[3].u;
         if (resource >= QUOTA_DAEMON_RESOURCE_COUNT) continue;
         struct usage *usage = usage_of(table, &name);
@@ -68,10 +68,10 @@ static void add_report(struct usage_table *table, struct slice report) {
 
 static enum status add_daemons(struct usage_table *table, struct session *session) {
     struct buffer own = buffer_of(table->arena);
-    struct consult_answers answers;
+    struct peer_query_answers answers;
     quota_use_answer(session->server, &own);
     add_report(table, buffer_slice(&own));
-    enum status status = fellows_ask(session, FELLOW_QUOTA_USE, SLICE_EMPTY, &answers);
+    enum status status = sql_peers_query(session, SQL_PEER_QUOTA_USE, SLICE_EMPTY, &answers);
     for (uint32_t i = 0; status == STATUS_OK && i < answers.count; i++)
         add_report(table, answers.items[i].text);
     return status;

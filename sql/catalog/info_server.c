@@ -169,7 +169,7 @@ void connections_answer(const struct sql_server *server, struct reader *question
     struct value values[3];
     for (size_t i = 0; i < ARRAY_COUNT(values); i++) values[i] = value_decode(question, out->arena);
     if (question->failed) return;
-    const struct viewer viewer = {{fellow_text(&values[0]), fellow_text(&values[1])},
+    const struct viewer viewer = {{sql_peer_text(&values[0]), sql_peer_text(&values[1])},
                                   values[2].u != 0};
     struct slice lock_waits = reader_take(question, reader_left(question));
     connections_encode(server, &viewer, lock_waits, INFO_BYTES_MAX, out);
@@ -194,7 +194,7 @@ enum status info_processlist(struct info_row *row) {
     bool sees_all = (privilege_global(self) & PRIVILEGE(PROCESS)) != 0;
     const struct viewer viewer = {principal_owner(session_principal(self)), sees_all};
     struct buffer own = buffer_of(row->arena), question = buffer_of(row->arena);
-    struct consult_answers answers;
+    struct peer_query_answers answers;
     struct slice lock_waits;
     enum status status =
         cluster_lock_waits(session_cluster(self), self->waiter, row->arena, &lock_waits);
@@ -202,7 +202,7 @@ enum status info_processlist(struct info_row *row) {
     connections_encode(self->server, &viewer, lock_waits, OWN_INFO_BYTES_MAX, &own);
     viewer_encode(&viewer, &question);
     buffer_append(&question, lock_waits);
-    status = fellows_ask(self, FELLOW_CONNECTIONS, buffer_slice(&question), &answers);
+    status = sql_peers_query(self, SQL_PEER_CONNECTIONS, buffer_slice(&question), &answers);
     if (status == STATUS_OK) status = emit_connections(row, buffer_slice(&own));
     for (uint32_t i = 0; i < answers.count && status == STATUS_OK; i++)
         status = emit_connections(row, answers.items[i].text);

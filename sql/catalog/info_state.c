@@ -221,9 +221,9 @@ static void counters_take_own(const struct session *session, struct counter *cou
 /* What no session counts is of all SQL daemons, with GLOBAL or without. */
 static enum status rows_of_status(struct info_row *row, enum ast_scope scope) {
     struct counter counters[COUNTERS_MAX];
-    struct consult_answers answers;
+    struct peer_query_answers answers;
     uint32_t count = counters_of_daemon(row->session->server, counters);
-    enum status status = fellows_ask(row->session, FELLOW_COUNTERS, SLICE_EMPTY, &answers);
+    enum status status = sql_peers_query(row->session, SQL_PEER_COUNTERS, SLICE_EMPTY, &answers);
     if (status != STATUS_OK) return status;
     for (uint32_t i = 0; i < answers.count; i++)
         counters_add(counters, count, answers.items[i].text, row->arena);

@@ -139,9 +139,9 @@ void limit_forget_all(struct sql_server *server) {
 }
 
 enum status limits_flush(struct session *session) {
-    struct consult_answers answers;
+    struct peer_query_answers answers;
     limit_forget_all(session->server);
-    return fellows_ask(session, FELLOW_FORGET_USE, SLICE_EMPTY, &answers);
+    return sql_peers_query(session, SQL_PEER_FORGET_USE, SLICE_EMPTY, &answers);
 }
 
 /* ---- what it does at the other daemons ---- */
@@ -178,15 +178,16 @@ static void others_add(uint64_t *numbers, struct slice text, struct arena *arena
 static void others_ask(struct sql_server *server, struct waiter *waiter,
                        const struct account *account, uint64_t *numbers_out) {
     struct arena arena;
-    struct consult_answers answers = {0};
+    struct peer_query_answers answers = {0};
     arena_open(&arena, server->source, 0);
     struct buffer text = buffer_of(&arena);
     const struct value names[] = {value_of_string(account->user, COLLATION_BINARY),
                                   value_of_string(account->host, COLLATION_BINARY)};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) value_encode(&names[i], &text);
-    const struct consult_spec spec = {
-        .topic = FELLOW_USE, .text = buffer_slice(&text), .timeout_ms = OTHERS_TIMEOUT_MS};
-    enum status status = cluster_consult(server->options.cluster, waiter, &spec, &arena, &answers);
+    const struct peer_query_spec spec = {
+        .topic = SQL_PEER_USE, .text = buffer_slice(&text), .timeout_ms = OTHERS_TIMEOUT_MS};
+    enum status status =
+        cluster_query_peers(server->options.cluster, waiter, &spec, &arena, &answers);
     memset(numbers_out, 0, USE_NUMBERS * sizeof *numbers_out);
     for (uint32_t i = 0; status == STATUS_OK && i < answers.count; i++)
         others_add(numbers_out, answers.items[i].text, &arena);
@@ -207,7 +208,7 @@ void limit_answer(struct sql_server *server, struct reader *question, struct are
     const struct account *account =
         question->failed
             ? NULL
-            : account_list_find(server->accounts, fellow_text(&user), fellow_text(&host));
+            : account_list_find(server->accounts, sql_peer_text(&user), sql_peer_text(&host));
     const struct account_use *use = account == NULL ? NULL : limit_use(server, account);
     if (use == NULL) return;
     uint64_t numbers[USE_NUMBERS] = {[USE_SESSIONS] = sessions_of(server, account),

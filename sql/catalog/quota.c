@@ -35,15 +35,15 @@ void quota_connections_answer(const struct sql_server *server, struct slice key,
 
 /* (fiber) A daemon that does not answer counts as having none. */
 static uint64_t connections_elsewhere(struct session *session) {
-    struct consult_answers answers;
+    struct peer_query_answers answers;
     struct arena arena;
     uint64_t count = 0;
-    const struct consult_spec spec = {.topic = FELLOW_QUOTA_CONNECTIONS,
-                                      .text = session->quota.account->key,
-                                      .timeout_ms = LOGIN_TIMEOUT_MS};
+    const struct peer_query_spec spec = {.topic = SQL_PEER_QUOTA_CONNECTIONS,
+                                         .text = session->quota.account->key,
+                                         .timeout_ms = LOGIN_TIMEOUT_MS};
     arena_open(&arena, session_source(session), 0);
     enum status status =
-        cluster_consult(session_cluster(session), session->waiter, &spec, &arena, &answers);
+        cluster_query_peers(session_cluster(session), session->waiter, &spec, &arena, &answers);
     for (uint32_t i = 0; status == STATUS_OK && i < answers.count; i++) {
         struct reader reader = reader_of(answers.items[i].text);
         const struct value said = value_decode(&reader, &arena);

@@ -20,9 +20,9 @@ void quota_branch_end(struct session *session);
 /* Returns the owner and the limits with which the session changes the dictionary. */
 struct ddl_quota quota_of_dictionary(const struct session *session);
 
-/* Answers FELLOW_QUOTA_USE with the use of each account at this daemon. */
+/* Answers SQL_PEER_QUOTA_USE with the use of each account at this daemon. */
 void quota_use_answer(const struct sql_server *server, struct buffer *out);
-/* Answers FELLOW_QUOTA_CONNECTIONS for the account with this key. */
+/* Answers SQL_PEER_QUOTA_CONNECTIONS for the account with this key. */
 void quota_connections_answer(const struct sql_server *server, struct slice key,
                               struct buffer *out);
 

@@ -81,7 +81,7 @@ static bool is_intact(const struct table_definition *found, const struct system_
     const struct index_definition *primary = table_primary(found);
     if (found->column_count != info->column_count || found->index_count != 1 ||
         primary->part_count != info->key_count || found->partitioning != NULL ||
-        found->check_count + found->reference_count != 0)
+        found->check_count + found->foreign_key_count != 0)
         return false;
     for (uint32_t i = 0; i < info->key_count; i++)
         if (primary->parts[i].column != i || primary->parts[i].flags != 0) return false;
@@ -134,10 +134,10 @@ enum status system_table_check_change(struct session *session, const struct ddl_
         if (status == STATUS_OK)
             status = check_name(session, rename->new_database, rename->new_name);
     }
-    uint32_t reference_count = definition == NULL ? 0 : definition->reference_count;
-    for (uint32_t i = 0; i < reference_count && status == STATUS_OK; i++)
-        status = check_name(session, definition->references[i].database,
-                            definition->references[i].table);
+    uint32_t foreign_key_count = definition == NULL ? 0 : definition->foreign_key_count;
+    for (uint32_t i = 0; i < foreign_key_count && status == STATUS_OK; i++)
+        status = check_name(session, definition->foreign_keys[i].database,
+                            definition->foreign_keys[i].table);
     return status;
 }
 

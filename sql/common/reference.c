@@ -25,10 +25,10 @@ int32_t index_on_columns(const struct table_definition *table, const uint16_t *c
     return -1;
 }
 
-bool relation_resolve(const struct schema *schema, const struct table *child, uint32_t reference,
+bool relation_resolve(const struct schema *schema, const struct table *child, uint32_t foreign_key,
                       struct relation *relation_out) {
-    const struct reference_definition *definition = &child->definition->references[reference];
-    struct relation relation = {.reference = definition, .child = child};
+    const struct foreign_key_definition *definition = &child->definition->foreign_keys[foreign_key];
+    struct relation relation = {.foreign_key = definition, .child = child};
     relation.parent = schema_table(schema, definition->database, definition->table);
     *relation_out = relation;
     if (relation.parent == NULL) return false;
@@ -50,52 +50,53 @@ bool relation_resolve(const struct schema *schema, const struct table *child, ui
 
 /* ---- text ---- */
 
-const char *reference_action_text(uint8_t action) {
-    static const char *const texts[] = {[REFERENCE_NO_ACTION] = "NO ACTION",
-                                        [REFERENCE_RESTRICT] = "RESTRICT",
-                                        [REFERENCE_CASCADE] = "CASCADE",
-                                        [REFERENCE_SET_NULL] = "SET NULL"};
+const char *foreign_key_action_text(uint8_t action) {
+    static const char *const texts[] = {[FOREIGN_KEY_NO_ACTION] = "NO ACTION",
+                                        [FOREIGN_KEY_RESTRICT] = "RESTRICT",
+                                        [FOREIGN_KEY_CASCADE] = "CASCADE",
+                                        [FOREIGN_KEY_SET_NULL] = "SET NULL"};
     CHECK(action < ARRAY_COUNT(texts));
     return texts[action];
 }
 
 static void print_action(struct buffer *out, const char *when, uint8_t action) {
-    if (action != REFERENCE_NO_ACTION)
-        buffer_printf(out, " ON %s %s", when, reference_action_text(action));
+    if (action != FOREIGN_KEY_NO_ACTION)
+        buffer_printf(out, " ON %s %s", when, foreign_key_action_text(action));
 }
 
-void reference_print(struct buffer *out, const struct table_definition *child,
-                     const struct reference_definition *reference) {
+void foreign_key_print(struct buffer *out, const struct table_definition *child,
+                       const struct foreign_key_definition *foreign_key) {
     buffer_append(out, SLICE_LITERAL("CONSTRAINT "));
-    quote_name(out, reference->name);
+    quote_name(out, foreign_key->name);
     buffer_append(out, SLICE_LITERAL(" FOREIGN KEY ("));
-    for (uint16_t i = 0; i < reference->part_count; i++) {
+    for (uint16_t i = 0; i < foreign_key->part_count; i++) {
         if (i > 0) buffer_append(out, SLICE_LITERAL(", "));
-        quote_name(out, child->columns[reference->columns[i]].name);
+        quote_name(out, child->columns[foreign_key->columns[i]].name);
     }
     buffer_append(out, SLICE_LITERAL(") REFERENCES "));
-    if (!slice_equal(reference->database, child->database)) {
-        quote_name(out, reference->database);
+    if (!slice_equal(foreign_key->database, child->database)) {
+        quote_name(out, foreign_key->database);
         buffer_append_byte(out, '.');
     }
-    quote_name(out, reference->table);
+    quote_name(out, foreign_key->table);
     buffer_append(out, SLICE_LITERAL(" ("));
-    for (uint16_t i = 0; i < reference->part_count; i++) {
+    for (uint16_t i = 0; i < foreign_key->part_count; i++) {
         if (i > 0) buffer_append(out, SLICE_LITERAL(", "));
-        quote_name(out, reference->parent_columns[i]);
+        quote_name(out, foreign_key->parent_columns[i]);
     }
     buffer_append_byte(out, ')');
-    print_action(out, "DELETE", reference->on_delete);
-    print_action(out, "UPDATE", reference->on_update);
+    print_action(out, "DELETE", foreign_key->on_delete);
+    print_action(out, "UPDATE", foreign_key->on_update);
 }
 
-const char *reference_text(const struct table_definition *child, struct slice shown,
-                           const struct reference_definition *reference, struct arena *arena) {
+const char *foreign_key_text(const struct table_definition *child, struct slice shown,
+                             const struct foreign_key_definition *foreign_key,
+                             struct arena *arena) {
     struct buffer text = buffer_of(arena);
     quote_name(&text, child->database);
     buffer_append_byte(&text, '.');
     quote_name(&text, shown);
     buffer_append(&text, SLICE_LITERAL(", "));
-    reference_print(&text, child, reference);
+    foreign_key_print(&text, child, foreign_key);
     return arena_text(arena, buffer_slice(&text));
 }

@@ -9,13 +9,13 @@
 #include "cluster/cluster.h"
 
 struct relation {
-    const struct reference_definition *reference;
+    const struct foreign_key_definition *foreign_key;
     const struct table *child, *parent;            /* parent NULL: it is not there */
     uint16_t parent_columns[INDEX_PART_COUNT_MAX]; /* by place in the reference */
     uint32_t child_index, parent_index;            /* that begin with the columns, in their order */
 };
 /* False: there is no parent with such a key, or no index to find the children by. */
-bool relation_resolve(const struct schema *schema, const struct table *child, uint32_t reference,
+bool relation_resolve(const struct schema *schema, const struct table *child, uint32_t foreign_key,
                       struct relation *relation_out);
 /* The first public index that begins with these columns in this order, or -1. UNIQUE: that has them
  * alone, and no two rows with the same. */
@@ -24,12 +24,12 @@ int32_t index_on_columns(const struct table_definition *table, const uint16_t *c
                          uint16_t count, enum index_want want);
 
 /* CONSTRAINT `c` FOREIGN KEY (`a`) REFERENCES `t` (`id`) ON DELETE CASCADE */
-void reference_print(struct buffer *out, const struct table_definition *child,
-                     const struct reference_definition *reference);
+void foreign_key_print(struct buffer *out, const struct table_definition *child,
+                       const struct foreign_key_definition *foreign_key);
 /* The same behind "`db`.`shown`, ", as errors have it. */
-const char *reference_text(const struct table_definition *child, struct slice shown,
-                           const struct reference_definition *reference, struct arena *arena);
+const char *foreign_key_text(const struct table_definition *child, struct slice shown,
+                             const struct foreign_key_definition *foreign_key, struct arena *arena);
 /* "NO ACTION", "CASCADE" .. */
-const char *reference_action_text(uint8_t action);
+const char *foreign_key_action_text(uint8_t action);
 
 #endif

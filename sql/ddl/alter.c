@@ -65,8 +65,8 @@ static enum status drop_index(struct ddl_alter *alter, struct slice name) {
 static enum status add_index(struct ddl_alter *alter, const struct ast_key *key) {
     if (key->kind == AST_KEY_PRIMARY) alter->needs_copy = true;
     if (key->kind == AST_KEY_FULLTEXT) alter->changes_words = true;
-    alter->adds_reference |=
-        key->kind == AST_KEY_FOREIGN && alter->table.session->settings->checks_references;
+    alter->adds_foreign_key |=
+        key->kind == AST_KEY_FOREIGN && alter->table.session->settings->checks_foreign_keys;
     for (uint32_t i = 0; i < key->parts.count; i++)
         if (key->parts.items[i].expr != NULL) alter->needs_copy = true;
     return ddl_index_add(&alter->table, key);
@@ -100,7 +100,7 @@ static enum status drop_constraint(struct ddl_alter *alter, struct slice name) {
     bool is_primary = slice_equal_nocase(name, SLICE_LITERAL("PRIMARY"));
     int32_t index = find_index(alter, name);
     uint32_t count = index >= 0 && table->indexes[index].kind == INDEX_UNIQUE ? 1 : 0;
-    bool is_check = false, is_reference = ddl_reference_find(table, name) >= 0;
+    bool is_check = false, is_reference = ddl_foreign_key_find(table, name) >= 0;
     for (uint32_t i = 0; i < table->check_count; i++)
         is_check |= slice_equal_nocase(table->checks[i].name, name);
     if (count + is_check + is_reference > 1)
@@ -108,7 +108,7 @@ static enum status drop_constraint(struct ddl_alter *alter, struct slice name) {
                                  ddl_text(table, name));
     if (is_primary || count > 0) return drop_index(alter, name);
     if (is_check) return ddl_check_drop(table, name);
-    if (is_reference) return ddl_reference_drop(table, name);
+    if (is_reference) return ddl_foreign_key_drop(table, name);
     return diagnostics_error(table->diagnostics, ER_CONSTRAINT_NOT_FOUND, ddl_text(table, name));
 }
 
@@ -166,7 +166,7 @@ static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *
     case AST_ALTER_DROP_CONSTRAINT: return drop_constraint(alter, action->name);
     case AST_ALTER_ADD_CHECK: return ddl_check_add(&alter->table, action->check, SLICE_EMPTY);
     case AST_ALTER_CHECK_ENFORCED: return ddl_check_enforce(alter, action);
-    case AST_ALTER_DROP_FOREIGN: return ddl_reference_drop(&alter->table, action->name);
+    case AST_ALTER_DROP_FOREIGN: return ddl_foreign_key_drop(&alter->table, action->name);
     case AST_ALTER_ORDER_BY: return note_order(alter, &action->order);
     case AST_ALTER_DISCARD_TABLESPACE:
     case AST_ALTER_IMPORT_TABLESPACE: return unsupported(alter, "tablespaces");
@@ -235,7 +235,7 @@ static enum status check_copy(const struct ddl_alter *alter, const struct alter_
     bool is_in_place = (alter->changes_words || alter->lowers_counter) && !alter->needs_copy &&
                        wish->way == WAY_INPLACE;
     bool is_refused = !is_in_place && (wish->way == WAY_INSTANT || wish->way == WAY_INPLACE);
-    if (wish->way == WAY_INPLACE && alter->adds_reference)
+    if (wish->way == WAY_INPLACE && alter->adds_foreign_key)
         return diagnostics_error(session->frame->diagnostics,
                                  ER_ALTER_OPERATION_NOT_SUPPORTED_REASON, "ALGORITHM=INPLACE",
                                  "Adding foreign keys needs foreign_key_checks=OFF",
@@ -375,7 +375,8 @@ static enum status alter_by_copy(struct ddl_alter *alter, struct table_definitio
 
 /* DUPLICATE is meta's word for a requester that says no when it is asked: with a proof that holds,
  * or none, it was killed. */
-static enum status alter_by_proof(struct ddl_alter *alter, const struct table_definition *coming) {
+static enum status alter_with_validation(struct ddl_alter *alter,
+                                         const struct table_definition *coming) {
     struct session *session = alter->table.session;
     struct ddl_copying proving;
     struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, coming);
@@ -383,8 +384,8 @@ static enum status alter_by_proof(struct ddl_alter *alter, const struct table_de
     enum status status = alter_change(alter, &change);
     if (status == STATUS_DUPLICATE) status = STATUS_CANCELLED;
     if (status != STATUS_BUSY) return alter_refused(session, &change, status);
-    status = ddl_proof_run(session, schema_table_by_id(session->schema, proving.copy_id),
-                           &session->frame->answer->affected_rows);
+    status = ddl_validation_run(session, schema_table_by_id(session->schema, proving.copy_id),
+                                &session->frame->answer->affected_rows);
     enum status ended = dictionary_copied(session, &proving, status);
     if (ended == STATUS_DUPLICATE) ended = STATUS_CANCELLED;
     return status != STATUS_OK ? status : alter_refused(session, &change, ended);
@@ -439,12 +440,12 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_wish *
     if (is_same(alter, definition) && !alter->lowers_counter && alter->order == NULL)
         return STATUS_OK;
     if (ddl_is_temporary(alter->old)) return alter_temporary(alter, definition);
-    const struct table_definition coming = ddl_proof_wanted(alter, definition);
-    bool needs_proof = table_has_constraint(&coming, CONSTRAINT_UNPROVEN);
-    bool is_too_slow = wish->way == WAY_INSTANT && (needs_proof || alter->adds_reference);
+    const struct table_definition coming = ddl_needs_validation(alter, definition);
+    bool needs_validation = table_has_constraint(&coming, CONSTRAINT_UNPROVEN);
+    bool is_too_slow = wish->way == WAY_INSTANT && (needs_validation || alter->adds_foreign_key);
     bool is_copy = alter->needs_copy || alter->changes_words || wish->way == WAY_COPY ||
                    alter->lowers_counter || is_too_slow || is_mixed(alter, &coming);
-    if (!is_copy && needs_proof) return alter_by_proof(alter, &coming);
+    if (!is_copy && needs_validation) return alter_with_validation(alter, &coming);
     if (!is_copy) {
         struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, &coming);
         status = alter_change(alter, &change);

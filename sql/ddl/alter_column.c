@@ -122,7 +122,7 @@ static enum status change_column(struct ddl_alter *alter, const struct ast_alter
                                  ddl_text(table, action->column->name));
     enum status status = wanted_place(alter, action, (uint32_t)place, &to);
     if (status == STATUS_OK) status = ddl_column_make(table, action->column, &made);
-    if (status == STATUS_OK) status = ddl_reference_check_change(alter, (uint32_t)place, &made);
+    if (status == STATUS_OK) status = ddl_foreign_key_check_change(alter, (uint32_t)place, &made);
     if (status == STATUS_OK) status = ddl_spatial_check_change(table, (uint32_t)place, &made);
     bool is_renamed = !slice_equal_nocase(name, action->column->name);
     if (status == STATUS_OK && is_renamed)
@@ -130,7 +130,7 @@ static enum status change_column(struct ddl_alter *alter, const struct ast_alter
     if (status != STATUS_OK) return status;
     status = change_generated(alter, &table->columns[place], &made);
     if (status != STATUS_OK) return status;
-    ddl_references_rename(table, table->columns[place].name, made.name);
+    ddl_foreign_keys_rename(table, table->columns[place].name, made.name);
     made.absent_value = table->columns[place].absent_value;
     if (!value_is_null(&made.absent_value) && !value_fits(&made.absent_value, &made.type)) {
         made.absent_value = value_null();
@@ -161,7 +161,7 @@ static enum status drop_column(struct ddl_alter *alter, const struct ast_alter *
     if (place < 0)
         return diagnostics_error(table->diagnostics, ER_CANT_DROP_FIELD_OR_KEY,
                                  ddl_text(table, action->name));
-    enum status status = ddl_reference_check_drop(alter, (uint32_t)place);
+    enum status status = ddl_foreign_key_check_drop(alter, (uint32_t)place);
     if (status == STATUS_OK) status = ddl_partitions_check_column(alter, (uint32_t)place);
     if (status != STATUS_OK) return status;
     alter->needs_copy = true;
@@ -179,10 +179,10 @@ static enum status rename_column(struct ddl_alter *alter, const struct ast_alter
                                  ddl_text(table, action->new_name));
     struct column_definition renamed = table->columns[place];
     renamed.name = action->new_name;
-    enum status status = ddl_reference_check_change(alter, (uint32_t)place, &renamed);
+    enum status status = ddl_foreign_key_check_change(alter, (uint32_t)place, &renamed);
     if (status == STATUS_OK) status = ddl_partitions_check_column(alter, (uint32_t)place);
     if (status != STATUS_OK) return status;
-    ddl_references_rename(table, table->columns[place].name, action->new_name);
+    ddl_foreign_keys_rename(table, table->columns[place].name, action->new_name);
     table->columns[place] = renamed;
     return ddl_name_fits(table->session, action->new_name);
 }

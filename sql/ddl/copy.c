@@ -121,7 +121,7 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
     struct exec_copy pieces = {.lock_wait_ms = session->settings->lock_wait_ms,
                                .floor = session->transaction->floor,
                                .keeps_zero = table_auto_increment_column(alter->old) >= 0,
-                               .checks_references = alter->adds_reference,
+                               .checks_foreign_keys = alter->adds_foreign_key,
                                .shown_table = alter->table.definition.name};
     enum status status = copy_run(session, statement, &pieces);
     if (status != STATUS_OK) return tell_null(session, status);

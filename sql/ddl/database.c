@@ -120,18 +120,19 @@ static enum status alter(struct session *session, struct slice name,
 static enum status check_referred(struct session *session,
                                   const struct table_definition *definition) {
     struct arena *arena = session->frame->arena;
-    const struct table_referrer *referrers;
-    if (!session->settings->checks_references) return STATUS_OK;
-    uint32_t count = schema_referrers(session->schema, definition->database, definition->name,
-                                      arena, &referrers);
+    const struct table_child_key *child_keys;
+    if (!session->settings->checks_foreign_keys) return STATUS_OK;
+    uint32_t count = schema_child_keys(session->schema, definition->database, definition->name,
+                                       arena, &child_keys);
     for (uint32_t i = 0; i < count; i++) {
-        const struct table *child = schema_table_by_id(session->schema, referrers[i].table_id);
+        const struct table *child = schema_table_by_id(session->schema, child_keys[i].table_id);
         bool is_outside =
             child != NULL && !slice_equal(child->definition->database, definition->database);
         if (!is_outside) continue;
-        struct slice reference = child->definition->references[referrers[i].reference].name;
+        struct slice foreign_key = child->definition->foreign_keys[child_keys[i].foreign_key].name;
         return diagnostics_error(session->frame->diagnostics, ER_FK_CANNOT_DROP_PARENT,
-                                 arena_text(arena, definition->name), arena_text(arena, reference),
+                                 arena_text(arena, definition->name),
+                                 arena_text(arena, foreign_key),
                                  arena_text(arena, child->definition->name));
     }
     return STATUS_OK;

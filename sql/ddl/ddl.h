@@ -50,10 +50,11 @@ struct ddl_table {
     uint32_t column_capacity, index_capacity;
     struct check_definition *checks;
     uint32_t check_count, check_capacity;
-    struct reference_definition *references;
-    struct slice *reference_indexes; /* by place: the name that was given for its index, or empty */
-    uint32_t reference_count, reference_capacity;
-    uint32_t kept_reference_count;         /* the first ones: they were there before */
+    struct foreign_key_definition *foreign_keys;
+    /* by place: the name that was given for its index, or empty */
+    struct slice *foreign_key_indexes;
+    uint32_t foreign_key_count, foreign_key_capacity;
+    uint32_t kept_foreign_key_count;       /* the first ones: they were there before */
     const struct table_definition *before; /* ALTER */
     /* Key parts that are expressions, as generated columns. A part names them by EXPRESSION_PLACE
      * + number until the definition is whole: then those in use stand behind the named columns. */
@@ -85,7 +86,7 @@ struct ddl_alter {
     bool changes_words;                 /* a FULLTEXT key comes or goes, which is a copy, too */
     bool names_counter;                 /* the statement has the option AUTO_INCREMENT */
     bool lowers_counter;                /* that value is below the counter (ALTER-4) */
-    bool adds_reference;                /* a foreign key, for which rows are checked */
+    bool adds_foreign_key;              /* a foreign key, for which rows are checked */
     bool
         renames_referred; /* a column that other tables refer to: they follow what stays in place */
 };
@@ -139,24 +140,24 @@ int32_t ddl_text_names(const struct ddl_table *table, struct slice text, const u
  */
 uint32_t ddl_ordinal_of(const struct ddl_table *table, struct slice infix, struct slice name);
 /* Foreign keys (ddl/reference.c); 1215, 1239, 1553, 1821 to 1833, 3730 to 3780, 6125. */
-MUST_USE enum status ddl_reference_add(struct ddl_table *table, const struct ast_key *key);
-MUST_USE enum status ddl_reference_drop(struct ddl_table *table, struct slice name);
-int32_t ddl_reference_find(const struct ddl_table *table, struct slice name);
+MUST_USE enum status ddl_foreign_key_add(struct ddl_table *table, const struct ast_key *key);
+MUST_USE enum status ddl_foreign_key_drop(struct ddl_table *table, struct slice name);
+int32_t ddl_foreign_key_find(const struct ddl_table *table, struct slice name);
 /* Indexes for those that have none; then, the definition being made, whether both sides fit. */
-MUST_USE enum status ddl_references_index(struct ddl_table *table);
-MUST_USE enum status ddl_references_finish(struct ddl_table *table,
-                                           struct table_definition *definition);
+MUST_USE enum status ddl_foreign_keys_index(struct ddl_table *table);
+MUST_USE enum status ddl_foreign_keys_finish(struct ddl_table *table,
+                                             struct table_definition *definition);
 /* May the column at `place` go, or become another? */
-MUST_USE enum status ddl_reference_check_drop(const struct ddl_alter *alter, uint32_t place);
-MUST_USE enum status ddl_reference_check_change(struct ddl_alter *alter, uint32_t place,
-                                                const struct column_definition *to);
+MUST_USE enum status ddl_foreign_key_check_drop(const struct ddl_alter *alter, uint32_t place);
+MUST_USE enum status ddl_foreign_key_check_change(struct ddl_alter *alter, uint32_t place,
+                                                  const struct column_definition *to);
 /* Of a table that references itself. */
-void ddl_references_rename(struct ddl_table *table, struct slice from, struct slice to);
+void ddl_foreign_keys_rename(struct ddl_table *table, struct slice from, struct slice to);
 /* A table that refers to this one and is not among those that leave with it; NULL: none, or
  * foreign_key_checks = 0. */
 const struct table *ddl_referring_table(struct session *session, struct slice database,
                                         struct slice name, const struct ast_names *leaving,
-                                        const struct reference_definition **reference_out);
+                                        const struct foreign_key_definition **foreign_key_out);
 /* May the table's expressions stand? `old`: the table before an ALTER, or NULL
  * (ddl/expression.c). */
 MUST_USE enum status ddl_expressions_check(struct ddl_table *table,
@@ -249,10 +250,10 @@ MUST_USE enum status ddl_copy_alike(struct session *session, const struct table 
                                     struct slice shown);
 /* Constraints for rows that stay where they are (ddl/proof.c). The wanted definition, in which new
  * ones are coming; and whether all rows meet those that are unproven: 1452, 3819. */
-struct table_definition ddl_proof_wanted(const struct ddl_alter *alter,
-                                         const struct table_definition *wanted);
-MUST_USE enum status ddl_proof_run(struct session *session, const struct table *table,
-                                   uint64_t *row_count_out);
+struct table_definition ddl_needs_validation(const struct ddl_alter *alter,
+                                             const struct table_definition *wanted);
+MUST_USE enum status ddl_validation_run(struct session *session, const struct table *table,
+                                        uint64_t *row_count_out);
 struct slice ddl_index_name(const struct ddl_table *table, struct slice wanted);
 
 /* CREATE TABLE .. SELECT (ddl/select.c): the columns, given and selected; then, the table being

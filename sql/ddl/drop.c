@@ -85,17 +85,17 @@ static enum status tell_missing(struct session *session, const struct ast_drop *
 static enum status check_parent(struct session *session, const struct ast_names *names,
                                 uint32_t place) {
     const struct ast_name *name = &names->items[place];
-    const struct reference_definition *reference;
+    const struct foreign_key_definition *foreign_key;
     struct arena *arena = session->frame->arena;
     struct slice database;
     enum status status = catalog_database(session, name->schema, &database);
     if (status != STATUS_OK) return status;
     if (schema_table(session->schema, database, name->object) == NULL) return STATUS_OK;
     const struct table *child =
-        ddl_referring_table(session, database, name->object, names, &reference);
+        ddl_referring_table(session, database, name->object, names, &foreign_key);
     if (child == NULL) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_FK_CANNOT_DROP_PARENT,
-                             arena_text(arena, name->object), arena_text(arena, reference->name),
+                             arena_text(arena, name->object), arena_text(arena, foreign_key->name),
                              arena_text(arena, child->definition->name));
 }
 
@@ -161,12 +161,12 @@ enum status ddl_drop_table_run(struct session *session, const struct ast_stateme
 
 static enum status check_truncate(struct session *session, struct slice database,
                                   struct slice name) {
-    const struct reference_definition *reference;
-    const struct table *child = ddl_referring_table(session, database, name, NULL, &reference);
+    const struct foreign_key_definition *foreign_key;
+    const struct table *child = ddl_referring_table(session, database, name, NULL, &foreign_key);
     if (child == NULL) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_TRUNCATE_ILLEGAL_FK,
-                             reference_text(child->definition, child->definition->name, reference,
-                                            session->frame->arena));
+                             foreign_key_text(child->definition, child->definition->name,
+                                              foreign_key, session->frame->arena));
 }
 
 /* An empty one in its place. */

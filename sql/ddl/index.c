@@ -181,7 +181,7 @@ enum status ddl_index_add(struct ddl_table *table, const struct ast_key *key) {
     struct index_definition made = {.kind =
                                         key->kind == AST_KEY_UNIQUE ? INDEX_UNIQUE : INDEX_ORDERED};
     struct index_part *parts = NULL;
-    if (key->kind == AST_KEY_FOREIGN) return ddl_reference_add(table, key);
+    if (key->kind == AST_KEY_FOREIGN) return ddl_foreign_key_add(table, key);
     enum status status = key->kind == AST_KEY_FULLTEXT    ? ddl_full_text_parts(table, key, &made)
                          : ddl_key_is_spatial(table, key) ? ddl_spatial_parts(table, key, &made)
                                                           : parts_make(table, key, &parts);

@@ -480,9 +480,9 @@ static void choose_shards(const struct partitioning *partitioning,
 }
 
 static bool is_referred_to(const struct ddl_table *table) {
-    const struct table_referrer *referrers;
-    return schema_referrers(table->session->schema, table->definition.database,
-                            table->definition.name, table->arena, &referrers) > 0;
+    const struct table_child_key *child_keys;
+    return schema_child_keys(table->session->schema, table->definition.database,
+                             table->definition.name, table->arena, &child_keys) > 0;
 }
 
 /* Numbers of tables with unique keys are by the keys' places: with other keys meta gives them
@@ -529,7 +529,7 @@ enum status ddl_partitions_finish(struct ddl_table *table, struct table_definiti
     definition->partitioning = NULL;
     if (own == NULL) return STATUS_OK;
     if (ddl_is_temporary(definition)) return refuse(table, ER_PARTITION_NO_TEMPORARY);
-    if (table->reference_count > 0 || is_referred_to(table))
+    if (table->foreign_key_count > 0 || is_referred_to(table))
         return refuse(table, ER_FOREIGN_KEY_ON_PARTITIONED);
     for (uint32_t i = 0; i < table->index_count; i++)
         if (table->indexes[i].kind == INDEX_INVERTED) return refuse(table, ER_TABLE_CANT_HANDLE_FT);

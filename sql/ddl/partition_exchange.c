@@ -87,7 +87,7 @@ static enum status check_kinds(const struct exchange *exchange) {
         return diagnostics_error(diagnostics, ER_PARTITION_EXCHANGE_PART_TABLE, name);
     if (ddl_is_temporary(table->definition))
         return diagnostics_error(diagnostics, ER_PARTITION_EXCHANGE_TEMP_TABLE, name);
-    if (table->definition->reference_count > 0 || table->referrer_count > 0)
+    if (table->definition->foreign_key_count > 0 || table->child_key_count > 0)
         return diagnostics_error(diagnostics, ER_PARTITION_EXCHANGE_FOREIGN_KEY, name);
     return STATUS_OK;
 }

@@ -28,13 +28,13 @@ static void parts_follow(struct ddl_table *table, struct index_definition *index
     index->part_count = count;
 }
 
-/* Its columns stay (ddl_reference_check_drop). */
-static void reference_follow(struct ddl_table *table, struct reference_definition *reference,
-                             const int32_t *to_of) {
-    uint16_t *columns = arena_array(table->arena, uint16_t, reference->part_count);
-    for (uint16_t i = 0; i < reference->part_count; i++)
-        columns[i] = (uint16_t)to_of[reference->columns[i]];
-    reference->columns = columns;
+/* Its columns stay (ddl_foreign_key_check_drop). */
+static void foreign_key_follow(struct ddl_table *table, struct foreign_key_definition *foreign_key,
+                               const int32_t *to_of) {
+    uint16_t *columns = arena_array(table->arena, uint16_t, foreign_key->part_count);
+    for (uint16_t i = 0; i < foreign_key->part_count; i++)
+        columns[i] = (uint16_t)to_of[foreign_key->columns[i]];
+    foreign_key->columns = columns;
 }
 
 static void keys_follow(struct ddl_table *table, const int32_t *to_of) {
@@ -45,8 +45,8 @@ static void keys_follow(struct ddl_table *table, const int32_t *to_of) {
         if (table->indexes[i].part_count > 0) table->indexes[kept++] = table->indexes[i];
     }
     table->index_count = kept;
-    for (uint32_t i = 0; i < table->reference_count; i++)
-        reference_follow(table, &table->references[i], to_of);
+    for (uint32_t i = 0; i < table->foreign_key_count; i++)
+        foreign_key_follow(table, &table->foreign_keys[i], to_of);
     table->explicit_null = 0; /* by place */
 }
 

@@ -14,7 +14,7 @@
 #include "sql/dml/reference.h"
 #include "sql/query/transaction.h"
 
-#define PAUSE_ROWS 64
+#define YIELD_ROWS 64
 
 /* ---- which constraints are new, and how do they come? ---- */
 
@@ -33,40 +33,41 @@ static struct check_definition check_wanted(const struct table_definition *old,
     return check;
 }
 
-static uint8_t reference_state(const struct ddl_alter *alter, const struct table_definition *wanted,
-                               const struct reference_definition *reference) {
-    if (!alter->adds_reference) return CONSTRAINT_TRUSTED;
-    for (uint16_t i = 0; i < reference->part_count; i++) {
-        uint16_t column = reference->columns[i];
+static uint8_t foreign_key_state(const struct ddl_alter *alter,
+                                 const struct table_definition *wanted,
+                                 const struct foreign_key_definition *foreign_key) {
+    if (!alter->adds_foreign_key) return CONSTRAINT_TRUSTED;
+    for (uint16_t i = 0; i < foreign_key->part_count; i++) {
+        uint16_t column = foreign_key->columns[i];
         if (alter->sources[column] < 0 && value_is_null(&wanted->columns[column].absent_value))
             return CONSTRAINT_UNUSED;
     }
     return CONSTRAINT_UNPROVEN;
 }
 
-struct table_definition ddl_proof_wanted(const struct ddl_alter *alter,
-                                         const struct table_definition *wanted) {
+struct table_definition ddl_needs_validation(const struct ddl_alter *alter,
+                                             const struct table_definition *wanted) {
     struct arena *arena = alter->table.arena;
     struct check_definition *checks =
         arena_array(arena, struct check_definition, wanted->check_count);
-    struct reference_definition *references =
-        arena_array(arena, struct reference_definition, wanted->reference_count);
+    struct foreign_key_definition *foreign_keys =
+        arena_array(arena, struct foreign_key_definition, wanted->foreign_key_count);
     for (uint32_t i = 0; i < wanted->check_count; i++)
         checks[i] = check_wanted(alter->old, &wanted->checks[i]);
-    for (uint32_t i = 0; i < wanted->reference_count; i++) {
-        references[i] = wanted->references[i];
-        if (i >= alter->table.kept_reference_count)
-            references[i].state = reference_state(alter, wanted, &references[i]);
+    for (uint32_t i = 0; i < wanted->foreign_key_count; i++) {
+        foreign_keys[i] = wanted->foreign_keys[i];
+        if (i >= alter->table.kept_foreign_key_count)
+            foreign_keys[i].state = foreign_key_state(alter, wanted, &foreign_keys[i]);
     }
     struct table_definition coming = *wanted;
     coming.checks = checks;
-    coming.references = references;
+    coming.foreign_keys = foreign_keys;
     return coming;
 }
 
 /* ---- the rows ---- */
 
-struct proof {
+struct validation {
     struct session *session;
     const struct table *table;
     struct txn *txn;
@@ -76,132 +77,137 @@ struct proof {
     uint64_t row_count;
 };
 
-static enum status proof_refused(const struct proof *proof, enum status status) {
-    return diagnostics_status(proof->session->frame->diagnostics, status);
+static enum status validation_refused(const struct validation *validation, enum status status) {
+    return diagnostics_status(validation->session->frame->diagnostics, status);
 }
 
-static enum status conditions_bind(struct proof *proof) {
-    const struct table_definition *definition = proof->table->definition;
-    struct arena *arena = proof->session->frame->arena;
+static enum status conditions_bind(struct validation *validation) {
+    const struct table_definition *definition = validation->table->definition;
+    struct arena *arena = validation->session->frame->arena;
     struct catalog catalog;
-    catalog_open(&catalog, proof->session);
+    catalog_open(&catalog, validation->session);
     const struct bind_input input = catalog_bind_input(&catalog, arena);
-    query_context(proof->session, arena, &proof->eval);
-    proof->eval.arena = &proof->batch_arena;
-    proof->eval.slots = arena_array(arena, struct value, definition->column_count);
-    proof->conditions = arena_array(arena, struct expr *, definition->check_count);
+    query_context(validation->session, arena, &validation->eval);
+    validation->eval.arena = &validation->batch_arena;
+    validation->eval.slots = arena_array(arena, struct value, definition->column_count);
+    validation->conditions = arena_array(arena, struct expr *, definition->check_count);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < definition->check_count && status == STATUS_OK; i++) {
         const struct check_definition *check = &definition->checks[i];
-        proof->conditions[i] = NULL;
+        validation->conditions[i] = NULL;
         if (check->state == CONSTRAINT_UNPROVEN)
-            status = bind_row_expression(&input, definition, check->text, &proof->conditions[i]);
+            status =
+                bind_row_expression(&input, definition, check->text, &validation->conditions[i]);
     }
     return status;
 }
 
 /* As for a row that is written: an unknown answer is no refusal, and what strict mode does not
  * bear is one. */
-static enum status condition_prove(struct proof *proof, uint32_t place, struct slice row) {
-    struct diagnostics *diagnostics = proof->eval.diagnostics;
-    const struct arena_mark mark = arena_mark(&proof->batch_arena);
+static enum status condition_prove(struct validation *validation, uint32_t place,
+                                   struct slice row) {
+    struct diagnostics *diagnostics = validation->eval.diagnostics;
+    const struct arena_mark mark = arena_mark(&validation->batch_arena);
     int truth;
-    row_values(proof->table->layout, row, &proof->batch_arena, proof->eval.slots);
-    enum status status = expr_truth(proof->conditions[place], &proof->eval, &truth);
-    arena_release(&proof->batch_arena, &mark);
+    row_values(validation->table->layout, row, &validation->batch_arena, validation->eval.slots);
+    enum status status = expr_truth(validation->conditions[place], &validation->eval, &truth);
+    arena_release(&validation->batch_arena, &mark);
     if (status != STATUS_OK) return status;
     if (diagnostics->error.number != 0) return STATUS_INVALID;
     if (truth != 0) return STATUS_OK;
-    return diagnostics_error(
-        diagnostics, ER_CHECK_CONSTRAINT_VIOLATED,
-        arena_text(proof->session->frame->arena, proof->table->definition->checks[place].name));
+    return diagnostics_error(diagnostics, ER_CHECK_CONSTRAINT_VIOLATED,
+                             arena_text(validation->session->frame->arena,
+                                        validation->table->definition->checks[place].name));
 }
 
-static enum status proof_pause(struct proof *proof) {
-    bool goes_on = waiter_wait(proof->session->waiter, WAIT_YIELD) == WAIT_WOKEN;
-    return goes_on ? STATUS_OK : proof_refused(proof, STATUS_CANCELLED);
+static enum status validation_yield(struct validation *validation) {
+    bool goes_on = waiter_wait(validation->session->waiter, WAIT_YIELD) == WAIT_WOKEN;
+    return goes_on ? STATUS_OK : validation_refused(validation, STATUS_CANCELLED);
 }
 
-static enum status check_prove(struct proof *proof, uint32_t place,
+static enum status check_prove(struct validation *validation, uint32_t place,
                                const struct scan_batch *batch) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < batch->count && status == STATUS_OK; i++) {
-        if (i % PAUSE_ROWS == 0) status = proof_pause(proof);
-        if (status == STATUS_OK) status = condition_prove(proof, place, batch->rows[i].bytes);
+        if (i % YIELD_ROWS == 0) status = validation_yield(validation);
+        if (status == STATUS_OK) status = condition_prove(validation, place, batch->rows[i].bytes);
     }
     return status;
 }
 
-static enum status reference_prove(struct proof *proof, uint32_t place,
-                                   const struct scan_batch *batch) {
-    const struct table_definition *definition = proof->table->definition;
-    struct row_write *rows = arena_array(&proof->batch_arena, struct row_write, batch->count);
+static enum status foreign_key_validate(struct validation *validation, uint32_t place,
+                                        const struct scan_batch *batch) {
+    const struct table_definition *definition = validation->table->definition;
+    struct row_write *rows = arena_array(&validation->batch_arena, struct row_write, batch->count);
     for (uint32_t i = 0; i < batch->count; i++)
         rows[i] = (struct row_write){.kind = ROW_INSERT, .row = batch->rows[i].bytes};
-    const struct write_spec spec = {.table = proof->table, .writes = rows, .count = batch->count};
+    const struct write_spec spec = {
+        .table = validation->table, .writes = rows, .count = batch->count};
     struct relation relation;
-    if (!relation_resolve(proof->session->schema, proof->table, place, &relation))
+    if (!relation_resolve(validation->session->schema, validation->table, place, &relation))
         relation.parent = NULL; /* it has gone since the statement looked: no row has one */
-    enum status status = dml_parents_find(proof->txn, &relation, &spec, &proof->batch_arena);
-    arena_reset(&proof->batch_arena);
-    if (status == STATUS_OK) return proof_pause(proof);
-    if (status != STATUS_NOT_FOUND) return proof_refused(proof, status);
-    const struct frame *frame = proof->session->frame;
+    enum status status =
+        dml_parents_find(validation->txn, &relation, &spec, &validation->batch_arena);
+    arena_reset(&validation->batch_arena);
+    if (status == STATUS_OK) return validation_yield(validation);
+    if (status != STATUS_NOT_FOUND) return validation_refused(validation, status);
+    const struct frame *frame = validation->session->frame;
     return diagnostics_error(
         frame->diagnostics, ER_NO_REFERENCED_ROW_2,
-        reference_text(definition, definition->name, relation.reference, frame->arena));
+        foreign_key_text(definition, definition->name, relation.foreign_key, frame->arena));
 }
 
-static enum status batch_prove(struct proof *proof, const struct scan_batch *batch) {
-    const struct table_definition *definition = proof->table->definition;
+static enum status batch_prove(struct validation *validation, const struct scan_batch *batch) {
+    const struct table_definition *definition = validation->table->definition;
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < definition->check_count && status == STATUS_OK; i++)
-        if (proof->conditions[i] != NULL) status = check_prove(proof, i, batch);
-    for (uint32_t i = 0; i < definition->reference_count && status == STATUS_OK; i++)
-        if (definition->references[i].state == CONSTRAINT_UNPROVEN)
-            status = reference_prove(proof, i, batch);
-    proof->row_count += batch->count;
+        if (validation->conditions[i] != NULL) status = check_prove(validation, i, batch);
+    for (uint32_t i = 0; i < definition->foreign_key_count && status == STATUS_OK; i++)
+        if (definition->foreign_keys[i].state == CONSTRAINT_UNPROVEN)
+            status = foreign_key_validate(validation, i, batch);
+    validation->row_count += batch->count;
     return status;
 }
 
-static enum status table_prove(struct proof *proof) {
-    struct buffer positions = buffer_of(proof->session->frame->arena);
+static enum status table_prove(struct validation *validation) {
+    struct buffer positions = buffer_of(validation->session->frame->arena);
     const struct pack_range all = {.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE};
     scan_add_range(&positions, &all);
-    const struct scan_spec spec = {.table = proof->table,
+    const struct scan_spec spec = {.table = validation->table,
                                    .position_kind = POSITION_RANGES,
                                    .positions = buffer_slice(&positions),
                                    .position_count = 1};
     struct scan *scan;
     struct scan_batch batch;
-    txn_begin_statement(proof->txn);
-    enum status read = scan_open(proof->txn, &spec, proof->session->frame->arena, &scan);
-    if (read != STATUS_OK) return proof_refused(proof, read);
+    txn_begin_statement(validation->txn);
+    enum status read = scan_open(validation->txn, &spec, validation->session->frame->arena, &scan);
+    if (read != STATUS_OK) return validation_refused(validation, read);
     enum status status = STATUS_OK;
     while (status == STATUS_OK && (read = scan_next(scan, &batch)) == STATUS_OK)
-        status = batch_prove(proof, &batch);
+        status = batch_prove(validation, &batch);
     scan_close(scan);
-    return status != STATUS_OK || read == STATUS_END ? status : proof_refused(proof, read);
+    return status != STATUS_OK || read == STATUS_END ? status
+                                                     : validation_refused(validation, read);
 }
 
-enum status ddl_proof_run(struct session *session, const struct table *table,
-                          uint64_t *row_count_out) {
-    struct proof proof = {.session = session, .table = table};
+enum status ddl_validation_run(struct session *session, const struct table *table,
+                               uint64_t *row_count_out) {
+    struct validation validation = {.session = session, .table = table};
     const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
                                         .kind = TXN_EXPLICIT,
                                         .access = TXN_READ_ONLY,
                                         .lock_wait_ms = session->settings->lock_wait_ms,
                                         .session_floor = session->transaction->floor};
     uint64_t floor = options.session_floor;
-    if (table == NULL) return proof_refused(&proof, STATUS_ABORTED);
-    enum status status = conditions_bind(&proof);
+    if (table == NULL) return validation_refused(&validation, STATUS_ABORTED);
+    enum status status = conditions_bind(&validation);
     if (status != STATUS_OK) return status;
-    arena_open(&proof.batch_arena, session_source(session), 0);
-    proof.txn = txn_open(session_cluster(session), session->waiter, &options);
-    status = table_prove(&proof);
-    txn_rollback(proof.txn, &floor);
+    arena_open(&validation.batch_arena, session_source(session), 0);
+    validation.txn = txn_open(session_cluster(session), session->waiter, &options);
+    status = table_prove(&validation);
+    txn_rollback(validation.txn, &floor);
     transaction_raise_floor(session, floor);
-    arena_close(&proof.batch_arena);
-    *row_count_out = proof.row_count;
+    arena_close(&validation.batch_arena);
+    *row_count_out = validation.row_count;
     return status;
 }

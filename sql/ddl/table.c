@@ -56,12 +56,14 @@ void ddl_table_of(struct ddl_table *table, struct session *session,
     table->checks = arena_array(table->arena, struct check_definition, definition->check_count);
     table->check_count = table->check_capacity = definition->check_count;
     for (uint32_t i = 0; i < definition->check_count; i++) table->checks[i] = definition->checks[i];
-    uint32_t references = definition->reference_count;
-    table->references = arena_array(table->arena, struct reference_definition, references);
-    table->reference_indexes = arena_array(table->arena, struct slice, references);
-    for (uint32_t i = 0; i < references; i++) table->reference_indexes[i] = SLICE_EMPTY;
-    for (uint32_t i = 0; i < references; i++) table->references[i] = definition->references[i];
-    table->reference_count = table->reference_capacity = table->kept_reference_count = references;
+    uint32_t foreign_keys = definition->foreign_key_count;
+    table->foreign_keys = arena_array(table->arena, struct foreign_key_definition, foreign_keys);
+    table->foreign_key_indexes = arena_array(table->arena, struct slice, foreign_keys);
+    for (uint32_t i = 0; i < foreign_keys; i++) table->foreign_key_indexes[i] = SLICE_EMPTY;
+    for (uint32_t i = 0; i < foreign_keys; i++)
+        table->foreign_keys[i] = definition->foreign_keys[i];
+    table->foreign_key_count = table->foreign_key_capacity = table->kept_foreign_key_count =
+        foreign_keys;
     uint32_t hidden = definition->column_count - columns - (table_row_id_column(definition) >= 0);
     table->expressions = arena_array(table->arena, struct column_definition, hidden + 1);
     memcpy(table->expressions, definition->columns + columns, hidden * sizeof *table->expressions);
@@ -260,7 +262,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
         return diagnostics_error(table->diagnostics, ER_TABLE_MUST_HAVE_A_VISIBLE_COLUMN);
     enum status status = ddl_full_texts_refresh(table);
     if (status == STATUS_OK) status = ddl_spatial_check(table);
-    if (status == STATUS_OK) status = ddl_references_index(table);
+    if (status == STATUS_OK) status = ddl_foreign_keys_index(table);
     if (status == STATUS_OK) status = check_auto_increment(table);
     if (status == STATUS_OK) status = ddl_expressions_check(table, NULL);
     if (status == STATUS_OK) status = ddl_partitions_express(table);
@@ -286,7 +288,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
     if (presented != NULL && presented->is_invisible)
         return diagnostics_error(table->diagnostics, ER_PK_INDEX_CANT_BE_INVISIBLE);
     status = ddl_checks_finish(table, definition);
-    if (status == STATUS_OK) status = ddl_references_finish(table, definition);
+    if (status == STATUS_OK) status = ddl_foreign_keys_finish(table, definition);
     if (status == STATUS_OK) status = ddl_partitions_finish(table, definition);
     if (status != STATUS_OK) return status;
     if (table_check(definition) != STATUS_OK)
@@ -376,7 +378,7 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
         table->columns[i].absent_value = value_null();
     for (uint32_t i = 0; i < table->index_count; i++)
         table->indexes[i].id = 0, table->indexes[i].hidden_table_id = 0;
-    table->reference_count = table->kept_reference_count = 0; /* as MySQL */
+    table->foreign_key_count = table->kept_foreign_key_count = 0; /* as MySQL */
     const struct check_definition **sorted = table_checks_by_name(&shown, table->arena);
     for (uint32_t i = 0; i < table->check_count; i++) {
         table->checks[i] = *sorted[i];

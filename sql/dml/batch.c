@@ -79,7 +79,7 @@ enum status dml_batch_put_off(struct dml_batch *batch) {
         status = spill_add(execution, batch->later,
                            row_pack(execution, batch->arena, rows, ARRAY_COUNT(rows), write->kind));
         arena_release(batch->arena, &mark);
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
     }
     batch->count = 0;
     batch->bytes = 0;
@@ -94,10 +94,10 @@ static enum status resume_one(struct dml_batch *batch) {
     struct waiter *waiter = batch->execution->context->waiter;
     const struct row_write write = {
         .kind = (enum row_write_kind)row->tag,
-        .row = lengthy_keep(waiter, batch->arena, value_slice(&row->values[0])),
-        .old_row = lengthy_keep(waiter, batch->arena, value_slice(&row->values[1]))};
+        .row = yielding_arena_copy(waiter, batch->arena, value_slice(&row->values[0])),
+        .old_row = yielding_arena_copy(waiter, batch->arena, value_slice(&row->values[1]))};
     dml_batch_add(batch, &write);
-    return exec_pause(batch->execution);
+    return exec_yield(batch->execution);
 }
 
 enum status dml_batch_resume(struct dml_batch *batch) {

@@ -117,7 +117,7 @@ static enum status read_into_states(const struct conflict_search *search, struct
             } else if (state->status != KEY_STORED) {
                 lookup->bytes_left -= found->bytes.size;
                 state->status = KEY_STORED;
-                state->row = lengthy_keep(context->waiter, lookup->arena, found->bytes);
+                state->row = yielding_arena_copy(context->waiter, lookup->arena, found->bytes);
             }
         }
     }

@@ -10,11 +10,11 @@
 struct exec_copy {
     struct txn *txn; /* of the piece under way; NULL: none */
     uint32_t lock_wait_ms;
-    uint64_t floor;            /* in: the session's; out: raised */
-    uint64_t row_count;        /* committed */
-    uint8_t keeps_zero;        /* 0 asks for no AUTO_INCREMENT value */
-    uint8_t checks_references; /* there is a new foreign key */
-    struct slice shown_table;  /* for messages: the name that the new table will have */
+    uint64_t floor;              /* in: the session's; out: raised */
+    uint64_t row_count;          /* committed */
+    uint8_t keeps_zero;          /* 0 asks for no AUTO_INCREMENT value */
+    uint8_t checks_foreign_keys; /* there is a new foreign key */
+    struct slice shown_table;    /* for messages: the name that the new table will have */
 };
 
 /* Writes and commits what is in the batch. 1062 and other errors are in the diagnostics; earlier

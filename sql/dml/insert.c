@@ -271,7 +271,7 @@ static enum status send_row(struct insertion *insertion) {
 
 static enum status after_row(struct insertion *insertion) {
     insertion->row_at++;
-    enum status status = exec_pause(insertion->execution);
+    enum status status = exec_yield(insertion->execution);
     if (status != STATUS_OK) return status;
     if (dml_has_triggers(insertion->execution))
         status = send_row(insertion);

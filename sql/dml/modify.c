@@ -154,7 +154,7 @@ enum status dml_update_row(struct execution *execution, struct dml_update *updat
     if (status == STATUS_OK) status = encode(execution, update);
     if (status != STATUS_OK) return status;
     update->is_changed = /* DML-MODIFY-4 */
-        !lengthy_equal(execution->context->waiter, update->row, update->old_row);
+        !yielding_equal(execution->context->waiter, update->row, update->old_row);
     if (!update->is_changed) return STATUS_OK;
     if (touch_times(execution, update)) status = encode(execution, update);
     if (status == STATUS_OK) status = dml_check_view(execution, &update->view, update->values);
@@ -237,9 +237,9 @@ static struct slice keep_old_row(const struct modification *modification, struct
                                  struct slice row) {
     if (dml_row_is_long(row.size)) {
         if (modification->keeping == KEEP_BATCH) return row;
-        batch->execution->since_pause += EXEC_PAUSE_ROWS; /* for the budget */
+        batch->execution->since_yield += EXEC_YIELD_ROWS; /* for the budget */
     }
-    return lengthy_keep(batch->execution->context->waiter, batch->arena, row);
+    return yielding_arena_copy(batch->execution->context->waiter, batch->arena, row);
 }
 
 /* `met` is NULL with one table. */
@@ -483,7 +483,7 @@ static enum status modify_rows(struct modification *modification) {
     if (status == STATUS_OK) status = stage_open(execution, modification->plan->source, &root);
     while (status == STATUS_OK && (status = source_step(modification, root)) == STATUS_OK) {
         status = modify_row(modification);
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
         exec_forget(execution);
     }
     return status == STATUS_END ? flush_all(modification) : status;

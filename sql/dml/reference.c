@@ -51,7 +51,7 @@ struct dml_relations {
 
 static void open_parents(struct dml_relations *relations) {
     const struct table *table = relations->table;
-    uint32_t count = table->definition->reference_count;
+    uint32_t count = table->definition->foreign_key_count;
     relations->parents = arena_array(relations->execution->arena, struct relation, count);
     relations->parent_count = count;
     for (uint32_t i = 0; i < count; i++) {
@@ -65,14 +65,14 @@ static void open_children(struct dml_relations *relations) {
     const struct table *table = relations->table;
     const struct schema *schema = relations->execution->context->schema;
     struct arena *arena = relations->execution->arena;
-    relations->children = arena_array(arena, struct relation, table->referrer_count);
-    relations->batches = arena_array(arena, struct dml_batch *, table->referrer_count);
-    for (uint32_t i = 0; i < table->referrer_count; i++) {
-        const struct table_referrer *referrer = &table->referrers[i];
-        const struct table *child = schema_table_by_id(schema, referrer->table_id);
+    relations->children = arena_array(arena, struct relation, table->child_key_count);
+    relations->batches = arena_array(arena, struct dml_batch *, table->child_key_count);
+    for (uint32_t i = 0; i < table->child_key_count; i++) {
+        const struct table_child_key *child_key = &table->child_keys[i];
+        const struct table *child = schema_table_by_id(schema, child_key->table_id);
         struct relation *relation = &relations->children[relations->child_count];
         bool is_one =
-            child != NULL && relation_resolve(schema, child, referrer->reference, relation);
+            child != NULL && relation_resolve(schema, child, child_key->foreign_key, relation);
         if (is_one) relations->batches[relations->child_count++] = NULL;
     }
 }
@@ -80,9 +80,9 @@ static void open_children(struct dml_relations *relations) {
 struct dml_relations *dml_relations_open(struct execution *execution, const struct table *table,
                                          const struct dml_relations *cause) {
     const struct exec_context *context = execution->context;
-    bool has_some = table->definition->reference_count + table->referrer_count > 0;
-    bool is_due = context->copy != NULL ? context->copy->checks_references != 0
-                                        : context->checks_references != 0;
+    bool has_some = table->definition->foreign_key_count + table->child_key_count > 0;
+    bool is_due = context->copy != NULL ? context->copy->checks_foreign_keys != 0
+                                        : context->checks_foreign_keys != 0;
     if (!has_some || !is_due) return NULL;
     struct dml_relations *relations = arena_new(execution->arena, struct dml_relations);
     *relations = (struct dml_relations){.execution = execution,
@@ -101,8 +101,8 @@ struct dml_relations *dml_relations_open(struct execution *execution, const stru
 static const char *relation_text(struct execution *execution, const struct relation *relation) {
     const struct table_definition *child = relation->child->definition;
     const struct exec_copy *copy = execution->context->copy;
-    return reference_text(child, copy != NULL ? copy->shown_table : child->name,
-                          relation->reference, execution->eval->arena);
+    return foreign_key_text(child, copy != NULL ? copy->shown_table : child->name,
+                            relation->foreign_key, execution->eval->arena);
 }
 
 static enum status tell_broken(struct execution *execution, enum mysql_error error,
@@ -236,17 +236,17 @@ struct parent_question {
 /* Without a parent, the child's own index tells whether a row's key changes. */
 static const struct key_layout *parent_key_layout(const struct relation *relation) {
     if (relation->parent != NULL) return relation->parent->index_keys[relation->parent_index];
-    int32_t own = index_on_columns(relation->child->definition, relation->reference->columns,
-                                   relation->reference->part_count, INDEX_WANT_FIRST);
+    int32_t own = index_on_columns(relation->child->definition, relation->foreign_key->columns,
+                                   relation->foreign_key->part_count, INDEX_WANT_FIRST);
     return own < 0 ? NULL : relation->child->index_keys[own];
 }
 
 static void parent_keys(const struct write_spec *spec, struct parent_question *question,
                         struct arena *arena) {
     const struct relation *relation = question->relation;
-    const struct reference_definition *reference = relation->reference;
-    const struct key_source source = {relation->child->layout, reference->columns,
-                                      reference->part_count, parent_key_layout(relation)};
+    const struct foreign_key_definition *foreign_key = relation->foreign_key;
+    const struct key_source source = {relation->child->layout, foreign_key->columns,
+                                      foreign_key->part_count, parent_key_layout(relation)};
     question->is_refused = arena_alloc_zeroed(arena, spec->count);
     for (uint32_t i = 0; i < spec->count; i++) {
         const struct row_write *write = &spec->writes[i];
@@ -289,7 +289,7 @@ static enum status parent_ask(struct dml_relations *relations, struct txn *txn,
                               struct parent_question *question) {
     const struct relation *relation = question->relation;
     bool has_values = question->keys.position_count + question->refused_count > 0;
-    if (has_values && relation->reference->state == CONSTRAINT_UNUSED)
+    if (has_values && relation->foreign_key->state == CONSTRAINT_UNUSED)
         return STATUS_OLD_SCHEMA; /* DML-REFERENCE-6 */
     /* a table that is copied, and references itself: its rows are still, and cannot be locked */
     bool is_frozen = relations->execution->context->copy != NULL && relation->parent != NULL &&
@@ -376,18 +376,18 @@ static bool is_changed_already(const struct dml_relations *relations, const stru
 
 static uint8_t action_of(const struct dml_relations *relations, const struct relation *relation,
                          enum row_write_kind kind) {
-    if (relation->reference->state != CONSTRAINT_PUBLIC)
-        return REFERENCE_RESTRICT; /* DML-REFERENCE-6 */
-    if (kind == ROW_DELETE) return relation->reference->on_delete;
-    uint8_t action = relation->reference->on_update;
-    return is_changed_already(relations, relation->child) ? (uint8_t)REFERENCE_RESTRICT : action;
+    if (relation->foreign_key->state != CONSTRAINT_PUBLIC)
+        return FOREIGN_KEY_RESTRICT; /* DML-REFERENCE-6 */
+    if (kind == ROW_DELETE) return relation->foreign_key->on_delete;
+    uint8_t action = relation->foreign_key->on_update;
+    return is_changed_already(relations, relation->child) ? (uint8_t)FOREIGN_KEY_RESTRICT : action;
 }
 
 /* Keys that no parent has any more, for which `action` is due. */
-static void child_keys(struct dml_relations *relations, const struct relation *relation,
-                       const struct write_spec *spec, struct wanted_keys *keys) {
+static void keys_of_children(struct dml_relations *relations, const struct relation *relation,
+                             const struct write_spec *spec, struct wanted_keys *keys) {
     const struct key_source source = {relations->table->layout, relation->parent_columns,
-                                      relation->reference->part_count,
+                                      relation->foreign_key->part_count,
                                       relation->child->index_keys[relation->child_index]};
     for (uint32_t i = 0; i < spec->count; i++) {
         const struct row_write *write = &spec->writes[i];
@@ -454,8 +454,8 @@ static enum status child_update(struct dml_relations *relations, const struct re
     const struct row_layout *layout = relation->child->layout;
     struct value *values = arena_array(arena, struct value, layout->column_count);
     row_values(layout, write->old_row, arena, values);
-    for (uint16_t i = 0; i < relation->reference->part_count; i++)
-        values[relation->reference->columns[i]] =
+    for (uint16_t i = 0; i < relation->foreign_key->part_count; i++)
+        values[relation->foreign_key->columns[i]] =
             parent == NULL ? value_null()
                            : row_value(relations->table->layout, parent->row,
                                        relation->parent_columns[i], arena);
@@ -473,9 +473,9 @@ static enum status child_add(struct dml_relations *relations, uint32_t place,
     uint8_t action = action_of(relations, relation, parent->kind);
     struct waiter *waiter = relations->execution->context->waiter;
     struct row_write write = {.kind = ROW_DELETE,
-                              .old_row = lengthy_keep(waiter, batch->arena, row)};
+                              .old_row = yielding_arena_copy(waiter, batch->arena, row)};
     enum status status = STATUS_OK;
-    if (action == REFERENCE_SET_NULL)
+    if (action == FOREIGN_KEY_SET_NULL)
         status = child_update(relations, relation, NULL, batch->arena, &write);
     else if (parent->kind == ROW_UPDATE)
         status = child_update(relations, relation, parent, batch->arena, &write);
@@ -496,7 +496,7 @@ static enum status children_change(struct dml_relations *relations, uint32_t pla
         for (uint32_t i = 0; i < batch.count && status == STATUS_OK; i++) {
             const struct wanted_key *key = &keys->items[keys->firsts[batch.rows[i].ordinal]];
             status = child_add(relations, place, &spec->writes[key->write], batch.rows[i].bytes);
-            if (status == STATUS_OK) status = exec_pause(relations->execution);
+            if (status == STATUS_OK) status = exec_yield(relations->execution);
         }
     }
     scan_close(scan);
@@ -509,12 +509,12 @@ static enum status children_follow(struct dml_relations *relations, const struct
     for (uint32_t i = 0; i < relations->child_count; i++) {
         struct wanted_keys keys = {0};
         const struct relation *relation = &relations->children[i];
-        child_keys(relations, relation, spec, &keys);
+        keys_of_children(relations, relation, spec, &keys);
         if (keys.position_count == 0) continue;
         /* writes of one batch are of one kind, but for those that insert */
         enum row_write_kind kind = spec->writes[keys.items[0].write].kind;
         uint8_t action = action_of(relations, relation, kind);
-        bool is_free = action == REFERENCE_CASCADE || action == REFERENCE_SET_NULL;
+        bool is_free = action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
         enum mysql_error error = is_free ? ER_FK_DEPTH_EXCEEDED : ER_ROW_IS_REFERENCED_2;
         enum status status = is_free && relations->depth < DEPTH_MAX
                                  ? children_change(relations, i, spec, &keys)
@@ -544,9 +544,9 @@ static void drop_refused(struct dml_relations *relations, const struct relation 
 
 /* The row is not there yet, but is its own parent once it is. */
 static bool is_own_parent(const struct relation *relation, struct slice row, struct arena *arena) {
-    const struct reference_definition *reference = relation->reference;
-    struct key_source source = {relation->child->layout, reference->columns, reference->part_count,
-                                parent_key_layout(relation)};
+    const struct foreign_key_definition *foreign_key = relation->foreign_key;
+    struct key_source source = {relation->child->layout, foreign_key->columns,
+                                foreign_key->part_count, parent_key_layout(relation)};
     struct slice wanted, own;
     if (key_between(&source, row, arena, &wanted) != STATUS_OK) return false;
     source.columns = relation->parent_columns;
@@ -574,10 +574,10 @@ static enum status filter_by_children(struct dml_relations *relations,
     struct wanted_keys keys = {0};
     struct scan *scan;
     struct scan_batch batch;
-    child_keys(relations, relation, spec, &keys);
+    keys_of_children(relations, relation, spec, &keys);
     if (keys.position_count == 0) return STATUS_OK;
     uint8_t action = action_of(relations, relation, spec->writes[keys.items[0].write].kind);
-    if (action == REFERENCE_CASCADE || action == REFERENCE_SET_NULL) return STATUS_OK;
+    if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) return STATUS_OK;
     uint8_t *is_refused = arena_alloc_zeroed(relations->arena, spec->count);
     enum status status = children_open(relations, relation, &keys, LOCK_SHARED, &scan);
     if (status != STATUS_OK) return status;
@@ -624,7 +624,7 @@ bool dml_relations_are_own(const struct dml_relations *relations) {
 bool dml_relations_follow_delete(const struct dml_relations *relations) {
     for (uint32_t i = 0; i < relations->child_count; i++) {
         uint8_t action = action_of(relations, &relations->children[i], ROW_DELETE);
-        if (action == REFERENCE_CASCADE || action == REFERENCE_SET_NULL) return true;
+        if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) return true;
     }
     return false;
 }
@@ -632,8 +632,8 @@ bool dml_relations_follow_delete(const struct dml_relations *relations) {
 /* ---- before anything is written ---- */
 
 static void children_meet(struct value_table *met, const struct table *table) {
-    for (uint32_t i = 0; i < table->referrer_count; i++) {
-        const struct value id = value_of_uint(table->referrers[i].table_id);
+    for (uint32_t i = 0; i < table->child_key_count; i++) {
+        const struct value id = value_of_uint(table->child_keys[i].table_id);
         uint64_t hash = value_table_hash(met, &id);
         if (value_table_find(met, hash, &id) == ROW_NONE) value_table_add(met, hash, &id, 1);
     }
@@ -653,7 +653,7 @@ enum status dml_relations_return(struct dml_relations *relations, bool *returns_
         const struct table *child = schema_table_by_id(schema, met.rows[i]->u);
         *returns_out = child == relations->table;
         if (child != NULL) children_meet(&met, child);
-        status = exec_pause(relations->execution);
+        status = exec_yield(relations->execution);
     }
     arena_reset(relations->arena);
     return status;

@@ -139,7 +139,7 @@ static enum status replace_in_place(struct settling *row, struct slice old_row,
     if (status != STATUS_OK) return status;
     const struct row_write write = {
         .kind = ROW_UPDATE, .row = row->proposal.row, .old_row = old_row};
-    bool is_same = lengthy_equal(insertion->execution->context->waiter, old_row, write.row);
+    bool is_same = yielding_equal(insertion->execution->context->waiter, old_row, write.row);
     if (!is_same) status = row_change(row, &write, row->extent);
     if (status != STATUS_OK) return status;
     insertion->batch.written++;
@@ -155,7 +155,7 @@ static enum status row_replace(struct settling *row, const struct conflict *conf
         const struct txn_error error = duplicate_of(row, conflict);
         return dml_duplicate_error(execution, &error, SLICE_EMPTY);
     }
-    bool is_noticed = insertion->table->referrer_count > 0 ||
+    bool is_noticed = insertion->table->child_key_count > 0 ||
                       execution->context->plan->bound->has_delete_triggers;
     enum later_keys later_keys = is_noticed ? LATER_KEYS_OTHER : later_keys_of(row, conflict);
     if (later_keys != LATER_KEYS_OTHER) return replace_in_place(row, conflict->row, later_keys);
@@ -259,7 +259,7 @@ static enum status row_number(struct settling *row) {
 /* One batch cannot write a row twice if its long values or its children follow the batch. */
 static bool may_write_again(const struct settling *row, const struct conflict *conflict) {
     return row->insertion->search.use == CONFLICTS_SKIPPED ||
-           (conflict->row.size <= STUB_KEPT_BYTES && row->insertion->table->referrer_count == 0);
+           (conflict->row.size <= STUB_KEPT_BYTES && row->insertion->table->child_key_count == 0);
 }
 
 /* Returns NOT_FOUND if the row's keys are free. A row that is alone is then in a lock attempt. */
@@ -343,7 +343,7 @@ static enum status row_settle(struct settling *row, uint32_t at) {
     enum status status = row_decide(row);
     if (insertion->batch.written == written && insertion->search.use != CONFLICTS_UPDATED)
         insertion_give_back_counter(insertion);
-    if (status == STATUS_OK) status = exec_pause(execution);
+    if (status == STATUS_OK) status = exec_yield(execution);
     exec_aside_leave(execution, &insertion->settling);
     return status;
 }

@@ -93,7 +93,7 @@ static enum status run_compared(struct execution *execution, const struct bound_
     while ((status = stage_step(root, execution)) == STATUS_OK) {
         int truth;
         status = exec_row_truth(execution, subquery, &truth);
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
         if (truth == decisive) {
             result_fill(execution, subquery, value_of_int(decisive));

@@ -122,7 +122,7 @@ static enum status block_fill(struct block_join *join, struct execution *executi
         status = stage_step(outer, execution);
         if (status == STATUS_END) join->is_outer_over = true;
         if (status == STATUS_OK) status = block_add(join, execution);
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) break;
         exec_forget(execution);
     }
@@ -173,7 +173,7 @@ static enum status match_next(struct block_join *join, struct execution *executi
         outer_load(join, execution, outer);
         bool passes;
         enum status status = exec_join_passes(execution, join->node, &passes);
-        if (status == STATUS_OK && !passes) status = exec_pause(execution);
+        if (status == STATUS_OK && !passes) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
         if (!passes) continue;
         *has_matched(join, outer) = true;
@@ -181,7 +181,7 @@ static enum status match_next(struct block_join *join, struct execution *executi
     }
     join->step = BLOCK_INNER;
     exec_forget(execution); /* BLOCK-3 */
-    enum status status = exec_pause(execution);
+    enum status status = exec_yield(execution);
     return status == STATUS_OK ? STATUS_END : status;
 }
 

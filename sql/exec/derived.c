@@ -91,7 +91,7 @@ static enum status keep_rows(struct derived_stage *self, struct execution *execu
         }
         status = keep_row(self, execution);
         exec_forget(execution);
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
     return status == STATUS_END ? STATUS_OK : status;
@@ -297,7 +297,7 @@ static enum status virtual_emit(void *to, const struct value *values) {
     }
     /* Nobody runs in between: the values may be another session's. */
     row_store_add(&target->stage->rows, execution->slots, NULL);
-    return exec_pause(execution);
+    return exec_yield(execution);
 }
 
 /* Nothing but constants and the table's columns in `known`. */

@@ -102,7 +102,7 @@ static enum status file_count(struct different *different, struct execution *exe
     seen_forget(different);
     while ((status = partitions_read(&different->parts, execution, &row)) == STATUS_OK) {
         status = row_count(different, execution, row);
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
     return status == STATUS_END ? STATUS_OK : status;

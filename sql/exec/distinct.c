@@ -81,7 +81,7 @@ static enum status next_new(struct distinct_stage *self, struct execution *execu
             }
             status = row_put_off(self, execution, hash);
         }
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
         exec_forget(execution);
     }
@@ -96,7 +96,7 @@ static enum status sort_rest(struct distinct_stage *self, struct execution *exec
     while (status == STATUS_OK) {
         status = sorter_add(self->sorter, self->row);
         exec_forget(execution);
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
         if (status == STATUS_OK) status = next_new(self, execution);
     }
     self->is_sorted = true;

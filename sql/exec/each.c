@@ -46,7 +46,7 @@ static enum status next_match(struct each_stage *self, struct execution *executi
             self->has_matched = true;
             return STATUS_OK;
         }
-        status = exec_pause(execution);
+        status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
     return status;
@@ -64,7 +64,7 @@ static enum status each_next(struct stage *stage, struct execution *execution) {
             return STATUS_OK;
         }
         exec_forget(execution);
-        status = exec_pause(execution);
+        status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
 }

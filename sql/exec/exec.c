@@ -13,7 +13,7 @@
 #include "sql/function/function.h"
 
 #define TURN_OPERATORS_MAX (1u << 18) /* of expressions, for all rows of a turn */
-#define PAUSE_US           1000
+#define YIELD_US           1000
 #define HELD_BYTES_MAX     (1u << 20) /* of rows that wait until no restart can come */
 
 /* ---- operators ---- */
@@ -121,16 +121,16 @@ enum status exec_refused(struct execution *execution, enum status status) {
 }
 
 /* A turn has fewer rows if the expressions are large. It starts as if the others were done, so
- * that exec_pause compares with a constant. */
+ * that exec_yield compares with a constant. */
 static uint32_t turn_start(const struct plan *plan) {
     uint64_t operator_count = plan->bound->operator_count;
-    if (operator_count <= TURN_OPERATORS_MAX / EXEC_PAUSE_ROWS) return 0;
-    return EXEC_PAUSE_ROWS - (uint32_t)(TURN_OPERATORS_MAX / operator_count);
+    if (operator_count <= TURN_OPERATORS_MAX / EXEC_YIELD_ROWS) return 0;
+    return EXEC_YIELD_ROWS - (uint32_t)(TURN_OPERATORS_MAX / operator_count);
 }
 
-enum status exec_pause_slow(struct execution *execution) {
+enum status exec_yield_slow(struct execution *execution) {
     struct waiter *waiter = execution->context->waiter;
-    execution->since_pause = turn_start(execution->context->plan);
+    execution->since_yield = turn_start(execution->context->plan);
     if (is_over_budget(execution)) return tell_budget(execution);
     if (waiter->cancel != CANCEL_NOT) return exec_refused(execution, STATUS_CANCELLED);
     /* The clock moves only when the fiber is resumed, so this yields once for each slice of
@@ -214,8 +214,8 @@ void exec_forget_slow(struct execution *execution) {
         arena_release(arena, &execution->holds->floor);
     else
         arena_reset(arena);
-    /* A row that made something large took as long as many others: see exec_pause. */
-    execution->since_pause += (uint32_t)((before - arena->used_bytes) / (8 * ARENA_CHUNK_BYTES));
+    /* A row that made something large took as long as many others: see exec_yield. */
+    execution->since_yield += (uint32_t)((before - arena->used_bytes) / (8 * ARENA_CHUNK_BYTES));
     execution->forgotten_at = arena->at;
     execution->forgotten_bytes = arena->used_bytes;
 }
@@ -304,7 +304,7 @@ static enum status send_rows(struct execution *execution, struct stage *root,
         if (status != STATUS_OK) return status;
         result->rows_sent++;
         exec_forget(execution);
-        status = exec_pause(execution);
+        status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
     return status == STATUS_END ? STATUS_OK : status;
@@ -330,7 +330,7 @@ static enum status hold_rows(struct execution *execution, struct stage *root,
             return STATUS_OK;
         if (held->count == most) return STATUS_END;
         exec_forget(execution);
-        enum status status = exec_pause(execution);
+        enum status status = exec_yield(execution);
         if (status == STATUS_OK) status = stage_step(root, execution);
         if (status != STATUS_OK) return status;
     }
@@ -408,7 +408,7 @@ enum status execution_open(struct execution *execution, struct exec_context *con
                                     .eval_arena = context->eval->arena,
                                     .holds = &execution->own_holds,
                                     .stack_floor = stack_floor(context->waiter),
-                                    .since_pause = turn_start(plan),
+                                    .since_yield = turn_start(plan),
                                     .paused_us = context->waiter->now_us,
                                     .found_rows = UINT64_MAX};
     execution->slots =

@@ -3,7 +3,7 @@
  *   (SQL-EXEC-1) An operator's next gives ROW (the slots have it), END, or an error that is in the
  *       diagnostics.
  *   (SQL-EXEC-2) After each batch (STEP of rows) an operator looks at the clock of the last resume
- *       and yields after 1 ms; it looks at the arena's budget; both in exec_pause.
+ *       and yields after 1 ms; it looks at the arena's budget; both in exec_yield.
  *   (SQL-EXEC-3) Whatever ends an execution, exec_end closes every scan.
  */
 #ifndef SQL_EXEC_EXEC_H
@@ -64,7 +64,7 @@ struct exec_context {
     uint64_t row_limit;       /* sql_select_limit */
     uint64_t cte_rounds_max;  /* cte_max_recursion_depth */
     uint64_t safe_updates;    /* sql_safe_updates */
-    uint8_t checks_references; /* foreign_key_checks */
+    uint8_t checks_foreign_keys; /* foreign_key_checks */
     /* Has the account some privilege on the table? What errors say of others depends on it. */
     bool (*may_see)(void *session, const struct table_definition *table);
     uint64_t auto_increment_increment, auto_increment_offset;

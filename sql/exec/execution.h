@@ -33,7 +33,7 @@ struct execution {
     struct holds *holds;    /* of eval->arena */
     struct holds own_holds; /* of the one that the execution began with */
     uintptr_t stack_floor;
-    uint32_t since_pause; /* rows since exec_pause looked */
+    uint32_t since_yield; /* rows since exec_yield looked */
     uint64_t found_rows;  /* of SQL_CALC_FOUND_ROWS; UINT64_MAX: not counted */
     /* Where the arena of temporaries stood when it was reset last: most rows leave none. */
     const uint8_t *forgotten_at;
@@ -117,11 +117,11 @@ struct stage *exec_set_open(struct execution *execution, const struct plan_node 
 struct stage *exec_window_open(struct execution *execution, const struct plan_node *node);
 
 /* After every row of work: yields, looks at the budget and at KILL now and then (SQL-EXEC-2). */
-#define EXEC_PAUSE_ROWS 64
-MUST_USE enum status exec_pause_slow(struct execution *execution);
-MUST_USE static inline enum status exec_pause(struct execution *execution) {
-    if (++execution->since_pause < EXEC_PAUSE_ROWS) return STATUS_OK;
-    return exec_pause_slow(execution);
+#define EXEC_YIELD_ROWS 64
+MUST_USE enum status exec_yield_slow(struct execution *execution);
+MUST_USE static inline enum status exec_yield(struct execution *execution) {
+    if (++execution->since_yield < EXEC_YIELD_ROWS) return STATUS_OK;
+    return exec_yield_slow(execution);
 }
 /* A status from cluster/ into the diagnostics; returns it. */
 MUST_USE enum status exec_refused(struct execution *execution, enum status status);

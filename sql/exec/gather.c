@@ -20,13 +20,13 @@
 #define FOUND_BYTES_MAX (2u << 20) /* for a batch, by each scan */
 
 struct gathered {
-    struct answered found;
+    struct lookup_result found;
     struct scan_batch rows; /* of the outer row at hand */
 };
 
 struct gatherer {
     const struct plan_node *node; /* the APPLY */
-    struct asking asking;
+    struct outer_batch outer_batch;
     uint32_t at; /* next row of the batch */
     uint32_t scan_count;
     struct gathered *scans;
@@ -47,15 +47,15 @@ struct gatherer *gatherer_open(struct execution *execution, const struct plan_no
     gatherer->node = node;
     gatherer->scan_count = count;
     gatherer->scans = arena_alloc_zeroed(execution->arena, count * sizeof *gatherer->scans);
-    asking_open(&gatherer->asking, execution, node);
-    gatherer->asking.found_bytes_max = FOUND_BYTES_MAX;
+    outer_batch_open(&gatherer->outer_batch, execution, node);
+    gatherer->outer_batch.found_bytes_max = FOUND_BYTES_MAX;
     if (execution->gathered == NULL)
         execution->gathered = arena_alloc_zeroed(
             execution->arena, execution->context->plan->node_count * sizeof *execution->gathered);
     return gatherer;
 }
 
-static void reverse(struct answered *found, uint32_t ordinal_count) {
+static void reverse(struct lookup_result *found, uint32_t ordinal_count) {
     for (uint32_t ordinal = 0; ordinal < ordinal_count; ordinal++) {
         uint32_t i = found->firsts[ordinal], j = found->firsts[ordinal + 1];
         for (; i + 1 < j; i++) {
@@ -68,30 +68,30 @@ static void reverse(struct answered *found, uint32_t ordinal_count) {
 
 /* What the batch asks of the scan: all of it, or *found is not whole. */
 static enum status scan_gather(struct gatherer *gatherer, struct execution *execution,
-                               const struct plan_scan *scan, struct answered *found) {
-    const struct asking *asking = &gatherer->asking;
+                               const struct plan_scan *scan, struct lookup_result *found) {
+    const struct outer_batch *outer_batch = &gatherer->outer_batch;
     struct plan_scan forward = *scan;
     struct access_positions positions;
-    struct asked asked;
+    struct lookup_keys lookup_keys;
     struct scan *open;
-    enum status status = asked_find(&asked, asking, execution, scan->path);
+    enum status status = lookup_keys_find(&lookup_keys, outer_batch, execution, scan->path);
     if (status != STATUS_OK) return status;
-    if (asked.wanted_count == 0) {
-        found->ordinals = arena_array(asking->arena, uint32_t, asking->rows.count);
-        memset(found->ordinals, 0xff, asking->rows.count * sizeof *found->ordinals);
+    if (lookup_keys.request_count == 0) {
+        found->ordinals = arena_array(outer_batch->arena, uint32_t, outer_batch->rows.count);
+        memset(found->ordinals, 0xff, outer_batch->rows.count * sizeof *found->ordinals);
         found->is_whole = true;
         return STATUS_OK;
     }
     forward.is_descending = 0;
-    access_pack(&asked.positions, asking->arena, &positions);
+    access_pack(&lookup_keys.positions, outer_batch->arena, &positions);
     const struct scan_run run = {
-        .positions = &positions, .order = scan->order, .arena = asking->arena};
+        .positions = &positions, .order = scan->order, .arena = outer_batch->arena};
     status = exec_scan_start(execution, &forward, &run, &open);
     if (status != STATUS_OK) return status;
-    status = answered_take(found, &asked, asking, open);
+    status = lookup_result_take(found, &lookup_keys, outer_batch, open);
     scan_close(open);
     if (status != STATUS_OK) return exec_refused(execution, status);
-    if (found->is_whole && scan->is_descending) reverse(found, asked.positions.count);
+    if (found->is_whole && scan->is_descending) reverse(found, lookup_keys.positions.count);
     return STATUS_OK;
 }
 
@@ -112,40 +112,40 @@ static enum status batch_begin(struct gatherer *gatherer, struct execution *exec
 
 /* As large as it can be and find no more than is kept. */
 static uint32_t next_size(const struct gatherer *gatherer) {
-    uint32_t size = gatherer->asking.size;
+    uint32_t size = gatherer->outer_batch.size;
     for (uint32_t i = 0; i < gatherer->scan_count; i++)
         if (!gatherer->scans[i].found.is_whole) return MAX(size / 4, 1u);
-    return MIN(size * 2, gatherer->asking.size_max);
+    return MIN(size * 2, gatherer->outer_batch.size_max);
 }
 
 enum status gatherer_next(struct gatherer *gatherer, struct execution *execution,
                           struct stage *input) {
-    struct asking *asking = &gatherer->asking;
-    if (!gatherer->has_batch || gatherer->at == asking->rows.count) {
+    struct outer_batch *outer_batch = &gatherer->outer_batch;
+    if (!gatherer->has_batch || gatherer->at == outer_batch->rows.count) {
         gatherer->has_batch = false;
-        enum status status = asking_read(asking, execution, input);
+        enum status status = outer_batch_read(outer_batch, execution, input);
         if (status == STATUS_OK) status = batch_begin(gatherer, execution);
         if (status != STATUS_OK) return status;
-        asking->size = next_size(gatherer);
+        outer_batch->size = next_size(gatherer);
         gatherer->at = 0;
         gatherer->has_batch = true;
     }
     uint32_t outer = gatherer->at++;
     for (uint32_t i = 0; i < gatherer->scan_count; i++) {
         struct gathered *gathered = &gatherer->scans[i];
-        if (gathered->found.is_whole) gathered->rows = answered_rows(&gathered->found, outer);
+        if (gathered->found.is_whole) gathered->rows = lookup_result_rows(&gathered->found, outer);
     }
-    row_store_load(&asking->rows, outer, execution->slots);
-    if (asking->keeps_sources) gatherer->source = asking->sources[outer];
+    row_store_load(&outer_batch->rows, outer, execution->slots);
+    if (outer_batch->keeps_sources) gatherer->source = outer_batch->sources[outer];
     return STATUS_OK;
 }
 
 const struct scan_source *gatherer_track_source(struct gatherer *gatherer) {
-    gatherer->asking.keeps_sources = true;
+    gatherer->outer_batch.keeps_sources = true;
     return &gatherer->source;
 }
 
 void gatherer_rewind(struct gatherer *gatherer) {
-    asking_rewind(&gatherer->asking);
+    outer_batch_rewind(&gatherer->outer_batch);
     gatherer->has_batch = false;
 }

@@ -133,14 +133,14 @@ static int rollup_order(const void *a, const void *b, void *context) {
 /* EXEC-GROUP-2 */
 static enum status rollup_sort(struct group_stage *self, struct execution *execution) {
     uint32_t count = self->groups.count;
-    struct paced_sort sort = {.items = arena_array(self->arena, const void *, count + 1),
-                              .count = count,
-                              .compare = rollup_order,
-                              .of = self,
-                              .arena = self->arena,
-                              .waiter = self->waiter};
+    struct yielding_sort sort = {.items = arena_array(self->arena, const void *, count + 1),
+                                 .count = count,
+                                 .compare = rollup_order,
+                                 .of = self,
+                                 .arena = self->arena,
+                                 .waiter = self->waiter};
     for (uint32_t i = 0; i < count; i++) sort.items[i] = &self->groups.rows[i];
-    if (paced_sort(&sort) != STATUS_OK) return exec_refused(execution, STATUS_CANCELLED);
+    if (yielding_sort(&sort) != STATUS_OK) return exec_refused(execution, STATUS_CANCELLED);
     self->order = arena_array(self->arena, uint32_t, count + 1);
     for (uint32_t i = 0; i < count; i++)
         self->order[i] = (uint32_t)((struct value *const *)sort.items[i] - self->groups.rows);
@@ -153,7 +153,7 @@ static enum status group_read(struct group_stage *self, struct execution *execut
     while ((status = row_take(self, execution)) == STATUS_OK) {
         status = group_add_row(self, execution);
         exec_forget(execution);
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
     if (status != STATUS_END) return status;

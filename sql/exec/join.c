@@ -79,7 +79,7 @@ static enum status inner_to_file(struct kept_join_stage *self, struct execution 
     for (uint32_t row = 0; row < self->rows.count && status == STATUS_OK; row++) {
         inner_load(self, execution, row);
         status = block_join_keep(self->block, execution);
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
         exec_forget(execution);
     }
     inner_forget(self, execution);
@@ -105,23 +105,24 @@ static enum status keep_inner(struct kept_join_stage *self, struct execution *ex
 }
 
 /* (plan/sieve.c) Which numbers the key has; an empty one when there are too many. */
-static struct value sieve_make(const struct kept_join_stage *self, uint32_t key) {
+static struct value bloom_filter_make(const struct kept_join_stage *self, uint32_t key) {
     const struct value_table *rows = &self->rows;
-    struct slice sieve = SLICE_EMPTY;
-    if (self->block == NULL && rows->count <= SIEVE_KEYS_MAX) {
-        uint32_t bytes = sieve_bytes(rows->count);
+    struct slice bloom_filter = SLICE_EMPTY;
+    if (self->block == NULL && rows->count <= BLOOM_FILTER_KEYS_MAX) {
+        uint32_t bytes = bloom_filter_bytes(rows->count);
         uint8_t *bits = arena_alloc_zeroed(self->arena, bytes);
-        for (uint32_t i = 0; i < rows->count; i++) sieve_add(bits, bytes, &rows->rows[i][key]);
-        sieve = slice_of(bits, bytes);
+        for (uint32_t i = 0; i < rows->count; i++)
+            bloom_filter_add(bits, bytes, &rows->rows[i][key]);
+        bloom_filter = slice_of(bits, bytes);
     }
-    return value_of_string(sieve, COLLATION_BINARY);
+    return value_of_string(bloom_filter, COLLATION_BINARY);
 }
 
-static void sieves_leave(const struct kept_join_stage *self, struct execution *execution) {
+static void bloom_filters_leave(const struct kept_join_stage *self, struct execution *execution) {
     const struct plan_join *join = self->stage.node->join;
-    for (uint32_t i = 0; join->sieve_slots != NULL && i < self->key_count; i++)
-        if (join->sieve_slots[i] != UINT32_MAX)
-            execution->slots[join->sieve_slots[i]] = sieve_make(self, i);
+    for (uint32_t i = 0; join->bloom_filter_slots != NULL && i < self->key_count; i++)
+        if (join->bloom_filter_slots[i] != UINT32_MAX)
+            execution->slots[join->bloom_filter_slots[i]] = bloom_filter_make(self, i);
 }
 
 /* EXEC-JOIN-1 */
@@ -130,7 +131,7 @@ static enum status read_inner(struct kept_join_stage *self, struct execution *ex
     while ((status = stage_step(self->stage.inner, execution)) == STATUS_OK) {
         status = keep_inner(self, execution);
         exec_forget(execution);
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
     if (status == STATUS_END) status = STATUS_OK;
@@ -138,7 +139,7 @@ static enum status read_inner(struct kept_join_stage *self, struct execution *ex
     if (status == STATUS_OK && self->block != NULL) {
         status = block_join_begin(self->block, execution);
     }
-    sieves_leave(self, execution);
+    bloom_filters_leave(self, execution);
     self->is_read = status == STATUS_OK;
     return status;
 }
@@ -179,7 +180,7 @@ static enum status next_match(struct kept_join_stage *self, struct execution *ex
         advance(self);
         bool passes;
         enum status status = exec_join_passes(execution, self->stage.node, &passes);
-        if (status == STATUS_OK && !passes) status = exec_pause(execution);
+        if (status == STATUS_OK && !passes) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
         if (!passes) continue;
         self->has_matched = true;
@@ -209,7 +210,7 @@ static enum status kept_join_next(struct stage *stage, struct execution *executi
             return STATUS_OK;
         }
         exec_forget(execution);
-        status = exec_pause(execution);
+        status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
 }

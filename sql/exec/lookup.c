@@ -23,7 +23,7 @@
 
 /* The inner rows of a batch, found from its outer ones (LOOKUP-4). */
 struct ordered {
-    struct answered found;
+    struct lookup_result found;
     uint32_t outer;          /* at hand */
     struct scan_batch inner; /* that it is joined with */
     uint32_t at;             /* the next of them */
@@ -34,8 +34,8 @@ struct ordered {
 
 /* Outer rows, and the scan for their inner ones. */
 struct batch {
-    struct asking asking;
-    struct asked asked;
+    struct outer_batch outer_batch;
+    struct lookup_keys lookup_keys;
     struct scan *scan; /* NULL: none is open */
     bool is_ordered;   /* LOOKUP-4 */
 };
@@ -68,9 +68,9 @@ static void close_scan(struct batch *batch) {
 /* Opens a scan for the outer row at hand, unless its key can match nothing. */
 static enum status ask_one(struct lookup_stage *self, struct execution *execution) {
     const struct plan_scan *plan = self->stage.node->inner->scan;
-    struct arena *arena = self->batch.asking.arena;
+    struct arena *arena = self->batch.outer_batch.arena;
     struct access_positions positions;
-    row_store_load(&self->batch.asking.rows, self->ordered->outer, execution->slots);
+    row_store_load(&self->batch.outer_batch.rows, self->ordered->outer, execution->slots);
     enum status status = access_positions(plan->path, execution->eval, arena, &positions);
     if (status != STATUS_OK || positions.count == 0) return status;
     const struct scan_run run = {
@@ -97,24 +97,24 @@ static enum status begin_outer(struct lookup_stage *self, struct execution *exec
     ordered->outer = outer;
     ordered->at = 0;
     ordered->inner = (struct scan_batch){0};
-    if (outer == self->batch.asking.rows.count) return STATUS_OK;
+    if (outer == self->batch.outer_batch.rows.count) return STATUS_OK;
     if (ordered->is_one_by_one) return ask_one(self, execution);
-    ordered->inner = answered_rows(&ordered->found, outer);
+    ordered->inner = lookup_result_rows(&ordered->found, outer);
     return STATUS_OK;
 }
 
 /* (LOOKUP-4) If the inner rows are too many and need no order, the scan stays open. */
 static enum status order_batch(struct lookup_stage *self, struct execution *execution) {
-    struct asking *asking = &self->batch.asking;
-    struct ordered *ordered = arena_new(asking->arena, struct ordered);
-    enum status status =
-        answered_take(&ordered->found, &self->batch.asked, asking, self->batch.scan);
+    struct outer_batch *outer_batch = &self->batch.outer_batch;
+    struct ordered *ordered = arena_new(outer_batch->arena, struct ordered);
+    enum status status = lookup_result_take(&ordered->found, &self->batch.lookup_keys, outer_batch,
+                                            self->batch.scan);
     self->inner = ordered->found.taken;
     if (status != STATUS_OK) return exec_refused(execution, status);
     ordered->is_one_by_one = !ordered->found.is_whole;
     if (ordered->is_one_by_one && !self->stage.node->join->keeps_order) return STATUS_OK;
     if (self->releases_rows && !ordered->is_one_by_one) {
-        ordered->is_joined = arena_alloc_zeroed(asking->arena, ordered->found.taken.count + 1);
+        ordered->is_joined = arena_alloc_zeroed(outer_batch->arena, ordered->found.taken.count + 1);
         ordered->whole_scan = self->batch.scan;
         self->batch.scan = NULL;
     }
@@ -126,21 +126,23 @@ static enum status order_batch(struct lookup_stage *self, struct execution *exec
 static enum status ask_batch(struct lookup_stage *self, struct execution *execution,
                              struct batch *batch) {
     const struct plan_scan *plan = self->stage.node->inner->scan;
-    struct asking *asking = &batch->asking;
-    enum status status = asking_read(asking, execution, self->stage.input);
-    if (status == STATUS_OK) status = asked_find(&batch->asked, asking, execution, plan->path);
+    struct outer_batch *outer_batch = &batch->outer_batch;
+    enum status status = outer_batch_read(outer_batch, execution, self->stage.input);
+    if (status == STATUS_OK)
+        status = lookup_keys_find(&batch->lookup_keys, outer_batch, execution, plan->path);
     if (status != STATUS_OK) return status;
     bool keeps_order = self->stage.node->join->keeps_order;
     batch->is_ordered = keeps_order || self->outer_count < ORDERED_OUTERS_MAX;
-    self->outer_count += asking->rows.count;
-    asking->size = access_is_batched(plan->path) ? MIN(asking->size * 2, asking->size_max) : 1;
-    if (batch->asked.wanted_count == 0) return STATUS_OK;
+    self->outer_count += outer_batch->rows.count;
+    outer_batch->size =
+        access_is_batched(plan->path) ? MIN(outer_batch->size * 2, outer_batch->size_max) : 1;
+    if (batch->lookup_keys.request_count == 0) return STATUS_OK;
     struct access_positions positions;
-    access_pack(&batch->asked.positions, asking->arena, &positions);
+    access_pack(&batch->lookup_keys.positions, outer_batch->arena, &positions);
     enum scan_order order = batch->is_ordered ? SCAN_USUAL_ORDER_IF_SMALL : SCAN_ANY_ORDER;
     const struct scan_run run = {.positions = &positions,
                                  .order = keeps_order ? SCAN_USUAL_ORDER : order,
-                                 .arena = asking->arena,
+                                 .arena = outer_batch->arena,
                                  .rejects_rows = self->releases_rows};
     status = exec_scan_start(execution, plan, &run, &batch->scan);
     if (status != STATUS_OK) batch->scan = NULL;
@@ -150,23 +152,23 @@ static enum status ask_batch(struct lookup_stage *self, struct execution *execut
 /* (LOOKUP-5) Not behind a batch that its bytes have ended: that would double the memory. */
 static bool may_ask_ahead(const struct lookup_stage *self, const struct execution *execution) {
     const struct plan_node *node = self->stage.node;
-    return self->batch.asking.rows.count == self->batch.asking.size_max &&
+    return self->batch.outer_batch.rows.count == self->batch.outer_batch.size_max &&
            exec_may_read_ahead(execution, node, node->inner->scan->bound);
 }
 
 static enum status ask_ahead(struct lookup_stage *self, struct execution *execution) {
     if (self->spare_arena == NULL) self->spare_arena = exec_arena_open(execution);
-    self->ahead = (struct batch){.asking = self->batch.asking};
-    self->ahead.asking.arena = self->spare_arena;
+    self->ahead = (struct batch){.outer_batch = self->batch.outer_batch};
+    self->ahead.outer_batch.arena = self->spare_arena;
     enum status status = ask_batch(self, execution, &self->ahead);
     self->has_ahead = status == STATUS_OK;
-    self->batch.asking.is_input_done = self->ahead.asking.is_input_done;
+    self->batch.outer_batch.is_input_done = self->ahead.outer_batch.is_input_done;
     return status == STATUS_END ? STATUS_OK : status;
 }
 
 static enum status next_batch(struct lookup_stage *self, struct execution *execution) {
     if (!self->has_ahead) return ask_batch(self, execution, &self->batch);
-    self->spare_arena = self->batch.asking.arena;
+    self->spare_arena = self->batch.outer_batch.arena;
     self->batch = self->ahead;
     self->ahead.scan = NULL;
     self->has_ahead = false;
@@ -181,13 +183,15 @@ static enum status start_batch(struct lookup_stage *self, struct execution *exec
     enum status status = next_batch(self, execution);
     if (status == STATUS_OK && may_ask_ahead(self, execution)) status = ask_ahead(self, execution);
     if (status != STATUS_OK) return status;
-    self->has_matched = arena_alloc_zeroed(batch->asking.arena, batch->asking.rows.count + 1);
+    self->has_matched =
+        arena_alloc_zeroed(batch->outer_batch.arena, batch->outer_batch.rows.count + 1);
     self->has_batch = true;
     self->inner = (struct scan_batch){0};
     self->inner_at = self->pair_at = self->pair_end = self->unmatched_at = 0;
     /* The matches of one outer row need no sorting, and must not be locked ahead (X16). */
-    bool is_batched = access_is_batched(self->stage.node->inner->scan->path) &&
-                      (batch->asking.rows.count > 1 || !txn_is_row_by_row(execution->context->txn));
+    bool is_batched =
+        access_is_batched(self->stage.node->inner->scan->path) &&
+        (batch->outer_batch.rows.count > 1 || !txn_is_row_by_row(execution->context->txn));
     return batch->scan != NULL && batch->is_ordered && is_batched ? order_batch(self, execution)
                                                                   : STATUS_OK;
 }
@@ -211,15 +215,15 @@ static enum status next_inner(struct lookup_stage *self, struct execution *execu
         exec_load_row(execution, plan, row->bytes);
         bool passes;
         enum status status = exec_conditions(execution, plan->filter, plan->filter_count, &passes);
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
         if (!passes) {
             scan_reject(self->batch.scan, row);
             continue;
         }
         self->unjoined = row;
-        self->pair_at = self->batch.asked.firsts[row->ordinal];
-        self->pair_end = self->batch.asked.firsts[row->ordinal + 1];
+        self->pair_at = self->batch.lookup_keys.firsts[row->ordinal];
+        self->pair_end = self->batch.lookup_keys.firsts[row->ordinal + 1];
         return STATUS_OK;
     }
     return STATUS_END;
@@ -229,9 +233,9 @@ static enum status next_pair(struct lookup_stage *self, struct execution *execut
     const struct plan_join *join = self->stage.node->join;
     for (;;) {
         while (self->pair_at < self->pair_end) {
-            uint32_t outer = self->batch.asked.wanted[self->pair_at++].outer;
+            uint32_t outer = self->batch.lookup_keys.requests[self->pair_at++].outer;
             if (self->has_matched[outer] && exec_join_asks(join)) continue;
-            row_store_load(&self->batch.asking.rows, outer, execution->slots);
+            row_store_load(&self->batch.outer_batch.rows, outer, execution->slots);
             bool passes;
             enum status status = exec_join_passes(execution, self->stage.node, &passes);
             if (status != STATUS_OK) return status;
@@ -253,12 +257,12 @@ static enum status next_pair(struct lookup_stage *self, struct execution *execut
 /* LOOKUP-2 */
 static enum status next_unmatched(struct lookup_stage *self, struct execution *execution) {
     if (!exec_join_gives_alone(self->stage.node->join)) return STATUS_END;
-    while (self->unmatched_at < self->batch.asking.rows.count &&
+    while (self->unmatched_at < self->batch.outer_batch.rows.count &&
            self->has_matched[self->unmatched_at]) {
         self->unmatched_at++;
     }
-    if (self->unmatched_at == self->batch.asking.rows.count) return STATUS_END;
-    row_store_load(&self->batch.asking.rows, self->unmatched_at++, execution->slots);
+    if (self->unmatched_at == self->batch.outer_batch.rows.count) return STATUS_END;
+    row_store_load(&self->batch.outer_batch.rows, self->unmatched_at++, execution->slots);
     exec_null_slots(execution, self->stage.node->inner);
     return STATUS_OK;
 }
@@ -291,11 +295,11 @@ static enum status next_of_outer(struct lookup_stage *self, struct execution *ex
     while (!(*has_matched && exec_join_asks(join))) {
         enum status status = fetch_of_outer(self, execution);
         if (status != STATUS_OK) return status;
-        row_store_load(&self->batch.asking.rows, ordered->outer, execution->slots);
+        row_store_load(&self->batch.outer_batch.rows, ordered->outer, execution->slots);
         bool passes;
         const struct scan_row *inner = &ordered->inner.rows[ordered->at++];
         status = try_pair(self, execution, inner->bytes, &passes);
-        if (status == STATUS_OK && !passes) status = exec_pause(execution);
+        if (status == STATUS_OK && !passes) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
         if (!passes) continue;
         *has_matched = true;
@@ -307,14 +311,14 @@ static enum status next_of_outer(struct lookup_stage *self, struct execution *ex
 
 static enum status next_in_order(struct lookup_stage *self, struct execution *execution) {
     struct ordered *ordered = self->ordered;
-    while (ordered->outer < self->batch.asking.rows.count) {
+    while (ordered->outer < self->batch.outer_batch.rows.count) {
         enum status status = next_of_outer(self, execution);
         if (status != STATUS_END) return status;
         uint32_t outer = ordered->outer;
         status = begin_outer(self, execution, outer + 1);
         if (status != STATUS_OK) return status;
         if (self->has_matched[outer] || !exec_join_gives_alone(self->stage.node->join)) continue;
-        row_store_load(&self->batch.asking.rows, outer, execution->slots);
+        row_store_load(&self->batch.outer_batch.rows, outer, execution->slots);
         exec_null_slots(execution, self->stage.node->inner);
         return STATUS_OK;
     }
@@ -352,7 +356,7 @@ static void lookup_rewind(struct stage *stage, struct execution *execution) {
     struct lookup_stage *self = (struct lookup_stage *)stage;
     lookup_close(stage, execution);
     exec_let_go(&self->held);
-    asking_rewind(&self->batch.asking);
+    outer_batch_rewind(&self->batch.outer_batch);
     self->has_batch = self->has_ahead = false;
     stage->input->rewind(stage->input, execution);
 }
@@ -365,9 +369,9 @@ struct stage *exec_lookup_open(struct execution *execution, const struct plan_no
     bool may_reject = node->join->condition_count > node->join->decided_count ||
                       node->inner->scan->filter_count > 0;
     self->releases_rows = may_reject && exec_releases_rejected(execution);
-    asking_open(&self->batch.asking, execution, node);
-    self->batch.asking.found_bytes_max =
+    outer_batch_open(&self->batch.outer_batch, execution, node);
+    self->batch.outer_batch.found_bytes_max =
         node->join->keeps_order ? KEPT_ORDER_BYTES_MAX : ORDERED_BYTES_MAX;
-    if (!access_is_batched(node->inner->scan->path)) self->batch.asking.size = 1; /* ASKED-2 */
+    if (!access_is_batched(node->inner->scan->path)) self->batch.outer_batch.size = 1; /* ASKED-2 */
     return &self->stage;
 }

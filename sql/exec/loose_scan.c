@@ -134,7 +134,7 @@ static enum status seek_prefix(struct loose_stage *self, struct execution *execu
     self->seek_count++;
     if (status == STATUS_END) {
         rest_drop(self, first.count);
-        return exec_pause(execution);
+        return exec_yield(execution);
     }
     if (status != STATUS_OK) return status;
     if (rest_skip(self, points) == STATUS_OK) return ranges_add_prefix(self, execution, points);
@@ -235,7 +235,7 @@ static enum status loose_next(struct stage *stage, struct execution *execution) 
         bool passes;
         status = exec_conditions(execution, plan->filter, plan->filter_count, &passes);
         if (status != STATUS_OK || passes) return status;
-        status = exec_pause(execution);
+        status = exec_yield(execution);
     }
     return status;
 }

@@ -96,7 +96,7 @@ static enum status count_some(struct searching *searching, uint32_t from, uint32
             status = read_count(searching, scans[i], &searching->query->terms[from + i].rows);
         scan_close(scans[i]);
     }
-    return status == STATUS_OK ? exec_pause(searching->execution)
+    return status == STATUS_OK ? exec_yield(searching->execution)
                                : exec_refused(searching->execution, status);
 }
 
@@ -159,7 +159,7 @@ static enum status judge_row(struct searching *searching, struct slice row,
     enum status status = match_rank(searching->execution->eval, searching->query, &own, &rank);
     if (status == STATUS_OK && rank != 0) best_add(best, own.list, rank, searching->arena);
     exec_forget(searching->execution);
-    return status == STATUS_OK ? exec_pause(searching->execution) : status;
+    return status == STATUS_OK ? exec_yield(searching->execution) : status;
 }
 
 static enum status find_best(struct searching *searching, struct best_rows *best) {

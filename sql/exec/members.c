@@ -127,7 +127,7 @@ static enum status set_add(struct member_set *set, struct execution *execution, 
         ends_widen(ends, set->values, set->whole.collations[0], set->whole.waiter);
     else
         table_add_once(&set->whole, set->values);
-    return exec_pause(execution);
+    return exec_yield(execution);
 }
 
 static enum status set_read(struct member_set *set, struct execution *execution, struct stage *root,
@@ -172,7 +172,7 @@ static enum status row_compare(const struct member_set *set, struct execution *e
     enum status status = exec_row_truth(execution, set->subquery, &truth);
     if (status != STATUS_OK) return status;
     if (truth < 0 || is_decided(set, truth)) *truth_io = truth;
-    return exec_pause(execution);
+    return exec_yield(execution);
 }
 
 static enum status compare_each(const struct member_set *set, struct execution *execution,
@@ -205,7 +205,7 @@ static enum status index_add(struct value_table *index, struct execution *execut
     for (uint32_t row = 0; row < table->count && status == STATUS_OK; row++) {
         struct value *key = table->rows[row] + column;
         value_table_add_placed(index, value_table_hash(index, key), key);
-        status = exec_pause(execution);
+        status = exec_yield(execution);
     }
     return status;
 }

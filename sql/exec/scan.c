@@ -231,7 +231,7 @@ static enum status scan_stage_next(struct stage *stage, struct execution *execut
         if (status != STATUS_OK || (passes && !is_preview)) return status;
         if (!passes && self->is_open) scan_reject(self->scan, row);
         exec_forget(execution);
-        status = exec_pause(execution);
+        status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
 }

@@ -49,7 +49,7 @@ static enum status arms_step(struct set_stage *self, struct execution *execution
     for (; self->arm_at < self->stage.node->set.arm_count; self->arm_at++) {
         enum status status = arm_step(self, execution, self->arm_at);
         if (status != STATUS_END) return status;
-        status = exec_pause(execution); /* An arm without rows is work too. */
+        status = exec_yield(execution); /* An arm without rows is work too. */
         if (status != STATUS_OK) return status;
     }
     return STATUS_END;
@@ -113,7 +113,7 @@ static enum status arms_end(struct set_stage *self, struct execution *execution,
         for (uint32_t row = 0; row < self->rows.count; row++) {
             struct row_counts *counts = counts_of(self, row);
             *counts = (struct row_counts){combine(ended, counts->count, counts->in_arm), 0};
-            enum status status = exec_pause(execution);
+            enum status status = exec_yield(execution);
             if (status != STATUS_OK) return status;
         }
     }
@@ -146,7 +146,7 @@ static enum status count_rows(struct set_stage *self, struct execution *executio
         status = arms_end(self, execution, arm);
         if (status == STATUS_OK) status = count_row(self, execution, arm);
         exec_forget(execution);
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
     if (status != STATUS_END) return status;

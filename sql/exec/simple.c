@@ -119,7 +119,7 @@ static enum status filter_next(struct stage *stage, struct execution *execution)
         if (stage->source != NULL && stage->source->scan != NULL)
             scan_reject(stage->source->scan, &stage->source->row);
         exec_forget(execution);
-        status = exec_pause(execution);
+        status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
     return status;
@@ -138,7 +138,7 @@ static enum status project_next(struct stage *stage, struct execution *execution
         status = expr_eval(item->expr, execution->eval, &execution->slots[item->slot]);
     }
     bool is_over = status == STATUS_OK && arena_over_budget(execution->eval->arena);
-    return is_over ? exec_pause_slow(execution) : status;
+    return is_over ? exec_yield_slow(execution) : status;
 }
 
 struct stage *exec_project_open(struct execution *execution, const struct plan_node *node) {
@@ -176,7 +176,7 @@ static enum status limit_start(struct limit_stage *self, struct execution *execu
         if (status != STATUS_OK) return status;
         self->seen++;
         exec_forget(execution);
-        status = exec_pause(execution);
+        status = exec_yield(execution);
     }
     return status;
 }
@@ -187,7 +187,7 @@ static enum status limit_count_all(struct limit_stage *self, struct execution *e
     while ((status = stage_step(self->stage.input, execution)) == STATUS_OK) {
         self->seen++;
         exec_forget(execution);
-        status = exec_pause(execution);
+        status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
     if (status == STATUS_END) execution->found_rows = self->seen;

@@ -79,7 +79,7 @@ enum status exec_index_seek(struct execution *execution, const struct index_seek
     for (uint32_t i = 0; status == STATUS_OK && i < count; i++)
         points[i] = point_of_part(seek, batch.rows[0].bytes, i);
     scan_close(scan);
-    if (status == STATUS_OK) return exec_pause(execution);
+    if (status == STATUS_OK) return exec_yield(execution);
     return status == STATUS_END ? STATUS_END : exec_refused(execution, status);
 }
 

@@ -107,7 +107,7 @@ static enum status sort_add_all(struct sort_stage *self, struct execution *execu
     for (*count_out = 0; (status = stage_step(self->stage.input, execution)) == STATUS_OK;
          ++*count_out) {
         status = sort_add(self, execution);
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
         exec_forget(execution);
     }

@@ -152,9 +152,9 @@ static int things_compare(const void *a, const void *b, void *sorter) {
 /* ---- heads (SORTER-5) ---- */
 
 static uint64_t head_of_text(const struct sorter *sorter, const struct value *key) {
-    struct effort effort = {.waiter = sorter->execution->context->waiter};
+    struct work_budget work_budget = {.waiter = sorter->execution->context->waiter};
     return collation_head(sorter->collations[0], value_slice(key),
-                          key->size < COLLATION_BYTES_SHORT ? NULL : &effort);
+                          key->size < COLLATION_BYTES_SHORT ? NULL : &work_budget);
 }
 
 /* Signed and unsigned on one line, which is 65 bits long: without the last bit. */
@@ -332,7 +332,7 @@ static enum status heap_write(struct sorter *sorter, struct spill **out) {
     while (status == STATUS_OK && sorter->heap_count > 0 && wanted-- > 0) {
         status = spill_add(execution, *out, sorter->heap[0]->next);
         if (status == STATUS_OK) status = heap_step(sorter);
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
     }
     if (status == STATUS_OK) status = spill_flush(execution, *out);
     if (execution->context->counts != NULL) execution->context->counts->sort_merges++;

@@ -59,7 +59,7 @@ static void tail_write(struct waiter *waiter, const struct value *value, uint8_t
     size_t size = is_decimal ? sizeof(struct decimal) : value->size, room = round_up(size);
     if (size == 0) return;
     memset(tail + room - 16, 0, 16); /* what is rounded up may go to a file */
-    lengthy_copy(waiter, tail, slice_of(from, size));
+    yielding_copy(waiter, tail, slice_of(from, size));
 }
 
 struct packed_row *row_pack(struct execution *execution, struct arena *arena,
@@ -100,7 +100,7 @@ static void row_mend(struct packed_row *row) {
 struct packed_row *row_pack_copy(struct execution *execution, struct arena *arena,
                                  const struct packed_row *row) {
     struct packed_row *copy = arena_alloc(arena, row->size);
-    lengthy_copy(execution->context->waiter, (uint8_t *)copy, slice_of(row, row->size));
+    yielding_copy(execution->context->waiter, (uint8_t *)copy, slice_of(row, row->size));
     row_mend(copy);
     return copy;
 }
@@ -145,7 +145,7 @@ static enum status file_append(struct execution *execution, struct spill *spill,
         if (status != STATUS_OK) return spill_failed(execution, status);
         spill->size += piece;
         bytes = slice_part(bytes, piece, bytes.size);
-        if (bytes.size > 0) waiter_pass(execution->context->waiter);
+        if (bytes.size > 0) waiter_yield(execution->context->waiter);
     }
     return STATUS_OK;
 }
@@ -212,7 +212,7 @@ static enum status reader_fill(struct execution *execution, struct spill_reader 
         if (status != STATUS_OK) return spill_failed(execution, status);
         reader->at += piece;
         reader->to += piece;
-        if (reader->to < need) waiter_pass(execution->context->waiter);
+        if (reader->to < need) waiter_yield(execution->context->waiter);
     }
     return STATUS_OK;
 }
@@ -228,7 +228,7 @@ enum status spill_read(struct execution *execution, struct spill_reader *reader,
     if (status != STATUS_OK) return status;
     struct packed_row *row = (struct packed_row *)(void *)(reader->block + reader->from);
     reader->from += row->size;
-    waiter_count(execution->context->waiter, effort_of_copy(row->size));
+    waiter_count(execution->context->waiter, work_of_copy(row->size));
     row_mend(row);
     *row_out = row;
     return STATUS_OK;

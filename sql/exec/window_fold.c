@@ -186,7 +186,7 @@ static enum status pieces_age(struct window_fold *fold) {
     for (uint32_t i = pieces->count; i > 0 && status == STATUS_OK; i--) {
         items[i - 1] = states_copy(fold, items[i - 1], pieces->other);
         if (i < pieces->count) status = states_unite(fold, items[i - 1], items[i]);
-        if (status == STATUS_OK) status = exec_pause(fold->execution);
+        if (status == STATUS_OK) status = exec_yield(fold->execution);
     }
     pieces->arena = pieces->other;
     pieces->other = emptied;
@@ -278,7 +278,7 @@ static enum status add_in_order(struct window_fold *fold, const struct bound_agg
         if (status != STATUS_OK) return status;
         window_row_load(fold->rows, execution, row);
         status = aggregate_add(aggregate, state, execution->eval);
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
     }
     return status;
 }

@@ -195,7 +195,7 @@ static enum status input_read(struct window_rows *rows, struct execution *execut
         rows->is_whole = true;
     }
     exec_forget(execution);
-    return status == STATUS_OK ? exec_pause(execution) : status;
+    return status == STATUS_OK ? exec_yield(execution) : status;
 }
 
 enum status window_rows_reach(struct window_rows *rows, struct execution *execution,
@@ -245,7 +245,7 @@ enum status window_rows_settle(struct window_rows *rows, struct execution *execu
         if (!keeps_last) gone = rows->kept - 1; /* what comes is compared with the last one */
         for (uint64_t i = gone; i < rows->kept; i++) {
             rows->items[i - gone] = row_pack_copy(execution, rows->other, rows->items[i]);
-            if (status == STATUS_OK) status = exec_pause(execution);
+            if (status == STATUS_OK) status = exec_yield(execution);
         }
         rows->first += gone;
         rows->kept -= gone;
@@ -280,7 +280,7 @@ static enum status file_row(struct window_rows *rows, struct execution *executio
         status = spill_read(execution, &cursor->reader, &cursor->row);
         CHECK(status != STATUS_END);
         cursor->read_to++;
-        if (status == STATUS_OK) status = exec_pause(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
     }
     return status;
 }
@@ -295,7 +295,7 @@ enum status window_row(struct window_rows *rows, struct execution *execution,
     if (status != STATUS_OK || number >= count) return status;
     cursor->at = number;
     *row_out = window_row_kept(rows, number);
-    if (*row_out != NULL) return exec_pause(execution);
+    if (*row_out != NULL) return exec_yield(execution);
     status = file_row(rows, execution, cursor, number);
     *row_out = cursor->row;
     return status;

@@ -115,7 +115,7 @@ static void print_scan(struct tree *tree, const struct plan_scan *scan) {
         if (program_has_filter(program)) buffer_printf(&tree->out, ", with pushed condition");
         if (program_has_groups(program)) buffer_printf(&tree->out, ", with pushed aggregates");
     }
-    if (scan->sieve_count > 0) buffer_printf(&tree->out, ", with keys of the join");
+    if (scan->bloom_filter_count > 0) buffer_printf(&tree->out, ", with keys of the join");
     if (scan->is_gathered) buffer_printf(&tree->out, ", for many rows together");
     if (scan->is_top) buffer_printf(&tree->out, ", with pushed order and limit");
     if (scan->limit != NULL) buffer_printf(&tree->out, ", with pushed limit");

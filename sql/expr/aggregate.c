@@ -65,7 +65,7 @@ static void entry_add(const struct bound_aggregate *aggregate, struct aggregate_
     value_table_add(state->entries, 0, values, entry_width(aggregate));
 }
 
-enum status aggregate_entries(const struct aggregate_state *state, struct paced_sort *sort,
+enum status aggregate_entries(const struct aggregate_state *state, struct yielding_sort *sort,
                               struct eval_context *context) {
     const struct value_table *entries = state->entries;
     sort->count = entries->count;
@@ -75,7 +75,7 @@ enum status aggregate_entries(const struct aggregate_state *state, struct paced_
     memcpy(sort->items, entries->rows, entries->count * sizeof *sort->items);
     sort->arena = context->arena;
     sort->waiter = context->waiter;
-    enum status status = paced_sort(sort);
+    enum status status = yielding_sort(sort);
     return status == STATUS_OK ? status : diagnostics_status(context->diagnostics, status);
 }
 
@@ -129,7 +129,7 @@ static void keep_value(struct aggregate_state *state, const struct value *value)
     state->value = *value;
     if (size == 0) return;
     if (value->bytes != state->memory)
-        lengthy_copy(state->waiter, state->memory, slice_of(value->bytes, size));
+        yielding_copy(state->waiter, state->memory, slice_of(value->bytes, size));
     state->value.bytes = state->memory;
 }
 
@@ -498,7 +498,7 @@ static enum status concat_result(const struct bound_aggregate *aggregate,
     *out = value_null();
     if (state->entries == NULL) return STATUS_OK;
     struct entry_ordering ordering = {aggregate, context->waiter};
-    struct paced_sort sort = {.of = &ordering};
+    struct yielding_sort sort = {.of = &ordering};
     if (aggregate->order_count > 0) sort.compare = entry_order;
     enum status status = aggregate_entries(state, &sort, context);
     if (status != STATUS_OK) return status;
@@ -515,7 +515,7 @@ static enum status concat_result(const struct bound_aggregate *aggregate,
                 return diagnostics_over_budget(context->diagnostics);
         }
         bool is_due = text.size - paused_at > CONCAT_BYTES_A_TURN || row % CONCAT_ROWS_A_TURN == 0;
-        if (is_due) status = expr_pause(context);
+        if (is_due) status = expr_yield(context);
         if (status != STATUS_OK) return status;
         if (is_due) paused_at = text.size;
     }

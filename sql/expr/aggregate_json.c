@@ -25,7 +25,7 @@ static void assembly_add(struct json_assembly *assembly, const struct value *ite
     struct json_parts parts = {.text = SLICE_LITERAL("null")};
     if (!value_is_null(item)) parts = json_tags_split(value_slice(item));
     json_tags_add_all(&assembly->tags, assembly->text.size, parts.tags);
-    lengthy_append(waiter, &assembly->text, parts.text);
+    yielding_append(waiter, &assembly->text, parts.text);
 }
 
 /* A document above what a packet takes would reach nobody. */
@@ -96,7 +96,7 @@ static enum status member_print(const struct value *member, struct eval_context 
     const struct json name = {.kind = JSON_STRING, .text = value_slice(&member[0])};
     struct json_writer writer = {
         .text = text, .bytes_max = SIZE_MAX, .waiter = context->waiter, .paused_at = text->size};
-    lengthy_reserve(context->waiter, text, name.text.size + member[1].size);
+    yielding_reserve(context->waiter, text, name.text.size + member[1].size);
     json_write(&name, &writer);
     if (writer.status != STATUS_OK) return diagnostics_status(context->diagnostics, writer.status);
     buffer_append(text, SLICE_LITERAL(": "));
@@ -109,11 +109,11 @@ enum status aggregate_json_object(struct aggregate_state *state, struct eval_con
                                   struct value *out) {
     *out = value_null();
     if (state->entries == NULL) return STATUS_OK;
-    struct paced_sort sort = {.compare = member_order};
+    struct yielding_sort sort = {.compare = member_order};
     enum status status = aggregate_entries(state, &sort, context);
     struct json_assembly object = assembly_of(context->arena);
     for (uint32_t i = 0; i < state->entries->count && status == STATUS_OK; i++) {
-        if (i % MEMBERS_A_TURN == MEMBERS_A_TURN - 1) status = expr_pause(context);
+        if (i % MEMBERS_A_TURN == MEMBERS_A_TURN - 1) status = expr_yield(context);
         if (status != STATUS_OK) return status;
         buffer_append(&object.text, i == 0 ? SLICE_LITERAL("{") : SLICE_LITERAL(", "));
         status = member_print(sort.items[i], context, &object);

@@ -7,8 +7,8 @@
 
 /* The state's entries, in the order that sort->compare says, or as they came; each item is one's
  * values. The table stays as it is. */
-MUST_USE enum status aggregate_entries(const struct aggregate_state *state, struct paced_sort *sort,
-                                       struct eval_context *context);
+MUST_USE enum status aggregate_entries(const struct aggregate_state *state,
+                                       struct yielding_sort *sort, struct eval_context *context);
 
 /* ---- aggregate_json.c ---- */
 

@@ -126,7 +126,7 @@ static struct slice fit_length(const struct expr *expr, struct eval_context *con
         struct value whole = value_of_string(text, expr->type.collation);
         expr_tell_truncated(context, what, &whole);
         /* The copy charges the part, which an operator may otherwise copy unchecked. */
-        return lengthy_keep(context->waiter, context->arena, slice_part(text, 0, kept));
+        return yielding_arena_copy(context->waiter, context->arena, slice_part(text, 0, kept));
     }
     if (charset != CHARSET_BINARY || text.size >= expr->ordinal) return text;
     uint8_t *padded = arena_alloc_zeroed(context->arena, expr->ordinal);

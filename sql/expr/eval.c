@@ -22,14 +22,14 @@ static struct value value_of_truth(int truth) {
     return truth != 0 ? value_true : value_false;
 }
 
-enum status expr_pause(struct eval_context *context) {
+enum status expr_yield(struct eval_context *context) {
     if (arena_over_budget(context->arena)) return diagnostics_over_budget(context->diagnostics);
     if (context->waiter == NULL || waiter_wait(context->waiter, WAIT_YIELD) == WAIT_WOKEN)
         return STATUS_OK;
     return diagnostics_status(context->diagnostics, STATUS_CANCELLED);
 }
 
-void expr_give_way(struct eval_context *context) { waiter_pass(context->waiter); }
+void expr_yield_now(struct eval_context *context) { waiter_yield(context->waiter); }
 
 enum status expr_truth(const struct expr *expr, struct eval_context *context, int *truth_out) {
     struct value value;
@@ -301,8 +301,8 @@ static enum status like_matches(const struct expr *expr, struct eval_context *co
                                 const struct value texts[2], uint32_t escape, bool *matches_out) {
     struct slice text = value_slice(&texts[0]), pattern = value_slice(&texts[1]);
     if (text.size <= LIKE_BYTES_SHORT && pattern.size <= LIKE_BYTES_SHORT) {
-        struct effort effort = {.waiter = context->waiter};
-        *matches_out = collation_like_long(expr->collation, text, pattern, escape, &effort);
+        struct work_budget work_budget = {.waiter = context->waiter};
+        *matches_out = collation_like_long(expr->collation, text, pattern, escape, &work_budget);
         return STATUS_OK;
     }
     waiter_count(context->waiter, text.size);
@@ -310,7 +310,7 @@ static enum status like_matches(const struct expr *expr, struct eval_context *co
         collation_like_open(expr->collation, text, pattern, escape, context->arena);
     collation_like_pace(search, context->waiter);
     while (collation_like_step(search, matches_out) == STATUS_BUSY) {
-        enum status status = expr_pause(context);
+        enum status status = expr_yield(context);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;

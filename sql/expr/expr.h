@@ -9,7 +9,7 @@
  *
  *   - Evaluation does not read tables, because subqueries are operators that fill slots. Stored
  *     functions and functions that block, such as SLEEP, go through callbacks into the session.
- *     Long computations yield the fiber (expr_pause).
+ *     Long computations yield the fiber (expr_yield).
  *   - The binder limits a tree's depth to EXPRESSION_DEPTH_MAX, and rewrite rules add a bounded
  *     number of levels, so a traversal needs no stack check (STACK-2).
  *   - A result is allocated in context->arena, or borrows from a slot, a parameter or a constant.
@@ -290,10 +290,10 @@ expr_eval_named(const struct expr *expr, struct eval_context *context, struct va
 }
 /* Yields the fiber during a long computation, so that other sessions run. Fails if the statement
  * was killed. */
-MUST_USE enum status expr_pause(struct eval_context *context);
-/* Yields like expr_pause in code that cannot return an error. The next expr_pause reports a KILL.
+MUST_USE enum status expr_yield(struct eval_context *context);
+/* Yields like expr_yield in code that cannot return an error. The next expr_yield reports a KILL.
  */
-void expr_give_way(struct eval_context *context);
+void expr_yield_now(struct eval_context *context);
 /* Evaluates the expression as a condition. *truth_out is 1, 0, or -1 for NULL. */
 MUST_USE enum status expr_truth(const struct expr *expr, struct eval_context *context,
                                 int *truth_out);

@@ -131,7 +131,7 @@ static enum status count_words(struct eval_context *context, const struct full_t
     enum status status;
     for (uint32_t looked = 1; (status = word_next(&reader, &word)) != STATUS_END; looked++) {
         if (status == STATUS_BUSY || looked % KEYS_A_TURN == 0) {
-            enum status paused = expr_pause(context);
+            enum status paused = expr_yield(context);
             if (paused != STATUS_OK) return paused;
         }
         if (status == STATUS_BUSY || !full_text_takes(filter, &word)) continue;
@@ -159,7 +159,7 @@ static void put_rising(struct eval_context *context, struct key_list_item *items
     for (uint32_t run = 0; run < run_count; run++) {
         uint32_t from = heads[run] = run * KEYS_A_TURN;
         qsort(items + from, MIN((uint32_t)KEYS_A_TURN, count - from), sizeof *items, item_order);
-        if (run > 0) expr_give_way(context);
+        if (run > 0) expr_yield_now(context);
     }
     struct slice last = SLICE_EMPTY;
     for (uint32_t done = 0; done < count; done++) {
@@ -173,7 +173,7 @@ static void put_rising(struct eval_context *context, struct key_list_item *items
         const struct key_list_item *item = &items[heads[best]++];
         if (!slice_equal(item->key, last)) key_list_add(list, item);
         last = item->key;
-        if (done % KEYS_A_TURN == KEYS_A_TURN - 1) expr_give_way(context);
+        if (done % KEYS_A_TURN == KEYS_A_TURN - 1) expr_yield_now(context);
     }
 }
 

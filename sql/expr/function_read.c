@@ -69,7 +69,7 @@ bool function_fits_packet(const struct expr *expr, struct eval_context *context,
 
 struct slice function_piece(struct eval_context *context, uint8_t charset, struct slice text,
                             size_t *at) {
-    if (*at > 0 && *at < text.size) expr_give_way(context);
+    if (*at > 0 && *at < text.size) expr_yield_now(context);
     struct slice piece = charset_piece(charset, text, *at, PIECE_BYTES);
     *at += piece.size;
     return piece;
@@ -91,7 +91,7 @@ size_t function_offset(struct eval_context *context, uint8_t charset, struct sli
         at += charset_offset(charset, slice_part(text, at, text.size), some);
         chars -= some;
         if (chars == 0 || at == text.size) return at;
-        expr_give_way(context);
+        expr_yield_now(context);
     }
 }
 
@@ -106,7 +106,8 @@ size_t function_find_bytes(struct eval_context *context, struct slice text, stru
     size_t place;
     collation_search_open(&search, COLLATION_BINARY, text, what);
     search.waiter = context->waiter;
-    while ((status = collation_search_step(&search, &place)) == STATUS_BUSY) expr_give_way(context);
+    while ((status = collation_search_step(&search, &place)) == STATUS_BUSY)
+        expr_yield_now(context);
     return status == STATUS_OK ? place : SIZE_MAX;
 }
 

@@ -56,7 +56,7 @@ static inline void function_count(struct eval_context *context, size_t *count_io
     *count_io += more;
     if (*count_io < CHARS_A_TURN) return;
     *count_io = 0;
-    expr_give_way(context);
+    expr_yield_now(context);
 }
 /* The character set that the function's texts are in. */
 uint8_t function_charset(const struct expr *expr);

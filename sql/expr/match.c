@@ -114,7 +114,7 @@ static enum status parse_word(struct match_parser *parser, struct word_reader *r
     for (;;) {
         enum status status = word_next(reader, word);
         bool pauses = status == STATUS_BUSY || ++parser->words_seen % 4096 == 0;
-        enum status paused = pauses ? expr_pause(parser->context) : STATUS_OK;
+        enum status paused = pauses ? expr_yield(parser->context) : STATUS_OK;
         if (paused != STATUS_OK) return paused;
         if (status == STATUS_BUSY) continue;
         if (parser->query->term_count <= FULL_TEXT_KEYS_MAX) return status;

@@ -67,7 +67,7 @@ static enum status count_prefix(struct eval_context *context, struct match_query
         enum status status;
         while ((status = word_next(&reader, &word)) != STATUS_END) {
             if (status == STATUS_BUSY) {
-                status = expr_pause(context);
+                status = expr_yield(context);
                 if (status != STATUS_OK) return status;
                 continue;
             }
@@ -136,7 +136,7 @@ static enum status find_phrase(struct eval_context *context, const struct match_
         if (phrase->distance == 0) window->count = 0;
         while ((status = word_next(&reader, &word)) != STATUS_END) {
             if (status == STATUS_BUSY || window->count % 4096 == 4095) {
-                enum status paused = expr_pause(context);
+                enum status paused = expr_yield(context);
                 if (paused != STATUS_OK) return paused;
             }
             if (status == STATUS_BUSY) continue;

@@ -135,7 +135,7 @@ static enum status resolve_hex(struct function_call *call) {
 static struct slice hex_of(struct slice bytes, struct eval_context *context) {
     uint8_t *text = arena_alloc(context->arena, bytes.size * 2);
     for (size_t i = 0; i < bytes.size; i++) {
-        if (i % CHARS_A_TURN == 0 && i > 0) expr_give_way(context);
+        if (i % CHARS_A_TURN == 0 && i > 0) expr_yield_now(context);
         text[2 * i] = (uint8_t)hex_digits[bytes.data[i] >> 4];
         text[2 * i + 1] = (uint8_t)hex_digits[bytes.data[i] & 15];
     }
@@ -483,7 +483,7 @@ static enum status eval_soundex(const struct expr *expr, struct eval_context *co
     char last = '0';
     for (size_t i = 0; i < text.size; i++) {
         uint8_t letter = text.data[i];
-        if (i % CHARS_A_TURN == 0 && i > 0) expr_give_way(context);
+        if (i % CHARS_A_TURN == 0 && i > 0) expr_yield_now(context);
         bool is_letter = letter < 0x80 ? isalpha(letter) != 0 : true;
         if (!is_letter) continue;
         char sound = letter < 0x80 ? sound_of(letter) : '0';
@@ -529,7 +529,7 @@ static enum status eval_weight_string(const struct expr *expr, struct eval_conte
     struct buffer key = buffer_of(context->arena);
     if (expr->collation != COLLATION_BINARY) {
         struct weights_reader reader = {.text = text, .collation = expr->collation};
-        while (collation_weights(&reader, &key)) expr_give_way(context);
+        while (collation_weights(&reader, &key)) expr_yield_now(context);
         text = buffer_slice(&key);
     }
     *out = function_text_result(expr, text);

@@ -50,7 +50,7 @@ static enum status eval_md5(const struct expr *expr, struct eval_context *contex
     struct function_input in;
     enum status status = function_read(expr, context, "t", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
-    *out = digest_value(expr, context, digest_md5_paced, in.args[0].text, DIGEST_MD5_BYTES);
+    *out = digest_value(expr, context, digest_md5_yielding, in.args[0].text, DIGEST_MD5_BYTES);
     return STATUS_OK;
 }
 
@@ -59,7 +59,7 @@ static enum status eval_sha1(const struct expr *expr, struct eval_context *conte
     struct function_input in;
     enum status status = function_read(expr, context, "t", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
-    *out = digest_value(expr, context, digest_sha1_paced, in.args[0].text, DIGEST_SHA1_BYTES);
+    *out = digest_value(expr, context, digest_sha1_yielding, in.args[0].text, DIGEST_SHA1_BYTES);
     return STATUS_OK;
 }
 
@@ -68,11 +68,11 @@ static const struct sha2 {
     digest_function *digest;
     size_t size;
 } sha2_kinds[] = {
-    {224, digest_sha224_paced, DIGEST_SHA224_BYTES},
-    {256, digest_sha256_paced, DIGEST_SHA256_BYTES},
-    {0, digest_sha256_paced, DIGEST_SHA256_BYTES},
-    {384, digest_sha384_paced, DIGEST_SHA384_BYTES},
-    {512, digest_sha512_paced, DIGEST_SHA512_BYTES},
+    {224, digest_sha224_yielding, DIGEST_SHA224_BYTES},
+    {256, digest_sha256_yielding, DIGEST_SHA256_BYTES},
+    {0, digest_sha256_yielding, DIGEST_SHA256_BYTES},
+    {384, digest_sha384_yielding, DIGEST_SHA384_BYTES},
+    {512, digest_sha512_yielding, DIGEST_SHA512_BYTES},
 };
 
 static const struct sha2 *sha2_of(int64_t bits) {
@@ -128,7 +128,7 @@ static enum status eval_crc32(const struct expr *expr, struct eval_context *cont
     if (status != STATUS_OK || in.is_null) return status;
     uint32_t sum = UINT32_MAX;
     for (size_t i = 0; i < in.args[0].text.size; i++) {
-        if (i % CHARS_A_TURN == 0 && i > 0) expr_give_way(context);
+        if (i % CHARS_A_TURN == 0 && i > 0) expr_yield_now(context);
         sum ^= in.args[0].text.data[i];
         sum = sum >> 4 ^ steps[sum & 15];
         sum = sum >> 4 ^ steps[sum & 15];
@@ -159,7 +159,7 @@ static enum status resolve_aes_decrypt(struct function_call *call) {
 static void fold_key(struct eval_context *context, struct slice key, uint8_t *folded, size_t size) {
     memset(folded, 0, size);
     for (size_t i = 0; i < key.size; i++) {
-        if (i % CHARS_A_TURN == 0 && i > 0) expr_give_way(context);
+        if (i % CHARS_A_TURN == 0 && i > 0) expr_yield_now(context);
         folded[i % size] ^= key.data[i];
     }
 }

@@ -187,7 +187,7 @@ static enum status eval_benchmark(const struct expr *expr, struct eval_context *
         bool is_long = context->arena->used_bytes - mark.used_bytes > BENCHMARK_BYTES_A_TURN;
         if (may_forget) arena_release(context->arena, &mark);
         bool is_due = is_long || i % BENCHMARK_COUNT_A_TURN == 0;
-        if (status == STATUS_OK && is_due) status = expr_pause(context);
+        if (status == STATUS_OK && is_due) status = expr_yield(context);
     }
     return status;
 }

@@ -28,13 +28,13 @@ static struct json *find_again(struct json *document, const struct json_path *pa
 /* Puts a part before the item `at`. */
 static void insert_part(struct json *list, uint32_t at, const struct json *part,
                         struct json_places *places) {
-    places->walk.since_pause += (list->count - at) / MOVED_ITEMS;
+    places->walk.since_yield += (list->count - at) / MOVED_ITEMS;
     *json_insert(list, at, places->arena) = *part;
 }
 
 static void remove_part(struct json *list, uint32_t at, struct json_places *places) {
     list->count--;
-    places->walk.since_pause += (list->count - at) / MOVED_ITEMS;
+    places->walk.since_yield += (list->count - at) / MOVED_ITEMS;
     memmove(&list->items[at], &list->items[at + 1], (list->count - at) * sizeof *list->items);
 }
 

@@ -70,9 +70,9 @@ static enum status merge_into(enum merge_kind kind, struct json *whole, const st
                               struct eval_context *context) {
     const size_t used_bytes = context->arena->used_bytes;
     *whole = merged(kind, whole, next, context->arena);
-    waiter_count(context->waiter, effort_of_copy(context->arena->used_bytes - used_bytes));
+    waiter_count(context->waiter, work_of_copy(context->arena->used_bytes - used_bytes));
     if (arena_over_budget(context->arena)) return diagnostics_over_budget(context->diagnostics);
-    return waiter_must_stop(context->waiter) ? expr_pause(context) : STATUS_OK;
+    return waiter_must_stop(context->waiter) ? expr_yield(context) : STATUS_OK;
 }
 
 static enum status eval_preserve(const struct expr *expr, struct eval_context *context,

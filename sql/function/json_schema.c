@@ -208,7 +208,7 @@ static bool has_size(struct walk *walk, const struct json *schema, size_t size,
 
 static bool matches(struct walk *walk, struct slice pattern, struct slice text) {
     bool finds = false;
-    walk->items.since_pause += PATTERN_ITEMS;
+    walk->items.since_yield += PATTERN_ITEMS;
     if (json_goes_on(&walk->items))
         walk->items.status = function_regexp_finds(walk->items.context, pattern, text, &finds);
     return finds;
@@ -251,13 +251,13 @@ static int item_order(const void *a, const void *b, void *of) {
 
 static bool is_unique(struct walk *walk, const struct json *list) {
     struct eval_context *context = walk->items.context;
-    struct paced_sort sort = {.items = arena_array(context->arena, const void *, list->count),
-                              .count = list->count,
-                              .compare = item_order,
-                              .arena = context->arena,
-                              .waiter = context->waiter};
+    struct yielding_sort sort = {.items = arena_array(context->arena, const void *, list->count),
+                                 .count = list->count,
+                                 .compare = item_order,
+                                 .arena = context->arena,
+                                 .waiter = context->waiter};
     for (uint32_t i = 0; i < list->count; i++) sort.items[i] = &list->items[i];
-    enum status status = paced_sort(&sort);
+    enum status status = yielding_sort(&sort);
     if (status != STATUS_OK) {
         walk->items.status = diagnostics_status(context->diagnostics, status);
         return true;

@@ -139,7 +139,7 @@ static bool is_like(struct text_search *search, struct slice text) {
     struct like_search *like =
         collation_like_open(COLLATION_UTF8MB4_BIN, text, search->pattern, search->escape, arena);
     while (search->walk.status == STATUS_OK && collation_like_step(like, &matches) == STATUS_BUSY)
-        search->walk.status = expr_pause(search->walk.context);
+        search->walk.status = expr_yield(search->walk.context);
     arena_release(arena, &mark);
     return matches;
 }

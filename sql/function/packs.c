@@ -31,7 +31,7 @@ static enum status run(struct eval_context *context, enum compress_direction dir
     compressor_begin(compressor, direction);
     do {
         status = compressor_step(compressor, direction, job, size_out);
-        if (status == STATUS_BUSY) paused = expr_pause(context);
+        if (status == STATUS_BUSY) paused = expr_yield(context);
     } while (status == STATUS_BUSY && paused == STATUS_OK);
     compressor_close(compressor);
     return status == STATUS_BUSY ? STATUS_CANCELLED : status;

@@ -35,7 +35,7 @@
 #define PATTERN_UNITS_MAX   (512 * 1024)
 #define PATTERN_SETS_MAX    1024 /* wide ones */
 #define PATTERN_UNITS_SMALL 1024
-#define PATTERN_UNIT_EFFORT 256
+#define PATTERN_UNIT_WORK   256
 #define PATTERN_UNIT_BYTES  64 /* FUNCTION-REGEXPS-4 */
 #define PATTERN_SET_BYTES   16384
 #define STACK_STEP_BYTES    (REGEXP_STACK_BYTES / 8)
@@ -144,7 +144,7 @@ static struct slice to_text(const struct search *search, const UChar *units, int
         text.size += (size_t)bytes;
         units += piece;
         size -= piece;
-        if (size > 0) expr_give_way(search->context);
+        if (size > 0) expr_yield_now(search->context);
     }
     struct slice own;
     enum status status = charset_convert(CHARSET_UTF8MB4, function_charset(search->expr),
@@ -161,7 +161,7 @@ static bool to_units(const struct search *search, int64_t place, int64_t *units_
     if (place < 1) return false;
     for (int64_t i = 1; i < place; i++) {
         if (at >= text->size) return false;
-        if (i % CHARS_A_TURN == 0) expr_give_way(search->context);
+        if (i % CHARS_A_TURN == 0) expr_yield_now(search->context);
         U16_FWD_1(text->units, at, text->size);
     }
     *units_out = at;
@@ -346,7 +346,7 @@ static enum status compile(struct search *search) {
     memcpy(c->units, pattern.units, bytes);
     const struct side_work work = {c, size, compilation_run, compilation_drop};
     if (sets <= 1 && pattern.size <= PATTERN_UNITS_SMALL) {
-        waiter_count(waiter, sets * WAIT_TURN_BYTES + (uint64_t)pattern.size * PATTERN_UNIT_EFFORT);
+        waiter_count(waiter, sets * WAIT_TURN_BYTES + (uint64_t)pattern.size * PATTERN_UNIT_WORK);
         compilation_run(c);
     } else if (waiter_work_aside(waiter, &work) == WAIT_CANCELLED) {
         return tell(search, U_REGEX_STOPPED_BY_CALLER, NULL);
@@ -486,7 +486,7 @@ static int64_t count_chars(const struct search *search, int32_t size) {
         count += u_countChar32(units, piece);
         units += piece;
         size -= piece;
-        if (size > 0) expr_give_way(search->context);
+        if (size > 0) expr_yield_now(search->context);
     }
     return count;
 }
@@ -533,8 +533,8 @@ static enum status append_match(struct search *search, struct wide *made, int32_
 static int32_t append_kept(const struct search *search, struct wide *made, int32_t capacity,
                            int32_t from, int32_t to) {
     int32_t fitting = MIN(to - from, capacity - made->size);
-    lengthy_copy(search->context->waiter, (uint8_t *)(made->units + made->size),
-                 slice_of(search->text.units + from, (size_t)fitting * sizeof(UChar)));
+    yielding_copy(search->context->waiter, (uint8_t *)(made->units + made->size),
+                  slice_of(search->text.units + from, (size_t)fitting * sizeof(UChar)));
     made->size += fitting;
     return to - from;
 }

@@ -19,7 +19,7 @@ static enum status search(const struct expr *expr, struct eval_context *context,
     collation_search_open(&search, expr->collation, text, what);
     search.waiter = context->waiter;
     while ((found = collation_search_step(&search, found_out)) == STATUS_BUSY) {
-        enum status status = expr_pause(context);
+        enum status status = expr_yield(context);
         if (status != STATUS_OK) return status;
     }
     if (found == STATUS_END) *found_out = SIZE_MAX;
@@ -87,20 +87,20 @@ static enum status eval_find_in_set(const struct expr *expr, struct eval_context
     if (status != STATUS_OK || in.is_null) return status;
     struct slice what = in.args[0].text, list = in.args[1].text;
     bool has_comma = what.size > 0 && memchr(what.data, ',', what.size) != NULL;
-    struct effort effort = {.waiter = context->waiter};
+    struct work_budget work_budget = {.waiter = context->waiter};
     *out = value_of_int(0);
     if (list.size == 0 || has_comma) return STATUS_OK;
     for (int64_t index = 1;; index++) {
         const uint8_t *comma = list.size == 0 ? NULL : memchr(list.data, ',', list.size);
         size_t size = comma == NULL ? list.size : (size_t)(comma - list.data);
         const struct slice item = slice_part(list, 0, size);
-        if (collation_compare_long(expr->collation, item, what, &effort) == 0) {
+        if (collation_compare_long(expr->collation, item, what, &work_budget) == 0) {
             *out = value_of_int(index);
             return STATUS_OK;
         }
         if (comma == NULL) return STATUS_OK;
         list = slice_part(list, size + 1, list.size);
-        effort_add(&effort, ITEM_CHARS + size);
+        work_budget_add(&work_budget, ITEM_CHARS + size);
     }
 }
 
@@ -153,7 +153,7 @@ static enum status eval_strcmp(const struct expr *expr, struct eval_context *con
     enum status status = function_read(expr, context, "tt", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
     int order = collation_compare_long(expr->collation, in.args[0].text, in.args[1].text,
-                                       &(struct effort){.waiter = context->waiter});
+                                       &(struct work_budget){.waiter = context->waiter});
     *out = value_of_int((order > 0) - (order < 0));
     return STATUS_OK;
 }

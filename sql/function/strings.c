@@ -160,13 +160,13 @@ static enum status resolve_export_set(struct function_call *call) {
 static bool append_fits(const struct expr *expr, struct eval_context *context, struct buffer *text,
                         struct slice part) {
     if (!function_fits_packet(expr, context, (uint64_t)text->size + part.size)) return false;
-    lengthy_reserve(context->waiter, text, part.size);
+    yielding_reserve(context->waiter, text, part.size);
     for (;;) {
         size_t room = FILLED_A_TURN - text->size % FILLED_A_TURN;
         buffer_append(text, slice_part(part, 0, room));
         if (part.size < room) return true;
         part = slice_part(part, room, part.size);
-        expr_give_way(context);
+        expr_yield_now(context);
     }
 }
 
@@ -273,7 +273,7 @@ static enum status eval_elt(const struct expr *expr, struct eval_context *contex
 struct value function_text_part(const struct expr *expr, struct eval_context *context,
                                 struct slice part) {
     if (part.size > SHARED_PART_BYTES_MAX)
-        part = lengthy_keep(context->waiter, context->arena, part);
+        part = yielding_arena_copy(context->waiter, context->arena, part);
     return function_text_result(expr, part);
 }
 
@@ -419,7 +419,7 @@ static enum status fill_with(struct eval_context *context, uint8_t *memory, size
         size_t most = done <= FILLED_A_TURN ? done : FILLED_A_TURN / text.size * text.size;
         more = MIN(MAX(most, text.size), size - done);
         memcpy(memory + done, memory, more);
-        enum status status = more >= FILLED_A_TURN / 2 ? expr_pause(context) : STATUS_OK;
+        enum status status = more >= FILLED_A_TURN / 2 ? expr_yield(context) : STATUS_OK;
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
@@ -550,7 +550,7 @@ static enum status eval_reverse(const struct expr *expr, struct eval_context *co
         at -= size;
         memcpy(at, text.data, size);
         text = slice_part(text, size, text.size);
-        if (++chars % CHARS_A_TURN == 0) expr_give_way(context);
+        if (++chars % CHARS_A_TURN == 0) expr_yield_now(context);
     }
     *out = function_text_result(expr, slice_of(memory, in.args[0].text.size));
     return STATUS_OK;
@@ -593,7 +593,7 @@ static enum status eval_quote(const struct expr *expr, struct eval_context *cont
     buffer_append_byte(&made, '\'');
     for (size_t i = 0; i < text.size; i++) {
         uint8_t byte = text.data[i];
-        if (i % CHARS_A_TURN == 0 && i > 0) expr_give_way(context);
+        if (i % CHARS_A_TURN == 0 && i > 0) expr_yield_now(context);
         bool is_special = byte == '\'' || byte == '\\' || byte == '\0' || byte == 0x1a;
         if (is_special) buffer_append_byte(&made, '\\');
         if (byte == '\0') byte = '0';

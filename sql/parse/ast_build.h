@@ -371,8 +371,8 @@ struct key_name *build_key_name(struct parser *p, struct slice name, int method)
 struct ast_key_part *build_key_part(struct parser *p, struct slice column, uint64_t length);
 struct ast_key_parts *build_key_parts(struct parser *p, struct ast_key_parts *list,
                                       const struct ast_key_part *part);
-struct ast_reference *build_reference(struct parser *p, const struct ast_name *table,
-                                      const struct ast_identifiers *columns);
+struct ast_foreign_key *build_foreign_key(struct parser *p, const struct ast_name *table,
+                                          const struct ast_identifiers *columns);
 struct ast_option *build_option(struct parser *p, int kind, struct slice value);
 struct ast_option *build_option_number(struct parser *p, int kind, struct token number);
 struct ast_options *build_options(struct parser *p, struct ast_options *list,

@@ -166,12 +166,12 @@ struct ast_key_parts *build_key_parts(struct parser *p, struct ast_key_parts *li
     return list;
 }
 
-struct ast_reference *build_reference(struct parser *p, const struct ast_name *table,
-                                      const struct ast_identifiers *columns) {
-    struct ast_reference *reference = build_new(p, struct ast_reference);
-    reference->table = *table;
-    reference->columns = *columns;
-    return reference;
+struct ast_foreign_key *build_foreign_key(struct parser *p, const struct ast_name *table,
+                                          const struct ast_identifiers *columns) {
+    struct ast_foreign_key *foreign_key = build_new(p, struct ast_foreign_key);
+    foreign_key->table = *table;
+    foreign_key->columns = *columns;
+    return foreign_key;
 }
 
 /* ---- Options and partitions ---- */

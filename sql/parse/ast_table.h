@@ -13,7 +13,7 @@ enum ast_key_kind {
     AST_KEY_FOREIGN
 };
 enum ast_key_method { AST_KEY_METHOD_UNSET, AST_KEY_BTREE, AST_KEY_HASH, AST_KEY_RTREE };
-enum ast_reference_action {
+enum ast_foreign_key_action {
     AST_ACTION_UNSET,
     AST_ACTION_RESTRICT,
     AST_ACTION_CASCADE,
@@ -22,10 +22,10 @@ enum ast_reference_action {
     AST_ACTION_SET_DEFAULT
 };
 enum ast_match {
-    AST_REFERENCE_MATCH_UNSET,
-    AST_REFERENCE_MATCH_FULL,
-    AST_REFERENCE_MATCH_PARTIAL,
-    AST_REFERENCE_MATCH_SIMPLE
+    AST_FOREIGN_KEY_MATCH_UNSET,
+    AST_FOREIGN_KEY_MATCH_FULL,
+    AST_FOREIGN_KEY_MATCH_PARTIAL,
+    AST_FOREIGN_KEY_MATCH_SIMPLE
 };
 /* Of INVISIBLE, NOT ENFORCED and others that may be left out. */
 enum ast_tristate { AST_UNSET, AST_YES, AST_NO };
@@ -43,11 +43,11 @@ struct ast_key_parts {
     uint32_t count, capacity;
 };
 
-struct ast_reference {
+struct ast_foreign_key {
     struct ast_name table;
     struct ast_identifiers columns;
     enum ast_match match;
-    enum ast_reference_action on_delete, on_update;
+    enum ast_foreign_key_action on_delete, on_update;
 };
 
 struct ast_key {
@@ -55,7 +55,7 @@ struct ast_key {
     struct slice name, constraint; /* either may be empty */
     enum ast_key_method method;
     struct ast_key_parts parts;
-    struct ast_reference *reference; /* FOREIGN */
+    struct ast_foreign_key *foreign_key; /* FOREIGN */
     struct slice comment, parser;
     enum ast_tristate visible;
     uint64_t block_size;
@@ -90,7 +90,7 @@ struct ast_column {
     struct slice comment, format, storage; /* COLUMN_FORMAT, STORAGE as written */
     struct slice collation;                /* COLLATE among the attributes */
     struct ast_checks checks;
-    struct ast_reference *reference; /* parsed, and ignored by MySQL too */
+    struct ast_foreign_key *foreign_key; /* parsed, and ignored by MySQL too */
     bool has_srid;
     uint64_t srid;
     struct slice

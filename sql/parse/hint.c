@@ -7,7 +7,7 @@
  */
 #include "sql/parse/hint.h"
 
-#define HINT_EFFORT 256 /* of reading and applying a hint or an item (base/effort.h) */
+#define HINT_WORK 256 /* of reading and applying a hint or an item (base/effort.h) */
 
 static const struct {
     const char *name;
@@ -123,7 +123,7 @@ static bool read_items(struct slice *text, struct arena *arena, struct waiter *w
             out->items = larger;
         }
         out->items[out->item_count++] = item;
-        waiter_count(waiter, HINT_EFFORT + item.text.size);
+        waiter_count(waiter, HINT_WORK + item.text.size);
         if (!take(text, ',') && out->kind == HINT_SET_VAR) (void)take(text, '=');
     }
     return true;
@@ -134,7 +134,7 @@ enum status hint_next(struct slice *text, struct arena *arena, struct waiter *wa
     bool is_quoted;
     skip_spaces(text);
     if (text->size == 0) return STATUS_END;
-    waiter_count(waiter, HINT_EFFORT);
+    waiter_count(waiter, HINT_WORK);
     if (waiter_must_stop(waiter)) return STATUS_CANCELLED;
     struct slice from = *text;
     *out = (struct hint){.name = take_word(text, &is_quoted)};

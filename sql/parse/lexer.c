@@ -173,13 +173,13 @@ static bool skip_blank(struct lexer *lexer) {
 
 /* Of a walk through a literal that has come so far: where it lets others run next. */
 static const uint8_t *turn_end(const uint8_t *at, const uint8_t *end) {
-    return at + MIN((size_t)(end - at), LENGTHY_PIECE_BYTES);
+    return at + MIN((size_t)(end - at), YIELDING_COPY_CHUNK_BYTES);
 }
 
-static inline void give_way(const struct lexer *lexer, const uint8_t *at, const uint8_t *end,
-                            const uint8_t **turn_io) {
+static inline void maybe_yield(const struct lexer *lexer, const uint8_t *at, const uint8_t *end,
+                               const uint8_t **turn_io) {
     if (at < *turn_io || at >= end) return;
-    waiter_pass(lexer->waiter);
+    waiter_yield(lexer->waiter);
     *turn_io = turn_end(at, end);
 }
 
@@ -202,7 +202,7 @@ static bool scan_quoted(struct lexer *lexer, int with_backslash, uint8_t *flags)
     uint8_t quote = *lexer->at++;
     const uint8_t *turn = turn_end(lexer->at, lexer->end);
     for (skip_plain(lexer, quote, turn); lexer->at < lexer->end; skip_plain(lexer, quote, turn)) {
-        give_way(lexer, lexer->at, lexer->end, &turn);
+        maybe_yield(lexer, lexer->at, lexer->end, &turn);
         uint8_t byte = *lexer->at++;
         if (byte == quote) {
             if (peek(lexer, 0) != quote || lexer->at == lexer->end) return true;
@@ -276,7 +276,7 @@ static struct token scan_quoted_digits(struct lexer *lexer, int kind) {
     const uint8_t *turn = turn_end(lexer->at, lexer->end);
     while (kind == TOKEN_HEX_STRING ? is_class(peek(lexer, 0), CLASS_HEX)
                                     : peek(lexer, 0) == '0' || peek(lexer, 0) == '1') {
-        give_way(lexer, ++lexer->at, lexer->end, &turn);
+        maybe_yield(lexer, ++lexer->at, lexer->end, &turn);
     }
     size_t digits = (size_t)(lexer->at - from) - 2;
     if (peek(lexer, 0) != '\'' || (kind == TOKEN_HEX_STRING && digits % 2 != 0)) {
@@ -385,7 +385,7 @@ static size_t prefixed_number_size(const struct lexer *lexer) {
     size_t size = 2;
     for (uint8_t byte = peek(lexer, size); is_class(byte, CLASS_NAME); byte = peek(lexer, ++size)) {
         if (is_hex ? !is_class(byte, CLASS_HEX) : byte != '0' && byte != '1') return 0;
-        if (size % LENGTHY_PIECE_BYTES == 0) waiter_pass(lexer->waiter);
+        if (size % YIELDING_COPY_CHUNK_BYTES == 0) waiter_yield(lexer->waiter);
     }
     return size > 2 ? size : 0;
 }
@@ -582,7 +582,7 @@ static uint8_t escaped_byte(uint8_t letter) {
 static const uint8_t *unescape(const struct lexer *lexer, const uint8_t *at, const uint8_t *end,
                                int with_backslash, uint8_t **out) {
     uint8_t quote = *at++, *to = *out;
-    for (const uint8_t *turn = turn_end(at, end);; give_way(lexer, at, end, &turn)) {
+    for (const uint8_t *turn = turn_end(at, end);; maybe_yield(lexer, at, end, &turn)) {
         uint8_t byte = *at++;
         if (byte == quote) {
             if (at == end || *at != quote) break;
@@ -630,7 +630,7 @@ struct slice token_bytes(struct arena *arena, const struct token *token,
     for (size_t i = 0; i < count; i++) {
         size_t bit = (count - 1 - i) * bits_each; /* from the right */
         if (i == 0 || bit % 8 + bits_each == 8) bytes[size - 1 - bit / 8] = 0;
-        if ((i + 1) % LENGTHY_PIECE_BYTES == 0) waiter_pass(lexer->waiter);
+        if ((i + 1) % YIELDING_COPY_CHUNK_BYTES == 0) waiter_yield(lexer->waiter);
         bytes[size - 1 - bit / 8] |= (uint8_t)(hex_value(digits[i]) << bit % 8);
     }
     return slice_of(bytes, size);

@@ -106,7 +106,7 @@ static uint16_t parse_refine(const struct parser *p, uint16_t kind) {
 #define TOKENS_A_TURN 4096
 
 /* PARSE-1 */
-static void give_way(struct parser *p) {
+static void maybe_yield(struct parser *p) {
     p->token_count = 0;
     if (arena_over_budget(p->arena)) {
         build_error(p, 1038, "The statement needs more memory than its budget");
@@ -118,7 +118,7 @@ static void give_way(struct parser *p) {
 }
 
 void parse_count_token(struct parser *p) {
-    if (++p->token_count >= TOKENS_A_TURN) give_way(p);
+    if (++p->token_count >= TOKENS_A_TURN) maybe_yield(p);
 }
 
 /* The rows that begin at the lexer's place, as one token. */

@@ -30,8 +30,9 @@ static double rows_read(const struct access_path *path, double rows, double dist
         const struct access_part *part = &path->parts[i];
         if (part->is_points) {
             if (!part->is_paired) keys *= part->interval_count;
-            double share = distinct > 1 ? (double)(i + 1) / all_parts : 0;
-            left = share >= 1 ? rows / distinct : MIN(left, rows / MAX(distinct * share, 1.0));
+            double selectivity = distinct > 1 ? (double)(i + 1) / all_parts : 0;
+            left = selectivity >= 1 ? rows / distinct
+                                    : MIN(left, rows / MAX(distinct * selectivity, 1.0));
         } else {
             left *= MIN(1.0, part->interval_count * interval_fraction(&part->intervals[0]));
         }
@@ -61,9 +62,9 @@ static void path_estimate(struct access_path *path, const struct access_input *i
     }
     bool is_empty = statistics != NULL && statistics->rows == 0;
     path->rows = is_empty ? 1 : rows_read(path, rows, distinct);
-    double scale = MAX(1.0, ROWS_SUPPOSED / rows), share;
+    double scale = MAX(1.0, ROWS_SUPPOSED / rows), selectivity;
     path->weight = rows_read(path, rows * scale, distinct * scale);
-    path->is_sampled = !is_empty && access_share(path, input, &share);
+    path->is_sampled = !is_empty && access_selectivity(path, input, &selectivity);
     bool is_prefix = path->part_count > 0 && path->used_columns == path->part_count &&
                      path->part_count < path->table->definition->indexes[path->index].part_count;
     if (!path->is_sampled && is_prefix && rows > ROWS_SUPPOSED)
@@ -71,8 +72,8 @@ static void path_estimate(struct access_path *path, const struct access_input *i
     if (!path->is_sampled) return;
     /* The sample does not tell how many rows one value has, unless it has very many. */
     bool is_plain_range = path->part_count == 1 && !path->parts[0].is_points;
-    path->rows = MAX(is_plain_range ? 1.0 : path->rows, rows * share);
-    path->weight = MAX(is_plain_range ? 1.0 : path->weight, rows * scale * share);
+    path->rows = MAX(is_plain_range ? 1.0 : path->rows, rows * selectivity);
+    path->weight = MAX(is_plain_range ? 1.0 : path->weight, rows * scale * selectivity);
 }
 
 bool access_part_has_null(const struct access_part *part) {
@@ -135,7 +136,7 @@ struct access_path *access_from_part(const struct access_input *input, uint32_t 
     return path;
 }
 
-#define ELEMENT_SHARE 50.0 /* one in so many rows is supposed to have an element */
+#define ELEMENT_SELECTIVITY 50.0 /* one in so many rows is supposed to have an element */
 
 /* Shards count no different keys of such an index, so each part is judged by itself. */
 static void array_estimate(struct access_path *path, const struct access_input *input) {
@@ -144,7 +145,7 @@ static void array_estimate(struct access_path *path, const struct access_input *
     double rows = statistics == NULL ? ROWS_SUPPOSED : MAX(1.0, (double)statistics->rows);
     double scale = MAX(1.0, ROWS_SUPPOSED / rows), left = rows * scale;
     for (uint32_t i = 0; i < path->used_columns; i++) {
-        double values = index->kind == INDEX_UNIQUE ? rows * scale : ELEMENT_SHARE;
+        double values = index->kind == INDEX_UNIQUE ? rows * scale : ELEMENT_SELECTIVITY;
         if ((index->parts[i].flags & INDEX_PART_ARRAY) == 0)
             values = scale * distinct_values(path->table, statistics, index->parts[i].column, rows);
         left *= MIN(0.5, path->parts[i].interval_count / values);
@@ -181,7 +182,7 @@ static struct access_path *path_of_parts(const struct access_input *input, uint3
 
 /* ---- OR of ANDs ---- */
 
-#define ARM_EFFORT_MAX (8 * ACCESS_ARMS_MAX) /* ACCESS-7 */
+#define ARM_WORK_MAX (8 * ACCESS_ARMS_MAX) /* ACCESS-7 */
 
 /* What one arm says, then the other conjuncts; no other OR: its arms would multiply with these. */
 static struct access_input arm_input(const struct access_input *input, struct expr *arm,
@@ -221,8 +222,8 @@ static struct access_path *path_of_arms(const struct access_input *input, uint32
     path->slots = arena_alloc_zeroed(input->sets, MAX(input->slot_words, 1u) * sizeof(uint64_t));
     for (uint32_t i = 0; i < any->arg_count; i++) {
         uint32_t own_count;
-        if (*input->arm_effort > ARM_EFFORT_MAX) return NULL;
-        *input->arm_effort += input->conjunct_count;
+        if (*input->arm_work > ARM_WORK_MAX) return NULL;
+        *input->arm_work += input->conjunct_count;
         const struct access_input arm = arm_input(input, any->args[i], &own_count);
         struct access_path *found = access_of_index(&arm, index);
         if (found->kind == ACCESS_FULL) return NULL;
@@ -236,7 +237,7 @@ static struct access_path *path_of_arms(const struct access_input *input, uint32
 
 /* ---- MATCH ---- */
 
-#define MATCH_SHARE 50 /* one in so many rows has the words that people look for */
+#define MATCH_SELECTIVITY 50 /* one in so many rows has the words that people look for */
 
 /* NULL: nothing is looked for in the index's words. */
 static struct access_path *path_of_match(const struct access_input *input, uint32_t index) {
@@ -253,8 +254,8 @@ static struct access_path *path_of_match(const struct access_input *input, uint3
                                  .match = match,
                                  .match_above =
                                      match != input->conjuncts[at] ? input->conjuncts[at] : NULL,
-                                 .rows = MAX(1.0, rows / MATCH_SHARE),
-                                 .weight = MAX(rows, ROWS_SUPPOSED) / MATCH_SHARE};
+                                 .rows = MAX(1.0, rows / MATCH_SELECTIVITY),
+                                 .weight = MAX(rows, ROWS_SUPPOSED) / MATCH_SELECTIVITY};
     path_slots(path, input);
     return path;
 }
@@ -264,15 +265,15 @@ struct access_path *access_of_index(const struct access_input *input, uint32_t i
     struct access_path *match = is_inverted ? path_of_match(input, index) : NULL;
     if (match != NULL) return match;
     struct access_path *best = path_of_parts(input, index);
-    uint32_t effort = 0;
+    uint32_t work_budget = 0;
     struct access_input counted = *input;
-    if (counted.arm_effort == NULL) counted.arm_effort = &effort;
+    if (counted.arm_work == NULL) counted.arm_work = &work_budget;
     for (uint32_t i = 0; i < input->conjunct_count && best->kind != ACCESS_POINT; i++) {
         const struct expr *conjunct = input->conjuncts[i];
         bool is_decided = i < 64 && (best->covered >> i & 1) != 0;
         if (conjunct->kind != EXPR_OR || is_decided || conjunct->arg_count > ACCESS_ARMS_MAX)
             continue;
-        if (*counted.arm_effort > ARM_EFFORT_MAX) break;
+        if (*counted.arm_work > ARM_WORK_MAX) break;
         struct access_path *path = path_of_arms(&counted, index, i);
         if (path != NULL && path->weight < best->weight) best = path;
     }

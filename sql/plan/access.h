@@ -114,7 +114,7 @@ struct access_input {
     const struct table_statistics *statistics; /* or NULL */
     struct eval_context *eval;                 /* has values for bounds; NULL: there are none yet */
     struct access_ranges *weighed;             /* gets those that access_best looks at; or NULL */
-    uint32_t *arm_effort;                      /* ACCESS-7; NULL outside the arms of an OR */
+    uint32_t *arm_work;                        /* ACCESS-7; NULL outside the arms of an OR */
     uint8_t takes_invisible;                   /* indexes that are not there for others */
     uint8_t has_fixed_zone;                    /* ACCESS-INTERVAL-5 */
 };
@@ -133,8 +133,8 @@ struct access_path *access_from_part(const struct access_input *input, uint32_t 
 bool access_allows_index(const struct access_input *input, uint32_t index);
 /* The share of the index's entries that the path's positions hold with these values; false: it
  * reads outer rows, has too many positions, or nothing is known (plan/range.c). */
-bool access_share(const struct access_path *path, const struct access_input *input,
-                  double *share_out);
+bool access_selectivity(const struct access_path *path, const struct access_input *input,
+                        double *selectivity_out);
 /* Only single points: those of two outer rows are equal or apart, so many can share a request. */
 bool access_is_batched(const struct access_path *path);
 /* Its entries have no order of rows. */

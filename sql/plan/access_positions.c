@@ -253,7 +253,7 @@ static enum status make_elements(struct maker *maker, uint32_t part,
             status = make_part(maker, part + 1, 0);
         maker->is_whole = MAX(maker->count, ++maker->element_count) > ACCESS_POSITIONS_MAX;
         if (status == STATUS_OK && maker->element_count % POINTS_A_TURN == 0)
-            status = expr_pause(maker->context);
+            status = expr_yield(maker->context);
     }
     return status;
 }
@@ -285,7 +285,7 @@ static enum status make_part(struct maker *maker, uint32_t part, uint32_t place)
             status = add_range(maker, part, interval);
         }
         if (status == STATUS_OK && i % POINTS_A_TURN == POINTS_A_TURN - 1)
-            status = expr_pause(maker->context);
+            status = expr_yield(maker->context);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;

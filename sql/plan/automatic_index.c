@@ -25,7 +25,7 @@
 #define ROWS_OF_A_KEY 10.0 /* where nobody has counted */
 
 /* AUTOMATIC-INDEX-1 */
-static bool is_asked(const struct planner *planner, const struct scan_want *all) {
+static bool is_asked(const struct planner *planner, const struct scan_goal *all) {
     if (planner->gathering == NULL || planner->gathering->runs <= 1) return false;
     for (uint32_t i = 0; i < all->conjunct_count; i++)
         if ((all->conjuncts[i]->flags & EXPR_NOT_DETERMINISTIC) != 0) return false;
@@ -80,7 +80,7 @@ static double rows_of_a_run(struct planner *planner, const struct bound_table *t
 }
 
 /* AUTOMATIC-INDEX-2 */
-static bool pays(struct planner *planner, const struct scan_want *all, double found) {
+static bool pays(struct planner *planner, const struct scan_goal *all, double found) {
     if (found == 0 || all->table->base->definition->partitioning != NULL) return false;
     const struct access_path *path = plan_path_best(planner, all);
     bool is_by_outer = slots_meet(planner, path->slots, all->known);
@@ -99,7 +99,7 @@ struct division {
     struct plan_join *join;
 };
 
-static struct division division_of(struct planner *planner, const struct scan_want *all) {
+static struct division division_of(struct planner *planner, const struct scan_goal *all) {
     struct plan_join *join = arena_new(planner->arena, struct plan_join);
     struct division division = {.own = slots_new(planner), .join = join};
     slots_of_table(all->table, division.own);
@@ -125,7 +125,7 @@ static struct plan_node *index_over(struct planner *planner, struct plan_node *r
     return node;
 }
 
-enum status plan_automatic_index(struct planner *planner, const struct scan_want *all,
+enum status plan_automatic_index(struct planner *planner, const struct scan_goal *all,
                                  struct plan_node **out) {
     *out = NULL;
     if (!is_asked(planner, all)) return STATUS_OK;
@@ -142,7 +142,7 @@ enum status plan_automatic_index(struct planner *planner, const struct scan_want
 struct plan_node *plan_automatic_index_of_kept(struct planner *planner, struct plan_node *filter,
                                                const uint64_t *known) {
     struct plan_node *kept = filter->input;
-    const struct scan_want all = {.table = (struct bound_table *)(uintptr_t)kept->table,
+    const struct scan_goal all = {.table = (struct bound_table *)(uintptr_t)kept->table,
                                   .conjuncts = filter->filter.conditions,
                                   .conjunct_count = filter->filter.condition_count};
     bool is_made_once =

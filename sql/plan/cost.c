@@ -92,14 +92,14 @@ bool column_is_unique(const struct table *table, uint32_t column) {
 
 double selectivity_guess(const struct expr *condition) {
     bool is_negated = (condition->flags & EXPR_IS_NEGATED) != 0;
-    double share;
+    double selectivity;
     switch ((enum expr_kind)condition->kind) {
-    case EXPR_COMPARE: share = condition->operation == PROGRAM_EQ ? 0.1 : 0.33; break;
-    case EXPR_IN: share = MIN(0.5, 0.1 * (condition->arg_count - 1)); break;
-    case EXPR_IS_NULL: share = 0.1; break;
+    case EXPR_COMPARE: selectivity = condition->operation == PROGRAM_EQ ? 0.1 : 0.33; break;
+    case EXPR_IN: selectivity = MIN(0.5, 0.1 * (condition->arg_count - 1)); break;
+    case EXPR_IS_NULL: selectivity = 0.1; break;
     case EXPR_BETWEEN:
-    case EXPR_LIKE: share = 0.15; break;
+    case EXPR_LIKE: selectivity = 0.15; break;
     default: return 0.5;
     }
-    return is_negated ? 1 - share : share;
+    return is_negated ? 1 - selectivity : selectivity;
 }

@@ -21,23 +21,23 @@ static bool has_subquery(const struct planner *planner, const struct bound_from 
 }
 
 /* Planning places subqueries, which could not be undone if the plan is not taken. */
-static bool may_depend(const struct planner *planner, const struct join_unit *unit) {
-    return unit->kind == JOIN_LEFT && !unit->is_of_each && unit->from->kind == FROM_JOIN &&
-           rule_is_on(planner, RULE_DEPENDENT_JOINS) && !plan_locks_rows(planner, unit->from) &&
-           !has_subquery(planner, unit->from);
+static bool may_depend(const struct planner *planner, const struct join_relation *relation) {
+    return relation->kind == JOIN_LEFT && !relation->is_of_each &&
+           relation->from->kind == FROM_JOIN && rule_is_on(planner, RULE_DEPENDENT_JOINS) &&
+           !plan_locks_rows(planner, relation->from) && !has_subquery(planner, relation->from);
 }
 
-enum status join_dependent(struct planner *planner, const struct join_unit *unit,
+enum status join_dependent(struct planner *planner, const struct join_relation *relation,
                            const struct plan_node *outer, const uint64_t *known,
                            struct plan_node **out) {
     *out = NULL;
-    if (!may_depend(planner, unit)) return STATUS_OK;
-    const double whole = join_table_rows(planner, unit->from), runs = MAX(1.0, outer->rows);
+    if (!may_depend(planner, relation)) return STATUS_OK;
+    const double whole = join_table_rows(planner, relation->from), runs = MAX(1.0, outer->rows);
     if (runs * COST_REQUEST * OUTWEIGHS >= whole || !plan_may_try_alternative(planner))
         return STATUS_OK;
-    struct conditions on = *unit->on;
+    struct conditions on = *relation->on;
     on.items = arena_array(planner->arena, struct condition_pending, on.capacity + 1);
-    for (uint32_t i = 0; i < on.count; i++) on.items[i] = unit->on->items[i];
+    for (uint32_t i = 0; i < on.count; i++) on.items[i] = relation->on->items[i];
     uint64_t *have = node_slots(planner, outer);
     slots_add(planner, have, known);
     const uint32_t scan_count = planner->scan_count;
@@ -45,7 +45,7 @@ enum status join_dependent(struct planner *planner, const struct join_unit *unit
     struct gathering gathering;
     struct plan_node *inner;
     plan_repeat_begin(planner, &gathering, NULL); /* one run, so it gets no automatic index */
-    enum status status = plan_from(planner, unit->from, &on, have, &inner);
+    enum status status = plan_from(planner, relation->from, &on, have, &inner);
     plan_repeat_end(planner);
     if (status != STATUS_OK) return status;
     double each = (planner->scan_count - scan_count) * COST_REQUEST + inner->cost;
@@ -54,7 +54,7 @@ enum status join_dependent(struct planner *planner, const struct join_unit *unit
         return STATUS_OK;
     }
     rule_fired(planner, RULE_DEPENDENT_JOINS);
-    *unit->on = on;
+    *relation->on = on;
     *out = inner;
     return STATUS_OK;
 }

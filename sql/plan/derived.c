@@ -148,7 +148,7 @@ static enum status plan_kept_rows(struct planner *planner, struct conditions *co
     struct inside inside;
     plan_inside_take(planner, table, conditions, &inside);
     const struct bound_query *query = cte != NULL ? cte->query : table->query;
-    bool is_own = cte == NULL || cte->reference_count == 1;
+    bool is_own = cte == NULL || cte->foreign_key_count == 1;
     const bool minds_order =
         conditions->block == NULL || plan_minds_order(planner, conditions->block);
     if (is_own && !minds_order && !plan_assigns_variables(query))

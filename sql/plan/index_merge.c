@@ -26,7 +26,7 @@ struct part {
     uint32_t index;
     struct expr **arms;
     uint32_t count;
-    struct scan_want want;
+    struct scan_goal want;
 };
 struct parts {
     struct part items[PARTS_MAX];
@@ -34,9 +34,9 @@ struct parts {
 };
 
 /* The conjuncts with these arms in place of the OR. */
-static struct scan_want want_of(struct planner *planner, const struct scan_want *all,
+static struct scan_goal want_of(struct planner *planner, const struct scan_goal *all,
                                 uint32_t conjunct, struct expr **arms, uint32_t arm_count) {
-    struct scan_want want = *all;
+    struct scan_goal want = *all;
     want.conjuncts = NULL;
     want.conjunct_count = 0;
     expr_conjuncts(plan_logic_of(planner, EXPR_OR, arms, arm_count), planner->arena,
@@ -51,10 +51,10 @@ static struct scan_want want_of(struct planner *planner, const struct scan_want 
 }
 
 /* False: no index knows the arm, or there are too many. */
-static bool arm_place(struct planner *planner, const struct scan_want *all, uint32_t conjunct,
+static bool arm_place(struct planner *planner, const struct scan_goal *all, uint32_t conjunct,
                       uint32_t arm, struct parts *parts) {
     const struct expr *any = all->conjuncts[conjunct];
-    const struct scan_want want = want_of(planner, all, conjunct, &any->args[arm], 1);
+    const struct scan_goal want = want_of(planner, all, conjunct, &any->args[arm], 1);
     const struct access_path *path = plan_path_best(planner, &want);
     if (path->kind == ACCESS_FULL || path->match != NULL) return false;
     uint32_t at = 0;
@@ -71,7 +71,7 @@ static bool arm_place(struct planner *planner, const struct scan_want *all, uint
 }
 
 /* The OR's parts, each by an index of its own. */
-static bool parts_find(struct planner *planner, const struct scan_want *all, uint32_t conjunct,
+static bool parts_find(struct planner *planner, const struct scan_goal *all, uint32_t conjunct,
                        struct parts *parts) {
     const struct expr *any = all->conjuncts[conjunct];
     *parts = (struct parts){0};
@@ -82,7 +82,7 @@ static bool parts_find(struct planner *planner, const struct scan_want *all, uin
 }
 
 /* INDEX-MERGE-2 */
-static bool pays(struct planner *planner, const struct scan_want *all, uint32_t conjunct,
+static bool pays(struct planner *planner, const struct scan_goal *all, uint32_t conjunct,
                  struct parts *parts, double rows) {
     double cost = 0;
     for (uint32_t i = 0; i < parts->count; i++) {
@@ -123,7 +123,7 @@ static struct bound_item item_of(struct planner *planner, uint32_t slot,
 }
 
 /* All that the scans fill. */
-static uint32_t items_make(struct planner *planner, const struct scan_want *all,
+static uint32_t items_make(struct planner *planner, const struct scan_goal *all,
                            struct bound_item **items_out) {
     const struct bound_table *table = all->table;
     struct bound_item *items =
@@ -158,7 +158,7 @@ static enum status scans_make(struct planner *planner, struct parts *parts, stru
     return STATUS_OK;
 }
 
-static enum status merge_make(struct planner *planner, const struct scan_want *all,
+static enum status merge_make(struct planner *planner, const struct scan_goal *all,
                               struct parts *parts, struct plan_node **out) {
     struct plan_node *set = node_new(planner, PLAN_SET, NULL);
     struct bound_item *items;
@@ -179,7 +179,7 @@ static enum status merge_make(struct planner *planner, const struct scan_want *a
     return status;
 }
 
-enum status plan_index_merge(struct planner *planner, const struct scan_want *all,
+enum status plan_index_merge(struct planner *planner, const struct scan_goal *all,
                              struct plan_node **out) {
     const struct table_statistics *statistics = plan_statistics(planner, all->table->base);
     bool is_large = statistics != NULL && (double)statistics->rows > ROWS_SUPPOSED;

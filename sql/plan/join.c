@@ -47,23 +47,24 @@ static void slots_read_by(struct planner *planner, const struct bound_from *from
 
 /* ---- units ---- */
 
-enum status join_unit_add(struct planner *planner, struct join_units *units,
-                          const struct join_unit *add) {
-    if (units->count == JOIN_UNITS_MAX)
-        return diagnostics_error(planner->input->diagnostics, ER_TOO_MANY_TABLES, JOIN_UNITS_MAX);
-    units->items = array_grow(planner->arena, units->items, units->count, &units->capacity,
-                              sizeof *units->items);
-    struct join_unit *unit = &units->items[units->count++];
-    *unit = *add;
-    if (unit->from == NULL) return STATUS_OK;
-    unit->slots = slots_new(planner);
-    join_slots_of_from(planner, unit->from, unit->slots);
+enum status join_relation_add(struct planner *planner, struct join_relations *relations,
+                              const struct join_relation *add) {
+    if (relations->count == JOIN_RELATIONS_MAX)
+        return diagnostics_error(planner->input->diagnostics, ER_TOO_MANY_TABLES,
+                                 JOIN_RELATIONS_MAX);
+    relations->items = array_grow(planner->arena, relations->items, relations->count,
+                                  &relations->capacity, sizeof *relations->items);
+    struct join_relation *relation = &relations->items[relations->count++];
+    *relation = *add;
+    if (relation->from == NULL) return STATUS_OK;
+    relation->slots = slots_new(planner);
+    join_slots_of_from(planner, relation->from, relation->slots);
     uint64_t *read = slots_new(planner);
-    slots_read_by(planner, unit->from, read);
-    for (uint32_t i = 0; i + 1 < units->count; i++) {
-        if (!slots_meet(planner, read, units->items[i].slots)) continue;
-        unit->is_of_each = true;
-        unit->after |= (uint64_t)1 << i;
+    slots_read_by(planner, relation->from, read);
+    for (uint32_t i = 0; i + 1 < relations->count; i++) {
+        if (!slots_meet(planner, read, relations->items[i].slots)) continue;
+        relation->is_of_each = true;
+        relation->after |= (uint64_t)1 << i;
     }
     return STATUS_OK;
 }
@@ -103,55 +104,57 @@ static bool refuses_missing(struct planner *planner, const struct conditions *co
 
 /* Units of the outer side, from place `first` on, that ON reads; all of them when it reads none or
  * waits for subqueries. */
-static uint64_t units_before(struct planner *planner, const struct join_units *units,
-                             uint32_t first, const struct conditions *on) {
+static uint64_t relations_before(struct planner *planner, const struct join_relations *relations,
+                                 uint32_t first, const struct conditions *on) {
     uint64_t all = 0, read = 0;
     bool has_subquery = false;
-    for (uint32_t i = first; i < units->count; i++) all |= (uint64_t)1 << i;
+    for (uint32_t i = first; i < relations->count; i++) all |= (uint64_t)1 << i;
     for (uint32_t k = 0; k < on->count; k++) {
         has_subquery |= (on->items[k].expr->flags & EXPR_HAS_SUBQUERY) != 0;
-        for (uint32_t i = first; i < units->count; i++)
-            if (slots_meet(planner, on->items[k].slots, units->items[i].slots))
+        for (uint32_t i = first; i < relations->count; i++)
+            if (slots_meet(planner, on->items[k].slots, relations->items[i].slots))
                 read |= (uint64_t)1 << i;
     }
     return has_subquery || read == 0 ? all : read;
 }
 
-static enum status units_collect(struct planner *planner, const struct bound_from *from,
-                                 struct conditions *where, struct join_units *units);
+static enum status relations_collect(struct planner *planner, const struct bound_from *from,
+                                     struct conditions *where, struct join_relations *relations);
 
-static enum status units_of_outer_join(struct planner *planner, const struct bound_from *from,
-                                       struct conditions *where, struct join_units *units) {
-    uint32_t first = units->count;
-    enum status status = units_collect(planner, from->left, where, units);
+static enum status relations_of_outer_join(struct planner *planner, const struct bound_from *from,
+                                           struct conditions *where,
+                                           struct join_relations *relations) {
+    uint32_t first = relations->count;
+    enum status status = relations_collect(planner, from->left, where, relations);
     if (status != STATUS_OK) return status;
     struct conditions *on = arena_new(planner->arena, struct conditions);
     on_conditions(planner, from, on);
     const struct bound_from *inner = join_from_merged(planner, from->right, on);
-    const struct join_unit unit = {.from = inner,
-                                   .kind = JOIN_LEFT,
-                                   .on = on,
-                                   .after = units_before(planner, units, first, on)};
-    return join_unit_add(planner, units, &unit);
+    const struct join_relation relation = {.from = inner,
+                                           .kind = JOIN_LEFT,
+                                           .on = on,
+                                           .after =
+                                               relations_before(planner, relations, first, on)};
+    return join_relation_add(planner, relations, &relation);
 }
 
-static enum status units_collect(struct planner *planner, const struct bound_from *from,
-                                 struct conditions *where, struct join_units *units) {
+static enum status relations_collect(struct planner *planner, const struct bound_from *from,
+                                     struct conditions *where, struct join_relations *relations) {
     from = join_from_merged(planner, from, where);
     if (from->kind == FROM_TABLE)
-        return join_unit_add(planner, units, &(struct join_unit){.from = from});
+        return join_relation_add(planner, relations, &(struct join_relation){.from = from});
     if (from->join == BOUND_LEFT && !refuses_missing(planner, where, from->right))
-        return units_of_outer_join(planner, from, where, units);
-    if (from->join == BOUND_STRAIGHT) units->is_straight = true;
+        return relations_of_outer_join(planner, from, where, relations);
+    if (from->join == BOUND_STRAIGHT) relations->is_straight = true;
     on_conditions(planner, from, where);
-    enum status status = units_collect(planner, from->left, where, units);
-    return status == STATUS_OK ? units_collect(planner, from->right, where, units) : status;
+    enum status status = relations_collect(planner, from->left, where, relations);
+    return status == STATUS_OK ? relations_collect(planner, from->right, where, relations) : status;
 }
 
-struct bound_table *join_unit_table(const struct join_unit *unit) {
-    bool is_table = unit->from != NULL && unit->from->kind == FROM_TABLE &&
-                    unit->from->table->kind == BOUND_BASE;
-    return is_table ? unit->from->table : NULL;
+struct bound_table *join_relation_table(const struct join_relation *relation) {
+    bool is_table = relation->from != NULL && relation->from->kind == FROM_TABLE &&
+                    relation->from->table->kind == BOUND_BASE;
+    return is_table ? relation->from->table : NULL;
 }
 
 /* ---- one table as the inner side ---- */
@@ -159,14 +162,14 @@ struct bound_table *join_unit_table(const struct join_unit *unit) {
 /* Conditions that read this table and nothing but it and `known`; not marked used. */
 static void conjuncts_about(struct planner *planner, const struct conditions *conditions,
                             const struct bound_table *table, const uint64_t *known,
-                            struct scan_want *want) {
+                            struct scan_goal *want) {
     uint64_t *own = slots_new(planner);
     slots_of_table(table, own);
     uint64_t *have = slots_new(planner);
     slots_add(planner, have, own);
     slots_add(planner, have, known);
     want->conjuncts = arena_array(planner->arena, struct expr *, conditions->count + 1);
-    planner->effort += (uint64_t)conditions->count * planner->slot_words;
+    planner->work_budget += (uint64_t)conditions->count * planner->slot_words;
     for (uint32_t i = 0; i < conditions->count; i++) {
         const struct condition_pending *item = &conditions->items[i];
         bool is_about = !item->is_used && !item->is_for_whole_rows &&
@@ -177,7 +180,7 @@ static void conjuncts_about(struct planner *planner, const struct conditions *co
 }
 
 /* The scan decides these. */
-static void conditions_mark(struct conditions *conditions, const struct scan_want *want) {
+static void conditions_mark(struct conditions *conditions, const struct scan_goal *want) {
     for (uint32_t i = 0, next = 0; i < conditions->count && next < want->conjunct_count; i++) {
         if (conditions->items[i].expr != want->conjuncts[next]) continue;
         conditions->items[i].is_used = true;
@@ -185,10 +188,10 @@ static void conditions_mark(struct conditions *conditions, const struct scan_wan
     }
 }
 
-struct access_path *join_path(struct planner *planner, const struct conditions *conditions,
-                              struct bound_table *table, const uint64_t *known,
-                              struct scan_want *want_out) {
-    *want_out = (struct scan_want){
+struct access_path *join_access_path(struct planner *planner, const struct conditions *conditions,
+                                     struct bound_table *table, const uint64_t *known,
+                                     struct scan_goal *want_out) {
+    *want_out = (struct scan_goal){
         .table = table, .known = known, .row_slot = plan_row_slot(planner, table)};
     conjuncts_about(planner, conditions, table, known, want_out);
     return plan_path_best(planner, want_out);
@@ -219,8 +222,8 @@ static struct plan_node *inner_scan_node(struct planner *planner, struct plan_sc
 }
 
 /* How many of `all` the path's keys decide; the scan's own are not asked about. */
-static uint32_t count_decided(const struct access_path *path, const struct scan_want *all,
-                              const struct scan_want *own) {
+static uint32_t count_decided(const struct access_path *path, const struct scan_goal *all,
+                              const struct scan_goal *own) {
     uint32_t count = 0, next = 0;
     for (uint32_t i = 0; i < all->conjunct_count && i < 64; i++) {
         bool is_own = next < own->conjunct_count && own->conjuncts[next] == all->conjuncts[i];
@@ -241,12 +244,12 @@ static enum status join_lookup(struct planner *planner, struct bound_table *tabl
     node->join = join_new(planner, JOIN_INNER);
     uint64_t *have = node_slots(planner, outer);
     slots_add(planner, have, known);
-    struct scan_want all = {.table = table, .known = have};
+    struct scan_goal all = {.table = table, .known = have};
     conjuncts_about(planner, conditions, table, have, &all);
     struct access_path *path = plan_path_best(planner, &all);
     /* The scan gets only what needs no outer row; covered bits are of the other list, so they are
      * cleared: a condition is tried again rather than forgotten. */
-    struct scan_want own = {
+    struct scan_goal own = {
         .table = table, .known = known, .row_slot = plan_row_slot(planner, table)};
     conjuncts_about(planner, conditions, table, known, &own);
     node->join->decided_count = count_decided(path, &all, &own);
@@ -355,9 +358,9 @@ struct joining {
     struct plan_node *node; /* NULL: nothing yet */
 };
 
-static enum status join_found(struct joining *joining, const struct join_unit *unit,
+static enum status join_found(struct joining *joining, const struct join_relation *relation,
                               struct conditions *conditions) {
-    return join_lookup(joining->planner, join_unit_table(unit), conditions, joining->known,
+    return join_lookup(joining->planner, join_relation_table(relation), conditions, joining->known,
                        &joining->node);
 }
 
@@ -369,25 +372,27 @@ static enum status from_rows(struct planner *planner, const struct bound_from *f
 }
 
 /* The unit alone. */
-static enum status unit_rows(const struct joining *joining, const struct join_unit *unit,
-                             struct conditions *conditions, struct plan_node **out) {
+static enum status relation_rows(const struct joining *joining,
+                                 const struct join_relation *relation,
+                                 struct conditions *conditions, struct plan_node **out) {
     struct planner *planner = joining->planner;
-    *out = unit->node;
-    if (unit->node != NULL) return STATUS_OK;
-    if (!unit->is_of_each) return from_rows(planner, unit->from, conditions, joining->known, out);
+    *out = relation->node;
+    if (relation->node != NULL) return STATUS_OK;
+    if (!relation->is_of_each)
+        return from_rows(planner, relation->from, conditions, joining->known, out);
     uint64_t *have = node_slots(planner, joining->node);
     slots_add(planner, have, joining->known);
     struct gathering gathering;
     plan_repeat_begin(planner, &gathering, joining->node);
-    enum status status = from_rows(planner, unit->from, conditions, have, out);
+    enum status status = from_rows(planner, relation->from, conditions, have, out);
     plan_repeat_end(planner);
     return status;
 }
 
 /* NO_BNL */
-static bool takes_no_hash(const struct join_unit *unit) {
-    return unit->from != NULL && unit->from->kind == FROM_TABLE &&
-           (unit->from->table->rules_off & HINT_RULE_HASH_TABLES) != 0;
+static bool takes_no_hash(const struct join_relation *relation) {
+    return relation->from != NULL && relation->from->kind == FROM_TABLE &&
+           (relation->from->table->rules_off & HINT_RULE_HASH_TABLES) != 0;
 }
 
 /* All that can be tried when both sides are there. */
@@ -401,19 +406,21 @@ static void join_conditions(const struct joining *joining, const struct plan_nod
 }
 
 /* The inner side is read once and kept, or read for each row. */
-static enum status join_read(struct joining *joining, const struct join_unit *unit,
+static enum status join_read(struct joining *joining, const struct join_relation *relation,
                              struct conditions *conditions) {
     struct planner *planner = joining->planner;
     struct plan_node *inner;
-    enum status status = join_dependent(planner, unit, joining->node, joining->known, &inner);
-    const bool is_of_each = unit->is_of_each || inner != NULL;
-    if (status == STATUS_OK && inner == NULL) status = unit_rows(joining, unit, conditions, &inner);
+    enum status status = join_dependent(planner, relation, joining->node, joining->known, &inner);
+    const bool is_of_each = relation->is_of_each || inner != NULL;
+    if (status == STATUS_OK && inner == NULL)
+        status = relation_rows(joining, relation, conditions, &inner);
     if (status != STATUS_OK) return status;
     struct plan_join *join = join_new(planner, JOIN_INNER);
     join_conditions(joining, inner, conditions, join);
     joining->node = is_of_each ? join_each(planner, joining->node, inner, join)
                                : join_kept(planner, joining->node, inner, join, NULL);
-    if (joining->node->kind == PLAN_HASH && takes_no_hash(unit)) joining->node->kind = PLAN_LOOP;
+    if (joining->node->kind == PLAN_HASH && takes_no_hash(relation))
+        joining->node->kind = PLAN_LOOP;
     return STATUS_OK;
 }
 
@@ -432,61 +439,62 @@ static void join_ask_for_one(struct plan_node *node) {
 
 /* PLAN-JOIN-1: the inner side sees the conditions of ON alone; those about it alone are pushed into
  * it. */
-static enum status join_outer(struct joining *joining, const struct join_unit *unit,
+static enum status join_outer(struct joining *joining, const struct join_relation *relation,
                               const struct join_step *step) {
     struct planner *planner = joining->planner;
     uint64_t *have = node_slots(planner, joining->node);
     slots_add(planner, have, joining->known);
     struct apply_want want = {
-        .place = APPLY_ROWS, .input = joining->node, .have = have, .conditions = unit->on};
+        .place = APPLY_ROWS, .input = joining->node, .have = have, .conditions = relation->on};
     enum status status = plan_apply_make(planner, &want, &joining->node);
     if (status != STATUS_OK) return status;
     double outer_rows = joining->node->rows;
-    status =
-        step->is_lookup ? join_found(joining, unit, unit->on) : join_read(joining, unit, unit->on);
+    status = step->is_lookup ? join_found(joining, relation, relation->on)
+                             : join_read(joining, relation, relation->on);
     if (status != STATUS_OK) return status;
     struct plan_node *node = joining->node;
-    node->join->kind = unit->kind;
-    node->rows = unit->kind == JOIN_LEFT ? MAX(node->rows, outer_rows) : outer_rows;
-    status = join_take_rest(planner, unit->on, joining->known, node);
-    if (unit->kind == JOIN_LEFT || status != STATUS_OK) return status;
+    node->join->kind = relation->kind;
+    node->rows = relation->kind == JOIN_LEFT ? MAX(node->rows, outer_rows) : outer_rows;
+    status = join_take_rest(planner, relation->on, joining->known, node);
+    if (relation->kind == JOIN_LEFT || status != STATUS_OK) return status;
     join_ask_for_one(node);
     node->slots = node->input->slots; /* of the inner side there is no row */
     node->slot_count = node->input->slot_count;
     return STATUS_OK;
 }
 
-static enum status join_unit(struct joining *joining, const struct join_unit *unit,
-                             const struct join_step *step) {
-    if (unit->on != NULL) return join_outer(joining, unit, step);
-    if (step->is_lookup) return join_found(joining, unit, joining->where);
-    if (joining->node != NULL) return join_read(joining, unit, joining->where);
-    return unit_rows(joining, unit, joining->where, &joining->node);
+static enum status join_relation(struct joining *joining, const struct join_relation *relation,
+                                 const struct join_step *step) {
+    if (relation->on != NULL) return join_outer(joining, relation, step);
+    if (step->is_lookup) return join_found(joining, relation, joining->where);
+    if (joining->node != NULL) return join_read(joining, relation, joining->where);
+    return relation_rows(joining, relation, joining->where, &joining->node);
 }
 
 /* Derived and virtual tables are planned before the order is sought: how many rows they have is
  * known then. */
-static enum status units_plan(struct planner *planner, struct join_units *units,
-                              struct conditions *where, const uint64_t *known) {
-    for (uint32_t i = 0; i < units->count; i++) {
-        struct join_unit *unit = &units->items[i];
-        bool is_later = unit->on != NULL || unit->is_of_each;
-        if (is_later || unit->node != NULL || join_unit_table(unit) != NULL) continue;
-        enum status status = plan_table(planner, unit->from->table, where, known, &unit->node);
+static enum status relations_plan(struct planner *planner, struct join_relations *relations,
+                                  struct conditions *where, const uint64_t *known) {
+    for (uint32_t i = 0; i < relations->count; i++) {
+        struct join_relation *relation = &relations->items[i];
+        bool is_later = relation->on != NULL || relation->is_of_each;
+        if (is_later || relation->node != NULL || join_relation_table(relation) != NULL) continue;
+        enum status status =
+            plan_table(planner, relation->from->table, where, known, &relation->node);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
 }
 
-static enum status join_steps(struct joining *joining, const struct join_units *units,
+static enum status join_steps(struct joining *joining, const struct join_relations *relations,
                               const struct join_step *steps, uint32_t count);
 
 /* JOIN-ORDER-4 */
-static enum status join_tree(struct joining *joining, const struct join_units *units,
+static enum status join_tree(struct joining *joining, const struct join_relations *relations,
                              const struct join_step *steps) {
     struct planner *planner = joining->planner;
     struct joining inner = {planner, joining->where, joining->known, NULL};
-    enum status status = join_steps(&inner, units, steps, steps->inner_count);
+    enum status status = join_steps(&inner, relations, steps, steps->inner_count);
     if (status != STATUS_OK) return status;
     struct plan_join *join = join_new(planner, JOIN_INNER);
     join_conditions(joining, inner.node, joining->where, join);
@@ -495,19 +503,21 @@ static enum status join_tree(struct joining *joining, const struct join_units *u
     return STATUS_OK;
 }
 
-static enum status join_steps(struct joining *joining, const struct join_units *units,
+static enum status join_steps(struct joining *joining, const struct join_relations *relations,
                               const struct join_step *steps, uint32_t count) {
     for (uint32_t i = 0, next; i < count; i = next) {
         const struct join_step *step = &steps[i];
         bool is_tree = joining->node != NULL && step->inner_count > 0;
         next = i + (is_tree ? step->inner_count : 1);
-        if ((units->late & BIT(step->unit)) != 0)
+        if ((relations->late & BIT(step->relation)) != 0)
             joining->node = plan_first_rows(joining->planner, joining->node, joining->where);
-        enum status status = is_tree ? join_tree(joining, units, step)
-                                     : join_unit(joining, &units->items[step->unit], step);
-        if (status == STATUS_OK) status = plan_pause(joining->planner);
+        enum status status = is_tree
+                                 ? join_tree(joining, relations, step)
+                                 : join_relation(joining, &relations->items[step->relation], step);
+        if (status == STATUS_OK) status = plan_yield(joining->planner);
         if (status != STATUS_OK) return status;
-        if (joining->node->kind == PLAN_HASH) plan_push_sieves(joining->planner, joining->node);
+        if (joining->node->kind == PLAN_HASH)
+            plan_push_bloom_filters(joining->planner, joining->node);
         joining->node =
             filter_above(joining->planner, joining->node, joining->where, joining->known);
         bool is_counted = step->rows > 0 && (is_tree || step->inner_count == 0);
@@ -517,50 +527,53 @@ static enum status join_steps(struct joining *joining, const struct join_units *
 }
 
 /* Tables of which nothing is known yet are waited for together. */
-static void units_ask_statistics(const struct planner *planner, const struct join_units *units) {
+static void relations_ask_statistics(const struct planner *planner,
+                                     const struct join_relations *relations) {
     const struct plan_input *input = planner->input;
-    if (input->statistics_ask == NULL || units->count < 2) return;
-    for (uint32_t i = 0; i < units->count; i++) {
-        const struct bound_table *table = join_unit_table(&units->items[i]);
-        if (table != NULL) (void)input->statistics_ask(input->statistics_context, table->base);
+    if (input->statistics_request == NULL || relations->count < 2) return;
+    for (uint32_t i = 0; i < relations->count; i++) {
+        const struct bound_table *table = join_relation_table(&relations->items[i]);
+        if (table != NULL) (void)input->statistics_request(input->statistics_context, table->base);
     }
 }
 
 enum status plan_from(struct planner *planner, const struct bound_from *from,
                       struct conditions *conditions, const uint64_t *known,
                       struct plan_node **out) {
-    struct join_units units = {0};
-    struct join_step steps[JOIN_UNITS_MAX];
+    struct join_relations relations = {0};
+    struct join_step steps[JOIN_RELATIONS_MAX];
     struct plan_gate gate = {0};
-    enum status status = units_collect(planner, from, conditions, &units);
-    if (status == STATUS_OK) units_ask_statistics(planner, &units);
+    enum status status = relations_collect(planner, from, conditions, &relations);
+    if (status == STATUS_OK) relations_ask_statistics(planner, &relations);
     if (status == STATUS_OK && conditions->block != NULL) {
         plan_carry_constants(planner, conditions);
         plan_gate_take(planner, conditions, known, &gate);
     }
     if (status == STATUS_OK && conditions->block != NULL) join_equalities(planner, conditions);
     if (status == STATUS_OK && conditions->block != NULL)
-        status = join_members(planner, conditions, known, &units);
+        status = join_members(planner, conditions, known, &relations);
     if (status == STATUS_OK && conditions->block != NULL)
-        status = join_questions(planner, conditions, known, &units);
-    if (status == STATUS_OK) status = units_plan(planner, &units, conditions, known);
+        status = join_questions(planner, conditions, known, &relations);
+    if (status == STATUS_OK) status = relations_plan(planner, &relations, conditions, known);
     if (status == STATUS_OK && conditions->block != NULL)
-        status = join_groups(planner, conditions, known, &units);
+        status = join_groups(planner, conditions, known, &relations);
     if (status != STATUS_OK) return status;
     if (conditions->block != NULL && conditions->block->is_distinct)
-        join_for_distinct(planner, conditions, known, &units);
-    if (conditions->block != NULL) join_keep_orders(planner, conditions->block, &units);
-    plan_first_rows_units(planner, conditions, &units);
-    if (conditions->block != NULL && units.count > 1 && !planner->input->bound->is_deterministic)
-        join_order_for_variables(conditions->block, &units);
-    join_order_find(planner, &units, conditions, known, steps);
+        join_for_distinct(planner, conditions, known, &relations);
+    if (conditions->block != NULL) join_keep_orders(planner, conditions->block, &relations);
+    plan_first_rows_relations(planner, conditions, &relations);
+    if (conditions->block != NULL && relations.count > 1 &&
+        !planner->input->bound->is_deterministic)
+        join_order_for_variables(conditions->block, &relations);
+    join_order_find(planner, &relations, conditions, known, steps);
     struct joining joining = {.planner = planner, .where = conditions, .known = known};
-    status = join_steps(&joining, &units, steps, units.count);
+    status = join_steps(&joining, &relations, steps, relations.count);
     if (status != STATUS_OK) return status;
     if (conditions->has_leader && planner->has_order)
         joining.node = plan_first_rows(planner, joining.node, conditions);
-    if (plan_wants_first_groups(planner, conditions) && plan_may_try(planner, conditions, &units) &&
-        (conditions->has_leader || (units.count == 1 && conditions->block->is_grouped)))
+    if (plan_wants_first_groups(planner, conditions) &&
+        plan_may_try(planner, conditions, &relations) &&
+        (conditions->has_leader || (relations.count == 1 && conditions->block->is_grouped)))
         plan_first_groups_scan(planner, joining.node);
     *out = plan_gate_close(planner, joining.node, &gate);
     return STATUS_OK;

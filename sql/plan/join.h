@@ -8,9 +8,9 @@
 
 #include "sql/plan/private.h"
 
-#define JOIN_UNITS_MAX 61 /* as in MySQL; a unit is a bit */
+#define JOIN_RELATIONS_MAX 61 /* as in MySQL; a unit is a bit */
 
-struct join_unit {
+struct join_relation {
     /* A table; of an outer join its inner side, whatever it is; NULL: there is but the node. */
     const struct bound_from *from;
     struct plan_node *node; /* made already: a derived or virtual table, values of IN; or NULL */
@@ -20,8 +20,8 @@ struct join_unit {
     uint64_t after;  /* units that are there before, as bits: by ON, LATERAL or a hint */
     bool is_of_each; /* its rows are made of each row of those: JSON_TABLE, LATERAL */
 };
-struct join_units {
-    struct join_unit *items;
+struct join_relations {
+    struct join_relation *items;
     uint32_t count, capacity;
     uint64_t late;    /* outer joins of the first rows alone (rewrite/first_rows.c) */
     bool is_straight; /* the order of the text */
@@ -29,33 +29,33 @@ struct join_units {
 
 struct join_step {
     double rows; /* when it is joined; 0: nobody knows */
-    uint8_t unit;
+    uint8_t relation;
     bool is_lookup; /* by keys that the rows before bring */
     /* The step and those behind it, so many together, are joined by themselves first: a tree that
      * is the inner side of what is there. 0: the unit alone. */
     uint8_t inner_count;
 };
 /* All units, each once. `where`: conditions that wait; it is told whether it has a leader. */
-void join_order_find(struct planner *planner, const struct join_units *units,
+void join_order_find(struct planner *planner, const struct join_relations *relations,
                      struct conditions *where, const uint64_t *known, struct join_step *steps_out);
 /* About how many rows they will have together, and what joining them costs. */
 struct join_estimate {
     double rows, cost;
 };
-struct join_estimate join_estimate(struct planner *planner, const struct join_units *units,
+struct join_estimate join_estimate(struct planner *planner, const struct join_relations *relations,
                                    const struct conditions *where, const uint64_t *known);
 /* The number of rows that must pass a filter on the units before the block's LIMIT stops the join.
  * INFINITY: all rows are read, because there is no LIMIT or no index has the order. */
-double join_rows_wanted(struct planner *planner, const struct join_units *units,
+double join_rows_wanted(struct planner *planner, const struct join_relations *relations,
                         const struct conditions *where, const uint64_t *known);
 /* The rows of all base tables of `from` together. */
 double join_table_rows(struct planner *planner, const struct bound_from *from);
 
 /* Orders the units as statements that assign user variables expect (plan/user_variable.c). */
-void join_order_for_variables(const struct bound_select *select, struct join_units *units);
+void join_order_for_variables(const struct bound_select *select, struct join_relations *relations);
 /* Plans the nested join of a LEFT JOIN to run for each row of `outer` (plan/dependent_join.c).
  * *out is NULL, and the unit is as before, if reading it once costs less. */
-MUST_USE enum status join_dependent(struct planner *planner, const struct join_unit *unit,
+MUST_USE enum status join_dependent(struct planner *planner, const struct join_relation *relation,
                                     const struct plan_node *outer, const uint64_t *known,
                                     struct plan_node **out);
 
@@ -63,7 +63,7 @@ MUST_USE enum status join_dependent(struct planner *planner, const struct join_u
 struct join_outer_side {
     struct conditions *where;
     const uint64_t *known;
-    struct join_units *units;
+    struct join_relations *relations;
 };
 /* Joins a correlated EXISTS or IN with its own rows, computed once
  * (rewrite/exists_materialization.c). *is_joined_out is false if asking for each row costs less. */
@@ -80,52 +80,52 @@ const struct bound_select *join_block_asked(struct planner *planner,
                                             const struct bound_subquery *subquery);
 /* Turns joins that only filter the rows of a DISTINCT into semi-joins (rewrite/distinct_join.c). */
 void join_for_distinct(struct planner *planner, struct conditions *where, const uint64_t *known,
-                       struct join_units *units);
+                       struct join_relations *relations);
 /* A comparison of IN, with the subquery's select items in place of their slots. */
 struct expr *join_compared(struct planner *planner, const struct bound_select *select,
                            struct expr *expr);
 /* Returns whether a condition of one of the joins of `from` reads one of the slots. */
 bool join_on_reads(struct planner *planner, const struct bound_from *from, const uint64_t *slots);
 /* The units that the conditions read, as bits; all units if they read none. */
-uint64_t join_units_read(const struct planner *planner, const struct join_units *units,
-                         const struct conditions *on);
+uint64_t join_relations_read(const struct planner *planner, const struct join_relations *relations,
+                             const struct conditions *on);
 /* A DISTINCT of the items, whose slots `input` fills. */
 struct plan_node *join_different_values(struct planner *planner, struct plan_node *input,
                                         const struct bound_item *items, uint32_t count);
 /* Returns whether the units can all be joined although some must come after others. */
-bool join_has_order(const struct join_units *units);
+bool join_has_order(const struct join_relations *relations);
 
 /* What optimizer hints say about the order (plan/hint.c). */
 void join_keep_orders(struct planner *planner, const struct bound_select *select,
-                      struct join_units *units);
+                      struct join_relations *relations);
 /* Which outer joins wait until the first rows are known (rewrite/first_rows.c). */
-void plan_first_rows_units(struct planner *planner, const struct conditions *where,
-                           struct join_units *units);
+void plan_first_rows_relations(struct planner *planner, const struct conditions *where,
+                               struct join_relations *relations);
 /* Units, as bits, of which the first rows are enough when the others are joined to them. */
 uint64_t plan_first_rows_leaders(struct planner *planner, const struct conditions *where,
-                                 const uint64_t *known, const struct join_units *units);
+                                 const uint64_t *known, const struct join_relations *relations);
 /* Returns whether the join may be run several times on trial (FIRST-ROWS-4). */
 bool plan_may_try(const struct planner *planner, const struct conditions *where,
-                  const struct join_units *units);
+                  const struct join_relations *relations);
 /* Adds the slots of all tables; a merged one stands for those that it is made of. */
 void join_slots_of_from(const struct planner *planner, const struct bound_from *from,
                         uint64_t *set);
 /* A merged table's conditions go to the others, and its own FROM takes its place. */
 const struct bound_from *join_from_merged(struct planner *planner, const struct bound_from *from,
                                           struct conditions *conditions);
-MUST_USE enum status join_unit_add(struct planner *planner, struct join_units *units,
-                                   const struct join_unit *unit);
+MUST_USE enum status join_relation_add(struct planner *planner, struct join_relations *relations,
+                                       const struct join_relation *relation);
 /* Conditions `x IN (SELECT ..)` become units (rewrite/member.c). */
 MUST_USE enum status join_members(struct planner *planner, struct conditions *where,
-                                  const uint64_t *known, struct join_units *units);
+                                  const uint64_t *known, struct join_relations *relations);
 /* Conditions EXISTS, NOT EXISTS and IN about each row become units (rewrite/exists.c). */
 MUST_USE enum status join_questions(struct planner *planner, struct conditions *where,
-                                    const uint64_t *known, struct join_units *units);
+                                    const uint64_t *known, struct join_relations *relations);
 /* Adds the equalities that follow from others (rewrite/equal.c). */
 void join_equalities(struct planner *planner, struct conditions *where);
 /* Scalar subqueries with an aggregate about each row become units (rewrite/grouped.c). */
 MUST_USE enum status join_groups(struct planner *planner, struct conditions *where,
-                                 const uint64_t *known, struct join_units *units);
+                                 const uint64_t *known, struct join_relations *relations);
 /* Of different values of `inner`, at most one equals the operand (MEMBER-2). */
 bool join_equals_one(const struct expr *comparison, const struct expr *inner,
                      const struct expr *operand);
@@ -140,13 +140,13 @@ struct plan_node *join_kept(struct planner *planner, struct plan_node *outer,
                             struct plan_node *inner, struct plan_join *join,
                             const uint64_t *around);
 /* The unit's table when it can be looked up by keys; or NULL. */
-struct bound_table *join_unit_table(const struct join_unit *unit);
+struct bound_table *join_relation_table(const struct join_relation *relation);
 /* The best path to a table's rows by the conditions that read it and nothing but `known`. */
-struct access_path *join_path(struct planner *planner, const struct conditions *conditions,
-                              struct bound_table *table, const uint64_t *known,
-                              struct scan_want *want_out);
+struct access_path *join_access_path(struct planner *planner, const struct conditions *conditions,
+                                     struct bound_table *table, const uint64_t *known,
+                                     struct scan_goal *want_out);
 /* Whether the join locks rows and has a LIMIT above it (FIRST-ROWS-5). */
 bool plan_locks_first_rows(const struct planner *planner, const struct conditions *where,
-                           const struct join_units *units);
+                           const struct join_relations *relations);
 
 #endif

@@ -151,7 +151,7 @@ static bool ends_choose(const struct table *table, const struct need *need, uint
 }
 
 /* PLAN-LOOSE-SCAN-2 */
-static bool conditions_fit(struct planner *planner, const struct scan_want *want,
+static bool conditions_fit(struct planner *planner, const struct scan_goal *want,
                            const struct candidate *candidate) {
     const struct table_definition *definition = want->table->base->definition;
     uint64_t *fixed = slots_new(planner); /* what has one value in a range; 'a' may be 'A' there */
@@ -177,7 +177,7 @@ static bool conditions_fit(struct planner *planner, const struct scan_want *want
 /* Returns false if the index cannot serve. */
 static bool candidate_make(struct planner *planner, const struct needs *needs, uint32_t index,
                            struct candidate *out) {
-    const struct scan_want *want = needs->scan->want;
+    const struct scan_goal *want = needs->scan->want;
     const struct access_input input = plan_access_input(planner, want);
     const struct index_definition *definition = &input.base->definition->indexes[index];
     if (!access_allows_index(&input, index) || index_has_key_list(definition)) return false;
@@ -196,7 +196,7 @@ static bool candidate_make(struct planner *planner, const struct needs *needs, u
     out->prefixes = prefixes_of(&input, out);
     if (out->prefixes * COST_SEEK >= (double)input.statistics->rows) return false;
     if (!conditions_fit(planner, want, out)) return false;
-    double passed_over = out->prefixes * ROWS_AHEAD / plan_share_left(planner, want, out->decided);
+    double passed_over = out->prefixes * ROWS_AHEAD / plan_selectivity(planner, want, out->decided);
     out->cost = (out->prefixes + 2) * COST_SEEK +
                 MIN(out->path->rows, passed_over) * (1 + loose->reads_last);
     return true;

@@ -29,15 +29,15 @@ static bool column_is_plain(const struct table_definition *table, uint32_t colum
 /* Foreign keys are the front end's affair (dml/reference.c). A parent's keys are unique
  * ones. */
 static bool is_referring(const struct table_definition *table, const struct bound_target *target) {
-    for (uint32_t i = 0; i < table->reference_count; i++)
-        for (uint16_t p = 0; p < table->references[i].part_count; p++)
+    for (uint32_t i = 0; i < table->foreign_key_count; i++)
+        for (uint16_t p = 0; p < table->foreign_keys[i].part_count; p++)
             for (uint32_t a = 0; a < target->assignment_count; a++)
-                if (target->assignments[a].column == table->references[i].columns[p]) return true;
+                if (target->assignments[a].column == table->foreign_keys[i].columns[p]) return true;
     return false;
 }
 
 static bool table_is_plain(const struct table_definition *table, const struct bound_modify *bound) {
-    bool is_related = bound->is_delete ? bound->targets[0].table->base->referrer_count > 0
+    bool is_related = bound->is_delete ? bound->targets[0].table->base->child_key_count > 0
                                        : is_referring(table, &bound->targets[0]);
     if (is_related) return false;
     for (uint32_t i = 0; i < table->index_count; i++) {
@@ -135,7 +135,7 @@ static struct plan_change *plan_change_make(struct planner *planner,
                                             const struct bound_modify *bound) {
     if (!rule_is_on(planner, RULE_CHANGE_PUSHDOWN) || !change_is_simple(bound)) return NULL;
     if ((planner->rules_used >> RULE_INDEX_MERGE & 1) != 0) return NULL; /* it has one path */
-    struct scan_want want = {.table = bound->targets[0].table,
+    struct scan_goal want = {.table = bound->targets[0].table,
                              .conjuncts = bound->source->where,
                              .conjunct_count = bound->source->where_count,
                              .known = slots_new(planner),

@@ -143,7 +143,8 @@ static void prefer_ordered_locking_path(struct planner *planner, struct plan_sca
     const struct access_path *chosen = scan->path;
     bool goes_back = false;
     if (query->limit == NULL || scan->bound->lock_mode == LOCK_NONE || scan->want == NULL) return;
-    if (chosen->kind == ACCESS_POINT || chosen->match != NULL || scan->sieve_count > 0) return;
+    if (chosen->kind == ACCESS_POINT || chosen->match != NULL || scan->bloom_filter_count > 0)
+        return;
     if (scan->limit != NULL || !rule_is_on(planner, RULE_ORDERING_INDEX)) return;
     if (plan_path_gives_order(planner, scan, query, select, &goes_back)) return;
     const struct access_input input = plan_access_input(planner, scan->want);

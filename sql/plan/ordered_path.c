@@ -16,14 +16,14 @@
 
 #define GAIN_MIN 8
 
-static bool is_plain_read(const struct planner *planner, const struct scan_want *want) {
+static bool is_plain_read(const struct planner *planner, const struct scan_goal *want) {
     return planner->modify == NULL && want->table->lock_mode == LOCK_NONE;
 }
 
 bool plan_scan_may_change(const struct planner *planner, const struct plan_scan *scan) {
     return scan->want != NULL && is_plain_read(planner, scan->want) && !scan->is_gathered &&
-           scan->sieve_count == 0 && scan->trial == NULL && scan->limit == NULL && !scan->is_top &&
-           scan->path->match == NULL;
+           scan->bloom_filter_count == 0 && scan->trial == NULL && scan->limit == NULL &&
+           !scan->is_top && scan->path->match == NULL;
 }
 
 bool plan_scan_change(struct planner *planner, struct plan_scan *scan, struct access_path *path) {
@@ -37,11 +37,11 @@ bool plan_scan_change(struct planner *planner, struct plan_scan *scan, struct ac
     return true;
 }
 
-static bool decides_all(const struct scan_want *want, const struct access_path *path) {
+static bool decides_all(const struct scan_goal *want, const struct access_path *path) {
     return want->conjunct_count < 64 && path->covered == BIT(want->conjunct_count) - 1;
 }
 
-static bool gives_order(struct planner *planner, const struct scan_want *want,
+static bool gives_order(struct planner *planner, const struct scan_goal *want,
                         struct access_path *path, const struct bound_query *query) {
     const struct plan_scan scan = {.bound = want->table, .path = path};
     bool goes_back = false;
@@ -50,24 +50,25 @@ static bool gives_order(struct planner *planner, const struct scan_want *want,
 }
 
 /* A query without LIMIT stands for MIN or MAX, which need one row. */
-struct access_path *plan_ordered_path(struct planner *planner, const struct scan_want *want,
+struct access_path *plan_ordered_path(struct planner *planner, const struct scan_goal *want,
                                       const struct access_path *best,
                                       const struct bound_query *query) {
     const struct access_input input = plan_access_input(planner, want);
     struct access_path *found = NULL;
-    double found_rows = INFINITY, share = 0; /* of a path that is read; 0: not estimated yet */
+    /* of a path that is read; 0: not estimated yet */
+    double found_rows = INFINITY, selectivity = 0;
     for (uint32_t i = 0; i < input.base->definition->index_count; i++) {
         if (!access_allows_index(&input, i)) continue;
         struct access_path *path = access_of_index(&input, i);
         if (!gives_order(planner, want, path, query)) continue;
-        if (share == 0) {
+        if (selectivity == 0) {
             double wanted = query->limit != NULL ? plan_limit_rows(planner, query) : 1;
-            double matching = best->rows * plan_share_left(planner, want, best->covered);
-            share = MIN(1.0, wanted / MAX(1.0, matching));
+            double matching = best->rows * plan_selectivity(planner, want, best->covered);
+            selectivity = MIN(1.0, wanted / MAX(1.0, matching));
             planner->depends_on_ranges = true;
         }
         bool is_exact = decides_all(want, path); /* so it is no longer than any other path */
-        double rows = is_exact ? 0 : path->rows * share;
+        double rows = is_exact ? 0 : path->rows * selectivity;
         if (rows * GAIN_MIN + (is_exact ? 0 : COST_REQUEST) > best->rows || rows >= found_rows)
             continue;
         found = path;
@@ -76,7 +77,7 @@ struct access_path *plan_ordered_path(struct planner *planner, const struct scan
     return found;
 }
 
-bool plan_has_ordered_path(struct planner *planner, const struct scan_want *want,
+bool plan_has_ordered_path(struct planner *planner, const struct scan_goal *want,
                            const struct access_path *best, const struct bound_query *query) {
     if (best->kind == ACCESS_POINT) return false;
     const uint64_t rules_used = planner->rules_used;

@@ -70,7 +70,7 @@ static const struct table *index_on(const struct table *base, const struct key_l
     return own;
 }
 
-static struct plan_pruning pruning_of(struct planner *planner, const struct scan_want *want,
+static struct plan_pruning pruning_of(struct planner *planner, const struct scan_goal *want,
                                       const struct partition_rule *rule) {
     const struct table *base = want->table->base;
     struct arena *arena = planner->arena;
@@ -89,7 +89,7 @@ static struct plan_pruning pruning_of(struct planner *planner, const struct scan
 }
 
 const struct plan_partitions *plan_partitions_of(struct planner *planner,
-                                                 const struct scan_want *want) {
+                                                 const struct scan_goal *want) {
     const struct partition_rule *rule = want->table->base->partitions;
     if (rule == NULL) return NULL;
     struct plan_partitions *plan = arena_new(planner->arena, struct plan_partitions);

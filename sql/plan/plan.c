@@ -15,13 +15,13 @@
 #include "sql/common/stack.h"
 
 #define PLAN_DEPTH_MAX 4000 /* of operators in each other (STACK-2) */
-#define NODE_EFFORT    (WAIT_TURN_BYTES / 256)
+#define NODE_WORK      (WAIT_TURN_BYTES / 256)
 
-enum status plan_pause(struct planner *planner) {
+enum status plan_yield(struct planner *planner) {
     struct waiter *waiter = planner->input->waiter;
     struct diagnostics *diagnostics = planner->input->diagnostics;
-    waiter_count(waiter, planner->effort);
-    planner->effort = 0;
+    waiter_count(waiter, planner->work_budget);
+    planner->work_budget = 0;
     if (waiter_must_stop(waiter)) return diagnostics_status(diagnostics, STATUS_CANCELLED);
     if (arena_over_budget(planner->arena) || arena_over_budget(planner->sets))
         return diagnostics_over_budget(diagnostics);
@@ -31,7 +31,7 @@ enum status plan_pause(struct planner *planner) {
 /* ---- sets of slots ---- */
 
 uint64_t *slots_new(struct planner *planner) {
-    planner->effort += 2 * planner->slot_words;
+    planner->work_budget += 2 * planner->slot_words;
     return arena_alloc_zeroed(planner->sets, planner->slot_words * sizeof(uint64_t));
 }
 
@@ -81,7 +81,7 @@ struct plan_node *node_new(struct planner *planner, enum plan_kind kind, struct 
     node->kind = kind;
     node->input = input;
     node->number = planner->node_count++;
-    planner->effort += NODE_EFFORT;
+    planner->work_budget += NODE_WORK;
     if (input != NULL) {
         node->depth = input->depth + 1;
         planner->chain_depth = MAX(planner->chain_depth, node->depth);
@@ -99,7 +99,7 @@ void node_set_slots(struct planner *planner, struct plan_node *node, const uint6
         node->slot_count += (uint32_t)__builtin_popcountll(set[i]);
     }
     node->slots = arena_array(planner->arena, uint32_t, node->slot_count + 1);
-    planner->effort += node->slot_count;
+    planner->work_budget += node->slot_count;
     uint32_t at = 0;
     for (uint32_t i = 0; i < planner->slot_words; i++) {
         for (uint64_t word = set[i]; word != 0; word &= word - 1)
@@ -131,7 +131,7 @@ void conditions_take(struct planner *planner, struct conditions *conditions, con
                      struct expr ***list_out, uint32_t *count_out) {
     struct expr **list = arena_array(planner->arena, struct expr *, conditions->count + 1);
     uint32_t count = 0;
-    planner->effort += (uint64_t)conditions->count * (planner->slot_words + EFFORT_ITEM);
+    planner->work_budget += (uint64_t)conditions->count * (planner->slot_words + WORK_PER_ITEM);
     for (uint32_t i = 0; i < conditions->count; i++) {
         struct condition_pending *item = &conditions->items[i];
         if (item->is_used || !slots_contain(planner, have, item->slots)) continue;
@@ -178,7 +178,7 @@ static enum status plan_base(struct planner *planner, struct bound_table *table,
     node_set_slots(planner, node, own);
     uint64_t *have = node_slots(planner, node);
     slots_add(planner, have, known);
-    struct scan_want want = {
+    struct scan_goal want = {
         .table = table, .known = known, .row_slot = plan_row_slot(planner, table)};
     conditions_take(planner, conditions, have, &want.conjuncts, &want.conjunct_count);
     enum status status = plan_index_merge(planner, &want, out);
@@ -189,13 +189,13 @@ static enum status plan_base(struct planner *planner, struct bound_table *table,
     plan_gather(planner, node);
     const struct access_path *path = node->scan->path;
     if (path->kind != ACCESS_POINT) {
-        struct scan_want *kept = arena_new(planner->arena, struct scan_want);
+        struct scan_goal *kept = arena_new(planner->arena, struct scan_goal);
         *kept = want;
         node->scan->want = kept;
     }
     node->rows = node->cost = path->rows;
     if (path->kind != ACCESS_POINT && want.conjunct_count > 0)
-        node->rows = MAX(1.0, path->rows * plan_share_left(planner, &want, path->covered));
+        node->rows = MAX(1.0, path->rows * plan_selectivity(planner, &want, path->covered));
     *out = node;
     return STATUS_OK;
 }
@@ -203,7 +203,7 @@ static enum status plan_base(struct planner *planner, struct bound_table *table,
 enum status plan_table(struct planner *planner, struct bound_table *table,
                        struct conditions *conditions, const uint64_t *known,
                        struct plan_node **out) {
-    enum status status = plan_pause(planner);
+    enum status status = plan_yield(planner);
     if (status != STATUS_OK) return status;
     if (table->kind == BOUND_BASE) return plan_base(planner, table, conditions, known, out);
     if (table->kind == BOUND_VIRTUAL || table->kind == BOUND_JSON) {
@@ -342,7 +342,7 @@ static enum status plan_block_rows(struct planner *planner, const struct bound_s
     plan_merge(planner, select);
     for (uint32_t i = 0; i < select->where_count; i++) {
         conditions_add(planner, &where, select->where[i]);
-        enum status status = plan_pause(planner);
+        enum status status = plan_yield(planner);
         if (status != STATUS_OK) return status;
     }
     plan_imply(planner, select, &where);
@@ -454,7 +454,7 @@ static enum status plan_set_arm(struct planner *planner, const struct bound_quer
     *arm = (struct plan_set_arm){.op = bound->op, .is_all = bound->is_all};
     enum status status = plan_arm(planner, bound, known, query, &arm->plan);
     if (planner->sets != planner->arena) arena_release(planner->sets, &mark);
-    return status == STATUS_OK ? plan_pause(planner) : status;
+    return status == STATUS_OK ? plan_yield(planner) : status;
 }
 
 static enum status plan_set(struct planner *planner, const struct bound_query *query,
@@ -530,7 +530,7 @@ enum status plan_query_make(struct planner *planner, const struct bound_query *q
                             const uint64_t *outer_slots, struct plan_query **out) {
     const uint32_t chain_depth = planner->chain_depth, inner_depth = planner->inner_depth;
     planner->chain_depth = planner->inner_depth = 0;
-    enum status status = plan_pause(planner);
+    enum status status = plan_yield(planner);
     if (status == STATUS_OK) status = plan_query_parts(planner, query, outer_slots, out);
     const uint32_t depth = 2 * (planner->chain_depth + 1) + planner->inner_depth;
     planner->chain_depth = chain_depth;
@@ -581,8 +581,8 @@ static bool has_lock_steps(const struct planner *planner, const struct plan *pla
     if (plan->kind != BOUND_INSERT) return false;
     const struct bound_insert *insert = plan->bound->insert;
     const struct table *table = insert->table->base;
-    return planner->scan_count > 0 || table->definition->reference_count > 0 ||
-           (table->referrer_count > 0 && insert->row_count > 1);
+    return planner->scan_count > 0 || table->definition->foreign_key_count > 0 ||
+           (table->child_key_count > 0 && insert->row_count > 1);
 }
 
 enum status plan_statement(const struct plan_input *input, struct plan **plan_out) {

@@ -44,9 +44,9 @@ enum plan_kind {
 };
 
 /* Rows whose column has none of the keys that a join is looking for are not brought. */
-struct plan_sieve {
+struct plan_bloom_filter {
     uint32_t column;
-    struct expr *sieve; /* the slot that the join fills before the scan begins */
+    struct expr *bloom_filter; /* the slot that the join fills before the scan begins */
 };
 
 /* What is read of one base table, and how. */
@@ -77,7 +77,7 @@ struct plan_loose_scan {
     uint8_t splits_nulls; /* the part after those of `suffix` is aggregated and may be NULL */
 };
 
-struct scan_want;
+struct scan_goal;
 struct plan_scan {
     const struct bound_table *bound;
     struct access_path *path;
@@ -113,12 +113,12 @@ struct plan_scan {
     /* (rewrite/first_rows.c) Its slot says how many rows are to be given, NULL: all. A scan that
      * has fewer leaves NULL there. NULL: it has no such slot. */
     const struct bound_column *trial;
-    struct plan_sieve *sieves; /* (plan/sieve.c) tried by the program, too */
-    uint32_t sieve_count;
+    struct plan_bloom_filter *bloom_filters; /* (plan/sieve.c) tried by the program, too */
+    uint32_t bloom_filter_count;
     const struct plan_loose_scan *loose; /* or NULL */
     /* The conditions for which the path was chosen, so that the planner can choose again when it
      * sees what consumes the rows. NULL: the path is final. Execution does not use this. */
-    const struct scan_want *want;
+    const struct scan_goal *want;
 };
 
 /* Where a scan with pushed aggregates leaves the partial results of one aggregate. */
@@ -140,7 +140,8 @@ struct plan_join {
     uint16_t *key_collations;
     uint8_t *is_null_safe; /* by key: it is of <=>, so NULL finds NULL */
     uint32_t key_count;
-    uint32_t *sieve_slots; /* HASH: by key, where its sieve is left; UINT32_MAX: none. NULL: none */
+    /* HASH: by key, where its sieve is left; UINT32_MAX: none. NULL: none */
+    uint32_t *bloom_filter_slots;
     struct expr **conditions; /* the rest of ON, over both sides */
     uint32_t condition_count;
     uint32_t hashed_count;   /* HASH: so many of the first of those are its pairs of keys */
@@ -363,7 +364,7 @@ struct plan_input {
     /* Row counts for costs; may answer NULL. */
     const struct table_statistics *(*statistics)(void *context, const struct table *table);
     /* Where that waits for them: the same without waiting, to send the question; or NULL. */
-    const struct table_statistics *(*statistics_ask)(void *context, const struct table *table);
+    const struct table_statistics *(*statistics_request)(void *context, const struct table *table);
     void *statistics_context;
     /* Values of literals and ?, for estimates alone: what evaluating says is not kept. NULL: there
      * are none. */

@@ -26,7 +26,7 @@ struct planner {
     uint32_t slot_words;
     uint32_t node_count, scan_count;
     const struct plan_scan *last_scan; /* NULL: there is none yet */
-    uint64_t effort;                   /* since the last plan_pause (base/effort.h) */
+    uint64_t work_budget;              /* since the last plan_yield (base/effort.h) */
     /* For the current query: its longest chain of operators, and the depth of the deepest plan of a
      * query inside it. */
     uint32_t chain_depth, inner_depth;
@@ -156,7 +156,7 @@ static inline void plan_release(const struct planner *planner, const struct plan
 
 /* Yields if a turn's work is done, and fails if the statement was killed or has used up its stack
  * or memory. Statistics may be replaced meanwhile, so the caller must not hold any. */
-MUST_USE enum status plan_pause(struct planner *planner);
+MUST_USE enum status plan_yield(struct planner *planner);
 
 uint64_t *slots_new(struct planner *planner);
 bool slots_contain(const struct planner *planner, const uint64_t *set, const uint64_t *part);
@@ -321,7 +321,7 @@ struct first_groups *plan_first_groups_begin(struct planner *planner,
 /* Returns whether the conditions are the WHERE of the block that planner->first_groups is about. */
 bool plan_wants_first_groups(const struct planner *planner, const struct conditions *where);
 /* Returns whether the first rows of the wanted table, in some index, decide the first groups. */
-bool plan_leads_groups(struct planner *planner, const struct scan_want *want,
+bool plan_leads_groups(struct planner *planner, const struct scan_goal *want,
                        const struct access_path *best);
 /* Puts the leading scan of the block's FROM on trial, if it decides the first groups. */
 void plan_first_groups_scan(struct planner *planner, struct plan_node *from);
@@ -382,7 +382,7 @@ bool plan_minds_order(const struct planner *planner, const struct bound_select *
 
 /* ---- plan/scan.c ---- */
 
-struct scan_want {
+struct scan_goal {
     struct bound_table *table;
     struct expr **conjuncts; /* about this table alone, and known slots */
     uint32_t conjunct_count;
@@ -390,21 +390,21 @@ struct scan_want {
     uint32_t row_slot;     /* for the row's bytes; UINT32_MAX: not wanted */
 };
 /* Path and program; what cannot be pushed is in scan->filter. */
-MUST_USE enum status plan_scan_make(struct planner *planner, const struct scan_want *want,
+MUST_USE enum status plan_scan_make(struct planner *planner, const struct scan_goal *want,
                                     struct plan_scan **out);
 /* The same with a path that was chosen already. */
-MUST_USE enum status plan_scan_with(struct planner *planner, const struct scan_want *want,
+MUST_USE enum status plan_scan_with(struct planner *planner, const struct scan_goal *want,
                                     struct access_path *path, struct plan_scan **out);
-struct access_input plan_access_input(struct planner *planner, const struct scan_want *want);
+struct access_input plan_access_input(struct planner *planner, const struct scan_goal *want);
 /* An index whose first part has few values, if that is better than `best` (plan/skip.c); NULL. */
-struct access_path *plan_skip(struct planner *planner, const struct scan_want *want,
+struct access_path *plan_skip(struct planner *planner, const struct scan_goal *want,
                               const struct access_path *best);
 /* Which partitions the conditions leave; NULL: all, or there are none. */
 const struct plan_partitions *plan_partitions_of(struct planner *planner,
-                                                 const struct scan_want *want);
-struct access_path *plan_path_best(struct planner *planner, const struct scan_want *want);
+                                                 const struct scan_goal *want);
+struct access_path *plan_path_best(struct planner *planner, const struct scan_goal *want);
 /* The same, and the plan depends on the size of the ranges that are weighed. */
-struct access_path *plan_path_weighed(struct planner *planner, const struct scan_want *want);
+struct access_path *plan_path_weighed(struct planner *planner, const struct scan_goal *want);
 /* The ranges that were weighed (plan/range.c). */
 void plan_keep_ranges(struct planner *planner, struct plan *plan);
 /* NULL: nothing is known yet. */
@@ -416,18 +416,18 @@ struct bound_column *plan_slot_new(struct planner *planner, const struct bound_t
                                    const struct column_type *type);
 /* An OR whose arms different indexes know (plan/index_merge.c); NULL: there is none, or it does not
  * pay. */
-MUST_USE enum status plan_index_merge(struct planner *planner, const struct scan_want *all,
+MUST_USE enum status plan_index_merge(struct planner *planner, const struct scan_goal *all,
                                       struct plan_node **out);
 /* A table that a subquery searches for each row, by what no index knows (plan/automatic_index.c);
  * NULL: it is not that. */
-MUST_USE enum status plan_automatic_index(struct planner *planner, const struct scan_want *all,
+MUST_USE enum status plan_automatic_index(struct planner *planner, const struct scan_goal *all,
                                           struct plan_node **out);
 /* The same in place of the filter above a table that the statement makes; or that filter. */
 struct plan_node *plan_automatic_index_of_kept(struct planner *planner, struct plan_node *filter,
                                                const uint64_t *known);
 /* The share of the table's rows that its conditions leave, without those whose bit is set
  * (plan/sample.c). */
-double plan_share_left(struct planner *planner, const struct scan_want *want, uint64_t covered);
+double plan_selectivity(struct planner *planner, const struct scan_goal *want, uint64_t covered);
 /* What a scan's program computes beyond filter and outputs. */
 struct scan_push {
     const struct plan_group *group;   /* or NULL */
@@ -457,11 +457,11 @@ bool plan_scan_may_change(const struct planner *planner, const struct plan_scan 
 bool plan_scan_change(struct planner *planner, struct plan_scan *scan, struct access_path *path);
 /* Returns a path in the query's order that finds the rows of its LIMIT at less cost than reading
  * all of `best`; or NULL. */
-struct access_path *plan_ordered_path(struct planner *planner, const struct scan_want *want,
+struct access_path *plan_ordered_path(struct planner *planner, const struct scan_goal *want,
                                       const struct access_path *best,
                                       const struct bound_query *query);
 /* Returns whether plan_scan_in_order would succeed for a scan of `best`. */
-bool plan_has_ordered_path(struct planner *planner, const struct scan_want *want,
+bool plan_has_ordered_path(struct planner *planner, const struct scan_goal *want,
                            const struct access_path *best, const struct bound_query *query);
 
 /* ---- plan/order.c ---- */
@@ -495,7 +495,7 @@ enum path_order { PATH_UNORDERED, PATH_RISES, PATH_FALLS };
 enum path_order plan_path_order(const struct access_path *path, uint32_t column, uint32_t *part);
 
 /* A hash join tells the scans of its outer side which keys it has (plan/sieve.c). */
-void plan_push_sieves(struct planner *planner, struct plan_node *join);
+void plan_push_bloom_filters(struct planner *planner, struct plan_node *join);
 
 /* ---- plan/push.c ---- */
 

@@ -60,8 +60,8 @@ static struct slice without_mark(struct slice key) {
 
 /* Returns the share of the sampled rows that such an index leaves out for a NULL in its first part.
  */
-static double null_share(const struct access_path *path, const struct table_statistics *statistics,
-                         struct arena *arena) {
+static double null_fraction(const struct access_path *path,
+                            const struct table_statistics *statistics, struct arena *arena) {
     const uint32_t column = path->table->definition->indexes[path->index].parts[0].column;
     struct slice *rows = arena_array(arena, struct slice, SAMPLE_ROWS_ALL);
     uint32_t count = statistics_rows(statistics, path->table, rows), null_count = 0;
@@ -72,47 +72,48 @@ static double null_share(const struct access_path *path, const struct table_stat
     return null_count / (count + 0.5); /* below 1, because the sample may miss rare values */
 }
 
-static bool share_of_positions(const struct access_path *path,
-                               const struct table_statistics *statistics, struct eval_context *eval,
-                               struct arena *arena, double *share_out) {
+static bool selectivity_of_positions(const struct access_path *path,
+                                     const struct table_statistics *statistics,
+                                     struct eval_context *eval, struct arena *arena,
+                                     double *selectivity_out) {
     struct access_list list;
-    const double nulls = lacks_null_mark(path) ? null_share(path, statistics, arena) : 0;
-    *share_out = 0;
+    const double nulls = lacks_null_mark(path) ? null_fraction(path, statistics, arena) : 0;
+    *selectivity_out = 0;
     if (lacks_null_mark(path) && path->part_count > 0 && access_part_has_null(&path->parts[0])) {
-        *share_out = nulls; /* Each other point has at most one row. */
+        *selectivity_out = nulls; /* Each other point has at most one row. */
         return path->part_count == 1 && path->parts[0].is_points;
     }
     if (access_find(path, eval, arena, &list) != STATUS_OK) return false;
     for (uint32_t i = 0; i < list.count; i++) {
         const struct access_position *position = &list.items[i];
         struct key_range range = {position->lower, position->upper};
-        double share;
+        double selectivity;
         if (position->has_no_upper) range.upper = SLICE_EMPTY;
         if (lacks_null_mark(path))
             range = (struct key_range){without_mark(range.lower), without_mark(range.upper)};
-        if (!statistics_share(statistics, path->index, &range, &share)) return false;
-        *share_out = MIN(1.0, *share_out + share * (1 - nulls));
+        if (!statistics_selectivity(statistics, path->index, &range, &selectivity)) return false;
+        *selectivity_out = MIN(1.0, *selectivity_out + selectivity * (1 - nulls));
     }
     return true;
 }
 
-bool access_share(const struct access_path *path, const struct access_input *input,
-                  double *share_out) {
+bool access_selectivity(const struct access_path *path, const struct access_input *input,
+                        double *selectivity_out) {
     bool is_asked = path->kind == ACCESS_RANGE && path->arm_count == 0 && input->eval != NULL &&
                     input->statistics != NULL && has_values(path, input);
     if (!is_asked) return false;
     struct arena_mark mark = arena_mark(input->sets);
-    bool is_known =
-        share_of_positions(path, input->statistics, input->eval, input->sets, share_out);
+    bool is_known = selectivity_of_positions(path, input->statistics, input->eval, input->sets,
+                                             selectivity_out);
     arena_release(input->sets, &mark);
     return is_known;
 }
 
 /* ---- classes ---- */
 
-static uint8_t class_of(double share) {
-    if (share <= 0) return CLASS_MAX;
-    return (uint8_t)MIN((double)CLASS_MAX, -log2(share) / 2);
+static uint8_t class_of(double selectivity) {
+    if (selectivity <= 0) return CLASS_MAX;
+    return (uint8_t)MIN((double)CLASS_MAX, -log2(selectivity) / 2);
 }
 
 /* RANGE-3 */
@@ -126,10 +127,10 @@ static uint8_t class_of_skipping(const struct plan *plan, const struct plan_inpu
                               .sets = input->sets != NULL ? input->sets : input->arena,
                               .slot_words = plan->slot_count / 64 + 1,
                               .sizes = &size};
-    const struct scan_want want = {.table = skipping->table,
+    const struct scan_goal want = {.table = skipping->table,
                                    .conjuncts = skipping->conjuncts,
                                    .conjunct_count = skipping->conjunct_count};
-    return class_of(plan_share_left(&planner, &want, 0));
+    return class_of(plan_selectivity(&planner, &want, 0));
 }
 
 void plan_weigh(const struct plan *plan, const struct plan_input *input,
@@ -146,10 +147,11 @@ void plan_weigh(const struct plan *plan, const struct plan_input *input,
         const struct access_path *path = plan->ranges[i];
         const struct table_statistics *statistics =
             input->statistics(input->statistics_context, path->table);
-        double share;
-        bool is_known = statistics != NULL &&
-                        share_of_positions(path, statistics, input->eval, input->arena, &share);
-        classes[i] = is_known ? class_of(share) : plan->classes[i];
+        double selectivity;
+        bool is_known =
+            statistics != NULL &&
+            selectivity_of_positions(path, statistics, input->eval, input->arena, &selectivity);
+        classes[i] = is_known ? class_of(selectivity) : plan->classes[i];
     }
     *classes_out = slice_of(classes, plan->class_count);
 }

@@ -93,7 +93,7 @@ static bool row_passes(struct sample *sample, const struct bound_table *table, s
 }
 
 /* SAMPLE-2 */
-static double share_of_rows(struct sample *sample, const struct bound_table *table) {
+static double selectivity_of_rows(struct sample *sample, const struct bound_table *table) {
     uint32_t passed = 0;
     if (sample->condition_count == 0) return 1;
     for (uint32_t i = 0; i < sample->row_count; i++) {
@@ -123,8 +123,8 @@ static bool sample_open(struct sample *sample, struct planner *planner,
     return true;
 }
 
-double plan_share_left(struct planner *planner, const struct scan_want *want, uint64_t covered) {
-    double share = 1;
+double plan_selectivity(struct planner *planner, const struct scan_goal *want, uint64_t covered) {
+    double selectivity = 1;
     struct sample *sample = NULL;
     const struct plan_mark mark = plan_mark(planner);
     uint64_t *own = slots_new(planner);
@@ -136,9 +136,9 @@ double plan_share_left(struct planner *planner, const struct scan_want *want, ui
         if (is_first) (void)sample_open(sample, planner, want->table, want->conjunct_count);
         bool is_tried =
             sample->conditions != NULL && condition_take(sample, own, want->conjuncts[i]);
-        if (!is_tried) share *= selectivity_guess(want->conjuncts[i]);
+        if (!is_tried) selectivity *= selectivity_guess(want->conjuncts[i]);
     }
-    if (sample != NULL) share *= share_of_rows(sample, want->table);
+    if (sample != NULL) selectivity *= selectivity_of_rows(sample, want->table);
     plan_release(planner, &mark);
-    return share;
+    return selectivity;
 }

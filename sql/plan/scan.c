@@ -7,7 +7,7 @@
 #include "sql/expr/aggregate.h"
 #include "sql/plan/private.h"
 
-struct access_input plan_access_input(struct planner *planner, const struct scan_want *want) {
+struct access_input plan_access_input(struct planner *planner, const struct scan_goal *want) {
     return (struct access_input){.arena = planner->arena,
                                  .sets = planner->sets,
                                  .table = want->table,
@@ -22,12 +22,12 @@ struct access_input plan_access_input(struct planner *planner, const struct scan
                                  .statistics = plan_statistics(planner, want->table->base)};
 }
 
-struct access_path *plan_path_best(struct planner *planner, const struct scan_want *want) {
+struct access_path *plan_path_best(struct planner *planner, const struct scan_goal *want) {
     struct access_input input = plan_access_input(planner, want);
     return access_best(&input);
 }
 
-struct access_path *plan_path_weighed(struct planner *planner, const struct scan_want *want) {
+struct access_path *plan_path_weighed(struct planner *planner, const struct scan_goal *want) {
     struct access_input input = plan_access_input(planner, want);
     input.weighed = &planner->ranges;
     return access_best(&input);
@@ -62,7 +62,7 @@ static bool is_covered(const struct plan_scan *scan, uint32_t conjunct) {
 }
 
 static void scan_split(struct planner *planner, struct plan_scan *scan,
-                       const struct scan_want *want) {
+                       const struct scan_goal *want) {
     scan->pushed = arena_array(planner->arena, struct expr *, want->conjunct_count + 1);
     scan->filter = arena_array(planner->arena, struct expr *, want->conjunct_count + 1);
     for (uint32_t i = 0; i < want->conjunct_count; i++) {
@@ -140,16 +140,18 @@ static void filter_add_some(struct filter_code *code, struct expr_program *progr
 
 /* Light conditions come first, then sieves, then the others as they are written. */
 void plan_emit_filter(struct expr_program *program, const struct plan_scan *scan) {
-    uint32_t count = scan->pushed_count + scan->sieve_count;
+    uint32_t count = scan->pushed_count + scan->bloom_filter_count;
     if (count == 0) return;
     struct filter_code code = filter_begin(program, count);
     filter_add_some(&code, program, scan->pushed, scan->pushed_count, LIGHT);
-    for (uint32_t i = 0; i < scan->sieve_count; i++) {
-        program_operand sieve;
-        enum status status = expr_to_program(scan->sieves[i].sieve, program, &sieve);
+    for (uint32_t i = 0; i < scan->bloom_filter_count; i++) {
+        program_operand bloom_filter;
+        enum status status =
+            expr_to_program(scan->bloom_filters[i].bloom_filter, program, &bloom_filter);
         CHECK(status == STATUS_OK);
-        filter_add(&code, program_emit_in_sieve(program->builder,
-                                                operand_column(scan->sieves[i].column), sieve));
+        filter_add(&code, program_emit_in_bloom_filter(
+                              program->builder, operand_column(scan->bloom_filters[i].column),
+                              bloom_filter));
     }
     filter_add_some(&code, program, scan->pushed, scan->pushed_count, HEAVY);
 }
@@ -170,7 +172,7 @@ static void emit_outputs(struct plan_scan *scan, struct program_builder *builder
 
 /* A row of no columns says that there was one: COUNT(*). The primary key's first column stands for
  * it. */
-static void emit_witness(struct plan_scan *scan, struct program_builder *builder) {
+static void emit_non_null_marker(struct plan_scan *scan, struct program_builder *builder) {
     const struct table_definition *definition = scan->bound->base->definition;
     uint32_t column = table_primary(definition)->parts[0].column;
     program_begin(builder, SECTION_OUTPUT);
@@ -372,7 +374,7 @@ static enum status emit_columns(struct planner *planner, struct plan_scan *scan,
     else if (scan->column_count > 0)
         emit_outputs(scan, program->builder);
     else
-        emit_witness(scan, program->builder);
+        emit_non_null_marker(scan, program->builder);
     return push == NULL ? STATUS_OK : emit_top(planner, scan, push, program);
 }
 
@@ -397,8 +399,8 @@ static enum status scan_program(struct planner *planner, struct plan_scan *scan,
                                    .filled = planner->filled,
                                    .arena = planner->arena};
     plan_emit_filter(&program, scan);
-    bool is_plain =
-        push == NULL && wants_all_columns(scan) && scan->pushed_count + scan->sieve_count == 0;
+    bool is_plain = push == NULL && wants_all_columns(scan) &&
+                    scan->pushed_count + scan->bloom_filter_count == 0;
     enum status status = emit_columns(planner, scan, push, &program);
     if (status != STATUS_OK) return status;
     scan->parameters = program.parameters;
@@ -428,7 +430,7 @@ enum status plan_scan_push(struct planner *planner, struct plan_scan *scan,
     return STATUS_UNSUPPORTED;
 }
 
-enum status plan_scan_with(struct planner *planner, const struct scan_want *want,
+enum status plan_scan_with(struct planner *planner, const struct scan_goal *want,
                            struct access_path *path, struct plan_scan **out) {
     struct plan_scan *scan = arena_new(planner->arena, struct plan_scan);
     scan->bound = want->table;
@@ -451,7 +453,7 @@ enum status plan_scan_with(struct planner *planner, const struct scan_want *want
     return diagnostics_status(planner->input->diagnostics, status);
 }
 
-enum status plan_scan_make(struct planner *planner, const struct scan_want *want,
+enum status plan_scan_make(struct planner *planner, const struct scan_goal *want,
                            struct plan_scan **out) {
     struct access_path *path = plan_path_weighed(planner, want);
     struct access_path *skipping = plan_skip(planner, want, path);

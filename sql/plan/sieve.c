@@ -64,7 +64,7 @@ static double values_of(struct planner *planner, const struct expr *column) {
 static bool pays(struct planner *planner, const struct plan_scan *scan, const struct expr *outer,
                  const struct expr *inner, double keys) {
     bool is_column = inner->kind == EXPR_COLUMN && inner->table->kind == BOUND_BASE;
-    if (scan->path->rows <= ROWS_SUPPOSED || keys > SIEVE_KEYS_MAX) return false;
+    if (scan->path->rows <= ROWS_SUPPOSED || keys > BLOOM_FILTER_KEYS_MAX) return false;
     double values = values_of(planner, outer);
     if (is_column) values = MIN(values, values_of(planner, inner));
     return keys * OUTWEIGHS < values;
@@ -77,8 +77,9 @@ static bool is_number(const struct expr *outer, const struct expr *inner) {
            column_type_value_kind(&outer->type) == column_type_value_kind(&inner->type);
 }
 
-static struct expr *slot_for_sieve(struct planner *planner, const struct bound_table *table) {
-    const struct column_type type = column_type_varchar(SIEVE_BYTES_MAX, COLLATION_BINARY);
+static struct expr *slot_for_bloom_filter(struct planner *planner,
+                                          const struct bound_table *table) {
+    const struct column_type type = column_type_varchar(BLOOM_FILTER_BYTES_MAX, COLLATION_BINARY);
     const struct bound_column *column = plan_slot_new(planner, table, &type);
     if (column == NULL) return NULL;
     struct expr *slot = expr_new(planner->arena, EXPR_SLOT, 0);
@@ -89,36 +90,38 @@ static struct expr *slot_for_sieve(struct planner *planner, const struct bound_t
     return slot;
 }
 
-static bool sieve_push(struct planner *planner, struct plan_scan *scan, uint32_t column,
-                       uint32_t *slot_out) {
-    struct expr *slot = slot_for_sieve(planner, scan->bound);
+static bool bloom_filter_push(struct planner *planner, struct plan_scan *scan, uint32_t column,
+                              uint32_t *slot_out) {
+    struct expr *slot = slot_for_bloom_filter(planner, scan->bound);
     if (slot == NULL) return false;
     const struct plan_scan before = *scan;
-    scan->sieves = arena_array(planner->arena, struct plan_sieve, before.sieve_count + 1);
-    if (before.sieve_count > 0)
-        memcpy(scan->sieves, before.sieves, before.sieve_count * sizeof *scan->sieves);
-    scan->sieves[scan->sieve_count++] = (struct plan_sieve){column, slot};
+    scan->bloom_filters =
+        arena_array(planner->arena, struct plan_bloom_filter, before.bloom_filter_count + 1);
+    if (before.bloom_filter_count > 0)
+        memcpy(scan->bloom_filters, before.bloom_filters,
+               before.bloom_filter_count * sizeof *scan->bloom_filters);
+    scan->bloom_filters[scan->bloom_filter_count++] = (struct plan_bloom_filter){column, slot};
     if (plan_scan_push(planner, scan, NULL) != STATUS_OK) {
         *scan = before;
         return false;
     }
     *slot_out = slot->slot;
-    rule_fired(planner, RULE_JOIN_SIEVES);
+    rule_fired(planner, RULE_JOIN_BLOOM_FILTERS);
     return true;
 }
 
-void plan_push_sieves(struct planner *planner, struct plan_node *node) {
+void plan_push_bloom_filters(struct planner *planner, struct plan_node *node) {
     struct plan_join *join = node->join;
-    bool is_asked = node->kind == PLAN_HASH && rule_is_on(planner, RULE_JOIN_SIEVES) &&
+    bool is_asked = node->kind == PLAN_HASH && rule_is_on(planner, RULE_JOIN_BLOOM_FILTERS) &&
                     (join->kind == JOIN_INNER || join->kind == JOIN_SEMI);
     if (!is_asked) return;
-    join->sieve_slots = arena_array(planner->arena, uint32_t, join->key_count);
+    join->bloom_filter_slots = arena_array(planner->arena, uint32_t, join->key_count);
     for (uint32_t i = 0; i < join->key_count; i++) {
         const struct expr *outer = join->outer_keys[i], *inner = join->inner_keys[i];
-        join->sieve_slots[i] = UINT32_MAX;
+        join->bloom_filter_slots[i] = UINT32_MAX;
         if (!is_number(outer, inner) || join->is_null_safe[i]) continue;
         struct plan_scan *scan = scan_below(node->input, outer->table);
         if (scan != NULL && pays(planner, scan, outer, inner, node->inner->rows))
-            (void)sieve_push(planner, scan, outer->column, &join->sieve_slots[i]);
+            (void)bloom_filter_push(planner, scan, outer->column, &join->bloom_filter_slots[i]);
     }
 }

@@ -23,7 +23,7 @@ static bool has_few_kinds(const struct index_part *part, const struct column_typ
 }
 
 /* Its cost; INFINITY: the first part has too many values. */
-static double cost_skipping(struct planner *planner, const struct scan_want *want,
+static double cost_skipping(struct planner *planner, const struct scan_goal *want,
                             struct access_path *path) {
     const struct table *table = want->table->base;
     const struct table_statistics *statistics = plan_statistics(planner, table);
@@ -32,19 +32,19 @@ static double cost_skipping(struct planner *planner, const struct scan_want *wan
     if (!has_few_kinds(first, &table->definition->columns[first->column].type)) return INFINITY;
     double values = distinct_values(table, statistics, first->column, rows);
     if (values > VALUES_MAX) return INFINITY;
-    path->rows = path->weight = MAX(1.0, rows * plan_share_left(planner, want, ~path->covered));
+    path->rows = path->weight = MAX(1.0, rows * plan_selectivity(planner, want, ~path->covered));
     return (values + 1) * COST_REQUEST + values * COST_KEY + path->rows;
 }
 
 /* With other values the plan may be another one (RANGE-3). */
-static void skipping_keep(struct planner *planner, const struct scan_want *want) {
+static void skipping_keep(struct planner *planner, const struct scan_goal *want) {
     planner->skippings = array_grow(planner->arena, planner->skippings, planner->skipping_count,
                                     &planner->skipping_capacity, sizeof *planner->skippings);
     planner->skippings[planner->skipping_count++] =
         (struct plan_skipping){want->table, want->conjuncts, want->conjunct_count};
 }
 
-struct access_path *plan_skip(struct planner *planner, const struct scan_want *want,
+struct access_path *plan_skip(struct planner *planner, const struct scan_goal *want,
                               const struct access_path *best) {
     const struct table *table = want->table->base;
     const struct table_statistics *statistics = plan_statistics(planner, table);

@@ -88,7 +88,7 @@ uint64_t *plan_subquery_reads(struct planner *planner, const struct bound_subque
 static uint64_t *slots_awaited(struct planner *planner, const struct conditions *conditions) {
     const struct subqueries_pending *pending = planner->subqueries;
     uint64_t *awaited = slots_new(planner);
-    planner->effort += pending->count + (uint64_t)conditions->count * planner->slot_words;
+    planner->work_budget += pending->count + (uint64_t)conditions->count * planner->slot_words;
     for (uint32_t i = 0; i < conditions->count; i++)
         if (!conditions->items[i].is_used) slots_add(planner, awaited, conditions->items[i].slots);
     for (uint32_t i = pending->count; i > 0; i--) { /* what an operand holds was bound before it */
@@ -158,7 +158,7 @@ enum status plan_apply_make(struct planner *planner, const struct apply_want *wa
         struct bound_subquery *subquery = pending->items[i];
         if (pending->is_placed[i]) continue;
         if (want->place == APPLY_FIRST && !may_be_first(subquery)) continue;
-        enum status status = plan_pause(planner);
+        enum status status = plan_yield(planner);
         if (status != STATUS_OK) return status;
         if (!is_for(planner, subquery, have, awaited)) continue;
         if (apply == NULL) {
@@ -193,7 +193,7 @@ enum status plan_assignments(struct planner *planner, const struct bound_assignm
         conditions_add(planner, &value, assignments[i].value);
         const struct apply_want want = {.place = APPLY_ROWS, .conditions = &value};
         enum status status = plan_apply_make(planner, &want, &(*applies_out)[i]);
-        if (status == STATUS_OK) status = plan_pause(planner);
+        if (status == STATUS_OK) status = plan_yield(planner);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;

@@ -230,41 +230,42 @@ enum status plan_items_in_turn(struct planner *planner, const struct bound_query
 /* ---- the order of joins ---- */
 
 /* The query of a unit that is a derived table of an inner join; or NULL. */
-static const struct bound_query *derived_query(const struct join_unit *unit) {
-    bool is_derived = unit->on == NULL && unit->from != NULL && unit->from->kind == FROM_TABLE &&
-                      unit->from->table->kind == BOUND_DERIVED && !unit->is_of_each;
-    return is_derived ? unit->from->table->query : NULL;
+static const struct bound_query *derived_query(const struct join_relation *relation) {
+    bool is_derived = relation->on == NULL && relation->from != NULL &&
+                      relation->from->kind == FROM_TABLE &&
+                      relation->from->table->kind == BOUND_DERIVED && !relation->is_of_each;
+    return is_derived ? relation->from->table->query : NULL;
 }
 
-static bool is_initializer(const struct join_unit *unit) {
-    const struct bound_query *query = derived_query(unit);
+static bool is_initializer(const struct join_relation *relation) {
+    const struct bound_query *query = derived_query(relation);
     return query != NULL && plan_assigns_variables(query) && query->arms[0].select->from == NULL &&
-           unit->node->slot_count == 0;
+           relation->node->slot_count == 0;
 }
 
 /* Has no effect if an outer join or a hint says the contrary. */
-static void try_after(struct join_units *units, uint64_t later, uint64_t earlier) {
-    uint64_t after[JOIN_UNITS_MAX];
-    for (uint32_t i = 0; i < units->count; i++) {
-        after[i] = units->items[i].after;
-        if ((later & BIT(i)) != 0) units->items[i].after |= earlier;
+static void try_after(struct join_relations *relations, uint64_t later, uint64_t earlier) {
+    uint64_t after[JOIN_RELATIONS_MAX];
+    for (uint32_t i = 0; i < relations->count; i++) {
+        after[i] = relations->items[i].after;
+        if ((later & BIT(i)) != 0) relations->items[i].after |= earlier;
     }
-    if (join_has_order(units)) return;
-    for (uint32_t i = 0; i < units->count; i++) units->items[i].after = after[i];
+    if (join_has_order(relations)) return;
+    for (uint32_t i = 0; i < relations->count; i++) relations->items[i].after = after[i];
 }
 
 /* A join reads its inner side first (EXEC-JOIN-1), so the unit that is joined last runs first. */
-void join_order_for_variables(const struct bound_select *select, struct join_units *units) {
-    uint64_t others = BIT(units->count) - 1;
-    for (uint32_t i = 0; i < units->count; i++) {
-        if (!is_initializer(&units->items[i])) continue;
+void join_order_for_variables(const struct bound_select *select, struct join_relations *relations) {
+    uint64_t others = BIT(relations->count) - 1;
+    for (uint32_t i = 0; i < relations->count; i++) {
+        if (!is_initializer(&relations->items[i])) continue;
         others &= ~BIT(i);
-        try_after(units, BIT(i), others);
+        try_after(relations, BIT(i), others);
     }
-    for (uint32_t i = 0; i < units->count && block_assigns(select); i++) {
-        const struct bound_query *query = derived_query(&units->items[i]);
+    for (uint32_t i = 0; i < relations->count && block_assigns(select); i++) {
+        const struct bound_query *query = derived_query(&relations->items[i]);
         if (query == NULL || query->order_count == 0) continue;
-        try_after(units, others & ~BIT(i), BIT(i));
+        try_after(relations, others & ~BIT(i), BIT(i));
         return;
     }
 }

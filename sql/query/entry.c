@@ -312,7 +312,7 @@ static enum status entry_compile(struct session *session, const struct query *qu
                               .bound = entry->bound,
                               .statistics =
                                   entry->bound->table_count > 1 ? statistics_first : statistics_of,
-                              .statistics_ask = statistics_of,
+                              .statistics_request = statistics_of,
                               .statistics_context = session,
                               .rules_off = rules_off_of(session)};
     planning_values(session, query, &plan);

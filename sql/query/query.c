@@ -89,7 +89,7 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
         .row_limit = query->is_own ? UINT64_MAX : settings->select_limit,
         .cte_rounds_max = settings->cte_rounds_max,
         .safe_updates = settings->safe_updates,
-        .checks_references = settings->checks_references,
+        .checks_foreign_keys = settings->checks_foreign_keys,
         .may_see = may_see,
         .auto_increment_increment = settings->auto_increment_increment,
         .auto_increment_offset = settings->auto_increment_offset,

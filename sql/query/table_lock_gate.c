@@ -148,31 +148,32 @@ static void gate_use(struct gate *gate, const struct table *table, enum table_lo
 }
 
 static bool action_writes(uint8_t action) {
-    return action == REFERENCE_CASCADE || action == REFERENCE_SET_NULL;
+    return action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
 }
 
 /* A change reads the parents of the table, and reads or changes its children. */
 static void gate_use_related(struct gate *gate, const struct table *table, uint32_t changes) {
     const struct schema *schema = gate->session->schema;
     const struct table_definition *definition = table->definition;
-    for (uint32_t i = 0; i < definition->reference_count && changes != NEED_DELETE; i++) {
-        const struct reference_definition *reference = &definition->references[i];
-        const struct table *parent = schema_table(schema, reference->database, reference->table);
+    for (uint32_t i = 0; i < definition->foreign_key_count && changes != NEED_DELETE; i++) {
+        const struct foreign_key_definition *foreign_key = &definition->foreign_keys[i];
+        const struct table *parent =
+            schema_table(schema, foreign_key->database, foreign_key->table);
         if (parent != NULL) gate_use(gate, parent, TABLE_LOCK_READ);
     }
-    for (uint32_t i = 0; i < table->referrer_count && changes != NEED_INSERT; i++) {
-        const struct table *child = schema_table_by_id(schema, table->referrers[i].table_id);
+    for (uint32_t i = 0; i < table->child_key_count && changes != NEED_INSERT; i++) {
+        const struct table *child = schema_table_by_id(schema, table->child_keys[i].table_id);
         if (child == NULL || (child->definition->options & TABLE_HIDDEN) != 0) continue;
-        const struct reference_definition *reference =
-            &child->definition->references[table->referrers[i].reference];
-        bool writes = ((changes & NEED_DELETE) != 0 && action_writes(reference->on_delete)) ||
-                      ((changes & NEED_UPDATE) != 0 && action_writes(reference->on_update));
+        const struct foreign_key_definition *foreign_key =
+            &child->definition->foreign_keys[table->child_keys[i].foreign_key];
+        bool writes = ((changes & NEED_DELETE) != 0 && action_writes(foreign_key->on_delete)) ||
+                      ((changes & NEED_UPDATE) != 0 && action_writes(foreign_key->on_update));
         gate_use(gate, child, writes ? TABLE_LOCK_WRITE : TABLE_LOCK_READ);
     }
 }
 
 static bool has_relations(const struct table *table) {
-    return table->definition->reference_count + table->referrer_count > 0;
+    return table->definition->foreign_key_count + table->child_key_count > 0;
 }
 
 /* Follows the actions of foreign keys breadth first. The list of uses is the queue. */
@@ -189,7 +190,7 @@ static void gate_use_cascades(struct gate *gate, const struct bound_access *need
 }
 
 static void gate_use_all(struct gate *gate, const struct bound_statement *bound) {
-    bool follows_keys = bound->kind != BOUND_QUERY && gate->session->settings->checks_references;
+    bool follows_keys = bound->kind != BOUND_QUERY && gate->session->settings->checks_foreign_keys;
     for (uint32_t i = 0; i < bound->access_count; i++) {
         const struct bound_access *need = &bound->accesses[i];
         const struct table_access access = access_of(need);

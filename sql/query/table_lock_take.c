@@ -82,11 +82,11 @@ static enum status ask_daemons(struct taking *taking, uint32_t before_version) {
     if (table_use_exists(session->server, &question)) return STATUS_BUSY;
     struct buffer text = buffer_of(scratch);
     table_use_encode(&question, &text);
-    const struct consult_spec spec = {
-        .topic = FELLOW_TABLE_USES, .text = buffer_slice(&text), .timeout_ms = ANSWER_MS};
-    struct consult_answers answers;
+    const struct peer_query_spec spec = {
+        .topic = SQL_PEER_TABLE_USES, .text = buffer_slice(&text), .timeout_ms = ANSWER_MS};
+    struct peer_query_answers answers;
     enum status status =
-        cluster_consult(session_cluster(session), session->waiter, &spec, scratch, &answers);
+        cluster_query_peers(session_cluster(session), session->waiter, &spec, scratch, &answers);
     if (status == STATUS_OK && answers.count < answers.asked_count) status = STATUS_BUSY;
     for (uint32_t i = 0; status == STATUS_OK && i < answers.count; i++)
         if (answers.items[i].status != STATUS_OK) status = STATUS_BUSY;

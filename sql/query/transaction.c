@@ -559,7 +559,7 @@ static enum status put_characteristic(struct session *session, enum ast_scope sc
                                       enum variable variable, const struct value *value) {
     if (scope != AST_SCOPE_GLOBAL) return settings_put(session, variable, value);
     enum status status = settings_put_global(session, variable, value);
-    return status == STATUS_OK ? fellows_set(session, variable) : status;
+    return status == STATUS_OK ? sql_peers_set(session, variable) : status;
 }
 
 enum status set_transaction_run(struct session *session, const struct ast_statement *statement) {

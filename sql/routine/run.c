@@ -200,7 +200,7 @@ static enum status run_step(struct routine_run *run) {
 }
 
 /* ROUTINE-RUN-2 */
-static enum status give_way(struct routine_run *run) {
+static enum status maybe_yield(struct routine_run *run) {
     struct session *session = run->session;
     struct waiter *waiter = session->waiter;
     bool is_due = ++session->run_steps >= STEPS_A_TURN;
@@ -223,7 +223,7 @@ enum status routine_steps(struct routine_run *run) {
         enum status status = run_step(run);
         bool has_condition = status != STATUS_OK || run->diagnostics.count > run->conditions_before;
         if (has_condition) status = routine_handle(run, status);
-        if (status == STATUS_OK) status = give_way(run);
+        if (status == STATUS_OK) status = maybe_yield(run);
         if (status != STATUS_OK) return status;
         run->at = run->next;
         if (arena->used_bytes > 0) arena_reset(arena); /* ROUTINE-RUN-1 */

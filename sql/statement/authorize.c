@@ -72,9 +72,9 @@ static enum status on_some_column(struct session *session, uint64_t needed,
 static enum status on_parents(struct session *session, const struct ast_create_table *create) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < create->elements.keys.count && status == STATUS_OK; i++) {
-        const struct ast_reference *reference = create->elements.keys.items[i]->reference;
-        if (reference == NULL) continue;
-        struct ast_name parent = reference->table;
+        const struct ast_foreign_key *foreign_key = create->elements.keys.items[i]->foreign_key;
+        if (foreign_key == NULL) continue;
+        struct ast_name parent = foreign_key->table;
         if (parent.schema.size == 0) parent.schema = create->table.schema;
         status = on_some_column(session, PRIVILEGE(REFERENCES), &parent);
     }

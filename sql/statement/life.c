@@ -205,7 +205,7 @@ static enum status refuse_more(struct session *session, struct slice text, size_
         arena_text(session->frame->arena, rest), (int)line_of(text, offset));
 }
 
-#define STATEMENT_EFFORT (WAIT_TURN_BYTES / 64)
+#define STATEMENT_WORK (WAIT_TURN_BYTES / 64)
 
 /* The statement at *offset; moves it behind. */
 static enum status run_next(struct session *session, struct slice text, size_t *offset) {
@@ -215,7 +215,7 @@ static enum status run_next(struct session *session, struct slice text, size_t *
                                 .waiter = session->waiter};
     struct parse_result result;
     if (*offset > 0) { /* One packet may hold a million statements, none of which waits. */
-        waiter_count(session->waiter, STATEMENT_EFFORT);
+        waiter_count(session->waiter, STATEMENT_WORK);
         if (waiter_must_stop(session->waiter))
             return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
     }
@@ -289,7 +289,7 @@ enum status session_kill(struct session *killer, uint64_t connection_id, enum ki
         schema_release(session_cluster(killer), killer->schema);
         killer->schema = NULL;
     }
-    return fellow_kill(killer, &order);
+    return sql_peer_kill(killer, &order);
 }
 
 bool session_must_close(const struct session *session) {

@@ -103,9 +103,9 @@ enum status load_reader_drain(struct load_reader *reader) {
 
 static void pass_byte(struct load_reader *reader) {
     reader->at++;
-    if (++reader->since_pause < BYTES_A_TURN) return;
-    reader->since_pause = 0;
-    waiter_pass(reader->waiter);
+    if (++reader->since_yield < BYTES_A_TURN) return;
+    reader->since_yield = 0;
+    waiter_yield(reader->waiter);
 }
 
 /* ---- lines ---- */

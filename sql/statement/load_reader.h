@@ -21,7 +21,7 @@ struct load_reader {
     struct slice cut; /* bytes of a character whose rest is in the next piece */
     const uint8_t *at, *end;
     struct waiter *waiter; /* gives way in long lines; NULL: never */
-    uint32_t since_pause;
+    uint32_t since_yield;
     uint8_t is_at_end; /* the last piece has come */
     uint8_t line_is_over;
     enum status status; /* of the last piece */

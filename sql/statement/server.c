@@ -169,7 +169,7 @@ enum status sql_server_bootstrap(struct sql_server *server, struct waiter *waite
     const struct account root = initial_root();
     if (account_list_at(server->accounts, 0) == NULL) status = put_account(server, waiter, &root);
     if (status == STATUS_OK) accounts_renew(server);
-    return status == STATUS_OK ? fellows_join(server, waiter) : status;
+    return status == STATUS_OK ? sql_peers_join(server, waiter) : status;
 }
 
 /* The account gets a new id, so open sessions of the old one, which may be an intruder's, lose

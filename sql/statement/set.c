@@ -128,7 +128,7 @@ static enum status persist(struct session *session, enum ast_scope scope,
 /* SET GLOBAL: at all daemons that run. */
 static enum status set_global(struct session *session, const struct setting_value *computed) {
     enum status status = settings_put_global(session, computed->variable, &computed->value);
-    return status == STATUS_OK ? fellows_set(session, computed->variable) : status;
+    return status == STATUS_OK ? sql_peers_set(session, computed->variable) : status;
 }
 
 /* Autocommit was turned on, which commits; where that is refused it stays off. */
@@ -159,21 +159,21 @@ static enum status take_effect(struct session *session, const struct ast_setting
     UNREACHABLE();
 }
 
-#define SETTING_EFFORT (WAIT_TURN_BYTES / 256)
+#define SETTING_WORK (WAIT_TURN_BYTES / 256)
 
 enum status set_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_set *set = statement->set;
     struct setting_value *values =
         arena_array(session->frame->arena, struct setting_value, set->count);
     for (uint32_t i = 0; i < set->count; i++) {
-        waiter_count(session->waiter, SETTING_EFFORT);
+        waiter_count(session->waiter, SETTING_WORK);
         if (i > 0 && waiter_must_stop(session->waiter))
             return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
         enum status status = compute(session, &set->items[i], &values[i]);
         if (status != STATUS_OK) return status;
     }
     for (uint32_t i = 0; i < set->count; i++) {
-        waiter_count(session->waiter, SETTING_EFFORT);
+        waiter_count(session->waiter, SETTING_WORK);
         if (i > 0 && waiter_must_stop(session->waiter))
             return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
         enum status status = take_effect(session, &set->items[i], &values[i]);

@@ -187,10 +187,10 @@ static void put_index(struct session *session, struct buffer *out,
     put_parser(out, definition, index);
 }
 
-static void put_references(struct buffer *out, const struct table_definition *definition) {
-    for (uint32_t i = 0; i < definition->reference_count; i++) {
+static void put_foreign_keys(struct buffer *out, const struct table_definition *definition) {
+    for (uint32_t i = 0; i < definition->foreign_key_count; i++) {
         append(out, ",\n  ");
-        reference_print(out, definition, &definition->references[i]);
+        foreign_key_print(out, definition, &definition->foreign_keys[i]);
     }
 }
 
@@ -246,7 +246,7 @@ struct slice show_create_table(struct session *session, const struct table_defin
             put_index(session, &out, definition, &declared.indexes[i]);
     }
     const struct table_definition shown = table_without_coming(definition, session->frame->arena);
-    put_references(&out, &shown);
+    put_foreign_keys(&out, &shown);
     put_checks(session, &out, &shown);
     bool has_counter = base != NULL && table_auto_increment_column(definition) >= 0;
     put_options(&out, definition, has_counter ? catalog_counter(session, base) : 0);

@@ -50,8 +50,8 @@
 #define ITEM_OUTCOME_FIELDS(F)                                                                     \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number) F(u64, timestamp) F(u64, position) F(u32, matched) F(u32, changed)
-#define ITEM_MARK_FIELDS(F)  F(u32, incarnation) F(u64, mark) F(bytes, exceptions)
-#define ITEM_ENDED_FIELDS(F) F(u32, incarnation) F(u8, is_forgotten)
+#define ITEM_LOW_WATERMARK_FIELDS(F) F(u32, incarnation) F(u64, low_watermark) F(bytes, exceptions)
+#define ITEM_ENDED_FIELDS(F)         F(u32, incarnation) F(u8, is_forgotten)
 /* TERM: an entry of the term history: first_position is the TERM record's. */
 #define ITEM_TERM_FIELDS(F)       F(u32, term) F(u64, first_position)
 #define ITEM_COUNTER_FIELDS(F)    F(u64, reserved_below) F(u64, fence_count)
@@ -70,7 +70,7 @@
     I(6, ROW, row, ITEM_ROW_FIELDS)                                                                \
     I(7, PREPARED, prepared, ITEM_PREPARED_FIELDS)                                                 \
     I(8, OUTCOME, outcome, ITEM_OUTCOME_FIELDS)                                                    \
-    I(9, MARK, mark, ITEM_MARK_FIELDS)                                                             \
+    I(9, LOW_WATERMARK, low_watermark, ITEM_LOW_WATERMARK_FIELDS)                                  \
     I(10, ENDED, ended, ITEM_ENDED_FIELDS)                                                         \
     I(11, TERM, term, ITEM_TERM_FIELDS)                                                            \
     I(12, COUNTER, counter, ITEM_COUNTER_FIELDS)                                                   \
@@ -91,7 +91,7 @@ MESSAGE_STRUCT(item_table, ITEM_TABLE_FIELDS)
 MESSAGE_STRUCT(item_row, ITEM_ROW_FIELDS)
 MESSAGE_STRUCT(item_prepared, ITEM_PREPARED_FIELDS)
 MESSAGE_STRUCT(item_outcome, ITEM_OUTCOME_FIELDS)
-MESSAGE_STRUCT(item_mark, ITEM_MARK_FIELDS)
+MESSAGE_STRUCT(item_low_watermark, ITEM_LOW_WATERMARK_FIELDS)
 MESSAGE_STRUCT(item_ended, ITEM_ENDED_FIELDS)
 MESSAGE_STRUCT(item_term, ITEM_TERM_FIELDS)
 MESSAGE_STRUCT(item_counter, ITEM_COUNTER_FIELDS)

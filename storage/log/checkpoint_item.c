@@ -57,7 +57,8 @@ static bool item_is_sound(const struct item *item) {
     if (item->kind == ITEM_PART) {
         return record_decode(item->part.record, &record) == STATUS_OK && record.kind == RECORD_PART;
     }
-    if (item->kind == ITEM_MARK) return item->mark.exceptions.size % sizeof(uint64_t) == 0;
+    if (item->kind == ITEM_LOW_WATERMARK)
+        return item->low_watermark.exceptions.size % sizeof(uint64_t) == 0;
     return true;
 }
 

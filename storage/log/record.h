@@ -50,12 +50,13 @@
 /* COMPLETE: the outcome of a prepared transaction; timestamp 0: aborted. */
 #define RECORD_COMPLETE_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u64, timestamp)
 /* TOMBSTONE: aborted where no prepare was; one that comes later is refused for ever (X4). */
-#define RECORD_TOMBSTONE_FIELDS(F) F(u32, incarnation) F(u64, txn_number)
+#define RECORD_ABORT_MARKER_FIELDS(F) F(u32, incarnation) F(u64, txn_number)
 /* SCHEMA: enum schema_change of wire/meta.h; definition: row/table.h. */
 #define RECORD_SCHEMA_FIELDS(F)                                                                    \
     F(u8, schema_change) F(u32, table_id) F(u32, version) F(u16, index_id) F(bytes, definition)
 /* MARK: X5; exceptions: packed u64, rising. ENDED: meta has ended that incarnation. */
-#define RECORD_MARK_FIELDS(F)  F(u32, incarnation) F(u64, mark) F(bytes, exceptions)
+#define RECORD_LOW_WATERMARK_FIELDS(F)                                                             \
+    F(u32, incarnation) F(u64, low_watermark) F(bytes, exceptions)
 #define RECORD_ENDED_FIELDS(F) F(u32, incarnation) F(u8, is_forgotten)
 /* TERM: the first record of a new primary: who it is, the C and F that it fetched (T9). */
 #define RECORD_TERM_FIELDS(F) F(u16, node) F(u32, incarnation) F(u64, counter) F(u64, fence)
@@ -97,9 +98,9 @@ enum part_state {
     R(1, COMMIT, commit, RECORD_COMMIT_FIELDS)                                                     \
     R(2, PREPARE, prepare, RECORD_PREPARE_FIELDS)                                                  \
     R(3, COMPLETE, complete, RECORD_COMPLETE_FIELDS)                                               \
-    R(4, TOMBSTONE, tombstone, RECORD_TOMBSTONE_FIELDS)                                            \
+    R(4, ABORT_MARKER, abort_marker, RECORD_ABORT_MARKER_FIELDS)                                   \
     R(5, SCHEMA, schema, RECORD_SCHEMA_FIELDS)                                                     \
-    R(6, MARK, mark, RECORD_MARK_FIELDS)                                                           \
+    R(6, LOW_WATERMARK, low_watermark, RECORD_LOW_WATERMARK_FIELDS)                                \
     R(7, ENDED, ended, RECORD_ENDED_FIELDS)                                                        \
     R(8, TERM, term_begin, RECORD_TERM_FIELDS)                                                     \
     R(9, COUNTER, counter, RECORD_COUNTER_FIELDS)                                                  \
@@ -121,9 +122,9 @@ enum record_kind { RECORD_LIST(RECORD_ENUM) };
 MESSAGE_STRUCT(record_commit, RECORD_COMMIT_FIELDS)
 MESSAGE_STRUCT(record_prepare, RECORD_PREPARE_FIELDS)
 MESSAGE_STRUCT(record_complete, RECORD_COMPLETE_FIELDS)
-MESSAGE_STRUCT(record_tombstone, RECORD_TOMBSTONE_FIELDS)
+MESSAGE_STRUCT(record_abort_marker, RECORD_ABORT_MARKER_FIELDS)
 MESSAGE_STRUCT(record_schema, RECORD_SCHEMA_FIELDS)
-MESSAGE_STRUCT(record_mark, RECORD_MARK_FIELDS)
+MESSAGE_STRUCT(record_low_watermark, RECORD_LOW_WATERMARK_FIELDS)
 MESSAGE_STRUCT(record_ended, RECORD_ENDED_FIELDS)
 MESSAGE_STRUCT(record_term_begin, RECORD_TERM_FIELDS)
 MESSAGE_STRUCT(record_counter, RECORD_COUNTER_FIELDS)

@@ -224,10 +224,10 @@ static void hand_over_files(struct recovery *recovery) {
                                        .file_number = file->file.number,
                                        .file_bytes = file->bytes,
                                        .end = file->first.lsn + map->segment_bytes};
-        bool lives = file->file.kind == DISK_LOG && !file->is_bad && segment.number <= last &&
-                     file->bytes <= map->segment_bytes;
+        bool is_live = file->file.kind == DISK_LOG && !file->is_bad && segment.number <= last &&
+                       file->bytes <= map->segment_bytes;
         if (i == recovery->last_file) segment.end = recovery->end_lsn;
-        if (lives && redo_map_adopt_segment(map, &segment)) continue;
+        if (is_live && redo_map_adopt_segment(map, &segment)) continue;
         bool is_taken =
             file->file.kind == DISK_CHECKPOINT && file->file.number == recovery->head.number;
         if (!is_taken) checkpoint_adopt_useless(recovery->options.checkpoint, file->file);

@@ -127,7 +127,7 @@ static enum status take_item(struct recovery *recovery, const struct item *item)
     case ITEM_PREPARED:
     case ITEM_PART:
     case ITEM_OUTCOME:
-    case ITEM_MARK:
+    case ITEM_LOW_WATERMARK:
     case ITEM_ENDED:
     case ITEM_TERM:
     case ITEM_COUNTER:

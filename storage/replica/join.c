@@ -24,13 +24,13 @@ static bool configuration_lists(const struct shard *shard, const struct replica_
     return replica != NULL && replica->incarnation == peer->incarnation;
 }
 
-static void replica_add_listed(struct shard *shard) {
+static void replica_add_in_sync(struct shard *shard) {
     for (uint32_t i = 0; i < shard->configured.replica_count; i++) {
         const struct configuration_replica *replica = &shard->configured.replicas[i];
         if (replica->node == shard->store->options.node) continue;
         if (replica_find(shard, replica->node, replica->incarnation) != NULL) continue;
         struct replica_peer *peer =
-            replica_add(shard, replica->node, replica->incarnation, REPLICA_LISTED);
+            replica_add(shard, replica->node, replica->incarnation, REPLICA_IN_SYNC);
         CHECK(peer != NULL);
         peer->sent = shard->log.appended;  /* it says where it agrees */
         peer->base = shard->log.confirmed; /* what is confirmed is kept by every listed one (R1) */
@@ -44,7 +44,7 @@ void replica_take_over(struct shard *shard) {
                                                .round_proven = shard->replication->round,
                                                .gap_count = shard->replication->gap_count,
                                                .hold_count = shard->replication->hold_count};
-    replica_add_listed(shard);
+    replica_add_in_sync(shard);
     store_want_turn_end(shard->store);
 }
 
@@ -58,25 +58,25 @@ void replica_on_configuration(struct shard *shard, struct effects *out) {
     struct replication *replication = shard->replication;
     for (uint32_t i = 0; i < replication->peer_count; i++) {
         struct replica_peer *peer = &replication->peers[i];
-        bool is_listed = configuration_lists(shard, peer);
+        bool is_in_sync = configuration_lists(shard, peer);
         switch ((enum replica_state)peer->machine.state) {
         case REPLICA_REQUIRED:
         case REPLICA_CATCHING:
-            if (is_listed) machine_move(&peer->machine, REPLICA_LISTED);
+            if (is_in_sync) machine_move(&peer->machine, REPLICA_IN_SYNC);
             break;
-        case REPLICA_LISTED:
-            if (!is_listed) machine_move(&peer->machine, REPLICA_GONE);
+        case REPLICA_IN_SYNC:
+            if (!is_in_sync) machine_move(&peer->machine, REPLICA_GONE);
             break;
         /* a LIST of ours that is still under way names an older version (REPLICA-4) */
         case REPLICA_LEAVING:
-            if (!is_listed) machine_move(&peer->machine, REPLICA_GONE);
+            if (!is_in_sync) machine_move(&peer->machine, REPLICA_GONE);
             break;
         case REPLICA_COPYING:
         case REPLICA_GONE: break;
         }
     }
     replica_forget_gone(shard);
-    replica_add_listed(shard);
+    replica_add_in_sync(shard);
     shard_set_durability(shard);
     replication->sync_position = 0;
     for (uint32_t i = 0; i < replication->peer_count; i++) {
@@ -131,7 +131,7 @@ void replica_propose(struct shard *shard, struct replica_peer *peer, struct effe
     if (peer->proposed_us != 0 && now_us < peer->proposed_us + REPLICA_PROPOSE_US) return;
     peer->proposed_us = MAX(now_us, (uint64_t)1);
     if (!is_required && !replica_is_ready_alone(shard, peer, out)) return;
-    replica_send_proposal(shard, peer, is_required ? PROPOSAL_LIST : PROPOSAL_UNLIST, out);
+    replica_send_proposal(shard, peer, is_required ? PROPOSAL_LIST : PROPOSAL_REMOVE_IN_SYNC, out);
 }
 
 /* It lacks a few records, or a few and one piece that is under way. */
@@ -157,7 +157,7 @@ void replica_promote(struct shard *shard, struct replica_peer *peer, struct effe
 /* ---- leaving ---- */
 
 bool replica_may_leave(const struct replica_peer *peer) {
-    return peer->machine.state == REPLICA_LISTED || peer->machine.state == REPLICA_REQUIRED;
+    return peer->machine.state == REPLICA_IN_SYNC || peer->machine.state == REPLICA_REQUIRED;
 }
 
 void replica_leave(struct shard *shard, struct replica_peer *peer, struct effects *out) {
@@ -250,8 +250,8 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
     peer->join_id = message->header.request_id;
     uint64_t common = shard_log_common(shard, join->term_history, join->last_position);
     bool needs_copy = join->last_position == JOIN_NOTHING || !join_finds_log(shard, peer, common);
-    bool is_listed = configuration_replica_find(&shard->configured, node) != NULL;
-    bool is_too_early = is_listed && (needs_copy || common < shard->log.confirmed);
+    bool is_in_sync = configuration_replica_find(&shard->configured, node) != NULL;
+    bool is_too_early = is_in_sync && (needs_copy || common < shard->log.confirmed);
     if (is_too_early || (needs_copy && !gap_open(shard, peer, shard->log.applied))) {
         replica_lose(shard, peer); /* REPLICA-6, REPLICA-GAP-2: it asks again */
         return;

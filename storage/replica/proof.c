@@ -15,10 +15,10 @@
 #include "storage/replica/replica.h"
 #include "storage/state/message.h"
 
-#define PROOF_HELD_MAX       65536
-#define PROOF_HELD_BYTES_MAX ((size_t)64 * MIB) /* then no further one is held */
+#define LEADER_CHECK_HELD_MAX       65536
+#define LEADER_CHECK_HELD_BYTES_MAX ((size_t)64 * MIB) /* then no further one is held */
 
-struct proof_held {
+struct leader_check_held {
     struct list_link link;
     uint64_t round; /* 0: not begun */
     struct arena held_arena;
@@ -26,33 +26,34 @@ struct proof_held {
     size_t bytes;
 };
 
-struct proof {
+struct leader_check {
     struct chunk_source *source;
     struct pool pool;
     struct list held;     /* by rising round, those without one last */
     size_t held_bytes;    /* PROOF-3 */
-    struct list waiters;  /* the same, of struct proof_waiter */
+    struct list waiters;  /* the same, of struct leader_check_waiter */
     uint64_t round_begun; /* last one, and the fence known then */
     uint64_t round_fence;
     bool is_wanted;
 };
 
-struct proof *proof_open(struct shard *shard) {
-    struct proof *proof = arena_new(&shard->store->store_arena, struct proof);
-    proof->source = shard->store->options.source;
-    pool_open(&proof->pool, proof->source, sizeof(struct proof_held), PROOF_HELD_MAX);
-    list_open(&proof->held);
-    list_open(&proof->waiters);
-    return proof;
+struct leader_check *leader_check_open(struct shard *shard) {
+    struct leader_check *leader_check = arena_new(&shard->store->store_arena, struct leader_check);
+    leader_check->source = shard->store->options.source;
+    pool_open(&leader_check->pool, leader_check->source, sizeof(struct leader_check_held),
+              LEADER_CHECK_HELD_MAX);
+    list_open(&leader_check->held);
+    list_open(&leader_check->waiters);
+    return leader_check;
 }
 
-void proof_close(struct proof *proof) {
-    LIST_EACH(link, &proof->held)
-    arena_close(&CONTAINER_OF(link, struct proof_held, link)->held_arena);
-    pool_abandon(&proof->pool);
+void leader_check_close(struct leader_check *leader_check) {
+    LIST_EACH(link, &leader_check->held)
+    arena_close(&CONTAINER_OF(link, struct leader_check_held, link)->held_arena);
+    pool_abandon(&leader_check->pool);
 }
 
-bool proof_is_trivial(struct shard *shard) {
+bool leader_check_is_trivial(struct shard *shard) {
     CHECK(shard_leads(shard));
     if (store_has_fault(shard->store, FAULT_SERVE_UNCONFIRMED)) return true;
     if (!replica_is_alone(shard)) return false;
@@ -60,14 +61,14 @@ bool proof_is_trivial(struct shard *shard) {
     return true;
 }
 
-static void proof_want(struct shard *shard) {
-    shard->proof->is_wanted = true;
+static void leader_check_want(struct shard *shard) {
+    shard->leader_check->is_wanted = true;
     store_want_turn_end(shard->store);
 }
 
 /* Says no to whom the answer was for. */
-static void proof_refuse(struct shard *shard, const struct message_header *answer,
-                         enum status status, struct effects *out) {
+static void leader_check_refuse(struct shard *shard, const struct message_header *answer,
+                                enum status status, struct effects *out) {
     if (answer->kind == MESSAGE_INQUIRED) return; /* the asking shard repeats its question */
     struct message request = {.header = *answer};
     request.header.from_node = answer->to_node;
@@ -78,56 +79,61 @@ static void proof_refuse(struct shard *shard, const struct message_header *answe
 }
 
 /* Its slices are copied. */
-static void proof_hold(struct shard *shard, const struct message *answer, struct effects *out) {
+static void leader_check_hold(struct shard *shard, const struct message *answer,
+                              struct effects *out) {
     CHECK(shard_leads(shard));
-    struct proof *proof = shard->proof;
-    struct proof_held *held =
-        proof->held_bytes < PROOF_HELD_BYTES_MAX ? pool_take(&proof->pool) : NULL;
+    struct leader_check *leader_check = shard->leader_check;
+    struct leader_check_held *held = leader_check->held_bytes < LEADER_CHECK_HELD_BYTES_MAX
+                                         ? pool_take(&leader_check->pool)
+                                         : NULL;
     if (held == NULL) { /* PROOF-3 */
-        proof_refuse(shard, &answer->header, STATUS_BUSY, out);
+        leader_check_refuse(shard, &answer->header, STATUS_BUSY, out);
         return;
     }
-    arena_open(&held->held_arena, proof->source, 0);
+    arena_open(&held->held_arena, leader_check->source, 0);
     held->answer = message_copy(&held->held_arena, answer);
     held->bytes = message_size(answer);
-    proof->held_bytes += held->bytes;
-    list_push_last(&proof->held, &held->link);
-    proof_want(shard);
+    leader_check->held_bytes += held->bytes;
+    list_push_last(&leader_check->held, &held->link);
+    leader_check_want(shard);
 }
 
-void proof_answer(struct shard *shard, const struct message *answer, enum answer_proof proof,
-                  struct effects *out) {
+void leader_check_answer(struct shard *shard, const struct message *answer,
+                         enum answer_check leader_check, struct effects *out) {
     CHECK(answer->header.to_node != 0);
-    bool is_witnessed = answer->header.is_witnessed && replica_requires_listed_only(shard);
-    if (proof == ANSWER_PROVEN && !proof_is_trivial(shard) && !is_witnessed) { /* PROOF-4 */
-        proof_hold(shard, answer, out);
+    bool is_witnessed = answer->header.is_witnessed && replica_requires_in_sync_only(shard);
+    /* PROOF-4 */
+    if (leader_check == ANSWER_PROVEN && !leader_check_is_trivial(shard) && !is_witnessed) {
+        leader_check_hold(shard, answer, out);
         return;
     }
     *effects_message(out, (enum message_kind)answer->header.kind) = *answer;
 }
 
 /* 0: none. */
-static uint32_t term_vouched(const struct shard *shard) {
+static uint32_t term_confirmed(const struct shard *shard) {
     return shard->role.state == SHARD_BACKUP ? shard->term : 0;
 }
 
-void proof_pledge(struct shard *shard, struct effects *out) {
-    uint32_t term = term_vouched(shard);
-    if (term == shard->pledged_term) return;
-    if (term == 0 && store_has_fault(shard->store, FAULT_KEEP_PLEDGE)) return;
-    shard->pledged_term = term;
-    effects_pledge(out, &(struct pledge){shard->id, shard->store->incarnation, term});
+void leader_check_publish_term(struct shard *shard, struct effects *out) {
+    uint32_t term = term_confirmed(shard);
+    if (term == shard->published_term) return;
+    if (term == 0 && store_has_fault(shard->store, FAULT_KEEP_PUBLISHED_TERM)) return;
+    shard->published_term = term;
+    effects_publish_term(out, &(struct published_term){shard->id, shard->store->incarnation, term});
 }
 
-void proof_on_vouch(struct shard *shard, const struct message *message, struct effects *out) {
-    bool is_in_force = message->header.term != 0 && message->header.term == term_vouched(shard);
-    if (is_in_force || store_has_fault(shard->store, FAULT_FALSE_WITNESS))
-        shard_answer(shard, message, MESSAGE_VOUCHED, out)->vouched.round = message->vouch.round;
+void leader_check_on_request(struct shard *shard, const struct message *message,
+                             struct effects *out) {
+    bool is_in_force = message->header.term != 0 && message->header.term == term_confirmed(shard);
+    if (is_in_force || store_has_fault(shard->store, FAULT_FALSE_LEADER_CHECK))
+        shard_answer(shard, message, MESSAGE_LEADER_CHECKED, out)->leader_checked.round =
+            message->check_leader.round;
     else
         shard_refuse(shard, message, STATUS_OLD_TERM, out);
 }
 
-void proof_witness_own(const struct store_common *store, struct message *request) {
+void leader_check_confirm_own(const struct store_common *store, struct message *request) {
     const struct configuration_shard *asked =
         configuration_shard_find(store->configuration, request->header.shard);
     if (asked == NULL || asked->replica_count != 2 || asked->primary == store->options.node) return;
@@ -139,77 +145,80 @@ void proof_witness_own(const struct store_common *store, struct message *request
     request->header.config_version = asked->version;
 }
 
-void proof_wait(struct shard *shard, struct proof_waiter *waiter) {
+void leader_check_wait(struct shard *shard, struct leader_check_waiter *waiter) {
     CHECK(shard_leads(shard));
     waiter->round = 0;
-    list_push_last(&shard->proof->waiters, &waiter->link);
-    proof_want(shard);
+    list_push_last(&shard->leader_check->waiters, &waiter->link);
+    leader_check_want(shard);
 }
 
-bool proof_wants_round(const struct shard *shard) { return shard->proof->is_wanted; }
+bool leader_check_wants_round(const struct shard *shard) { return shard->leader_check->is_wanted; }
 
-void proof_on_round_begun(struct shard *shard, uint64_t round) {
-    struct proof *proof = shard->proof;
-    CHECK(round > proof->round_begun);
-    proof->is_wanted = false;
-    proof->round_begun = round;
-    proof->round_fence = shard->times.fence_known; /* PROOF-2 */
-    for (struct list_link *link = list_last(&proof->held); link != NULL;) {
-        struct proof_held *held = CONTAINER_OF(link, struct proof_held, link);
+void leader_check_on_round_begun(struct shard *shard, uint64_t round) {
+    struct leader_check *leader_check = shard->leader_check;
+    CHECK(round > leader_check->round_begun);
+    leader_check->is_wanted = false;
+    leader_check->round_begun = round;
+    leader_check->round_fence = shard->times.fence_known; /* PROOF-2 */
+    for (struct list_link *link = list_last(&leader_check->held); link != NULL;) {
+        struct leader_check_held *held = CONTAINER_OF(link, struct leader_check_held, link);
         if (held->round != 0) break;
         held->round = round;
-        link = link->previous == &proof->held.head ? NULL : link->previous;
+        link = link->previous == &leader_check->held.head ? NULL : link->previous;
     }
-    LIST_EACH(link, &proof->waiters) {
-        struct proof_waiter *waiter = CONTAINER_OF(link, struct proof_waiter, link);
+    LIST_EACH(link, &leader_check->waiters) {
+        struct leader_check_waiter *waiter = CONTAINER_OF(link, struct leader_check_waiter, link);
         if (waiter->round == 0) waiter->round = round;
     }
 }
 
-static void proof_let_go(struct proof *proof, struct proof_held *held) {
-    CHECK(list_holds(&held->link) && proof->held_bytes >= held->bytes);
-    proof->held_bytes -= held->bytes;
+static void leader_check_let_go(struct leader_check *leader_check, struct leader_check_held *held) {
+    CHECK(list_holds(&held->link) && leader_check->held_bytes >= held->bytes);
+    leader_check->held_bytes -= held->bytes;
     list_remove(&held->link);
     arena_close(&held->held_arena);
-    pool_give(&proof->pool, held);
+    pool_give(&leader_check->pool, held);
 }
 
-static void proof_send(struct proof *proof, struct proof_held *held, struct effects *out) {
+static void leader_check_send(struct leader_check *leader_check, struct leader_check_held *held,
+                              struct effects *out) {
     struct message *copy = message_copy(out->arena, held->answer);
     *effects_message(out, (enum message_kind)copy->header.kind) = *copy;
-    proof_let_go(proof, held);
+    leader_check_let_go(leader_check, held);
 }
 
-void proof_send_proven(struct shard *shard, struct effects *out) {
-    struct proof *proof = shard->proof;
+void leader_check_send_proven(struct shard *shard, struct effects *out) {
+    struct leader_check *leader_check = shard->leader_check;
     uint64_t round = shard->replication->round_proven;
-    if (round >= proof->round_begun) times_prove_fence(&shard->times, proof->round_fence);
-    LIST_EACH(link, &proof->held) {
-        struct proof_held *held = CONTAINER_OF(link, struct proof_held, link);
+    if (round >= leader_check->round_begun)
+        times_prove_fence(&shard->times, leader_check->round_fence);
+    LIST_EACH(link, &leader_check->held) {
+        struct leader_check_held *held = CONTAINER_OF(link, struct leader_check_held, link);
         if (held->round == 0 || held->round > round) break; /* PROOF-1 */
-        proof_send(proof, held, out);
+        leader_check_send(leader_check, held, out);
     }
 }
 
-struct proof_waiter *proof_next_proven(struct shard *shard) {
-    struct list_link *link = list_first(&shard->proof->waiters);
+struct leader_check_waiter *leader_check_next_proven(struct shard *shard) {
+    struct list_link *link = list_first(&shard->leader_check->waiters);
     if (link == NULL) return NULL;
-    struct proof_waiter *waiter = CONTAINER_OF(link, struct proof_waiter, link);
+    struct leader_check_waiter *waiter = CONTAINER_OF(link, struct leader_check_waiter, link);
     if (waiter->round == 0 || waiter->round > shard->replication->round_proven) return NULL;
     list_remove(link);
     return waiter;
 }
 
-void proof_step_down(struct shard *shard, struct effects *out) {
-    struct proof *proof = shard->proof;
-    LIST_EACH(link, &proof->held) {
-        struct proof_held *held = CONTAINER_OF(link, struct proof_held, link);
-        proof_refuse(shard, &held->answer->header, STATUS_WRONG_PRIMARY, out);
-        proof_let_go(proof, held);
+void leader_check_step_down(struct shard *shard, struct effects *out) {
+    struct leader_check *leader_check = shard->leader_check;
+    LIST_EACH(link, &leader_check->held) {
+        struct leader_check_held *held = CONTAINER_OF(link, struct leader_check_held, link);
+        leader_check_refuse(shard, &held->answer->header, STATUS_WRONG_PRIMARY, out);
+        leader_check_let_go(leader_check, held);
     }
-    LIST_EACH(link, &proof->waiters) list_remove(link); /* the participants end them */
-    *proof = (struct proof){
-        .source = proof->source, .pool = proof->pool, .round_begun = proof->round_begun};
-    list_open(&proof->held);
-    list_open(&proof->waiters);
+    LIST_EACH(link, &leader_check->waiters) list_remove(link); /* the participants end them */
+    *leader_check = (struct leader_check){.source = leader_check->source,
+                                          .pool = leader_check->pool,
+                                          .round_begun = leader_check->round_begun};
+    list_open(&leader_check->held);
+    list_open(&leader_check->waiters);
 }

@@ -10,41 +10,42 @@
 #include "storage/state/state.h"
 #include "wire/step.h"
 
-struct proof;
+struct leader_check;
 
 /* Something else than an answer that waits for a round: the commit of a transaction that wrote
  * nowhere (X6). */
-struct proof_waiter {
+struct leader_check_waiter {
     struct list_link link;
     uint64_t round; /* 0: not begun */
 };
 
-struct proof *proof_open(struct shard *shard);
-void proof_close(struct proof *proof);
+struct leader_check *leader_check_open(struct shard *shard);
+void leader_check_close(struct leader_check *leader_check);
 /* Whether answers may go now: this node alone is required (or FAULT_SERVE_UNCONFIRMED). */
-bool proof_is_trivial(struct shard *shard);
+bool leader_check_is_trivial(struct shard *shard);
 /* Sends an answer now, or, with a proof, after the next confirm round (T10). */
-enum answer_proof { ANSWER_NOW, ANSWER_PROVEN };
-void proof_answer(struct shard *shard, const struct message *answer, enum answer_proof proof,
-                  struct effects *out);
+enum answer_check { ANSWER_NOW, ANSWER_PROVEN };
+void leader_check_answer(struct shard *shard, const struct message *answer,
+                         enum answer_check leader_check, struct effects *out);
 /* On a backup: a reader who fetches the proof himself asks (cluster/witness.h). */
-void proof_on_vouch(struct shard *shard, const struct message *message, struct effects *out);
+void leader_check_on_request(struct shard *shard, const struct message *message,
+                             struct effects *out);
 /* At the end of each step: the same for those who need not ask (wire/pledge.h). */
-void proof_pledge(struct shard *shard, struct effects *out);
+void leader_check_publish_term(struct shard *shard, struct effects *out);
 /* For a request to a primary whose answer needs proof. Where this node is that shard's only backup
  * it is the witness itself: nobody else could have taken over. */
-void proof_witness_own(const struct store_common *store, struct message *request);
+void leader_check_confirm_own(const struct store_common *store, struct message *request);
 /* Queues it for the next round. */
-void proof_wait(struct shard *shard, struct proof_waiter *waiter);
+void leader_check_wait(struct shard *shard, struct leader_check_waiter *waiter);
 /* Something waits for a round that has not begun. */
-bool proof_wants_round(const struct shard *shard);
+bool leader_check_wants_round(const struct shard *shard);
 /* Round `round` begins now: F known now is proven when it ends (T9). */
-void proof_on_round_begun(struct shard *shard, uint64_t round);
+void leader_check_on_round_begun(struct shard *shard, uint64_t round);
 /* Sends the answers whose rounds are confirmed by the required set. */
-void proof_send_proven(struct shard *shard, struct effects *out);
+void leader_check_send_proven(struct shard *shard, struct effects *out);
 /* Takes the next waiter whose round is; NULL: none. */
-struct proof_waiter *proof_next_proven(struct shard *shard);
+struct leader_check_waiter *leader_check_next_proven(struct shard *shard);
 /* Not primary any more: what was held is refused. */
-void proof_step_down(struct shard *shard, struct effects *out);
+void leader_check_step_down(struct shard *shard, struct effects *out);
 
 #endif

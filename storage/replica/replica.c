@@ -13,11 +13,11 @@
 
 static const struct machine_state states[] = {
     [REPLICA_COPYING] = {"copying", TO(REPLICA_CATCHING) | TO(REPLICA_GONE)},
-    [REPLICA_CATCHING] = {"catching", TO(REPLICA_REQUIRED) | TO(REPLICA_LISTED) |
+    [REPLICA_CATCHING] = {"catching", TO(REPLICA_REQUIRED) | TO(REPLICA_IN_SYNC) |
                                           TO(REPLICA_COPYING) | TO(REPLICA_GONE)},
-    [REPLICA_REQUIRED] = {"required", TO(REPLICA_LISTED) | TO(REPLICA_LEAVING)},
-    [REPLICA_LISTED] = {"listed", TO(REPLICA_LEAVING) | TO(REPLICA_GONE)},
-    [REPLICA_LEAVING] = {"leaving", TO(REPLICA_GONE) | TO(REPLICA_LISTED)},
+    [REPLICA_REQUIRED] = {"required", TO(REPLICA_IN_SYNC) | TO(REPLICA_LEAVING)},
+    [REPLICA_IN_SYNC] = {"listed", TO(REPLICA_LEAVING) | TO(REPLICA_GONE)},
+    [REPLICA_LEAVING] = {"leaving", TO(REPLICA_GONE) | TO(REPLICA_IN_SYNC)},
     [REPLICA_GONE] = {"gone", 0},
 };
 
@@ -85,7 +85,7 @@ void replica_forget_gone(struct shard *shard) {
 
 /* REPLICA-1 */
 static bool replica_is_required(const struct replica_peer *peer) {
-    return peer->machine.state == REPLICA_REQUIRED || peer->machine.state == REPLICA_LISTED ||
+    return peer->machine.state == REPLICA_REQUIRED || peer->machine.state == REPLICA_IN_SYNC ||
            peer->machine.state == REPLICA_LEAVING;
 }
 
@@ -101,14 +101,14 @@ uint64_t replica_required(const struct shard *shard) {
 
 bool replica_is_alone(const struct shard *shard) { return replica_required(shard) == 0; }
 
-bool replica_requires_listed_only(const struct shard *shard) {
+bool replica_requires_in_sync_only(const struct shard *shard) {
     const struct replication *replication = shard->replication;
     for (uint32_t i = 0; i < replication->peer_count; i++) {
         const struct replica_peer *peer = &replication->peers[i];
-        const struct configuration_replica *listed =
+        const struct configuration_replica *in_sync =
             configuration_replica_find(&shard->configured, peer->node);
-        bool is_listed = listed != NULL && listed->incarnation == peer->incarnation;
-        if (replica_is_required(peer) && !is_listed) return false;
+        bool is_in_sync = in_sync != NULL && in_sync->incarnation == peer->incarnation;
+        if (replica_is_required(peer) && !is_in_sync) return false;
     }
     return true;
 }
@@ -270,9 +270,9 @@ static bool replica_is_due(const struct shard *shard, const struct replica_peer 
 void replica_turn_end(struct shard *shard, struct effects *out) {
     struct replication *replication = shard->replication;
     CHECK(shard_leads(shard));
-    if (proof_wants_round(shard)) {
+    if (leader_check_wants_round(shard)) {
         replication->round++;
-        proof_on_round_begun(shard, replication->round);
+        leader_check_on_round_begun(shard, replication->round);
     }
     for (uint32_t i = 0; i < replication->peer_count; i++) {
         struct replica_peer *peer = &replication->peers[i];

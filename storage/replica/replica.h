@@ -45,7 +45,7 @@ enum replica_state {
     REPLICA_COPYING,  /* gets a copy of the rows; the log behind it is kept */
     REPLICA_CATCHING, /* gets the log; not required */
     REPLICA_REQUIRED, /* required, proposed to be listed */
-    REPLICA_LISTED,
+    REPLICA_IN_SYNC,
     REPLICA_LEAVING, /* proposed to be unlisted, still required */
     REPLICA_GONE,
 };
@@ -140,7 +140,7 @@ uint64_t replica_required(const struct shard *shard);
 /* Nobody but this node is required: proofs and confirms need no message. */
 bool replica_is_alone(const struct shard *shard);
 /* The configuration in force lists everybody who is required. */
-bool replica_requires_listed_only(const struct shard *shard);
+bool replica_requires_in_sync_only(const struct shard *shard);
 /* Peers are told at once when what is appended now is confirmed. */
 void replica_tell_soon(struct shard *shard);
 

@@ -378,7 +378,7 @@ static enum status write_check(const struct fragment *fragment, const struct fra
     if (!parts->is_new_row) {
         parts->older = row_at(memory, parts->row)->newest;
         const struct version *newest = version_at(memory, parts->older);
-        exists = !version_is_deletion(newest);
+        exists = !version_is_tombstone(newest);
         if (exists && write->replaced_out != NULL) *write->replaced_out = version_row(newest);
         if (version_is_pending(newest)) {
             bool is_part = anchor_is_part(row_at(memory, parts->row)); /* its stub has the lock */
@@ -411,7 +411,7 @@ static enum status write_take(struct fragment *fragment, const struct fragment_w
     if (status != STATUS_OK) return status;
     version_set_pending(version_at(fragment_memory(fragment), parts->version), write->writer,
                         write->statement);
-    if (!parts->replaces && (!parts->is_new_row || make.is_deletion))
+    if (!parts->replaces && (!parts->is_new_row || make.is_tombstone))
         status = garbage_take(fragment->owner, note_need, &parts->garbage);
     if (status != STATUS_OK) return status;
     status = fragment_index_link(fragment, parts->row, parts->version, parts->older, parts->need);

@@ -223,7 +223,7 @@ static struct leftover collect_row(struct fragment *fragment, uint32_t row,
     collect_below(fragment, row, at, horizon, &leftover);
     const struct version *newest = version_at(memory, at);
     bool is_alone = anchor->newest == at && version_older(newest) == MEMORY_NONE;
-    if (!is_alone || !version_is_deletion(newest)) return leftover;
+    if (!is_alone || !version_is_tombstone(newest)) return leftover;
     if (version_timestamp(newest) > horizon->complete_below) {
         leftover_wait_horizon(&leftover, version_timestamp(newest));
     } else if ((anchor->inline_units & (ROW_QUEUED | ROW_PARKED)) == 0) {

@@ -60,9 +60,9 @@ bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
         if (entry == NULL) return false;
         const struct version *newest = entry_newest(fragments, writer, entry);
         if (version_statement(newest) != entry->statement) continue; /* FRAGMENT-COMMIT-1 */
-        bool is_delete = version_is_deletion(newest);
+        bool is_delete = version_is_tombstone(newest);
         const struct version *below = version_committed_below(fragments->memory, newest);
-        if (is_delete && (below == NULL || version_is_deletion(below))) continue;
+        if (is_delete && (below == NULL || version_is_tombstone(below))) continue;
         const struct fragment *fragment = entry_fragment(fragments, entry);
         *written_out = (struct fragment_written){
             .fragment = fragment,
@@ -109,7 +109,7 @@ static void commit_entry(struct fragments *fragments, uint32_t writer,
         return;
     }
     uint32_t older = version_older(newest);
-    if (older == MEMORY_NONE && version_is_deletion(newest)) {
+    if (older == MEMORY_NONE && version_is_tombstone(newest)) {
         commit_remove_row(fragment, entry->row, entry->garbage);
         return;
     }
@@ -157,7 +157,7 @@ static void undo_entry(struct fragments *fragments, uint32_t writer,
     if (entry->garbage == MEMORY_NONE) return;
     /* collect passes over a deletion that a pending version covers: it comes up again now */
     const struct version *below = version_at(fragments->memory, anchor->newest);
-    if (!version_is_pending(below) && version_is_deletion(below))
+    if (!version_is_pending(below) && version_is_tombstone(below))
         garbage_note(fragment, entry->row, version_timestamp(below), entry->garbage);
     else
         garbage_give(fragments, entry->garbage);

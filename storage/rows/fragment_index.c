@@ -55,7 +55,7 @@ static bool version_key(const struct fragment *fragment, uint32_t index,
                         const struct version *version, struct buffer *key) {
     CHECK(index > 0 && index < fragment->index_count);
     key->size = 0;
-    if (version_is_deletion(version)) return false;
+    if (version_is_tombstone(version)) return false;
     key_of_row(fragment->schema->entries[index], version_row(version), key);
     return true;
 }
@@ -197,7 +197,7 @@ enum status fragment_index_link(struct fragment *fragment, uint32_t row, uint32_
                                 uint32_t older, enum memory_need need) {
     struct memory *memory = fragment_memory(fragment);
     struct version *version = version_at(memory, version_handle);
-    if (version_is_deletion(version) || anchor_is_part(row_at(memory, row))) return STATUS_OK;
+    if (version_is_tombstone(version) || anchor_is_part(row_at(memory, row))) return STATUS_OK;
     const struct version *below = older == MEMORY_NONE ? NULL : version_at(memory, older);
     const struct inverted_row own = {row, version, below};
     uint64_t added[(TABLE_INDEX_COUNT_MAX + 63) / 64] = {0};
@@ -256,7 +256,7 @@ void fragment_index_unlink(struct fragment *fragment, uint32_t row, uint32_t new
     CHECK(newer == NULL || version_older(newer) == version_handle);
     /* FRAGMENT-INDEX-1 */
     if (newer != NULL && !same_below) version_clear_flag(newer, VERSION_SAME_KEYS);
-    if (same_above || same_below || version_is_deletion(version)) return;
+    if (same_above || same_below || version_is_tombstone(version)) return;
     if (anchor_is_part(row_at(memory, row))) return;
     const struct inverted_row own = {row, version, NULL};
     for (uint32_t i = 1; i < fragment->index_count; i++) {
@@ -275,7 +275,7 @@ void fragment_index_forget(struct fragment *fragment, uint32_t row, uint32_t ver
     const struct version *version = version_at(fragment_memory(fragment), version_handle);
     const struct inverted_row own = {row, version, NULL};
     struct slice key;
-    if (version_is_deletion(version) || anchor_is_part(row_at(fragment_memory(fragment), row)))
+    if (version_is_tombstone(version) || anchor_is_part(row_at(fragment_memory(fragment), row)))
         return;
     for (uint32_t i = 1; i < fragment->index_count; i++) {
         if (index_is_inverted(fragment, i)) {

@@ -26,7 +26,7 @@ static struct inverted_keys keys_of(const struct fragment *fragment, uint32_t in
 
 struct inverted_keys inverted_keys_of(const struct fragment *fragment, uint32_t index,
                                       const struct version *version) {
-    if (version_is_deletion(version)) return (struct inverted_keys){.is_begun = true};
+    if (version_is_tombstone(version)) return (struct inverted_keys){.is_begun = true};
     return keys_of(fragment, index, version_row(version));
 }
 
@@ -55,7 +55,7 @@ void inverted_entry(struct slice key, struct slice primary, struct buffer *out) 
 
 bool inverted_is_same(const struct fragment *fragment, uint32_t index, const struct version *a,
                       const struct version *b) {
-    if (version_is_deletion(a) || version_is_deletion(b)) return false;
+    if (version_is_tombstone(a) || version_is_tombstone(b)) return false;
     struct inverted_keys keys_a = inverted_keys_of(fragment, index, a);
     struct inverted_keys keys_b = inverted_keys_of(fragment, index, b);
     struct reader left_a = keys_a.list.bytes, left_b = keys_b.list.bytes;

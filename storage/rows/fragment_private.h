@@ -109,7 +109,7 @@ struct fragment {
     uint32_t index_count;
     uint32_t indexes_cell;          /* handle of `indexes` */
     struct fragment_index *indexes; /* by ordinal of the definition */
-    struct hash_index hash;         /* opened with the first row */
+    struct row_hash_index hash;     /* opened with the first row */
     uint64_t row_count;             /* newest version is no deletion */
     uint64_t row_bytes;             /* cells of rows and versions */
     uint64_t garbage_count;         /* entries that name this slot */
@@ -178,7 +178,7 @@ MUST_USE enum status row_make(struct fragment *fragment, const struct fragment_k
 void row_remove(struct fragment *fragment, uint32_t row);
 struct version_make {
     struct slice bytes;
-    bool is_deletion;
+    bool is_tombstone;
     enum memory_need need;
 };
 /* A committed version of timestamp and position 0 that is not in the chain yet. */

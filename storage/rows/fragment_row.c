@@ -37,7 +37,7 @@ struct retired {
     uint32_t size;
 };
 static_assert(sizeof(struct retired) <= sizeof(struct row_anchor), "a key stays readable");
-static_assert(sizeof(struct retired) <= VERSION_DELETION_BYTES, "a row stays readable");
+static_assert(sizeof(struct retired) <= VERSION_TOMBSTONE_BYTES, "a row stays readable");
 
 void fragment_retire(struct fragment *fragment, uint32_t handle, size_t size) {
     CHECK(handle != MEMORY_NONE);
@@ -137,7 +137,7 @@ int32_t row_live(const struct fragment *fragment, uint32_t row) {
     const struct row_anchor *anchor = row_at(fragment_memory(fragment), row);
     CHECK(anchor->key_size <= KEY_ENCODED_BYTES_MAX);
     if (anchor->newest == MEMORY_NONE || anchor_is_part(anchor)) return 0;
-    return version_is_deletion(version_at(fragment_memory(fragment), anchor->newest)) ? 0 : 1;
+    return version_is_tombstone(version_at(fragment_memory(fragment), anchor->newest)) ? 0 : 1;
 }
 
 /* ---- versions ---- */
@@ -147,7 +147,7 @@ enum status version_make(struct fragment *fragment, uint32_t row, const struct v
     struct memory *memory = fragment_memory(fragment);
     struct row_anchor *anchor = row_at(memory, row);
     size_t size = make->bytes.size;
-    size_t bytes = make->is_deletion ? VERSION_DELETION_BYTES : VERSION_HEADER_BYTES + size;
+    size_t bytes = make->is_tombstone ? VERSION_TOMBSTONE_BYTES : VERSION_HEADER_BYTES + size;
     CHECK(size <= UINT32_MAX);
     if ((anchor->inline_units & ROW_INLINE_USED) == 0 && bytes <= row_inline_bytes(anchor)) {
         *version_out = row_inline_version(anchor, row);
@@ -160,8 +160,8 @@ enum status version_make(struct fragment *fragment, uint32_t row, const struct v
     }
     struct version *version = version_at(memory, *version_out);
     version->low = version->high = 0; /* not as a whole: its padding may lie behind the cell */
-    if (make->is_deletion) {
-        version_set_flag(version, VERSION_DELETION);
+    if (make->is_tombstone) {
+        version_set_flag(version, VERSION_TOMBSTONE);
         return STATUS_OK;
     }
     if (row_is_part(make->bytes)) row_set_flag(anchor, ROW_IS_PART);

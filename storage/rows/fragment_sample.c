@@ -71,7 +71,7 @@ void fragment_sample_rows(const struct fragment *fragment, uint32_t shard, struc
         const struct row_anchor *row = row_at(owner->memory, ordered_row(&cursor));
         if (anchor_is_part(row) || row->newest == MEMORY_NONE) continue;
         const struct version *version = version_at(owner->memory, row->newest);
-        if (version_is_deletion(version)) continue;
+        if (version_is_tombstone(version)) continue;
         const struct slice bytes = version_row(version);
         if (out->size - from + sizeof size + bytes.size > SAMPLE_ROWS_BYTES) continue;
         store_le16(size, (uint16_t)bytes.size);

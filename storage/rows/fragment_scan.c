@@ -111,7 +111,7 @@ static bool open_row_may_have(const struct fragment_scan *scan, const struct ord
     for (uint32_t count = 0; at != MEMORY_NONE; count++) {
         const struct version *version = version_at(memory, at);
         if (count == OPEN_VERSIONS_MAX) return true;
-        if (!version_is_deletion(version) && scan_entry_is_of(scan, cursor, row, version))
+        if (!version_is_tombstone(version) && scan_entry_is_of(scan, cursor, row, version))
             return true;
         at = version_is_pending(version) ? version_older(version) : MEMORY_NONE;
     }
@@ -139,7 +139,7 @@ static inline void batch_add(const struct fragment_scan *scan, struct fragment_b
 
 /* The only version of its row, committed before the view: so are most, and all is known of them. */
 static bool version_is_settled(const struct version *version, const struct version_view *view) {
-    return !version_is_pending(version) && !version_is_deletion(version) &&
+    return !version_is_pending(version) && !version_is_tombstone(version) &&
            version_older(version) == MEMORY_NONE && version_timestamp(version) <= view->snapshot;
 }
 

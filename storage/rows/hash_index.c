@@ -58,25 +58,25 @@ static uint8_t tag_of(uint64_t hash) {
     return tag != 0 ? tag : 1;
 }
 
-static uint32_t group_of(const struct hash_index *index, uint64_t hash) { /* HASH-INDEX-1 */
+static uint32_t group_of(const struct row_hash_index *index, uint64_t hash) { /* HASH-INDEX-1 */
     uint32_t half = 1u << index->level;
     uint32_t group = (uint32_t)(hash >> 32) & (2 * half - 1);
     return group < index->group_count ? group : group & (half - 1);
 }
 
-static uint32_t *directory_slot(const struct hash_index *index, uint32_t segment) {
+static uint32_t *directory_slot(const struct row_hash_index *index, uint32_t segment) {
     const uint32_t *root = memory_at(index->memory, index->root);
     uint32_t *page = memory_at(index->memory, root[segment / DIRECTORY_SEGMENTS]);
     return &page[segment % DIRECTORY_SEGMENTS];
 }
 
-static struct hash_group *group_at(const struct hash_index *index, uint32_t group) {
+static struct hash_group *group_at(const struct row_hash_index *index, uint32_t group) {
     uint32_t segment = *directory_slot(index, group / SEGMENT_GROUPS);
     struct hash_group *groups = memory_at(index->memory, segment);
     return &groups[group % SEGMENT_GROUPS];
 }
 
-static struct hash_group *group_overflow(const struct hash_index *index,
+static struct hash_group *group_overflow(const struct row_hash_index *index,
                                          const struct hash_group *group) {
     if (group->overflow == MEMORY_NONE) return NULL;
     return memory_at(index->memory, group->overflow);
@@ -107,12 +107,12 @@ static bool group_is_empty(const struct hash_group *group) {
 
 /* ---- open and close ---- */
 
-static enum status hash_index_add_segment(struct hash_index *index, enum memory_need need);
+static enum status hash_index_add_segment(struct row_hash_index *index, enum memory_need need);
 
-enum status hash_index_open(struct hash_index *index, struct memory *memory,
+enum status hash_index_open(struct row_hash_index *index, struct memory *memory,
                             enum memory_need need) {
     CHECK(memory != NULL);
-    *index = (struct hash_index){.memory = memory, .root_capacity = ROOT_PAGES_FIRST};
+    *index = (struct row_hash_index){.memory = memory, .root_capacity = ROOT_PAGES_FIRST};
     enum status status =
         memory_take(memory, ROOT_PAGES_FIRST * sizeof(uint32_t), need, &index->root);
     if (status != STATUS_OK) return status;
@@ -127,7 +127,7 @@ enum status hash_index_open(struct hash_index *index, struct memory *memory,
     return STATUS_OK;
 }
 
-static void group_give_overflow(struct hash_index *index, struct hash_group *group) {
+static void group_give_overflow(struct row_hash_index *index, struct hash_group *group) {
     while (group->overflow != MEMORY_NONE) {
         uint32_t handle = group->overflow;
         struct hash_group *next = memory_at(index->memory, handle);
@@ -138,7 +138,7 @@ static void group_give_overflow(struct hash_index *index, struct hash_group *gro
     }
 }
 
-static void hash_index_drop_segment(struct hash_index *index) {
+static void hash_index_drop_segment(struct row_hash_index *index) {
     CHECK(index->segment_count > 0);
     uint32_t segment = --index->segment_count;
     uint32_t *slot = directory_slot(index, segment);
@@ -151,7 +151,7 @@ static void hash_index_drop_segment(struct hash_index *index) {
     memory_give(index->memory, root[segment / DIRECTORY_SEGMENTS], DIRECTORY_BYTES);
 }
 
-bool hash_index_close(struct hash_index *index, uint32_t budget) {
+bool hash_index_close(struct row_hash_index *index, uint32_t budget) {
     CHECK(budget > 0);
     index->entry_count = 0;
     index->group_count = 0;
@@ -164,7 +164,7 @@ bool hash_index_close(struct hash_index *index, uint32_t budget) {
     return true;
 }
 
-uint32_t hash_index_take(struct hash_index *index, uint32_t *budget) {
+uint32_t hash_index_take(struct row_hash_index *index, uint32_t *budget) {
     for (; index->group_count > 0 && *budget > 0; index->group_count--, (*budget)--) {
         struct hash_group *group = group_at(index, index->group_count - 1);
         for (; group != NULL; group = group_overflow(index, group)) {
@@ -181,7 +181,7 @@ uint32_t hash_index_take(struct hash_index *index, uint32_t *budget) {
     return MEMORY_NONE;
 }
 
-uint64_t hash_index_bytes(const struct hash_index *index) {
+uint64_t hash_index_bytes(const struct row_hash_index *index) {
     CHECK(index->segment_count > 0);
     uint64_t directories = (index->segment_count - 1) / DIRECTORY_SEGMENTS + 1;
     return index->segment_count * SEGMENT_BYTES + directories * DIRECTORY_BYTES +
@@ -191,7 +191,7 @@ uint64_t hash_index_bytes(const struct hash_index *index) {
 
 /* ---- find ---- */
 
-uint32_t hash_index_find(const struct hash_index *index, struct slice key, uint64_t hash) {
+uint32_t hash_index_find(const struct row_hash_index *index, struct slice key, uint64_t hash) {
     CHECK(index->group_count > 0);
     CHECK(key.size <= UINT16_MAX);
     uint8_t tag = tag_of(hash);
@@ -209,12 +209,12 @@ uint32_t hash_index_find(const struct hash_index *index, struct slice key, uint6
     return MEMORY_NONE;
 }
 
-void hash_index_fetch(const struct hash_index *index, uint64_t hash) {
+void hash_index_fetch(const struct row_hash_index *index, uint64_t hash) {
     CHECK(index->group_count > 0);
     __builtin_prefetch(group_at(index, group_of(index, hash)));
 }
 
-void hash_index_fetch_row(const struct hash_index *index, uint64_t hash) {
+void hash_index_fetch_row(const struct row_hash_index *index, uint64_t hash) {
     CHECK(index->group_count > 0);
     const struct hash_group *group = group_at(index, group_of(index, hash));
     for (uint32_t from = 0; from <= 8; from += 8) {
@@ -229,7 +229,7 @@ void hash_index_fetch_row(const struct hash_index *index, uint64_t hash) {
 
 /* ---- growth ---- */
 
-static enum status hash_index_grow_root(struct hash_index *index, enum memory_need need) {
+static enum status hash_index_grow_root(struct row_hash_index *index, enum memory_need need) {
     uint32_t grown, size = index->root_capacity * (uint32_t)sizeof(uint32_t);
     enum status status = memory_take(index->memory, 2 * size, need, &grown);
     if (status != STATUS_OK) return status;
@@ -240,7 +240,7 @@ static enum status hash_index_grow_root(struct hash_index *index, enum memory_ne
     return STATUS_OK;
 }
 
-static enum status hash_index_add_directory(struct hash_index *index, enum memory_need need) {
+static enum status hash_index_add_directory(struct row_hash_index *index, enum memory_need need) {
     CHECK(index->segment_count % DIRECTORY_SEGMENTS == 0);
     uint32_t page_number = index->segment_count / DIRECTORY_SEGMENTS, page;
     CHECK(page_number <= index->root_capacity);
@@ -255,7 +255,7 @@ static enum status hash_index_add_directory(struct hash_index *index, enum memor
     return STATUS_OK;
 }
 
-static enum status hash_index_add_segment(struct hash_index *index, enum memory_need need) {
+static enum status hash_index_add_segment(struct row_hash_index *index, enum memory_need need) {
     uint32_t segment;
     enum status status = memory_take(index->memory, SEGMENT_BYTES, need, &segment);
     if (status != STATUS_OK) return status;
@@ -275,7 +275,7 @@ static enum status hash_index_add_segment(struct hash_index *index, enum memory_
 /* Where the entries of a split go: two chains, and the old chain's overflow groups to build them
  * from. */
 struct split {
-    struct hash_index *index;
+    struct row_hash_index *index;
     struct hash_group *tails[2];
     uint32_t spare; /* linked by `overflow` */
 };
@@ -310,7 +310,7 @@ static void split_group(struct split *split, const struct hash_group *old, uint3
 }
 
 /* Splits the next group of this round. */
-static void hash_index_split(struct hash_index *index) {
+static void hash_index_split(struct row_hash_index *index) {
     uint32_t new_group = index->group_count, old_group = new_group - (1u << index->level);
     CHECK(old_group < 1u << index->level);
     struct hash_group *base = group_at(index, old_group), old = *base;
@@ -332,7 +332,7 @@ static void hash_index_split(struct hash_index *index) {
     if (index->group_count == 2u << index->level) index->level++;
 }
 
-static void hash_index_grow(struct hash_index *index) {
+static void hash_index_grow(struct row_hash_index *index) {
     if (index->entry_count <= (uint64_t)index->group_count * GROUP_ENTRIES_MEAN) return;
     if (index->group_count == UINT32_MAX) return;
     if (index->group_count == index->segment_count * SEGMENT_GROUPS) {
@@ -345,7 +345,7 @@ static void hash_index_grow(struct hash_index *index) {
 
 /* ---- insert and remove ---- */
 
-static enum status group_add_overflow(struct hash_index *index, struct hash_group *tail,
+static enum status group_add_overflow(struct row_hash_index *index, struct hash_group *tail,
                                       enum memory_need need) {
     uint32_t handle;
     CHECK(tail->overflow == MEMORY_NONE);
@@ -358,7 +358,7 @@ static enum status group_add_overflow(struct hash_index *index, struct hash_grou
     return STATUS_OK;
 }
 
-enum status hash_index_insert(struct hash_index *index, uint64_t hash, uint32_t row,
+enum status hash_index_insert(struct row_hash_index *index, uint64_t hash, uint32_t row,
                               enum memory_need need) {
     CHECK(index->group_count > 0);
     CHECK(row != MEMORY_NONE);
@@ -379,7 +379,7 @@ enum status hash_index_insert(struct hash_index *index, uint64_t hash, uint32_t 
     return STATUS_OK;
 }
 
-void hash_index_remove(struct hash_index *index, uint64_t hash, uint32_t row) {
+void hash_index_remove(struct row_hash_index *index, uint64_t hash, uint32_t row) {
     CHECK(index->entry_count > 0);
     struct hash_group *group = group_at(index, group_of(index, hash)), *before = NULL;
     for (; group != NULL; before = group, group = group_overflow(index, group)) {

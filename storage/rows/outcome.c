@@ -108,7 +108,7 @@ static bool outcome_is_exception(const struct outcome_daemon *daemon, uint64_t t
 }
 
 static bool outcome_daemon_passed(const struct outcome_daemon *daemon, uint64_t txn_number) {
-    return txn_number < daemon->mark && !outcome_is_exception(daemon, txn_number);
+    return txn_number < daemon->low_watermark && !outcome_is_exception(daemon, txn_number);
 }
 
 bool outcome_is_over(const struct outcomes *outcomes, struct writer_id id) {
@@ -167,30 +167,30 @@ static void outcome_keep_exceptions(struct outcomes *outcomes, struct outcome_da
     daemon->exception_count = count;
 }
 
-enum status outcome_mark(struct outcomes *outcomes, uint32_t incarnation, uint64_t mark,
-                         struct slice exceptions) {
+enum status outcome_low_watermark(struct outcomes *outcomes, uint32_t incarnation,
+                                  uint64_t low_watermark, struct slice exceptions) {
     if (exceptions.size % 8 != 0 || exceptions.size / 8 > UINT32_MAX / 16) return STATUS_CORRUPT;
     for (size_t i = 0; i + 8 <= exceptions.size; i += 8) {
         uint64_t number = load_le64(exceptions.data + i);
-        if (number >= mark) return STATUS_CORRUPT;
+        if (number >= low_watermark) return STATUS_CORRUPT;
         if (i > 0 && number <= load_le64(exceptions.data + i - 8)) return STATUS_CORRUPT;
     }
     struct outcome_daemon *daemon = outcome_daemon_take(outcomes, incarnation);
     if (daemon == NULL) return STATUS_BUSY;
-    if (mark < daemon->mark) return STATUS_OK;
-    daemon->mark = mark;
+    if (low_watermark < daemon->low_watermark) return STATUS_OK;
+    daemon->low_watermark = low_watermark;
     outcome_keep_exceptions(outcomes, daemon, exceptions);
     outcome_forget_passed(outcomes, daemon);
     return STATUS_OK;
 }
 
-bool outcome_mark_is_news(const struct outcomes *outcomes, uint32_t incarnation, uint64_t mark,
-                          uint32_t exception_count) {
+bool outcome_low_watermark_is_news(const struct outcomes *outcomes, uint32_t incarnation,
+                                   uint64_t low_watermark, uint32_t exception_count) {
     const struct outcome_daemon *daemon = map_find(&outcomes->by_daemon, incarnation);
-    if (daemon == NULL) return mark > 0;
+    if (daemon == NULL) return low_watermark > 0;
     if (daemon->state != OUTCOME_DAEMON_LIVE) return false;
-    return mark > daemon->mark ||
-           (mark == daemon->mark && exception_count < daemon->exception_count);
+    return low_watermark > daemon->low_watermark ||
+           (low_watermark == daemon->low_watermark && exception_count < daemon->exception_count);
 }
 
 bool outcome_knows_daemon(const struct outcomes *outcomes, uint32_t incarnation) {

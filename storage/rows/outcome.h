@@ -44,7 +44,7 @@ enum outcome_daemon_state {
 struct outcome_daemon {
     uint32_t incarnation;
     enum outcome_daemon_state state;
-    uint64_t mark;
+    uint64_t low_watermark;
     uint64_t *exceptions; /* rising, all below mark */
     uint32_t exception_count, exception_capacity;
     struct list outcomes;
@@ -70,11 +70,11 @@ bool outcome_is_over(const struct outcomes *outcomes, struct writer_id id);
 bool outcome_is_presumed_aborted(const struct outcomes *outcomes, struct writer_id id);
 /* A mark from its daemon or from the log: forgets what it passes. Lower marks change nothing.
  * exceptions: packed u64, rising. CORRUPT when they are not. */
-MUST_USE enum status outcome_mark(struct outcomes *outcomes, uint32_t incarnation, uint64_t mark,
-                                  struct slice exceptions);
+MUST_USE enum status outcome_low_watermark(struct outcomes *outcomes, uint32_t incarnation,
+                                           uint64_t low_watermark, struct slice exceptions);
 /* Whether a mark tells anything new: it is higher than the one known, or has fewer exceptions. */
-bool outcome_mark_is_news(const struct outcomes *outcomes, uint32_t incarnation, uint64_t mark,
-                          uint32_t exception_count);
+bool outcome_low_watermark_is_news(const struct outcomes *outcomes, uint32_t incarnation,
+                                   uint64_t low_watermark, uint32_t exception_count);
 /* Whether anything is kept of a daemon that is not ended. */
 bool outcome_knows_daemon(const struct outcomes *outcomes, uint32_t incarnation);
 /* Meta has ended the incarnation and it has no transaction left here: everything of it is over,

@@ -28,7 +28,7 @@ void schema_open(struct shard_schema *schema, struct chunk_source *source, struc
                  struct fragments *fragments) {
     CHECK(fragments != NULL && memory != NULL);
     *schema = (struct shard_schema){.source = source, .memory = memory, .fragments = fragments};
-    pool_open(&schema->pool, source, sizeof(struct table), FRAGMENTS_MAX);
+    pool_open(&schema->pool, source, sizeof(struct shard_table), FRAGMENTS_MAX);
     map_open(&schema->tables, source);
     list_open(&schema->awake);
     list_open(&schema->working);
@@ -36,13 +36,13 @@ void schema_open(struct shard_schema *schema, struct chunk_source *source, struc
 
 /* ---- awake and at rest ROWS-SCHEMA-5 ---- */
 
-static void table_forget_programs(struct table *table) {
+static void table_forget_programs(struct shard_table *table) {
     for (uint32_t i = 0; table->programs != NULL && i < TABLE_PROGRAM_SLOTS; i++)
         if (table->programs[i].program != NULL) arena_close(&table->programs[i].program_arena);
     table->programs = NULL;
 }
 
-static void table_rest(struct shard_schema *schema, struct table *table) {
+static void table_rest(struct shard_schema *schema, struct shard_table *table) {
     if (table->layout == NULL) return;
     table_forget_programs(table);
     if (table->fragment != NULL) fragment_rest(table->fragment);
@@ -52,12 +52,13 @@ static void table_rest(struct shard_schema *schema, struct table *table) {
     schema->awake_count--;
 }
 
-struct slice schema_definition_of(const struct shard_schema *schema, const struct table *table) {
+struct slice schema_definition_of(const struct shard_schema *schema,
+                                  const struct shard_table *table) {
     CHECK(table->definition_cell != MEMORY_NONE);
     return slice_of(memory_at(schema->memory, table->definition_cell), table->definition_bytes);
 }
 
-static void table_wake(struct shard_schema *schema, struct table *table) {
+static void table_wake(struct shard_schema *schema, struct shard_table *table) {
     table->is_used = true;
     if (table->layout != NULL) return;
     struct table_definition *definition = NULL;
@@ -70,14 +71,15 @@ static void table_wake(struct shard_schema *schema, struct table *table) {
     schema->awake_count++;
 }
 
-static bool table_may_rest(const struct table *table) {
+static bool table_may_rest(const struct shard_table *table) {
     return table->use_count == 0 && table->backfill_index_id == 0 &&
            fragment_may_rest(table->fragment);
 }
 
 void schema_rest(struct shard_schema *schema) {
     for (uint32_t i = 0; i < REST_LOOKS_MAX && schema->awake_count > TABLES_AWAKE_MAX; i++) {
-        struct table *table = CONTAINER_OF(list_first(&schema->awake), struct table, awake_link);
+        struct shard_table *table =
+            CONTAINER_OF(list_first(&schema->awake), struct shard_table, awake_link);
         if (!table->is_used && table_may_rest(table)) {
             table_rest(schema, table);
             continue;
@@ -90,7 +92,7 @@ void schema_rest(struct shard_schema *schema) {
 
 /* ---- tables ---- */
 
-static void table_free(struct shard_schema *schema, struct table *table) {
+static void table_free(struct shard_schema *schema, struct shard_table *table) {
     CHECK(table->fragment == NULL && table->layout == NULL);
     map_remove(&schema->tables, table->table_id);
     memory_give(schema->memory, table->definition_cell, table->definition_bytes);
@@ -100,7 +102,7 @@ static void table_free(struct shard_schema *schema, struct table *table) {
 
 void schema_close(struct shard_schema *schema) {
     uint64_t cursor = 0;
-    struct table *table;
+    struct shard_table *table;
     while ((table = map_next(&schema->tables, &cursor, NULL)) != NULL) {
         table_rest(schema, table);
         memory_give(schema->memory, table->definition_cell, table->definition_bytes);
@@ -110,22 +112,22 @@ void schema_close(struct shard_schema *schema) {
     pool_abandon(&schema->pool);
 }
 
-struct table *schema_peek(const struct shard_schema *schema, uint32_t table_id) {
-    struct table *table = map_find(&schema->tables, table_id);
+struct shard_table *schema_peek(const struct shard_schema *schema, uint32_t table_id) {
+    struct shard_table *table = map_find(&schema->tables, table_id);
     return table == NULL || table->is_dropped ? NULL : table;
 }
 
-struct table *schema_find(struct shard_schema *schema, uint32_t table_id) {
-    struct table *table = schema_peek(schema, table_id);
+struct shard_table *schema_find(struct shard_schema *schema, uint32_t table_id) {
+    struct shard_table *table = schema_peek(schema, table_id);
     if (table != NULL) table_wake(schema, table);
     return table;
 }
 
-struct table *schema_next(const struct shard_schema *schema, uint32_t table_id) {
+struct shard_table *schema_next(const struct shard_schema *schema, uint32_t table_id) {
     const struct fragment *fragment = fragments_next(schema->fragments, table_id);
     while (fragment != NULL) {
         uint32_t id = fragment_table_id(fragment);
-        struct table *table = schema_peek(schema, id);
+        struct shard_table *table = schema_peek(schema, id);
         if (table != NULL) return table;
         if (id == UINT32_MAX) return NULL;
         fragment = fragments_next(schema->fragments, id + 1); /* that one is being dropped */
@@ -134,9 +136,9 @@ struct table *schema_next(const struct shard_schema *schema, uint32_t table_id) 
 }
 
 enum status schema_use(struct shard_schema *schema, uint32_t table_id, uint32_t version,
-                       struct table **table_out) {
+                       struct shard_table **table_out) {
     CHECK(table_out != NULL);
-    struct table *table = schema_find(schema, table_id);
+    struct shard_table *table = schema_find(schema, table_id);
     *table_out = table;
     if (table == NULL) return STATUS_OLD_SCHEMA; /* dropped, or truncated under a new id */
     if (version != 0 && version < table->previous) return STATUS_OLD_SCHEMA;
@@ -144,15 +146,15 @@ enum status schema_use(struct shard_schema *schema, uint32_t table_id, uint32_t 
 }
 
 /* ROWS-SCHEMA-3 */
-static bool index_is_readable(const struct table *table, const struct index_definition *index,
+static bool index_is_readable(const struct shard_table *table, const struct index_definition *index,
                               uint32_t version) {
     if (index->state == INDEX_PUBLIC) return true;
     bool is_planned_before = version != 0 && version < table->version;
     return is_planned_before && index->state == INDEX_WRITE_ONLY;
 }
 
-enum status table_index_ordinal(const struct table *table, uint32_t version, uint32_t index_id,
-                                uint32_t *ordinal_out) {
+enum status table_index_ordinal(const struct shard_table *table, uint32_t version,
+                                uint32_t index_id, uint32_t *ordinal_out) {
     CHECK(table->layout != NULL);
     const struct table_definition *definition = table->layout->definition;
     *ordinal_out = 0;
@@ -166,8 +168,8 @@ enum status table_index_ordinal(const struct table *table, uint32_t version, uin
     return STATUS_INVALID;
 }
 
-enum status table_program_open(struct shard_schema *schema, struct table *table, struct slice bytes,
-                               const struct program **program_out) {
+enum status table_program_open(struct shard_schema *schema, struct shard_table *table,
+                               struct slice bytes, const struct program **program_out) {
     *program_out = NULL;
     if (bytes.size == 0) return STATUS_OK;
     uint64_t hash = hash_bytes(bytes);
@@ -227,7 +229,7 @@ static enum status schema_check_definition(const struct shard_schema *schema,
     return has_to ? STATUS_BUSY : STATUS_FULL; /* what was dropped before makes room */
 }
 
-static bool table_has_index(const struct table *table, uint32_t index_id) {
+static bool table_has_index(const struct shard_table *table, uint32_t index_id) {
     const struct table_definition *definition = table->layout->definition;
     for (uint32_t i = 1; i < definition->index_count; i++)
         if (definition->indexes[i].id == index_id) return true;
@@ -235,14 +237,14 @@ static bool table_has_index(const struct table *table, uint32_t index_id) {
 }
 
 /* V3: a version ends when no transaction holds it. */
-static enum status schema_check_uses(struct table *table) {
+static enum status schema_check_uses(struct shard_table *table) {
     table->is_closing = table->use_count > 0;
     return table->is_closing ? STATUS_BUSY : STATUS_OK;
 }
 
 enum status schema_check(struct shard_schema *schema, const struct record_schema *change,
                          struct arena *scratch) {
-    struct table *table = schema_find(schema, change->table_id);
+    struct shard_table *table = schema_find(schema, change->table_id);
     enum status status;
     switch ((enum schema_change)change->schema_change) {
     case SCHEMA_CREATE:
@@ -297,7 +299,7 @@ enum status schema_restore(struct shard_schema *schema, uint32_t table_id, uint3
     }
     arena_close(&scratch);
     if (status != STATUS_OK) return status;
-    struct table *table = pool_take(&schema->pool);
+    struct shard_table *table = pool_take(&schema->pool);
     CHECK(table != NULL); /* as many as there are fragments */
     table->table_id = table_id;
     table->version = table->previous = version;
@@ -318,25 +320,25 @@ static const struct index_definition *definition_index(const struct table_defini
     return NULL;
 }
 
-static uint32_t table_ordinal_any(const struct table *table, uint32_t index_id) {
+static uint32_t table_ordinal_any(const struct shard_table *table, uint32_t index_id) {
     const struct table_definition *definition = table->layout->definition;
     for (uint32_t i = 1; i < definition->index_count; i++)
         if (definition->indexes[i].id == index_id) return i;
     return 0;
 }
 
-static void table_work_begin(struct shard_schema *schema, struct table *table) {
+static void table_work_begin(struct shard_schema *schema, struct shard_table *table) {
     list_push_last(&schema->working, &table->work_link);
     schema->work_count++;
 }
 
-static void table_work_end(struct shard_schema *schema, struct table *table) {
+static void table_work_end(struct shard_schema *schema, struct shard_table *table) {
     CHECK(schema->work_count > 0);
     list_remove(&table->work_link);
     schema->work_count--;
 }
 
-static void table_backfill_end(struct shard_schema *schema, struct table *table) {
+static void table_backfill_end(struct shard_schema *schema, struct shard_table *table) {
     table_work_end(schema, table);
     table->backfill_index_id = 0;
     table->is_backfill_stuck = false;
@@ -344,7 +346,7 @@ static void table_backfill_end(struct shard_schema *schema, struct table *table)
 }
 
 /* END: all entries are there. */
-static enum status table_backfill_work(struct table *table, uint32_t budget,
+static enum status table_backfill_work(struct shard_table *table, uint32_t budget,
                                        enum memory_need need) {
     CHECK(table->backfill_index_id != 0 && table->fragment != NULL);
     uint32_t ordinal = table_ordinal_any(table, table->backfill_index_id);
@@ -355,7 +357,7 @@ static enum status table_backfill_work(struct table *table, uint32_t budget,
     return status;
 }
 
-static enum status table_backfill_finish(struct shard_schema *schema, struct table *table) {
+static enum status table_backfill_finish(struct shard_schema *schema, struct shard_table *table) {
     if (table->backfill_index_id == 0) return STATUS_OK;
     enum status status = STATUS_OK;
     while (status == STATUS_OK) status = table_backfill_work(table, BACKFILL_ALL, MEMORY_APPLY);
@@ -366,7 +368,7 @@ static enum status table_backfill_finish(struct shard_schema *schema, struct tab
 
 /* The table works by the definition in `arena` from now on, which it takes over. FULL: nothing
  * changed. */
-static enum status table_set_definition(struct shard_schema *schema, struct table *table,
+static enum status table_set_definition(struct shard_schema *schema, struct shard_table *table,
                                         const struct table_definition *definition,
                                         struct arena *arena, struct slice bytes) {
     uint32_t cell;
@@ -389,7 +391,7 @@ static enum status table_set_definition(struct shard_schema *schema, struct tabl
     return STATUS_OK;
 }
 
-static enum status schema_alter(struct shard_schema *schema, struct table *table,
+static enum status schema_alter(struct shard_schema *schema, struct shard_table *table,
                                 const struct record_schema *change) {
     struct table_definition *definition = NULL;
     struct arena arena;
@@ -411,7 +413,7 @@ static enum status schema_alter(struct shard_schema *schema, struct table *table
     return STATUS_OK;
 }
 
-static void schema_drop(struct shard_schema *schema, struct table *table) {
+static void schema_drop(struct shard_schema *schema, struct shard_table *table) {
     CHECK(table->use_count == 0);
     if (table->backfill_index_id != 0) table_backfill_end(schema, table);
     table->is_dropped = true;
@@ -421,7 +423,7 @@ static void schema_drop(struct shard_schema *schema, struct table *table) {
 
 enum status schema_apply(struct shard_schema *schema, const struct record_schema *change) {
     CHECK(change->table_id != 0);
-    struct table *table = schema_peek(schema, change->table_id);
+    struct shard_table *table = schema_peek(schema, change->table_id);
     if (table != NULL && change->schema_change != SCHEMA_DROP) table_wake(schema, table);
     schema->version_max = MAX(schema->version_max, change->version);
     switch ((enum schema_change)change->schema_change) {
@@ -450,7 +452,7 @@ enum status schema_apply(struct shard_schema *schema, const struct record_schema
 }
 
 /* true: there is more to do now. */
-static bool table_work(struct shard_schema *schema, struct table *table, uint32_t budget) {
+static bool table_work(struct shard_schema *schema, struct shard_table *table, uint32_t budget) {
     if (table->is_dropped) {
         if (!fragment_drop(table->fragment, budget)) return true;
         table->fragment = NULL;
@@ -472,7 +474,7 @@ bool schema_work(struct shard_schema *schema, uint32_t budget) {
     uint32_t count = 0;
     LIST_EACH(link, &schema->working) {
         if (count++ == WORK_TABLES_MAX || schema->memory->touch_count > touched_max) return true;
-        has_more |= table_work(schema, CONTAINER_OF(link, struct table, work_link), budget);
+        has_more |= table_work(schema, CONTAINER_OF(link, struct shard_table, work_link), budget);
     }
     return has_more;
 }
@@ -481,7 +483,7 @@ bool schema_make_room(struct shard_schema *schema, uint32_t budget) {
     uint64_t touched_max = schema->memory->touch_count + budget;
     bool has_more = !fragments_empty(schema->fragments, budget);
     LIST_EACH(link, &schema->working) {
-        struct table *table = CONTAINER_OF(link, struct table, work_link);
+        struct shard_table *table = CONTAINER_OF(link, struct shard_table, work_link);
         if (schema->memory->touch_count > touched_max) return true;
         if (table->is_dropped) has_more |= table_work(schema, table, budget);
     }
@@ -489,7 +491,7 @@ bool schema_make_room(struct shard_schema *schema, uint32_t budget) {
 }
 
 bool schema_empty(struct shard_schema *schema, uint32_t budget) {
-    struct table *table;
+    struct shard_table *table;
     while (schema->work_count < WORK_TABLES_MAX && (table = schema_next(schema, 0)) != NULL)
         schema_drop(schema, table);
     return !schema_work(schema, budget) && schema->work_count == 0;

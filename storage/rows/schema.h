@@ -35,7 +35,7 @@ struct table_program {
     const struct program *program; /* NULL: the slot is free */
 };
 
-struct table {
+struct shard_table {
     uint32_t table_id;
     uint32_t version;          /* schema version that made the definition */
     uint32_t previous;         /* oldest one still valid (ROWS-SCHEMA-1) */
@@ -64,8 +64,8 @@ struct shard_schema {
     struct chunk_source *source;
     struct memory *memory; /* of the store */
     struct fragments *fragments;
-    struct pool pool;    /* of struct table */
-    struct map tables;   /* table id -> struct table */
+    struct pool pool;    /* of struct shard_table */
+    struct map tables;   /* table id -> struct shard_table */
     struct list awake;   /* ROWS-SCHEMA-5, looked up last: behind */
     struct list working; /* backfills under way, and dropped ones whose rows are not freed yet */
     uint32_t awake_count, work_count;
@@ -79,20 +79,21 @@ void schema_open(struct shard_schema *schema, struct chunk_source *source, struc
 void schema_close(struct shard_schema *schema);
 
 /* Awake; NULL when there is none, or it is dropped. */
-struct table *schema_find(struct shard_schema *schema, uint32_t table_id);
+struct shard_table *schema_find(struct shard_schema *schema, uint32_t table_id);
 /* The same as it is, perhaps at rest. */
-struct table *schema_peek(const struct shard_schema *schema, uint32_t table_id);
-struct slice schema_definition_of(const struct shard_schema *schema, const struct table *table);
+struct shard_table *schema_peek(const struct shard_schema *schema, uint32_t table_id);
+struct slice schema_definition_of(const struct shard_schema *schema,
+                                  const struct shard_table *table);
 /* The table for a request that was planned with `version`: NOT_FOUND,
  * OLD_SCHEMA (ROWS-SCHEMA-1). */
 MUST_USE enum status schema_use(struct shard_schema *schema, uint32_t table_id, uint32_t version,
-                                struct table **table_out);
+                                struct shard_table **table_out);
 /* Ordinal of an index by its id, for a request that was planned with `version`; INVALID when there
  * is none or it could not be read then (ROWS-SCHEMA-3). */
-MUST_USE enum status table_index_ordinal(const struct table *table, uint32_t version,
+MUST_USE enum status table_index_ordinal(const struct shard_table *table, uint32_t version,
                                          uint32_t index_id, uint32_t *ordinal_out);
 /* The program of these bytes, opened once. NULL for empty bytes. CORRUPT. */
-MUST_USE enum status table_program_open(struct shard_schema *schema, struct table *table,
+MUST_USE enum status table_program_open(struct shard_schema *schema, struct shard_table *table,
                                         struct slice bytes, const struct program **program_out);
 
 /* Whether a change can enter the log: DUPLICATE, NOT_FOUND, INVALID, CORRUPT; BUSY while
@@ -119,6 +120,6 @@ bool schema_empty(struct shard_schema *schema, uint32_t budget);
 void schema_rest(struct shard_schema *schema);
 /* The table with the lowest id >= table_id that is not dropped, perhaps at rest; NULL at the end.
  * */
-struct table *schema_next(const struct shard_schema *schema, uint32_t table_id);
+struct shard_table *schema_next(const struct shard_schema *schema, uint32_t table_id);
 
 #endif

@@ -96,12 +96,12 @@ void version_set_older(struct version *version, uint32_t older) {
 }
 
 void version_set_flag(struct version *version, enum version_flags flag) {
-    CHECK(flag == VERSION_DELETION || flag == VERSION_SAME_KEYS);
+    CHECK(flag == VERSION_TOMBSTONE || flag == VERSION_SAME_KEYS);
     version->high |= (uint64_t)flag << VERSION_FLAGS_SHIFT;
 }
 
 void version_clear_flag(struct version *version, enum version_flags flag) {
-    CHECK(flag == VERSION_DELETION || flag == VERSION_SAME_KEYS);
+    CHECK(flag == VERSION_TOMBSTONE || flag == VERSION_SAME_KEYS);
     version->high &= ~((uint64_t)flag << VERSION_FLAGS_SHIFT);
 }
 
@@ -130,7 +130,7 @@ static enum pending_answer view_judge_writer(const struct version_view *view,
 static enum version_found version_found_of(const struct version *version,
                                            struct version_read *read) {
     read->version = version;
-    return version_is_deletion(version) ? VERSION_ABSENT : VERSION_VISIBLE;
+    return version_is_tombstone(version) ? VERSION_ABSENT : VERSION_VISIBLE;
 }
 
 /* VERSION-6. Returns NULL if the usual rules decide, as they do for the reader's own writes. */

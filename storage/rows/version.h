@@ -122,7 +122,7 @@ const struct writer_entry *writer_newest(const struct writers *writers, uint32_t
 
 enum version_flags {
     VERSION_PENDING = 1,   /* names writer and statement instead of timestamp and position */
-    VERSION_DELETION = 2,  /* the row is deleted here; no bytes */
+    VERSION_TOMBSTONE = 2, /* the row is deleted here; no bytes */
     VERSION_SAME_KEYS = 4, /* all secondary index keys equal those of the next older version */
 };
 
@@ -136,8 +136,8 @@ struct version {
 };
 #define VERSION_HEADER_BYTES 20
 static_assert(offsetof(struct version, bytes) == VERSION_HEADER_BYTES, "bytes follow the size");
-#define VERSION_DELETION_BYTES 16 /* it has no size: many are written when memory is full */
-static_assert(offsetof(struct version, size) == VERSION_DELETION_BYTES, "the smallest cell");
+#define VERSION_TOMBSTONE_BYTES 16 /* it has no size: many are written when memory is full */
+static_assert(offsetof(struct version, size) == VERSION_TOMBSTONE_BYTES, "the smallest cell");
 
 struct row_anchor {
     uint32_t newest;       /* handle of the newest version; may lie inside this cell */
@@ -154,8 +154,8 @@ static inline uint32_t version_flags_of(const struct version *v) {
 static inline bool version_is_pending(const struct version *v) {
     return (v->high >> 60 & VERSION_PENDING) != 0;
 }
-static inline bool version_is_deletion(const struct version *v) {
-    return (v->high >> 60 & VERSION_DELETION) != 0;
+static inline bool version_is_tombstone(const struct version *v) {
+    return (v->high >> 60 & VERSION_TOMBSTONE) != 0;
 }
 static inline uint32_t version_older(const struct version *v) { return (uint32_t)(v->high >> 28); }
 /* Of a committed version. */
@@ -175,11 +175,12 @@ uint32_t version_statement(const struct version *version);
 uint32_t version_added(const struct version *version);
 void version_set_added(struct version *version, uint32_t marks);
 static inline struct slice version_row(const struct version *v) {
-    return version_is_deletion(v) ? SLICE_EMPTY : (struct slice){v->bytes, v->size};
+    return version_is_tombstone(v) ? SLICE_EMPTY : (struct slice){v->bytes, v->size};
 }
 /* What it takes in memory, in its header's unit. */
 static inline size_t version_bytes(const struct version *v) {
-    return version_is_deletion(v) ? VERSION_DELETION_BYTES : VERSION_HEADER_BYTES + (size_t)v->size;
+    return version_is_tombstone(v) ? VERSION_TOMBSTONE_BYTES
+                                   : VERSION_HEADER_BYTES + (size_t)v->size;
 }
 
 void version_set_committed(struct version *version, uint64_t timestamp, uint64_t position);
@@ -198,7 +199,7 @@ static inline struct version *version_at(const struct memory *memory, uint32_t v
 static inline bool version_is_vacancy(const struct memory *memory, uint32_t version) {
     if (version == MEMORY_NONE) return true;
     const struct version *newest = version_at(memory, version);
-    return version_is_deletion(newest) && !version_is_pending(newest);
+    return version_is_tombstone(newest) && !version_is_pending(newest);
 }
 static inline struct slice row_key(const struct row_anchor *row) {
     return (struct slice){row->key, row->key_size};

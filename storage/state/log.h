@@ -26,14 +26,14 @@ struct shard;
 
 /* What happens when a position is confirmed (STATE-LOG-2). */
 enum log_waiter_kind {
-    WAITER_COMMIT,    /* of a transaction: one-shard commit */
-    WAITER_PREPARE,   /* of a transaction */
-    WAITER_COMPLETE,  /* of a transaction: its outcome is on record */
-    WAITER_TOMBSTONE, /* of an outcome */
-    WAITER_SCHEMA,    /* of a schema change */
-    WAITER_TERM,      /* the record that begins this primary's term */
-    WAITER_COUNTER,   /* a range of the snapshot counter is reserved */
-    WAITER_SEQUENCE,  /* a range of a sequence is reserved */
+    WAITER_COMMIT,       /* of a transaction: one-shard commit */
+    WAITER_PREPARE,      /* of a transaction */
+    WAITER_COMPLETE,     /* of a transaction: its outcome is on record */
+    WAITER_ABORT_MARKER, /* of an outcome */
+    WAITER_SCHEMA,       /* of a schema change */
+    WAITER_TERM,         /* the record that begins this primary's term */
+    WAITER_COUNTER,      /* a range of the snapshot counter is reserved */
+    WAITER_SEQUENCE,     /* a range of a sequence is reserved */
 };
 struct log_waiter {
     struct list_link link; /* in log.waiters */

@@ -13,7 +13,7 @@ struct message *shard_message(struct shard *shard, enum message_kind kind, uint1
 /* The answer to a request, with L as the timestamp shown (T4), term, version and fence. */
 struct message *shard_answer(struct shard *shard, const struct message *request,
                              enum message_kind kind, struct effects *out);
-/* The same, under construction; proof_answer sends it. */
+/* The same, under construction; leader_check_answer sends it. */
 void shard_answer_open(const struct shard *shard, const struct message *request,
                        enum message_kind kind, struct message *answer_out);
 /* Answers that the request is refused, in the form that its kind has. */

@@ -21,11 +21,11 @@ uint8_t refusal_kind_of(const struct message *request) {
     case MESSAGE_NAMED_LOCK: return MESSAGE_DONE;
     case MESSAGE_BRANCH_TABLES:
     case MESSAGE_BRANCHES: return MESSAGE_BRANCH_LIST;
-    case MESSAGE_ASK_OUTCOME: return MESSAGE_OUTCOME;
+    case MESSAGE_QUERY_OUTCOME: return MESSAGE_OUTCOME;
     case MESSAGE_SNAPSHOT: return MESSAGE_GIVEN;
     case MESSAGE_SEQUENCE: return MESSAGE_DRAWN;
     case MESSAGE_STATISTICS: return MESSAGE_COUNTED;
-    case MESSAGE_VOUCH: return MESSAGE_VOUCHED;
+    case MESSAGE_CHECK_LEADER: return MESSAGE_LEADER_CHECKED;
     default: return 0; /* who sends MARK, EDGES, INQUIRE, FENCE, FETCH, COVER has a deadline */
     }
 }
@@ -42,7 +42,7 @@ void refusal_set(struct message *answer, enum status status) {
     case MESSAGE_COUNTED: answer->counted.status = (uint8_t)status; return;
     case MESSAGE_FENCED: answer->fenced.status = (uint8_t)status; return;
     case MESSAGE_BRANCH_LIST: answer->branch_list.status = (uint8_t)status; return;
-    case MESSAGE_VOUCHED: answer->vouched.status = (uint8_t)status; return;
+    case MESSAGE_LEADER_CHECKED: answer->leader_checked.status = (uint8_t)status; return;
     case MESSAGE_COVERED: answer->covered.status = (uint8_t)status; return;
     case MESSAGE_OUTCOME: answer->outcome.state = OUTCOME_UNKNOWN; return;
     default: UNREACHABLE();

@@ -9,7 +9,7 @@ enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t time
     struct record_op op;
     while (record_op_next(&reader, &op)) {
         if (record_op_is_lock(&op)) continue; /* gone with the decision */
-        struct table *table = schema_find(&shard->schema, op.table_id);
+        struct shard_table *table = schema_find(&shard->schema, op.table_id);
         if (table == NULL) continue; /* dropped at a later position of this log */
         struct fragment_image image = {
             .key = fragment_key_of(op.key),

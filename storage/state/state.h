@@ -33,11 +33,11 @@
 
 struct replication;
 struct following;
-struct proof;
+struct leader_check;
 struct participants;
 struct takeover;
 struct service;
-struct coordinator;
+struct orphan_resolver;
 struct system_shard;
 struct chains;
 struct backup_reads;
@@ -58,8 +58,8 @@ struct shard {
     struct store_common *store;
     struct machine role; /* enum shard_role */
     uint16_t id;
-    uint32_t term, version; /* of the configuration in force; refuses older ones (R2) */
-    uint32_t pledged_term;  /* as it was said last (wire/pledge.h) */
+    uint32_t term, version;  /* of the configuration in force; refuses older ones (R2) */
+    uint32_t published_term; /* as it was said last (wire/pledge.h) */
     struct configuration_shard configured; /* a copy of it */
     struct shard_times times;
     struct shard_log log;
@@ -80,8 +80,8 @@ struct shard {
     struct replication *replication;
     struct following *following;
     struct backup_reads *backup_reads;
-    struct proof *proof;
-    struct coordinator *coordinator;
+    struct leader_check *leader_check;
+    struct orphan_resolver *orphan_resolver;
     struct system_shard *system; /* NULL unless this is the system shard */
 };
 

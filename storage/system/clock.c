@@ -124,7 +124,7 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
     answer.header.fence = clock_fence(shard);
     answer.header.shown = MAX(answer.header.shown, snapshot);
     horizon_note_given(shard, message, snapshot);
-    proof_answer(shard, &answer, ANSWER_PROVEN, out);
+    leader_check_answer(shard, &answer, ANSWER_PROVEN, out);
 }
 
 /* FETCH and FENCE: the answer goes to the asking shard. */
@@ -142,7 +142,7 @@ static void clock_on_fence(struct shard *shard, const struct message *message,
     uint64_t counter = is_fence ? clock->counter++ : clock_floor(shard, out);
     answer.fenced = (struct fenced){STATUS_OK, counter, clock_fence(shard)};
     times_hear_fence(&shard->times, clock_fence(shard));
-    proof_answer(shard, &answer, ANSWER_PROVEN, out);
+    leader_check_answer(shard, &answer, ANSWER_PROVEN, out);
 }
 
 static void clock_give(struct shard *shard, const struct message *message, struct effects *out) {

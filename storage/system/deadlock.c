@@ -26,7 +26,7 @@
 #define GROUPS_MAX      65536
 #define LIST_BYTES_MAX  ((size_t)16 * MIB) /* of all groups; further waits end by their time-out */
 #define CYCLE_BYTES_MAX MIB                /* 30,000 transactions */
-#define LIST_LIFE_US    (5 * WAIT_EDGES_REFRESH_US)
+#define LIST_EXPIRY_US  (5 * WAIT_EDGES_REFRESH_US)
 #define REST_US         5000 /* between two passes */
 
 enum { PASS_IDLE, PASS_BUILDING, PASS_SEARCHING };
@@ -214,7 +214,7 @@ static void build_next(struct shard *shard) {
     }
     struct wait_group *group = CONTAINER_OF(deadlock->next_group, struct wait_group, link);
     deadlock->next_group = list_next(&deadlock->groups, &group->link);
-    if (shard->store->now_us > group->received_us + LIST_LIFE_US)
+    if (shard->store->now_us > group->received_us + LIST_EXPIRY_US)
         group_remove(shard->system, group); /* DEADLOCK-3 */
     else
         build_group(deadlock, group);

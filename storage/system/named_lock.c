@@ -26,7 +26,7 @@ struct named_request {
     struct deadline deadline;
     struct done answer;
     uint64_t position; /* the answer is sent when the log is applied up to here */
-    enum answer_proof proof;
+    enum answer_check leader_check;
 };
 
 /* The primary's record of one incarnation of a SQL daemon. */
@@ -153,10 +153,10 @@ void named_lock_forget(struct named_locks *named) {
 
 /* NAMED-LOCK-1 */
 static void request_answer(struct named_locks *named, struct named_request *request,
-                           enum status status, enum answer_proof proof) {
+                           enum status status, enum answer_check leader_check) {
     request->answer.status = (uint8_t)status;
     request->position = named->position;
-    request->proof = proof;
+    request->leader_check = leader_check;
     list_push_last(&named->answers, &request->link);
 }
 
@@ -174,7 +174,7 @@ static void answers_send(struct shard *shard, struct effects *out) {
         struct message asked = {.header = request->header}, answer;
         shard_answer_open(shard, &asked, MESSAGE_DONE, &answer);
         answer.done = request->answer;
-        proof_answer(shard, &answer, request->proof, out);
+        leader_check_answer(shard, &answer, request->leader_check, out);
         pool_give(&named->requests, request);
     }
 }
@@ -208,11 +208,11 @@ static struct named_request *waiter_find(const struct named_locks *named,
 }
 
 static void waiter_end(struct named_locks *named, struct named_request *waiter, enum status status,
-                       enum answer_proof proof) {
+                       enum answer_check leader_check) {
     map_remove(&daemon_find(named, waiter->from.incarnation)->waiters, waiter->from.owner);
     deadline_disarm(&named->deadlines, &waiter->deadline);
     list_remove(&waiter->link);
-    request_answer(named, waiter, status, proof);
+    request_answer(named, waiter, status, leader_check);
 }
 
 /* Tells all waiters of the daemon to ask again. */

@@ -133,7 +133,7 @@ static void sequence_answer(struct shard *shard, const struct message_header *he
     struct message answer;
     shard_answer_open(shard, &request, MESSAGE_DRAWN, &answer);
     answer.drawn = (struct drawn){STATUS_OK, first, count};
-    proof_answer(shard, &answer, ANSWER_PROVEN, out); /* SYSTEM-SEQUENCE-1 */
+    leader_check_answer(shard, &answer, ANSWER_PROVEN, out); /* SYSTEM-SEQUENCE-1 */
 }
 
 /* Raises the limit by a record. The reserve doubles each time, so that a fail-over skips few values

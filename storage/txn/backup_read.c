@@ -61,10 +61,10 @@ static bool backup_serves(const struct shard *shard, uint32_t term) {
 }
 
 /* The oldest undecided prepare up to that position; NULL: none. */
-static const struct transaction *undecided_up_to(const struct shard *shard, uint64_t position) {
+static const struct shard_txn *undecided_up_to(const struct shard *shard, uint64_t position) {
     if (store_has_fault(shard->store, FAULT_PASS_PREPARES)) return NULL;
     LIST_EACH(link, &shard->participants->transactions) {
-        const struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
+        const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         if (txn->position <= position) return txn;
     }
     return NULL;
@@ -101,14 +101,14 @@ static bool read_is_covered(struct shard *shard, const struct message *message) 
     const struct read *read = &message->read;
     if (store_has_fault(shard->store, FAULT_READ_UNCOVERED)) return true;
     if (read->snapshot == 0 || read->snapshot > shard->backup_reads->snapshot_covered) return false;
-    const struct table *table = schema_peek(&shard->schema, read->table_id);
+    const struct shard_table *table = schema_peek(&shard->schema, read->table_id);
     return table != NULL && table->version >= message->header.schema_version;
 }
 
 /* False: it would wait in vain, or too many do. */
 static bool read_wait(struct shard *shard, const struct message *message) {
     struct backup_reads *reads = shard->backup_reads;
-    const struct transaction *oldest = undecided_up_to(shard, UINT64_MAX);
+    const struct shard_txn *oldest = undecided_up_to(shard, UINT64_MAX);
     if (oldest != NULL && shard->store->now_us > oldest->prepared_us + PATIENCE_US) return false;
     struct request *request = request_take(&reads->queue, message);
     if (request == NULL) return false;
@@ -154,7 +154,7 @@ static void batch_ask(struct shard *shard, struct effects *out) {
         shard_message(shard, MESSAGE_COVER, shard->configured.primary, shard->id, out);
     cover->header.request_id = ++reads->request_id;
     cover->cover.snapshot = reads->snapshot;
-    proof_witness_own(shard->store, cover);
+    leader_check_confirm_own(shard->store, cover);
 }
 
 void backup_read_on_cover(struct shard *shard, const struct message *message, struct effects *out) {
@@ -164,7 +164,7 @@ void backup_read_on_cover(struct shard *shard, const struct message *message, st
     shard_answer_open(shard, message, MESSAGE_COVERED, &answer);
     answer.covered.position = shard->log.appended;
     replica_tell_soon(shard);
-    proof_answer(shard, &answer, ANSWER_PROVEN, out);
+    leader_check_answer(shard, &answer, ANSWER_PROVEN, out);
 }
 
 void backup_read_on_covered(struct shard *shard, const struct message *message) {

@@ -17,7 +17,7 @@
 
 /* ---- names ---- */
 
-void branch_take_name(struct transaction *txn, struct slice ops) {
+void branch_take_name(struct shard_txn *txn, struct slice ops) {
     struct reader reader = reader_of(ops);
     struct record_op op;
     if (!record_op_next(&reader, &op) || op.kind != RECORD_OP_BRANCH) return;
@@ -25,7 +25,7 @@ void branch_take_name(struct transaction *txn, struct slice ops) {
     txn->branch_owner = arena_copy(&txn->transaction_arena, op.row);
 }
 
-struct slice branch_ops(const struct transaction *txn, struct slice ops, struct arena *arena) {
+struct slice branch_ops(const struct shard_txn *txn, struct slice ops, struct arena *arena) {
     const struct record_op op = {
         .kind = RECORD_OP_BRANCH, .key = txn->branch, .row = txn->branch_owner};
     struct buffer all = buffer_of(arena);
@@ -72,7 +72,7 @@ void branch_on_list(struct shard *shard, const struct message *message, struct e
     struct buffer list = buffer_of(out->arena);
     struct slice name = message->branches.name;
     LIST_EACH(link, &shard->participants->transactions) {
-        const struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
+        const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         /* A fail-over can still take back a decision that is not confirmed (BRANCH-4). */
         bool is_prepared =
             txn->machine.state == TXN_PREPARED || txn->machine.state == TXN_COMPLETING;
@@ -91,11 +91,12 @@ void branch_on_list(struct shard *shard, const struct message *message, struct e
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_BRANCH_LIST, &answer);
     answer.branch_list = (struct branch_list){STATUS_OK, buffer_slice(&list)};
-    proof_answer(shard, &answer, ANSWER_PROVEN, out);
+    leader_check_answer(shard, &answer, ANSWER_PROVEN, out);
 }
 
-void branch_note_locked(struct shard *shard, struct transaction *txn, uint32_t table_id) {
-    struct table *table = transaction_is_branch(txn) ? schema_peek(&shard->schema, table_id) : NULL;
+void branch_note_locked(struct shard *shard, struct shard_txn *txn, uint32_t table_id) {
+    struct shard_table *table =
+        transaction_is_branch(txn) ? schema_peek(&shard->schema, table_id) : NULL;
     if (table != NULL) txn_note_table(txn, table);
 }
 
@@ -106,7 +107,7 @@ void branch_on_tables(struct shard *shard, const struct message *message, struct
         return;
     }
     LIST_EACH(link, &shard->participants->transactions) {
-        const struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
+        const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         bool is_undecided = transaction_is_branch(txn) && txn->machine.state != TXN_STAMPING;
         for (uint32_t i = 0; is_undecided && i < txn->table_count; i++) {
             if (list.size >= LIST_BYTES_MAX) {
@@ -121,7 +122,7 @@ void branch_on_tables(struct shard *shard, const struct message *message, struct
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_BRANCH_LIST, &answer);
     answer.branch_list = (struct branch_list){STATUS_OK, buffer_slice(&list)};
-    proof_answer(shard, &answer, ANSWER_PROVEN, out);
+    leader_check_answer(shard, &answer, ANSWER_PROVEN, out);
 }
 
 /* ---- the decision ---- */
@@ -136,14 +137,14 @@ static void answer_ended(struct shard *shard, const struct message *message, str
     answer.done = (struct done){.status = is_known ? STATUS_OK : STATUS_NOT_FOUND,
                                 .txn_number = id.txn_number,
                                 .timestamp = is_known ? outcome->timestamp : 0};
-    proof_answer(shard, &answer, ANSWER_PROVEN, out);
+    leader_check_answer(shard, &answer, ANSWER_PROVEN, out);
 }
 
-static void branch_commit(struct shard *shard, struct transaction *txn, struct effects *out) {
-    coordinator_decide(shard, txn, txn_draw_timestamp(shard, txn), out); /* T3 */
+static void branch_commit(struct shard *shard, struct shard_txn *txn, struct effects *out) {
+    orphan_resolver_decide(shard, txn, txn_draw_timestamp(shard, txn), out); /* T3 */
 }
 
-void branch_on_whole(struct shard *shard, struct transaction *txn, struct effects *out) {
+void branch_on_whole(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_PREPARED && txn->first_shard == shard->id);
     bool is_decided = txn->branch_state == BRANCH_DECIDED;
     txn->branch_state = BRANCH_WHOLE;
@@ -153,7 +154,7 @@ void branch_on_whole(struct shard *shard, struct transaction *txn, struct effect
 void branch_on_decide(struct shard *shard, const struct message *message, struct effects *out) {
     const struct decide *decide = &message->decide;
     const struct writer_id id = {decide->incarnation, decide->txn_number};
-    struct transaction *txn = id.txn_number == 0 ? NULL : participant_find(shard, id);
+    struct shard_txn *txn = id.txn_number == 0 ? NULL : participant_find(shard, id);
     bool is_branch = txn != NULL && branch_is_decided_here(shard, txn);
     if (!is_branch || txn->machine.state == TXN_STAMPING) {
         answer_ended(shard, message, id, out);
@@ -167,18 +168,18 @@ void branch_on_decide(struct shard *shard, const struct message *message, struct
     txn->reply_kind = MESSAGE_DONE;
     txn->floor = MAX(txn->floor, message->header.shown); /* T4 */
     if (decide->is_commit == 0) {
-        coordinator_decide(shard, txn, 0, out);
+        orphan_resolver_decide(shard, txn, 0, out);
     } else if (txn->branch_state == BRANCH_WHOLE) {
         branch_commit(shard, txn, out);
     } else {
         txn->branch_state = BRANCH_DECIDED;
-        coordinator_finish(shard, txn, out); /* BRANCH-1 */
+        orphan_resolver_finish(shard, txn, out); /* BRANCH-1 */
     }
 }
 
 /* ---- readers ---- */
 
-void branch_pass_readers(struct shard *shard, struct transaction *txn, uint64_t timestamp) {
+void branch_pass_readers(struct shard *shard, struct shard_txn *txn, uint64_t timestamp) {
     CHECK(txn->machine.state == TXN_PREPARED && txn->slot != WRITER_NONE);
     if (timestamp <= txn->timestamp) return;
     txn->timestamp = timestamp;
@@ -188,7 +189,7 @@ void branch_pass_readers(struct shard *shard, struct transaction *txn, uint64_t 
     store_want_turn_end(shard->store);
 }
 
-void branch_promise(struct shard *shard, struct transaction *txn, uint64_t snapshot) {
+void branch_promise(struct shard *shard, struct shard_txn *txn, uint64_t snapshot) {
     if (snapshot >= TIMESTAMP_MAX) return; /* foreign bytes */
     times_raise_snapshot(&shard->times, snapshot);
     branch_pass_readers(shard, txn, shard->times.snapshot_max + 1);

@@ -28,31 +28,30 @@ struct run_end branch_on_enter(struct run *run);
 void branch_on_tables(struct shard *shard, const struct message *message, struct effects *out);
 /* Records that a prepared branch holds a lock in the table, so that DDL waits for the branch even
  * if it has written nothing there (V4). Does nothing for other transactions. */
-void branch_note_locked(struct shard *shard, struct transaction *txn, uint32_t table_id);
+void branch_note_locked(struct shard *shard, struct shard_txn *txn, uint32_t table_id);
 void branch_on_list(struct shard *shard, const struct message *message, struct effects *out);
 void branch_on_decide(struct shard *shard, const struct message *message, struct effects *out);
 
-static inline bool transaction_is_branch(const struct transaction *txn) {
+static inline bool transaction_is_branch(const struct shard_txn *txn) {
     return txn->branch.size > 0;
 }
 /* Returns whether the transaction is a branch whose first shard is this one. */
-static inline bool branch_is_decided_here(const struct shard *shard,
-                                          const struct transaction *txn) {
+static inline bool branch_is_decided_here(const struct shard *shard, const struct shard_txn *txn) {
     return transaction_is_branch(txn) && txn->first_shard == shard->id;
 }
 /* Another shard decides for it. */
-static inline bool branch_is_elsewhere(const struct shard *shard, const struct transaction *txn) {
+static inline bool branch_is_elsewhere(const struct shard *shard, const struct shard_txn *txn) {
     return transaction_is_branch(txn) && txn->first_shard != shard->id;
 }
 /* Its name, in its own arena; from a PREPARE's ops. */
-void branch_take_name(struct transaction *txn, struct slice ops);
+void branch_take_name(struct shard_txn *txn, struct slice ops);
 /* The op that says so, and the others behind it. */
-struct slice branch_ops(const struct transaction *txn, struct slice ops, struct arena *arena);
+struct slice branch_ops(const struct shard_txn *txn, struct slice ops, struct arena *arena);
 /* Prepared in all its participants, as the first one has heard. */
-void branch_on_whole(struct shard *shard, struct transaction *txn, struct effects *out);
+void branch_on_whole(struct shard *shard, struct shard_txn *txn, struct effects *out);
 /* The first shard has answered that it is not decided: readers below `timestamp` may pass. */
-void branch_pass_readers(struct shard *shard, struct transaction *txn, uint64_t timestamp);
+void branch_pass_readers(struct shard *shard, struct shard_txn *txn, uint64_t timestamp);
 /* The same in the first shard itself. */
-void branch_promise(struct shard *shard, struct transaction *txn, uint64_t snapshot);
+void branch_promise(struct shard *shard, struct shard_txn *txn, uint64_t snapshot);
 
 #endif

@@ -16,90 +16,92 @@
 #include "storage/txn/branch.h"
 #include "storage/txn/run.h"
 
-#define ORPHAN_COUNT_MAX TXN_COUNT_MAX /* any transaction may be a prepared XA branch */
-#define ASKER_COUNT_MAX  65536
+#define ORPHAN_COUNT_MAX    TXN_COUNT_MAX /* any transaction may be a prepared XA branch */
+#define REQUESTER_COUNT_MAX 65536
 
 struct orphan_shard {
     uint16_t shard;
     bool is_prepared; /* it has said so */
 };
 struct orphan {
-    struct transaction *txn;
+    struct shard_txn *txn;
     struct orphan_shard *shards; /* participants, rising; in the transaction's arena */
     uint32_t shard_count;        /* 0: only the first is known */
     uint32_t unprepared_count;
     uint64_t timestamp;
 };
 
-struct asker {
+struct requester {
     struct list_link link;
     struct writer_id id;
     struct message_header header;
-    uint8_t kind; /* INQUIRE or ASK_OUTCOME */
-    uint16_t asking_shard;
+    uint8_t kind; /* INQUIRE or QUERY_OUTCOME */
+    uint16_t requesting_shard;
 };
 
-struct tombstone {
+struct abort_marker {
     struct log_waiter waiter;
     struct list_link link;
     struct writer_id id;
 };
 
-struct coordinator {
-    struct pool orphans, askers, tombstones;
+struct orphan_resolver {
+    struct pool orphans, requesters, abort_markers;
     struct list waiting; /* askers */
     struct list placing; /* tombstones appended, not confirmed */
 };
 
-struct coordinator *coordinator_open(struct shard *shard) {
-    struct coordinator *coordinator = arena_new(&shard->store->store_arena, struct coordinator);
+struct orphan_resolver *orphan_resolver_open(struct shard *shard) {
+    struct orphan_resolver *orphan_resolver =
+        arena_new(&shard->store->store_arena, struct orphan_resolver);
     struct chunk_source *source = shard->store->options.source;
-    pool_open(&coordinator->orphans, source, sizeof(struct orphan), ORPHAN_COUNT_MAX);
-    pool_open(&coordinator->askers, source, sizeof(struct asker), ASKER_COUNT_MAX);
-    pool_open(&coordinator->tombstones, source, sizeof(struct tombstone), ORPHAN_COUNT_MAX);
-    list_open(&coordinator->waiting);
-    list_open(&coordinator->placing);
-    return coordinator;
+    pool_open(&orphan_resolver->orphans, source, sizeof(struct orphan), ORPHAN_COUNT_MAX);
+    pool_open(&orphan_resolver->requesters, source, sizeof(struct requester), REQUESTER_COUNT_MAX);
+    pool_open(&orphan_resolver->abort_markers, source, sizeof(struct abort_marker),
+              ORPHAN_COUNT_MAX);
+    list_open(&orphan_resolver->waiting);
+    list_open(&orphan_resolver->placing);
+    return orphan_resolver;
 }
 
-void coordinator_close(struct coordinator *coordinator) {
-    pool_abandon(&coordinator->orphans);
-    pool_abandon(&coordinator->askers);
-    pool_abandon(&coordinator->tombstones);
+void orphan_resolver_close(struct orphan_resolver *orphan_resolver) {
+    pool_abandon(&orphan_resolver->orphans);
+    pool_abandon(&orphan_resolver->requesters);
+    pool_abandon(&orphan_resolver->abort_markers);
 }
 
-void coordinator_forget(struct shard *shard, struct transaction *txn) {
+void orphan_resolver_forget(struct shard *shard, struct shard_txn *txn) {
     if (txn->orphan == NULL) return;
     CHECK(txn->orphan->txn == txn);
-    pool_give(&shard->coordinator->orphans, txn->orphan);
+    pool_give(&shard->orphan_resolver->orphans, txn->orphan);
     txn->orphan = NULL;
 }
 
-void coordinator_step_down(struct shard *shard) {
+void orphan_resolver_step_down(struct shard *shard) {
     CHECK(shard_leads(shard));
-    struct coordinator *coordinator = shard->coordinator;
-    LIST_EACH(link, &coordinator->waiting) {
+    struct orphan_resolver *orphan_resolver = shard->orphan_resolver;
+    LIST_EACH(link, &orphan_resolver->waiting) {
         list_remove(link);
-        pool_give(&coordinator->askers, CONTAINER_OF(link, struct asker, link));
+        pool_give(&orphan_resolver->requesters, CONTAINER_OF(link, struct requester, link));
     }
-    LIST_EACH(link, &coordinator->placing) {
-        struct tombstone *tombstone = CONTAINER_OF(link, struct tombstone, link);
-        if (list_holds(&tombstone->waiter.link)) list_remove(&tombstone->waiter.link);
+    LIST_EACH(link, &orphan_resolver->placing) {
+        struct abort_marker *abort_marker = CONTAINER_OF(link, struct abort_marker, link);
+        if (list_holds(&abort_marker->waiter.link)) list_remove(&abort_marker->waiter.link);
         list_remove(link);
-        pool_give(&coordinator->tombstones, tombstone);
+        pool_give(&orphan_resolver->abort_markers, abort_marker);
     }
 }
 
 /* ---- asking ---- */
 
 /* X4's reasons. */
-static bool orphan_may_bury(const struct shard *shard, const struct transaction *txn) {
+static bool orphan_may_bury(const struct shard *shard, const struct shard_txn *txn) {
     CHECK(txn->machine.state == TXN_PREPARED);
     if (txn->is_daemon_gone) return true;
-    return shard->store->now_us >= txn->prepared_us + COORDINATOR_ORPHAN_US;
+    return shard->store->now_us >= txn->prepared_us + ORPHAN_RESOLVER_ORPHAN_US;
 }
 
-static void orphan_inquire(struct shard *shard, const struct transaction *txn, uint16_t of_shard,
+static void orphan_inquire(struct shard *shard, const struct shard_txn *txn, uint16_t of_shard,
                            struct effects *out) {
     CHECK(of_shard != 0);
     uint16_t node = store_primary_of(shard->store, of_shard);
@@ -107,8 +109,8 @@ static void orphan_inquire(struct shard *shard, const struct transaction *txn, u
     struct message *message = shard_message(shard, MESSAGE_INQUIRE, node, of_shard, out);
     message->inquire = (struct inquire){.incarnation = txn->id.incarnation,
                                         .txn_number = txn->id.txn_number,
-                                        .asking_shard = shard->id,
-                                        .place_tombstone = orphan_may_bury(shard, txn),
+                                        .requesting_shard = shard->id,
+                                        .place_abort_marker = orphan_may_bury(shard, txn),
                                         .snapshot = shard->times.snapshot_max};
 }
 
@@ -133,7 +135,7 @@ static void orphan_note_prepared(struct orphan *orphan, uint16_t shard_id, uint6
     orphan->timestamp = MAX(orphan->timestamp, timestamp);
 }
 
-static void tell_outcome(struct shard *shard, const struct transaction *txn, uint16_t participant,
+static void tell_outcome(struct shard *shard, const struct shard_txn *txn, uint16_t participant,
                          uint64_t timestamp, struct effects *out) {
     uint16_t node = store_primary_of(shard->store, participant);
     if (participant == shard->id || node == 0) return;
@@ -141,13 +143,14 @@ static void tell_outcome(struct shard *shard, const struct transaction *txn, uin
     message->complete = (struct complete){txn->id.incarnation, txn->id.txn_number, timestamp};
 }
 
-void coordinator_announce(struct shard *shard, const struct transaction *txn, struct effects *out) {
+void orphan_resolver_announce(struct shard *shard, const struct shard_txn *txn,
+                              struct effects *out) {
     for (size_t at = 0; at + 2 <= txn->participant_list.size; at += 2)
         tell_outcome(shard, txn, load_le16(txn->participant_list.data + at), txn->timestamp, out);
 }
 
 /* COORDINATOR-2. The outcome follows from confirmed records, so the others may hear it at once. */
-static void orphan_decide(struct shard *shard, struct transaction *txn, uint64_t timestamp,
+static void orphan_decide(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
                           struct effects *out) {
     CHECK(txn->orphan != NULL && txn->machine.state == TXN_PREPARED);
     const struct orphan *orphan = txn->orphan;
@@ -156,7 +159,7 @@ static void orphan_decide(struct shard *shard, struct transaction *txn, uint64_t
     participant_complete(shard, txn, timestamp, out);
 }
 
-static void orphan_check(struct shard *shard, struct transaction *txn, struct effects *out) {
+static void orphan_check(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->orphan != NULL);
     const struct orphan *orphan = txn->orphan;
     bool is_decided = orphan->shard_count > 0 && orphan->unprepared_count == 0;
@@ -167,32 +170,32 @@ static void orphan_check(struct shard *shard, struct transaction *txn, struct ef
         orphan_decide(shard, txn, orphan->timestamp, out);
 }
 
-static uint64_t orphan_age_us(const struct shard *shard, const struct transaction *txn) {
+static uint64_t orphan_age_us(const struct shard *shard, const struct shard_txn *txn) {
     return shard->store->now_us - MIN(txn->prepared_us, shard->store->now_us);
 }
 
-static uint64_t orphan_ask_again_at(const struct shard *shard, const struct transaction *txn) {
-    uint64_t rest_us = MIN(orphan_age_us(shard, txn) / 8, (uint64_t)COORDINATOR_REST_US);
-    return shard->store->now_us + MAX(rest_us, (uint64_t)COORDINATOR_RETRY_US);
+static uint64_t orphan_ask_again_at(const struct shard *shard, const struct shard_txn *txn) {
+    uint64_t rest_us = MIN(orphan_age_us(shard, txn) / 8, (uint64_t)ORPHAN_RESOLVER_REST_US);
+    return shard->store->now_us + MAX(rest_us, (uint64_t)ORPHAN_RESOLVER_RETRY_US);
 }
 
 /* NULL: there are too many. */
-static struct orphan *orphan_of(struct shard *shard, struct transaction *txn) {
+static struct orphan *orphan_of(struct shard *shard, struct shard_txn *txn) {
     if (txn->orphan != NULL) return txn->orphan;
-    txn->orphan = pool_take(&shard->coordinator->orphans);
+    txn->orphan = pool_take(&shard->orphan_resolver->orphans);
     if (txn->orphan == NULL) return NULL;
     txn->orphan->txn = txn;
     orphan_take_participants(txn->orphan, txn->participant_list);
     return txn->orphan;
 }
 
-void coordinator_decide(struct shard *shard, struct transaction *txn, uint64_t timestamp,
-                        struct effects *out) {
+void orphan_resolver_decide(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
+                            struct effects *out) {
     if (timestamp != 0) timestamp = MAX(timestamp, txn->orphan->timestamp); /* it is whole */
     participant_complete(shard, txn, timestamp, out);
 }
 
-void coordinator_finish(struct shard *shard, struct transaction *txn, struct effects *out) {
+void orphan_resolver_finish(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_PREPARED && txn->slot != WRITER_NONE);
     CHECK(shard->role.state >= SHARD_FENCING);
     if (branch_is_elsewhere(shard, txn)) {
@@ -219,7 +222,7 @@ void coordinator_finish(struct shard *shard, struct transaction *txn, struct eff
 }
 
 /* What the shard says that decides for a branch. */
-static void on_first_answered(struct shard *shard, struct transaction *txn,
+static void on_first_answered(struct shard *shard, struct shard_txn *txn,
                               const struct inquired *inquired, struct effects *out) {
     if (inquired->answering_shard != txn->first_shard || txn->slot == WRITER_NONE) return;
     switch (inquired->state) {
@@ -232,12 +235,12 @@ static void on_first_answered(struct shard *shard, struct transaction *txn,
     }
 }
 
-void coordinator_on_inquired(struct shard *shard, const struct message *message,
-                             struct effects *out) {
+void orphan_resolver_on_inquired(struct shard *shard, const struct message *message,
+                                 struct effects *out) {
     CHECK(shard_leads(shard));
     const struct inquired *inquired = &message->inquired;
     struct writer_id id = {inquired->incarnation, inquired->txn_number};
-    struct transaction *txn = participant_find(shard, id);
+    struct shard_txn *txn = participant_find(shard, id);
     if (txn == NULL || txn->machine.state != TXN_PREPARED) return;
     if (branch_is_elsewhere(shard, txn)) {
         on_first_answered(shard, txn, inquired, out);
@@ -254,7 +257,7 @@ void coordinator_on_inquired(struct shard *shard, const struct message *message,
         if (txn->orphan->shard_count == 0) {
             orphan_take_participants(txn->orphan, inquired->participants);
             orphan_note_prepared(txn->orphan, inquired->answering_shard, inquired->timestamp);
-            if (txn->orphan->shard_count != 0) coordinator_finish(shard, txn, out);
+            if (txn->orphan->shard_count != 0) orphan_resolver_finish(shard, txn, out);
             return;
         }
         orphan_note_prepared(txn->orphan, inquired->answering_shard, inquired->timestamp);
@@ -275,18 +278,18 @@ struct verdict {
     uint32_t matched, changed; /* of struct outcome_entry */
 };
 
-static bool tombstone_is_placing(const struct shard *shard, struct writer_id id) {
-    LIST_EACH(link, &shard->coordinator->placing) {
-        const struct tombstone *tombstone = CONTAINER_OF(link, struct tombstone, link);
-        if (tombstone->id.incarnation == id.incarnation &&
-            tombstone->id.txn_number == id.txn_number)
+static bool abort_marker_is_placing(const struct shard *shard, struct writer_id id) {
+    LIST_EACH(link, &shard->orphan_resolver->placing) {
+        const struct abort_marker *abort_marker = CONTAINER_OF(link, struct abort_marker, link);
+        if (abort_marker->id.incarnation == id.incarnation &&
+            abort_marker->id.txn_number == id.txn_number)
             return true;
     }
     return false;
 }
 
 static struct verdict verdict_of_transaction(const struct shard *shard,
-                                             const struct transaction *txn) {
+                                             const struct shard_txn *txn) {
     struct verdict verdict = {.state = OUTCOME_ACTIVE};
     switch ((enum transaction_state)txn->machine.state) {
     case TXN_FLOOR: /* PARTICIPANT-COMMIT-2 */
@@ -317,15 +320,16 @@ static struct verdict verdict_of(const struct shard *shard, struct writer_id id)
                                 .timestamp = outcome->timestamp,
                                 .matched = outcome->matched,
                                 .changed = outcome->changed};
-    if (tombstone_is_placing(shard, id)) return (struct verdict){.must_wait = true};
-    const struct transaction *txn = participant_find(shard, id);
+    if (abort_marker_is_placing(shard, id)) return (struct verdict){.must_wait = true};
+    const struct shard_txn *txn = participant_find(shard, id);
     if (txn != NULL) return verdict_of_transaction(shard, txn);
     return (struct verdict){.state = OUTCOME_UNKNOWN};
 }
 
 /* All verdicts but one come from confirmed records, so even a deposed primary may give them. The
  * exception is the first shard's promise that a branch will commit above a timestamp (BRANCH-3). */
-static enum answer_proof verdict_proof(const struct shard *shard, const struct verdict *verdict) {
+static enum answer_check verdict_leader_check(const struct shard *shard,
+                                              const struct verdict *verdict) {
     bool is_checked = verdict->is_promise && !store_has_fault(shard->store, FAULT_UNPROVEN_PROMISE);
     return is_checked ? ANSWER_PROVEN : ANSWER_NOW;
 }
@@ -336,20 +340,20 @@ static void verdict_send(struct shard *shard, const struct message *request,
     if (request->header.kind == MESSAGE_INQUIRE) {
         struct message answer = {
             .header = shard_header(shard, MESSAGE_INQUIRED, request->header.from_node,
-                                   request->inquire.asking_shard),
+                                   request->inquire.requesting_shard),
             .inquired = {.incarnation = request->inquire.incarnation,
                          .txn_number = request->inquire.txn_number,
                          .answering_shard = shard->id,
                          .state = (uint8_t)verdict->state,
                          .timestamp = verdict->timestamp,
                          .participants = arena_copy(out->arena, verdict->participants)}};
-        proof_answer(shard, &answer, verdict_proof(shard, verdict), out);
+        leader_check_answer(shard, &answer, verdict_leader_check(shard, verdict), out);
         return;
     }
     struct message *answer = shard_answer(shard, request, MESSAGE_OUTCOME, out);
     answer->outcome =
-        (struct outcome){.incarnation = request->ask_outcome.incarnation,
-                         .txn_number = request->ask_outcome.txn_number,
+        (struct outcome){.incarnation = request->query_outcome.incarnation,
+                         .txn_number = request->query_outcome.txn_number,
                          .state = (uint8_t)verdict->state,
                          .timestamp = verdict->timestamp,
                          .matched = verdict->matched,
@@ -357,23 +361,24 @@ static void verdict_send(struct shard *shard, const struct message *request,
                          .participants = arena_copy(out->arena, verdict->participants)};
 }
 
-static void asker_wait(struct shard *shard, const struct message *message, struct writer_id id) {
+static void requester_wait(struct shard *shard, const struct message *message,
+                           struct writer_id id) {
     CHECK(id.txn_number != 0);
-    struct asker *asker = pool_take(&shard->coordinator->askers);
-    if (asker == NULL) return; /* it asks again */
-    asker->id = id;
-    asker->kind = message->header.kind;
-    asker->header = message->header;
-    asker->asking_shard =
-        message->header.kind == MESSAGE_INQUIRE ? message->inquire.asking_shard : 0;
-    list_push_last(&shard->coordinator->waiting, &asker->link);
+    struct requester *requester = pool_take(&shard->orphan_resolver->requesters);
+    if (requester == NULL) return; /* it asks again */
+    requester->id = id;
+    requester->kind = message->header.kind;
+    requester->header = message->header;
+    requester->requesting_shard =
+        message->header.kind == MESSAGE_INQUIRE ? message->inquire.requesting_shard : 0;
+    list_push_last(&shard->orphan_resolver->waiting, &requester->link);
 }
 
 /* Ends an unprepared transaction and blocks its prepare for ever; the asker waits for the
  * record. */
-static void tombstone_place(struct shard *shard, struct writer_id id, struct effects *out) {
+static void abort_marker_place(struct shard *shard, struct writer_id id, struct effects *out) {
     CHECK(shard_leads(shard) && id.txn_number != 0);
-    struct transaction *txn = participant_find(shard, id);
+    struct shard_txn *txn = participant_find(shard, id);
     /* One that is being undone has ended already; its outcome is noted as such. */
     bool is_open = txn != NULL && txn->machine.state != TXN_STAMPING;
     if (is_open) participant_end(shard, txn, STATUS_ABORTED, out);
@@ -381,13 +386,14 @@ static void tombstone_place(struct shard *shard, struct writer_id id, struct eff
     if (outcome_find(&shard->outcomes, id) == NULL &&
         outcome_put(&shard->outcomes, &ended) != STATUS_OK)
         return; /* nothing may begin behind the tombstone; without that it is not placed */
-    struct tombstone *tombstone = pool_take(&shard->coordinator->tombstones);
-    if (tombstone == NULL) return;
-    struct record record = {.kind = RECORD_TOMBSTONE, .tombstone = {id.incarnation, id.txn_number}};
+    struct abort_marker *abort_marker = pool_take(&shard->orphan_resolver->abort_markers);
+    if (abort_marker == NULL) return;
+    struct record record = {.kind = RECORD_ABORT_MARKER,
+                            .abort_marker = {id.incarnation, id.txn_number}};
     replica_append(shard, &record, out);
-    tombstone->id = id;
-    list_push_last(&shard->coordinator->placing, &tombstone->link);
-    shard_wait_for_log(shard, &tombstone->waiter, WAITER_TOMBSTONE);
+    abort_marker->id = id;
+    list_push_last(&shard->orphan_resolver->placing, &abort_marker->link);
+    shard_wait_for_log(shard, &abort_marker->waiter, WAITER_ABORT_MARKER);
 }
 
 static bool verdict_is_missing(const struct verdict *verdict) {
@@ -397,12 +403,12 @@ static bool verdict_is_missing(const struct verdict *verdict) {
 
 /* May an absent prepare be blocked for ever (COORDINATOR-1)? */
 enum burial { BURY_NOT, BURY_ABSENT };
-static enum burial burial_of(uint8_t place_tombstone) {
-    return place_tombstone != 0 ? BURY_ABSENT : BURY_NOT;
+static enum burial burial_of(uint8_t place_abort_marker) {
+    return place_abort_marker != 0 ? BURY_ABSENT : BURY_NOT;
 }
 
-static void coordinator_answer(struct shard *shard, const struct message *message,
-                               struct writer_id id, enum burial burial, struct effects *out) {
+static void orphan_resolver_answer(struct shard *shard, const struct message *message,
+                                   struct writer_id id, enum burial burial, struct effects *out) {
     CHECK(id.txn_number != 0);
     struct verdict verdict = verdict_of(shard, id);
     bool is_unknown = !verdict.must_wait && verdict.state == OUTCOME_UNKNOWN;
@@ -411,85 +417,87 @@ static void coordinator_answer(struct shard *shard, const struct message *messag
         verdict.state = OUTCOME_ABORTED;                                /* OUTCOME-2 */
     }
     if (verdict_is_missing(&verdict) && burial == BURY_ABSENT) {
-        tombstone_place(shard, id, out);
+        abort_marker_place(shard, id, out);
         verdict.must_wait = true;
     }
     if (verdict.must_wait)
-        asker_wait(shard, message, id);
+        requester_wait(shard, message, id);
     else
         verdict_send(shard, message, &verdict, out);
 }
 
-void coordinator_on_inquire(struct shard *shard, const struct message *message,
-                            struct effects *out) {
+void orphan_resolver_on_inquire(struct shard *shard, const struct message *message,
+                                struct effects *out) {
     CHECK(message->header.kind == MESSAGE_INQUIRE);
     const struct inquire *inquire = &message->inquire;
     struct writer_id id = {inquire->incarnation, inquire->txn_number};
     if (id.txn_number == 0 || shard->role.state < SHARD_FENCING) return;
-    struct transaction *txn = participant_find(shard, id);
+    struct shard_txn *txn = participant_find(shard, id);
     bool is_held = txn != NULL && txn->machine.state == TXN_PREPARED && txn->slot != WRITER_NONE &&
                    branch_is_decided_here(shard, txn);
     if (is_held) branch_promise(shard, txn, inquire->snapshot); /* BRANCH-3 */
-    coordinator_answer(shard, message, id, burial_of(inquire->place_tombstone), out);
+    orphan_resolver_answer(shard, message, id, burial_of(inquire->place_abort_marker), out);
 }
 
-void coordinator_on_ask_outcome(struct shard *shard, const struct message *message,
-                                struct effects *out) {
-    CHECK(message->header.kind == MESSAGE_ASK_OUTCOME);
-    const struct ask_outcome *ask = &message->ask_outcome;
+void coordinator_on_query_outcome(struct shard *shard, const struct message *message,
+                                  struct effects *out) {
+    CHECK(message->header.kind == MESSAGE_QUERY_OUTCOME);
+    const struct query_outcome *ask = &message->query_outcome;
     struct writer_id id = {ask->incarnation, ask->txn_number};
     if (id.txn_number == 0) return;
-    coordinator_answer(shard, message, id, burial_of(ask->place_tombstone), out);
+    orphan_resolver_answer(shard, message, id, burial_of(ask->place_abort_marker), out);
 }
 
 /* What is known of `id` now is confirmed: those who waited for it. */
-static void askers_answer(struct shard *shard, struct writer_id id, struct effects *out) {
+static void requesters_answer(struct shard *shard, struct writer_id id, struct effects *out) {
     CHECK(id.txn_number != 0);
-    struct coordinator *coordinator = shard->coordinator;
-    LIST_EACH(link, &coordinator->waiting) {
-        struct asker *asker = CONTAINER_OF(link, struct asker, link);
-        if (asker->id.incarnation != id.incarnation || asker->id.txn_number != id.txn_number)
+    struct orphan_resolver *orphan_resolver = shard->orphan_resolver;
+    LIST_EACH(link, &orphan_resolver->waiting) {
+        struct requester *requester = CONTAINER_OF(link, struct requester, link);
+        if (requester->id.incarnation != id.incarnation ||
+            requester->id.txn_number != id.txn_number)
             continue;
         struct verdict verdict = verdict_of(shard, id);
         if (verdict.must_wait) return;
-        struct message request = {.header = asker->header};
-        if (asker->kind == MESSAGE_INQUIRE)
+        struct message request = {.header = requester->header};
+        if (requester->kind == MESSAGE_INQUIRE)
             request.inquire = (struct inquire){.incarnation = id.incarnation,
                                                .txn_number = id.txn_number,
-                                               .asking_shard = asker->asking_shard};
+                                               .requesting_shard = requester->requesting_shard};
         else
-            request.ask_outcome =
-                (struct ask_outcome){.incarnation = id.incarnation, .txn_number = id.txn_number};
+            request.query_outcome =
+                (struct query_outcome){.incarnation = id.incarnation, .txn_number = id.txn_number};
         verdict_send(shard, &request, &verdict, out);
         list_remove(link);
-        pool_give(&coordinator->askers, asker);
+        pool_give(&orphan_resolver->requesters, requester);
     }
 }
 
-void coordinator_on_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out) {
-    struct tombstone *tombstone = CONTAINER_OF(waiter, struct tombstone, waiter);
-    CHECK(waiter->kind == WAITER_TOMBSTONE);
-    struct writer_id id = tombstone->id;
-    list_remove(&tombstone->link);
-    pool_give(&shard->coordinator->tombstones, tombstone);
-    askers_answer(shard, id, out);
+void orphan_resolver_on_confirmed(struct shard *shard, struct log_waiter *waiter,
+                                  struct effects *out) {
+    struct abort_marker *abort_marker = CONTAINER_OF(waiter, struct abort_marker, waiter);
+    CHECK(waiter->kind == WAITER_ABORT_MARKER);
+    struct writer_id id = abort_marker->id;
+    list_remove(&abort_marker->link);
+    pool_give(&shard->orphan_resolver->abort_markers, abort_marker);
+    requesters_answer(shard, id, out);
 }
 
-void coordinator_on_prepared(struct shard *shard, const struct transaction *txn,
-                             struct effects *out) {
+void orphan_resolver_on_prepared(struct shard *shard, const struct shard_txn *txn,
+                                 struct effects *out) {
     CHECK(txn->machine.state == TXN_PREPARED);
-    askers_answer(shard, txn->id, out);
+    requesters_answer(shard, txn->id, out);
 }
 
-void coordinator_on_outcome(struct shard *shard, struct writer_id id, struct effects *out) {
-    if (list_is_empty(&shard->coordinator->waiting)) return;
-    askers_answer(shard, id, out);
+void orphan_resolver_on_outcome(struct shard *shard, struct writer_id id, struct effects *out) {
+    if (list_is_empty(&shard->orphan_resolver->waiting)) return;
+    requesters_answer(shard, id, out);
 }
 
 /* ---- looking in ---- */
 
 /* Bit n: shard n owes an answer about it. */
-static void orphan_note_silent(const struct transaction *txn, uint64_t *silent) {
+static void orphan_note_silent(const struct shard_txn *txn, uint64_t *silent) {
     const struct orphan *orphan = txn->orphan;
     if (orphan == NULL || orphan->shard_count == 0) {
         silent[txn->first_shard / 64] |= BIT(txn->first_shard % 64);
@@ -500,13 +508,13 @@ static void orphan_note_silent(const struct transaction *txn, uint64_t *silent) 
             silent[orphan->shards[i].shard / 64] |= BIT(orphan->shards[i].shard % 64);
 }
 
-void coordinator_describe(const struct shard *shard, struct buffer *json) {
+void orphan_resolver_describe(const struct shard *shard, struct buffer *json) {
     uint64_t silent[(UINT16_MAX + 1) / 64] = {0};
     uint32_t count = 0;
     LIST_EACH(link, &shard->participants->transactions) {
-        const struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
+        const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         bool is_old = txn->machine.state == TXN_PREPARED && shard->role.state >= SHARD_FENCING &&
-                      orphan_age_us(shard, txn) >= COORDINATOR_AWAY_US &&
+                      orphan_age_us(shard, txn) >= ORPHAN_RESOLVER_AWAY_US &&
                       !transaction_is_branch(txn); /* it waits for its manager */
         if (!is_old) continue;
         orphan_note_silent(txn, silent);

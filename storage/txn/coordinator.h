@@ -19,40 +19,42 @@
 
 #include "storage/txn/participant.h"
 
-#define COORDINATOR_ASK_US    5000   /* T8 */
-#define COORDINATOR_ORPHAN_US 200000 /* X4 */
-#define COORDINATOR_RETRY_US  50000
-#define COORDINATOR_REST_US   1000000 /* the longest time between two questions */
-#define COORDINATOR_AWAY_US   1000000 /* who has not answered for so long is away */
+#define ORPHAN_RESOLVER_ASK_US    5000   /* T8 */
+#define ORPHAN_RESOLVER_ORPHAN_US 200000 /* X4 */
+#define ORPHAN_RESOLVER_RETRY_US  50000
+#define ORPHAN_RESOLVER_REST_US   1000000 /* the longest time between two questions */
+#define ORPHAN_RESOLVER_AWAY_US   1000000 /* who has not answered for so long is away */
 
-struct coordinator;
+struct orphan_resolver;
 
-struct coordinator *coordinator_open(struct shard *shard);
-void coordinator_close(struct coordinator *coordinator);
+struct orphan_resolver *orphan_resolver_open(struct shard *shard);
+void orphan_resolver_close(struct orphan_resolver *orphan_resolver);
 /* Begins to finish it, or asks again. */
-void coordinator_finish(struct shard *shard, struct transaction *txn, struct effects *out);
+void orphan_resolver_finish(struct shard *shard, struct shard_txn *txn, struct effects *out);
 /* The manager of a branch has: this shard is its first one (X13). timestamp 0: an abort. */
-void coordinator_decide(struct shard *shard, struct transaction *txn, uint64_t timestamp,
-                        struct effects *out);
-/* Tells the other participants of a branch its outcome, once that is confirmed here (BRANCH-4). */
-void coordinator_announce(struct shard *shard, const struct transaction *txn, struct effects *out);
-void coordinator_on_inquire(struct shard *shard, const struct message *message,
+void orphan_resolver_decide(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
                             struct effects *out);
-void coordinator_on_inquired(struct shard *shard, const struct message *message,
-                             struct effects *out);
-void coordinator_on_ask_outcome(struct shard *shard, const struct message *message,
+/* Tells the other participants of a branch its outcome, once that is confirmed here (BRANCH-4). */
+void orphan_resolver_announce(struct shard *shard, const struct shard_txn *txn,
+                              struct effects *out);
+void orphan_resolver_on_inquire(struct shard *shard, const struct message *message,
                                 struct effects *out);
+void orphan_resolver_on_inquired(struct shard *shard, const struct message *message,
+                                 struct effects *out);
+void coordinator_on_query_outcome(struct shard *shard, const struct message *message,
+                                  struct effects *out);
 /* A tombstone is confirmed. */
-void coordinator_on_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out);
+void orphan_resolver_on_confirmed(struct shard *shard, struct log_waiter *waiter,
+                                  struct effects *out);
 /* A transaction became prepared, or its outcome is confirmed: askers that waited are answered. */
-void coordinator_on_prepared(struct shard *shard, const struct transaction *txn,
-                             struct effects *out);
-void coordinator_on_outcome(struct shard *shard, struct writer_id id, struct effects *out);
+void orphan_resolver_on_prepared(struct shard *shard, const struct shard_txn *txn,
+                                 struct effects *out);
+void orphan_resolver_on_outcome(struct shard *shard, struct writer_id id, struct effects *out);
 /* How many transactions have waited long for their outcome, and which shards have not told: members
  * of a JSON object. */
-void coordinator_describe(const struct shard *shard, struct buffer *json);
+void orphan_resolver_describe(const struct shard *shard, struct buffer *json);
 /* The transaction is over here: forget what was asked about it. */
-void coordinator_forget(struct shard *shard, struct transaction *txn);
-void coordinator_step_down(struct shard *shard);
+void orphan_resolver_forget(struct shard *shard, struct shard_txn *txn);
+void orphan_resolver_step_down(struct shard *shard);
 
 #endif

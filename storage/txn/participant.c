@@ -20,7 +20,7 @@
 
 /* ---- requests of a transaction ---- */
 
-static void txn_note_statement(struct transaction *txn, const struct txn_request *request) {
+static void txn_note_statement(struct shard_txn *txn, const struct txn_request *request) {
     CHECK(txn->statement_count <= txn->statement_capacity);
     if (txn->statement_count > 0 &&
         txn->statements[txn->statement_count - 1].statement_number >= request->statement_number)
@@ -32,7 +32,7 @@ static void txn_note_statement(struct transaction *txn, const struct txn_request
 }
 
 /* The index of the first noted statement with this number or a higher one. */
-static uint32_t txn_statement_search(const struct transaction *txn, uint32_t statement_number) {
+static uint32_t txn_statement_search(const struct shard_txn *txn, uint32_t statement_number) {
     uint32_t low = 0, high = txn->statement_count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
@@ -44,7 +44,7 @@ static uint32_t txn_statement_search(const struct transaction *txn, uint32_t sta
     return low;
 }
 
-uint32_t txn_statement_first(const struct transaction *txn, uint32_t statement_number) {
+uint32_t txn_statement_first(const struct shard_txn *txn, uint32_t statement_number) {
     uint32_t index = txn_statement_search(txn, statement_number);
     return index < txn->statement_count ? txn->statements[index].first_request : UINT32_MAX;
 }
@@ -52,7 +52,7 @@ uint32_t txn_statement_first(const struct transaction *txn, uint32_t statement_n
 static enum status txn_begin(struct run *run, struct writer_id id) {
     CHECK(run->txn == NULL);
     struct shard *shard = run->shard;
-    struct transaction *txn = txn_new(shard, id);
+    struct shard_txn *txn = txn_new(shard, id);
     if (txn == NULL) return STATUS_BUSY;
     if (txn_give_slot(shard, txn) != STATUS_OK) {
         txn_free(shard, txn);
@@ -108,7 +108,7 @@ enum status txn_enter(struct run *run, const struct txn_request *request) {
     return STATUS_OK;
 }
 
-void txn_undo_request(struct shard *shard, struct transaction *txn, uint32_t request_number) {
+void txn_undo_request(struct shard *shard, struct shard_txn *txn, uint32_t request_number) {
     CHECK(txn->machine.state == TXN_ACTIVE);
     while (!txn_undo_writes(shard, txn, request_number, STEP_ROWS_MAX)) {}
 }
@@ -140,7 +140,7 @@ static uint64_t txn_lock_ending_us(const struct shard *shard, const struct lock_
     uint64_t wait_us = request->deadline_us - request->now_us;
     if (count > LOCK_BLOCKERS_MAX) return 0;
     for (uint32_t i = 0; i < count; i++) {
-        const struct transaction *txn = shard->participants->by_slot[owners[i]];
+        const struct shard_txn *txn = shard->participants->by_slot[owners[i]];
         if (txn == NULL || txn->machine.state < TXN_COMMITTING) return 0;
         if (txn->machine.state == TXN_PREPARED && transaction_is_branch(txn)) return 0;
         if (txn->machine.state != TXN_STAMPING) wait_us = LOCK_ENDING_US;
@@ -211,7 +211,7 @@ enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
 static struct run_end unlock_confirm(struct run *run) {
     const struct unlock *unlock = &run->message->unlock;
     const struct writer_id id = {unlock->incarnation, unlock->txn_number};
-    const struct transaction *txn = participant_find(run->shard, id);
+    const struct shard_txn *txn = participant_find(run->shard, id);
     bool is_active = txn != NULL && txn->machine.state == TXN_ACTIVE;
     if (is_active && txn->suspended != NULL)
         return (struct run_end){RUN_WAIT_TRANSACTION, txn->slot};
@@ -254,7 +254,7 @@ void participant_answer_done(struct run *run, struct writer_id id, enum status s
     answer.done = (struct done){
         .status = (uint8_t)status, .txn_number = id.txn_number, .timestamp = timestamp};
     answer.header.shown = MAX(answer.header.shown, timestamp);
-    proof_answer(run->shard, &answer, ANSWER_NOW, run->out);
+    leader_check_answer(run->shard, &answer, ANSWER_NOW, run->out);
 }
 
 /* ---- rolling back a statement ---- */
@@ -274,7 +274,7 @@ static uint32_t message_request_number(const struct message *message) {
 }
 
 /* Counts the requests that have arrived without a gap, including those that have not run yet. */
-static uint32_t txn_arrived_count(const struct transaction *txn) {
+static uint32_t txn_arrived_count(const struct shard_txn *txn) {
     uint32_t count = txn->request_count;
     if (txn->suspended == NULL) return count;
     count += message_request_number(txn->suspended->message) == count + 1;
@@ -296,7 +296,7 @@ static bool request_survives_roll_back(const struct request *request) {
 /* A ROLL_BACK is sent when its statement is over, so a locking or writing request that still waits
  * belongs to a killed statement. */
 static void roll_back_end_waits(struct run *run) {
-    struct transaction *txn = run->txn;
+    struct shard_txn *txn = run->txn;
     struct request_queue *requests = &run->shard->participants->requests;
     if (!request_survives_roll_back(txn->suspended))
         txn_refuse_suspended(run->shard, txn, STATUS_CANCELLED, run->out);
@@ -312,7 +312,7 @@ static void roll_back_end_waits(struct run *run) {
 /* Counts the request (X2) and adds its statements to the undo (PARTICIPANT-5). */
 static enum status roll_back_enter(struct run *run) {
     const struct roll_back *roll_back = &run->message->roll_back;
-    struct transaction *txn = run->txn;
+    struct shard_txn *txn = run->txn;
     if (roll_back->request_number != txn_arrived_count(txn) + 1) return STATUS_WRONG_ORDER;
     if (txn->suspended != NULL) roll_back_end_waits(run);
     txn->request_count = roll_back->request_number;
@@ -324,7 +324,7 @@ static enum status roll_back_enter(struct run *run) {
 }
 
 /* Undoes as many writes as the step has work left for. Returns true when the undo is complete. */
-static bool roll_back_some(struct shard *shard, struct transaction *txn) {
+static bool roll_back_some(struct shard *shard, struct shard_txn *txn) {
     if (txn->undo_from == 0) return true;
     uint32_t *left = &shard->participants->work_left;
     const struct writer_slot *writer = writer_at(shard->writers, txn->slot);
@@ -340,7 +340,7 @@ static struct run_end on_roll_back(struct run *run) {
     CHECK(run->txn == NULL);
     const struct roll_back *roll_back = &run->message->roll_back;
     struct writer_id id = {roll_back->incarnation, roll_back->txn_number};
-    struct transaction *txn = run->txn = participant_find(run->shard, id);
+    struct shard_txn *txn = run->txn = participant_find(run->shard, id);
     enum status status = STATUS_OK;
     if (txn == NULL)
         status = STATUS_ABORTED;
@@ -377,7 +377,7 @@ static struct run_end run_dispatch(struct run *run) {
 
 /* Ends the victims of the cycles that the transaction's new wait has closed in this shard (LOCK-4).
  * If there are more than a few, the detector in the system shard finds the others. */
-static void txn_break_deadlocks(struct shard *shard, const struct transaction *txn,
+static void txn_break_deadlocks(struct shard *shard, const struct shard_txn *txn,
                                 struct effects *out) {
     uint32_t slot = txn->slot; /* `txn` is freed if it is the victim */
     struct lock_waiting wait;
@@ -403,7 +403,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
         run->txn->suspended = request;
         request->writer_slot = run->txn->slot;
     }
-    struct transaction *other;
+    struct shard_txn *other;
     switch (end->result) {
     case RUN_WAIT_LOCK:
         request->wait = REQUEST_LOCK;
@@ -418,7 +418,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
                            run->shard->store->now_us + run_patience_us(run->message));
         if (other->machine.state == TXN_PREPARED)
             participant_finish_by(run->shard, other,
-                                  run->shard->store->now_us + COORDINATOR_ASK_US);
+                                  run->shard->store->now_us + ORPHAN_RESOLVER_ASK_US);
         return;
     case RUN_WAIT_TRANSACTION:
         other = participants->by_slot[end->waits_for];
@@ -438,11 +438,11 @@ static void run_suspend(struct run *run, const struct run_end *end) {
 }
 
 /* The transaction that the request is one of, if it is open still. */
-static struct transaction *request_transaction(const struct shard *shard, uint32_t slot) {
+static struct shard_txn *request_transaction(const struct shard *shard, uint32_t slot) {
     return slot == WRITER_NONE ? NULL : shard->participants->by_slot[slot];
 }
 
-void txn_run_queued(struct shard *shard, struct transaction *txn) {
+void txn_run_queued(struct shard *shard, struct shard_txn *txn) {
     struct list_link *link = list_first(&txn->queued);
     if (txn->suspended != NULL || link == NULL) return;
     struct request *request = CONTAINER_OF(link, struct request, link);
@@ -456,7 +456,7 @@ static void run_request(struct shard *shard, const struct message *message, stru
     struct run run = {.shard = shard, .message = message, .request = request, .out = out};
     uint32_t slot = request == NULL ? WRITER_NONE : request->writer_slot;
     if (request != NULL && slot == WRITER_NONE) slot = request->queued_slot;
-    struct transaction *txn = request_transaction(shard, slot);
+    struct shard_txn *txn = request_transaction(shard, slot);
     if (txn != NULL && txn->suspended == request) txn->suspended = NULL;
     struct run_end end = run_dispatch(&run);
     if (end.result != RUN_DONE)
@@ -488,7 +488,7 @@ void participant_rest(struct shard *shard) {
 static void participant_take_grants(struct shard *shard) {
     struct lock_ended grant;
     while (lock_grant_next(shard->locks, &grant)) {
-        struct transaction *txn = shard->participants->by_slot[grant.owner];
+        struct shard_txn *txn = shard->participants->by_slot[grant.owner];
         if (txn == NULL || txn->suspended == NULL || txn->suspended->wait != REQUEST_LOCK) continue;
         request_make_ready(&shard->participants->requests, txn->suspended);
     }
@@ -501,8 +501,8 @@ static void run_stamping(struct shard *shard) {
     if (!list_is_empty(&participants->requests.ready))
         kept = participants->work_left - MIN(participants->work_left, txn_stamp_share(shard));
     while (participants->work_left > kept && !list_is_empty(&participants->stamping)) {
-        struct transaction *txn =
-            CONTAINER_OF(list_pop_first(&participants->stamping), struct transaction, work_link);
+        struct shard_txn *txn =
+            CONTAINER_OF(list_pop_first(&participants->stamping), struct shard_txn, work_link);
         if (!txn_stamp(shard, txn, participants->work_left - kept))
             list_push_last(&participants->stamping, &txn->work_link);
     }

@@ -60,10 +60,10 @@ struct awaited_lock {
     uint32_t request_number; /* 0: there is none that may be given back */
     bool is_for_ending;      /* its holders were ending, so their clients have seen no conflict */
 };
-struct transaction {
+struct shard_txn {
     struct machine machine; /* enum transaction_state */
     struct list_link link;  /* in participants->transactions, by age */
-    struct transaction *next_hash;
+    struct shard_txn *next_hash;
     struct writer_id id; /* number 0: autocommit in one request, found by nobody */
     uint32_t slot;       /* writer and lock owner; WRITER_NONE: only its record is here */
     uint16_t daemon_node;
@@ -96,12 +96,12 @@ struct transaction {
     uint64_t gate_since_us; /* since when its request waits for gates, one after the other */
     uint64_t lookup_lock_count; /* locks that its shared look-ups of primary keys have taken */
     struct awaited_lock awaited;
-    struct request *suspended;       /* PARTICIPANT-2: waits, or is ready */
-    struct list queued;              /* PARTICIPANT-2: requests behind it */
-    struct list waiters;             /* requests of others that wait for its outcome */
-    struct list_link work_link;      /* FLOOR: floor_*, log_room; STAMPING: stamping */
-    struct proof_waiter proof;       /* PROVING */
-    struct deadline finish_deadline; /* PREPARED: when the coordinator asks (X4, T8) */
+    struct request *suspended;               /* PARTICIPANT-2: waits, or is ready */
+    struct list queued;                      /* PARTICIPANT-2: requests behind it */
+    struct list waiters;                     /* requests of others that wait for its outcome */
+    struct list_link work_link;              /* FLOOR: floor_*, log_room; STAMPING: stamping */
+    struct leader_check_waiter leader_check; /* PROVING */
+    struct deadline finish_deadline;         /* PREPARED: when the coordinator asks (X4, T8) */
     uint64_t prepared_us;
     struct slice branch; /* PREPARED: the name of the branch that it is; in its arena. Or empty */
     struct slice branch_owner; /* the account that prepared the branch; in its arena */
@@ -129,7 +129,7 @@ struct wait_report {
 struct participants {
     struct pool pool;
     struct map by_hash; /* hash of id -> chain */
-    struct transaction **by_slot;
+    struct shard_txn **by_slot;
     uint32_t slot_count_max; /* the writer slots grow up to this */
     struct list transactions;
     struct list floor_asked, floor_next; /* wait for a fresh C: asked for, to be asked for */
@@ -153,7 +153,7 @@ struct participants {
 struct participants *participants_open(struct shard *shard, uint32_t transaction_count_max);
 void participants_close(struct participants *participants);
 
-struct transaction *participant_find(const struct shard *shard, struct writer_id id);
+struct shard_txn *participant_find(const struct shard *shard, struct writer_id id);
 
 /* READ, WRITE, CHANGE, ROLL_BACK, COMMIT, PREPARE, COMPLETE, ABORT: admitted ones. */
 void participant_on_request(struct shard *shard, const struct message *message,
@@ -175,16 +175,16 @@ void participant_log_waiting(struct shard *shard, struct effects *out);
 /* A confirm round ended: for transactions that wrote nowhere, too (X6). */
 void participant_on_round(struct shard *shard, struct effects *out);
 /* The outcome of a prepared transaction is known (X3, X4): timestamp 0 is an abort. */
-void participant_complete(struct shard *shard, struct transaction *txn, uint64_t timestamp,
+void participant_complete(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
                           struct effects *out);
 /* Ends an unprepared one by decision of this shard (X10): waiting requests get `status`. */
-void participant_end(struct shard *shard, struct transaction *txn, enum status status,
+void participant_end(struct shard *shard, struct shard_txn *txn, enum status status,
                      struct effects *out);
 /* An undecided prepare as a replica keeps it: its record, no slot. BUSY: too many. */
 MUST_USE enum status participant_apply_prepare(struct shard *shard, const struct record *record,
                                                struct slice bytes);
 /* Its outcome came by the log: the rows get it, or not. */
-MUST_USE enum status participant_apply_complete(struct shard *shard, struct transaction *txn,
+MUST_USE enum status participant_apply_complete(struct shard *shard, struct shard_txn *txn,
                                                 uint64_t timestamp, uint64_t position);
 /* Undecided prepares whose records are applied (D4), `count_out` of them, in `arena`. */
 struct writer_id *participant_prepared(const struct shard *shard, struct arena *arena,
@@ -193,7 +193,8 @@ struct writer_id *participant_prepared(const struct shard *shard, struct arena *
 void participant_item(const struct shard *shard, struct writer_id id, struct buffer *items);
 /* Its daemon has ended what the mark passes: what is open of it here was begun by a request that
  * came late. */
-void participant_on_mark(struct shard *shard, const struct mark *mark, struct effects *out);
+void participant_on_low_watermark(struct shard *shard, const struct low_watermark *low_watermark,
+                                  struct effects *out);
 /* The connection of a SQL daemon is closed, or its incarnation ended: unprepared ones go (X10). */
 void participant_on_daemon_gone(struct shard *shard, uint32_t incarnation, struct effects *out);
 /* Whether one of a daemon that is gone has left since the last call: its incarnation may be over
@@ -220,6 +221,6 @@ void participant_on_deadline(struct shard *shard, struct effects *out);
 /* The turn's end: asks for a fresh C for those that wait for one (T4). */
 void participant_turn_end(struct shard *shard, struct effects *out);
 /* Asks the coordinator to look at it no later than then. */
-void participant_finish_by(struct shard *shard, struct transaction *txn, uint64_t at_us);
+void participant_finish_by(struct shard *shard, struct shard_txn *txn, uint64_t at_us);
 
 #endif

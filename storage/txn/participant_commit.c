@@ -64,7 +64,7 @@ static enum status part_ops_add(struct part_ops *part, const struct record_op *o
 }
 
 /* What it wrote and no part holds yet. */
-static enum status txn_add_writes(struct shard *shard, struct transaction *txn,
+static enum status txn_add_writes(struct shard *shard, struct shard_txn *txn,
                                   struct part_ops *part) {
     struct fragment_written_cursor cursor = txn->logged;
     struct fragment_written written;
@@ -83,7 +83,7 @@ static enum status txn_add_writes(struct shard *shard, struct transaction *txn,
 }
 
 /* PARTICIPANT-COMMIT-4: behind all writes. */
-static enum status txn_add_locks(struct shard *shard, struct transaction *txn,
+static enum status txn_add_locks(struct shard *shard, struct shard_txn *txn,
                                  struct part_ops *part) {
     CHECK(txn->is_for_prepare);
     uint32_t cursor = txn->locks_logged, looked = 0;
@@ -107,7 +107,7 @@ static enum status txn_add_locks(struct shard *shard, struct transaction *txn,
 }
 
 /* The same of the ranges that it has locked (X12). */
-static enum status txn_add_ranges(struct shard *shard, struct transaction *txn,
+static enum status txn_add_ranges(struct shard *shard, struct shard_txn *txn,
                                   struct part_ops *part) {
     CHECK(txn->is_for_prepare);
     uint32_t cursor = txn->ranges_logged;
@@ -132,7 +132,7 @@ static enum status txn_add_ranges(struct shard *shard, struct transaction *txn,
 }
 
 /* END: there is more; TOO_LARGE: a row is longer than a record may be. */
-static enum status txn_ops(struct shard *shard, struct transaction *txn, struct part_ops *part) {
+static enum status txn_ops(struct shard *shard, struct shard_txn *txn, struct part_ops *part) {
     CHECK(txn->slot != WRITER_NONE);
     enum status status = txn_add_writes(shard, txn, part);
     if (status != STATUS_OK || !txn->is_for_prepare) return status;
@@ -141,7 +141,7 @@ static enum status txn_ops(struct shard *shard, struct transaction *txn, struct 
 }
 
 /* PARTICIPANT-COMMIT-2 */
-static void txn_append_part(struct shard *shard, struct transaction *txn, struct record_part part,
+static void txn_append_part(struct shard *shard, struct shard_txn *txn, struct record_part part,
                             struct effects *out) {
     part.first_position = txn->chain_first;
     struct record record = {.kind = RECORD_PART, .part = part};
@@ -149,20 +149,20 @@ static void txn_append_part(struct shard *shard, struct transaction *txn, struct
     if (txn->chain_first == 0) txn->chain_first = txn->position;
 }
 
-void txn_void_chain(struct shard *shard, struct transaction *txn, struct effects *out) {
+void txn_void_chain(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(shard_leads(shard) && txn->chain_first != 0);
     txn_append_part(shard, txn, (struct record_part){.state = PART_VOID}, out);
     txn->chain_first = 0;
 }
 
-uint64_t txn_draw_timestamp(struct shard *shard, const struct transaction *txn) {
+uint64_t txn_draw_timestamp(struct shard *shard, const struct shard_txn *txn) {
     uint64_t timestamp = MAX(MAX(shard->times.snapshot_max + 1, shard->times.decided_max),
                              MAX(txn->floor, (uint64_t)1));
     return MIN(timestamp, TIMESTAMP_MAX); /* only a damaged message gets this far (CLOCK-2) */
 }
 
-static enum log_waiter_kind txn_append(struct shard *shard, struct transaction *txn,
-                                       struct slice ops, uint32_t op_count, struct effects *out) {
+static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *txn, struct slice ops,
+                                       uint32_t op_count, struct effects *out) {
     CHECK(writer_at(shard->writers, txn->slot)->state == WRITER_PREPARED);
     if (txn->is_for_prepare && transaction_is_branch(txn)) { /* BRANCH-2 */
         ops = branch_ops(txn, ops, out->arena);
@@ -199,20 +199,20 @@ static enum log_waiter_kind txn_append(struct shard *shard, struct transaction *
 }
 
 /* PARTICIPANT-COMMIT-1 */
-static void txn_wait_for_room(struct shard *shard, struct transaction *txn) {
+static void txn_wait_for_room(struct shard *shard, struct shard_txn *txn) {
     if (txn->machine.state == TXN_ACTIVE) machine_move(&txn->machine, TXN_FLOOR);
     CHECK(!list_holds(&txn->work_link));
     list_push_last(&shard->participants->log_room, &txn->work_link);
 }
 
 /* PARTICIPANT-COMMIT-5. Its own last part counts, so others' records never starve it. */
-static bool txn_is_ahead(const struct shard *shard, const struct transaction *txn) {
+static bool txn_is_ahead(const struct shard *shard, const struct shard_txn *txn) {
     return txn->chain_first != 0 && txn->position > shard->log.confirmed &&
            shard->log.tail.bytes > AHEAD_BYTES_MAX;
 }
 
 /* The floor is there: timestamp and record. */
-static void txn_log(struct shard *shard, struct transaction *txn, struct effects *out) {
+static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->slot != WRITER_NONE && txn->suspended == NULL);
     if (shard->log.fed < shard->log.appended || txn_is_ahead(shard, txn)) {
         txn_wait_for_room(shard, txn);
@@ -249,8 +249,7 @@ void participant_log_waiting(struct shard *shard, struct effects *out) {
     struct list *waiting = &shard->participants->log_room;
     const struct list_link *last = list_last(waiting), *link = NULL;
     while (link != last && shard->log.fed == shard->log.appended) {
-        struct transaction *txn =
-            CONTAINER_OF(list_pop_first(waiting), struct transaction, work_link);
+        struct shard_txn *txn = CONTAINER_OF(list_pop_first(waiting), struct shard_txn, work_link);
         CHECK(txn->machine.state == TXN_FLOOR);
         link = &txn->work_link;
         txn_log(shard, txn, out);
@@ -259,7 +258,7 @@ void participant_log_waiting(struct shard *shard, struct effects *out) {
 
 /* One participant's floor is enough, because the commit is at the maximum (T3). The system shard
  * has the counter at hand, so the first shard fetches it only if that shard takes no part. */
-static bool txn_must_fetch_floor(const struct shard *shard, const struct transaction *txn) {
+static bool txn_must_fetch_floor(const struct shard *shard, const struct shard_txn *txn) {
     if (!txn->is_for_prepare) return true;
     struct slice shards = txn->participant_list;
     bool has_system = shards.size > 0 && load_le16(shards.data) == SHARD_SYSTEM; /* they rise */
@@ -267,7 +266,7 @@ static bool txn_must_fetch_floor(const struct shard *shard, const struct transac
 }
 
 /* Logs a commit or prepare with a value of the counter that is read after it was asked for (T4). */
-static void txn_log_with_floor(struct shard *shard, struct transaction *txn, struct effects *out) {
+static void txn_log_with_floor(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_ACTIVE);
     txn->floor = txn->reply.shown;
     bool is_skipped = store_has_fault(shard->store, FAULT_OLD_FLOOR);
@@ -289,7 +288,7 @@ void participant_on_floor(struct shard *shard, const struct message *message, st
     if (message->header.request_id != participants->floor_ask_id) return;
     participants->floor_asked_us = 0;
     LIST_EACH(link, &participants->floor_asked) {
-        struct transaction *txn = CONTAINER_OF(link, struct transaction, work_link);
+        struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, work_link);
         CHECK(txn->machine.state == TXN_FLOOR);
         list_remove(&txn->work_link);
         txn->floor = MAX(txn->floor, message->fenced.counter);
@@ -300,7 +299,7 @@ void participant_on_floor(struct shard *shard, const struct message *message, st
 
 /* ---- requests ---- */
 
-static void txn_on_proven(struct shard *shard, struct transaction *txn, struct effects *out) {
+static void txn_on_proven(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_PROVING);
     txn_reply(shard, txn, STATUS_OK, out);
     txn_note_outcome(shard, txn, OUTCOME_KIND_ENDED, 0);
@@ -309,23 +308,23 @@ static void txn_on_proven(struct shard *shard, struct transaction *txn, struct e
 }
 
 /* Wrote nowhere in this shard and in no other: that term and locks hold needs proof (X6). */
-static void txn_prove(struct shard *shard, struct transaction *txn, struct effects *out) {
+static void txn_prove(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(writer_at(shard->writers, txn->slot)->write_count == 0);
     machine_move(&txn->machine, TXN_PROVING);
-    if (proof_is_trivial(shard))
+    if (leader_check_is_trivial(shard))
         txn_on_proven(shard, txn, out);
     else
-        proof_wait(shard, &txn->proof);
+        leader_check_wait(shard, &txn->leader_check);
 }
 
 void participant_on_round(struct shard *shard, struct effects *out) {
-    struct proof_waiter *waiter;
-    while ((waiter = proof_next_proven(shard)) != NULL)
-        txn_on_proven(shard, CONTAINER_OF(waiter, struct transaction, proof), out);
+    struct leader_check_waiter *waiter;
+    while ((waiter = leader_check_next_proven(shard)) != NULL)
+        txn_on_proven(shard, CONTAINER_OF(waiter, struct shard_txn, leader_check), out);
 }
 
 void participant_commit(struct run *run) {
-    struct transaction *txn = run->txn;
+    struct shard_txn *txn = run->txn;
     CHECK(txn->machine.state == TXN_ACTIVE);
     txn->reply = run->message->header;
     txn->is_for_prepare = false;
@@ -375,7 +374,7 @@ static void answer_prepared(struct run *run, enum status status, uint64_t timest
     answer.prepared =
         (struct prepared){(uint8_t)status, run->message->prepare.txn_number, timestamp};
     answer.header.shown = MAX(answer.header.shown, timestamp);
-    proof_answer(run->shard, &answer, ANSWER_NOW, run->out);
+    leader_check_answer(run->shard, &answer, ANSWER_NOW, run->out);
 }
 
 struct run_end participant_on_prepare(struct run *run) {
@@ -383,7 +382,7 @@ struct run_end participant_on_prepare(struct run *run) {
     const struct prepare *prepare = &run->message->prepare;
     struct writer_id id = {prepare->incarnation, prepare->txn_number};
     uint64_t timestamp;
-    struct transaction *txn = run->txn = participant_find(run->shard, id);
+    struct shard_txn *txn = run->txn = participant_find(run->shard, id);
     if (txn == NULL) {
         enum status status = txn_absent_status(run->shard, id, &timestamp);
         answer_prepared(run, status, timestamp);
@@ -413,7 +412,7 @@ struct run_end participant_on_prepare(struct run *run) {
     return run_done();
 }
 
-void participant_complete(struct shard *shard, struct transaction *txn, uint64_t timestamp,
+void participant_complete(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
                           struct effects *out) {
     CHECK(txn->machine.state == TXN_PREPARED);
     CHECK(timestamp == 0 || timestamp >= txn->timestamp); /* the maximum (T3) */
@@ -422,7 +421,7 @@ void participant_complete(struct shard *shard, struct transaction *txn, uint64_t
     replica_append(shard, &record, out);
     txn->timestamp = timestamp;
     deadline_disarm(&shard->participants->finish_deadlines, &txn->finish_deadline);
-    coordinator_forget(shard, txn);
+    orphan_resolver_forget(shard, txn);
     machine_move(&txn->machine, TXN_COMPLETING);
     shard_wait_for_log(shard, &txn->waiter, WAITER_COMPLETE);
 }
@@ -431,7 +430,7 @@ struct run_end participant_on_complete(struct run *run) {
     CHECK(run->txn == NULL);
     const struct complete *complete = &run->message->complete;
     struct writer_id id = {complete->incarnation, complete->txn_number};
-    struct transaction *txn = run->txn = participant_find(run->shard, id);
+    struct shard_txn *txn = run->txn = participant_find(run->shard, id);
     uint64_t timestamp;
     if (txn == NULL) {
         (void)txn_absent_status(run->shard, id, &timestamp);
@@ -461,7 +460,7 @@ struct run_end participant_on_complete(struct run *run) {
 
 /* ---- confirmed ---- */
 
-static void on_commit_confirmed(struct shard *shard, struct transaction *txn, struct effects *out) {
+static void on_commit_confirmed(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_COMMITTING && txn->timestamp > 0);
     uint64_t position = txn->waiter.position;
     times_raise_decided(&shard->times, txn->timestamp); /* PARTICIPANT-END-1 */
@@ -474,22 +473,20 @@ static void on_commit_confirmed(struct shard *shard, struct transaction *txn, st
     chain_free(chain_of(shard->chains, position));
     struct writer_id id = txn->id;
     txn_stamp_begin(shard, txn);
-    coordinator_on_outcome(shard, id, out);
+    orphan_resolver_on_outcome(shard, id, out);
 }
 
-static void on_prepare_confirmed(struct shard *shard, struct transaction *txn,
-                                 struct effects *out) {
+static void on_prepare_confirmed(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_PREPARING && txn->prepare_record.size > 0);
     machine_move(&txn->machine, TXN_PREPARED);
     txn->chain = chain_claim(shard->chains, txn->waiter.position);
     txn->prepared_us = shard->store->now_us;
     txn_reply(shard, txn, STATUS_OK, out);
-    participant_finish_by(shard, txn, txn->prepared_us + COORDINATOR_ORPHAN_US);
-    coordinator_on_prepared(shard, txn, out);
+    participant_finish_by(shard, txn, txn->prepared_us + ORPHAN_RESOLVER_ORPHAN_US);
+    orphan_resolver_on_prepared(shard, txn, out);
 }
 
-static void on_complete_confirmed(struct shard *shard, struct transaction *txn,
-                                  struct effects *out) {
+static void on_complete_confirmed(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_COMPLETING && txn->slot != WRITER_NONE);
     uint64_t position = txn->waiter.position;
     if (txn->timestamp != 0) {
@@ -504,20 +501,20 @@ static void on_complete_confirmed(struct shard *shard, struct transaction *txn,
                      txn->timestamp != 0 ? OUTCOME_KIND_COMMITTED : OUTCOME_KIND_ABORTED,
                      txn->timestamp);
     txn_reply(shard, txn, STATUS_OK, out);
-    if (branch_is_decided_here(shard, txn)) coordinator_announce(shard, txn, out);
+    if (branch_is_decided_here(shard, txn)) orphan_resolver_announce(shard, txn, out);
     struct writer_id id = txn->id;
     txn_stamp_begin(shard, txn);
-    coordinator_on_outcome(shard, id, out);
+    orphan_resolver_on_outcome(shard, id, out);
 }
 
 void participant_on_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out) {
-    struct transaction *txn = CONTAINER_OF(waiter, struct transaction, waiter);
+    struct shard_txn *txn = CONTAINER_OF(waiter, struct shard_txn, waiter);
     CHECK(!list_holds(&waiter->link));
     switch (waiter->kind) {
     case WAITER_COMMIT: on_commit_confirmed(shard, txn, out); return;
     case WAITER_PREPARE: on_prepare_confirmed(shard, txn, out); return;
     case WAITER_COMPLETE: on_complete_confirmed(shard, txn, out); return;
-    case WAITER_TOMBSTONE:
+    case WAITER_ABORT_MARKER:
     case WAITER_SCHEMA:
     case WAITER_TERM:
     case WAITER_COUNTER:

@@ -16,7 +16,7 @@
 #include "storage/txn/run.h"
 
 /* The answer that a transaction owes (reply). */
-void txn_reply(struct shard *shard, struct transaction *txn, enum status status,
+void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status,
                struct effects *out) {
     if (txn->reply_kind == 0) return;
     struct message request = {.header = txn->reply};
@@ -38,13 +38,13 @@ void txn_reply(struct shard *shard, struct transaction *txn, enum status status,
                                     .timestamp = txn->timestamp};
     }
     txn->reply_kind = 0;
-    proof_answer(shard, &answer, ANSWER_NOW, out);
+    leader_check_answer(shard, &answer, ANSWER_NOW, out);
 }
 
 /* ---- decided ---- */
 
 /* Everybody who waited for its outcome runs again; so do its own late requests, to be refused. */
-static void txn_wake_waiters(struct shard *shard, struct transaction *txn) {
+static void txn_wake_waiters(struct shard *shard, struct shard_txn *txn) {
     struct request_queue *requests = &shard->participants->requests;
     list_append(&txn->waiters, &txn->queued);
     LIST_EACH(link, &txn->waiters)
@@ -67,7 +67,7 @@ static bool txn_stamp_rows(struct shard *shard, uint32_t slot, uint32_t budget) 
     return is_done;
 }
 
-bool txn_stamp(struct shard *shard, struct transaction *txn, uint32_t budget) {
+bool txn_stamp(struct shard *shard, struct shard_txn *txn, uint32_t budget) {
     CHECK(txn->machine.state == TXN_STAMPING);
     if (txn->slot != WRITER_NONE) {
         if (!txn_stamp_rows(shard, txn->slot, budget)) return false;
@@ -79,7 +79,7 @@ bool txn_stamp(struct shard *shard, struct transaction *txn, uint32_t budget) {
     return true;
 }
 
-void txn_stamp_begin(struct shard *shard, struct transaction *txn) {
+void txn_stamp_begin(struct shard *shard, struct shard_txn *txn) {
     CHECK(txn->suspended == NULL);
     machine_move(&txn->machine, TXN_STAMPING);
     txn_wake_waiters(shard, txn);
@@ -88,7 +88,7 @@ void txn_stamp_begin(struct shard *shard, struct transaction *txn) {
     store_want_turn_end(shard->store);
 }
 
-void txn_note_outcome(struct shard *shard, const struct transaction *txn, enum outcome_kind kind,
+void txn_note_outcome(struct shard *shard, const struct shard_txn *txn, enum outcome_kind kind,
                       uint64_t timestamp) {
     CHECK(kind != OUTCOME_KIND_COMMITTED || timestamp > 0);
     if (txn->id.txn_number == 0 || outcome_is_over(&shard->outcomes, txn->id)) return;
@@ -103,7 +103,7 @@ void txn_note_outcome(struct shard *shard, const struct transaction *txn, enum o
         shard->store->stop_reason = "the table of outcomes is full";
 }
 
-void txn_refuse_suspended(struct shard *shard, struct transaction *txn, enum status status,
+void txn_refuse_suspended(struct shard *shard, struct shard_txn *txn, enum status status,
                           struct effects *out) {
     struct request *request = txn->suspended;
     txn->suspended = NULL;
@@ -112,7 +112,7 @@ void txn_refuse_suspended(struct shard *shard, struct transaction *txn, enum sta
     request_give(&shard->participants->requests, request);
 }
 
-static void txn_refuse_requests(struct shard *shard, struct transaction *txn, enum status status,
+static void txn_refuse_requests(struct shard *shard, struct shard_txn *txn, enum status status,
                                 struct effects *out) {
     struct request_queue *requests = &shard->participants->requests;
     if (txn->suspended != NULL) txn_refuse_suspended(shard, txn, status, out);
@@ -123,13 +123,13 @@ static void txn_refuse_requests(struct shard *shard, struct transaction *txn, en
     }
 }
 
-void participant_end(struct shard *shard, struct transaction *txn, enum status status,
+void participant_end(struct shard *shard, struct shard_txn *txn, enum status status,
                      struct effects *out) {
     CHECK(txn->machine.state == TXN_ACTIVE || txn->machine.state == TXN_FLOOR ||
           txn->machine.state == TXN_PROVING);
     txn_refuse_requests(shard, txn, status, out);
     if (list_holds(&txn->work_link)) list_remove(&txn->work_link);
-    if (list_holds(&txn->proof.link)) list_remove(&txn->proof.link);
+    if (list_holds(&txn->leader_check.link)) list_remove(&txn->leader_check.link);
     if (txn->reply_kind != 0) {
         struct message request = {.header = txn->reply};
         shard_refuse(shard, &request, status, out);
@@ -141,7 +141,7 @@ void participant_end(struct shard *shard, struct transaction *txn, enum status s
     bool is_asked_for = txn->chain_first != 0;
     if (is_asked_for) txn_void_chain(shard, txn, out);
     txn_stamp_begin(shard, txn);
-    if (is_asked_for) coordinator_on_outcome(shard, id, out);
+    if (is_asked_for) orphan_resolver_on_outcome(shard, id, out);
     store_want_turn_end(shard->store); /* whoever gets its locks runs then, if not before */
 }
 
@@ -155,7 +155,7 @@ void txn_drop_if_autocommit(struct run *run) {
 struct run_end participant_on_abort(struct run *run) {
     const struct abort *abort = &run->message->abort;
     struct writer_id id = {abort->incarnation, abort->txn_number};
-    struct transaction *txn = participant_find(run->shard, id);
+    struct shard_txn *txn = participant_find(run->shard, id);
     enum status status = STATUS_OK;
     if (id.incarnation == 0) {
         status = STATUS_INVALID; /* nobody's */

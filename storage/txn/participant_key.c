@@ -29,7 +29,7 @@ static void give_back_awaited(struct run *run, const struct txn_lock *lock) {
     awaited->request_number = 0;
 }
 
-void txn_choose_search_lock(struct run *run, const struct table *table,
+void txn_choose_search_lock(struct run *run, const struct shard_table *table,
                             const struct fragment_key *key, uint8_t read_flags,
                             struct txn_lock *lock_io) {
     /* Other reads look a key up in order to insert it, and must queue. */
@@ -44,17 +44,18 @@ void txn_choose_search_lock(struct run *run, const struct table *table,
 
 /* Whether a key that the transaction has locked holds a row. The transaction may have deleted it.
  * An earlier op of the same request may do so too, and is not applied yet. */
-static bool is_own_duplicate(const struct run *run, const struct table *table,
+static bool is_own_duplicate(const struct run *run, const struct shard_table *table,
                              const struct fragment_key *key) {
     struct version_view view = version_view_newest();
     struct version_read read;
     view.writer = run->txn->slot;
-    return !run->has_deletion &&
+    return !run->has_tombstone &&
            fragment_read(table->fragment, key, &view, &read) == VERSION_VISIBLE;
 }
 
-bool txn_lock_duplicate(struct run *run, const struct table *table, const struct fragment_key *key,
-                        const struct txn_lock *exclusive, enum lock_outcome *outcome_out) {
+bool txn_lock_duplicate(struct run *run, const struct shard_table *table,
+                        const struct fragment_key *key, const struct txn_lock *exclusive,
+                        enum lock_outcome *outcome_out) {
     if (fragment_key_is_vacant(table->fragment, key)) {
         give_back_awaited(run, exclusive);
         return false;
@@ -76,7 +77,7 @@ bool txn_lock_duplicate(struct run *run, const struct table *table, const struct
     return fragment_read(table->fragment, key, &newest, &read) == VERSION_VISIBLE;
 }
 
-bool txn_undo_writes(struct shard *shard, struct transaction *txn, uint32_t request_number,
+bool txn_undo_writes(struct shard *shard, struct shard_txn *txn, uint32_t request_number,
                      uint32_t budget) {
     bool is_done = false;
     const uint64_t work_end = fragments_search_work(shard->fragments) + budget;

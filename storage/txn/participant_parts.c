@@ -18,7 +18,7 @@ static_assert(STUB_ROW_BYTES_MAX + KEY_ENCODED_BYTES_MAX + 8 * KIB <= RECORD_BYT
               "a row that stays whole fits into a record");
 
 /* Empty unless the view has a stub of its own writer there. */
-static struct slice own_stub(const struct table *table, struct slice part_key,
+static struct slice own_stub(const struct shard_table *table, struct slice part_key,
                              const struct version_view *view) {
     const struct fragment_key key = fragment_key_of(stub_row_key(part_key));
     struct version_read read;
@@ -29,7 +29,7 @@ static struct slice own_stub(const struct table *table, struct slice part_key,
     return is_own && row_is_stub(row) ? row : SLICE_EMPTY;
 }
 
-enum status parts_admit(const struct run *run, const struct table *table,
+enum status parts_admit(const struct run *run, const struct shard_table *table,
                         const struct pack_op *op) {
     struct version_view view = version_view_newest();
     view.writer = run->txn->slot;
@@ -39,8 +39,8 @@ enum status parts_admit(const struct run *run, const struct table *table,
     return stub_has_part(&stub, op->key, op->row) ? STATUS_OK : STATUS_INVALID;
 }
 
-enum status parts_follow(struct run *run, struct table *table, const struct fragment_write *write,
-                         struct slice replaced) {
+enum status parts_follow(struct run *run, struct shard_table *table,
+                         const struct fragment_write *write, struct slice replaced) {
     const struct stub stub = stub_open(replaced);
     if (row_is_stub(write->row) && stub_open(write->row).tag == stub.tag) return STATUS_OK;
     uint32_t *left = &run->shard->participants->work_left;
@@ -60,7 +60,8 @@ enum status parts_follow(struct run *run, struct table *table, const struct frag
     return STATUS_OK;
 }
 
-void parts_view(const struct table *table, struct slice points, struct version_view *view_io) {
+void parts_view(const struct shard_table *table, struct slice points,
+                struct version_view *view_io) {
     struct reader reader = reader_of(points);
     struct slice key;
     if (unpack_point(&reader, &key) && own_stub(table, key, view_io).size > 0)

@@ -61,7 +61,7 @@ enum status position_scan_close_range(struct position_scan *scan, const struct p
 
 /* ---- writes ---- */
 
-void txn_leave_gate(struct shard *shard, struct transaction *txn) {
+void txn_leave_gate(struct shard *shard, struct shard_txn *txn) {
     enum status status =
         lock_release_one(shard->locks, (struct lock_name){0, txn->gate}, txn->slot);
     CHECK(status == STATUS_OK || status == STATUS_NOT_FOUND); /* its wait may have ended without */
@@ -71,7 +71,7 @@ void txn_leave_gate(struct shard *shard, struct transaction *txn) {
 /* One gate after the other, all within the time that a request waits for one lock. */
 static enum lock_outcome txn_wait_for_gate(struct run *run, struct lock_name gate,
                                            uint8_t wait_policy, uint32_t lock_wait_ms) {
-    struct transaction *txn = run->txn;
+    struct shard_txn *txn = run->txn;
     uint64_t now_us = run->shard->store->now_us;
     if (txn->gate_since_us == 0) txn->gate_since_us = now_us;
     uint64_t waited_ms = (now_us - txn->gate_since_us) / 1000;
@@ -120,7 +120,7 @@ enum lock_outcome txn_pass_ranges(struct run *run, const struct txn_arrival *arr
 /* ---- rows that a range covers (RANGE-LOCK-6) ---- */
 
 /* The row as it was last committed. Returns false if there is none. */
-static bool row_last_committed(const struct table *table, const struct fragment_key *key,
+static bool row_last_committed(const struct shard_table *table, const struct fragment_key *key,
                                struct slice *row_out) {
     const struct version_view view = version_view_snapshot(SNAPSHOT_DECIDED);
     struct version_read read;
@@ -129,7 +129,7 @@ static bool row_last_committed(const struct table *table, const struct fragment_
     return !row_is_part(*row_out);
 }
 
-bool txn_finds_row_covered(const struct run *run, uint32_t owner, const struct table *table,
+bool txn_finds_row_covered(const struct run *run, uint32_t owner, const struct shard_table *table,
                            const struct fragment_key *key, struct lock_name *gate_out) {
     const struct lock_table *locks = run->shard->locks;
     const struct table_definition *definition = fragment_schema_of(table->fragment)->definition;
@@ -149,7 +149,7 @@ bool txn_finds_row_covered(const struct run *run, uint32_t owner, const struct t
     return false;
 }
 
-enum lock_outcome txn_lock_row(struct run *run, const struct table *table,
+enum lock_outcome txn_lock_row(struct run *run, const struct shard_table *table,
                                const struct fragment_key *key, const struct txn_lock *lock) {
     const struct lock_table *locks = run->shard->locks;
     struct lock_name gate;

@@ -40,7 +40,7 @@ static void read_refuse(struct run *run, enum status status, uint32_t detail) {
     shard_answer_open(run->shard, run->message, MESSAGE_ROWS, &answer);
     answer.rows.status = (uint8_t)status;
     answer.rows.error_detail = detail;
-    proof_answer(run->shard, &answer, ANSWER_NOW, run->out);
+    leader_check_answer(run->shard, &answer, ANSWER_NOW, run->out);
 }
 
 /* PARTICIPANT-READ-4 */
@@ -59,7 +59,7 @@ static enum status read_check_snapshot(const struct shard *shard, uint64_t snaps
 static enum status read_view_own(const struct run *run, struct version_view *view_out) {
     const struct read *read = &run->message->read;
     struct writer_id id = {read->incarnation, read->txn_number};
-    const struct transaction *txn = participant_find(run->shard, id);
+    const struct shard_txn *txn = participant_find(run->shard, id);
     if (txn == NULL) return read->request_number == 0 ? STATUS_OK : STATUS_ABORTED;
     if (txn->machine.state != TXN_ACTIVE) return STATUS_WRONG_ORDER;
     view_out->writer = txn->slot;
@@ -99,7 +99,7 @@ static enum status read_view_plain(struct run *run, struct version_view *view_ou
 static struct version_view read_view_probe(const struct run *run) {
     const struct read *read = &run->message->read;
     const struct writer_id id = {read->incarnation, read->txn_number};
-    const struct transaction *txn = id.txn_number == 0 ? NULL : participant_find(run->shard, id);
+    const struct shard_txn *txn = id.txn_number == 0 ? NULL : participant_find(run->shard, id);
     struct version_view view = version_view_newest();
     if (txn == NULL || txn->machine.state != TXN_ACTIVE) return view;
     view.writer = txn->slot;
@@ -262,7 +262,7 @@ static enum status read_collected(struct position_scan *scan, struct read_answer
 }
 
 /* (PARTICIPANT-READ-2), (PARTICIPANT-READ-3) */
-static enum answer_proof read_proof(const struct run *run) {
+static enum answer_check read_leader_check(const struct run *run) {
     const struct read *read = &run->message->read;
     if (read->lock_mode != LOCK_NONE) return ANSWER_NOW; /* its commit proves it */
     if (read->flags & READ_AT_BACKUP) return ANSWER_NOW; /* its cover was proven */
@@ -296,7 +296,7 @@ static void read_give(struct run *run, struct position_scan *scan, struct read_a
                                 .row_count = rows->row_count,
                                 .rows = buffer_slice(&rows->rows)};
     if (more != ROWS_MORE_NONE) answer.rows.resume = position_scan_resume(scan);
-    proof_answer(run->shard, &answer, read_proof(run), run->out);
+    leader_check_answer(run->shard, &answer, read_leader_check(run), run->out);
 }
 
 /* Only the statement fails (X9). */

@@ -41,7 +41,7 @@ enum status participant_apply_prepare(struct shard *shard, const struct record *
         chain_free(chain_of(shard->chains, record->position));
         return STATUS_OK;
     }
-    struct transaction *txn = txn_new(shard, id);
+    struct shard_txn *txn = txn_new(shard, id);
     if (txn == NULL) return STATUS_BUSY;
     txn->timestamp = prepare->timestamp;
     txn->floor = prepare->floor;
@@ -58,12 +58,12 @@ enum status participant_apply_prepare(struct shard *shard, const struct record *
     return STATUS_OK;
 }
 
-static void prepare_record_of(const struct transaction *txn, struct record *record_out) {
+static void prepare_record_of(const struct shard_txn *txn, struct record *record_out) {
     enum status status = record_decode(txn->prepare_record, record_out);
     CHECK(status == STATUS_OK && record_out->kind == RECORD_PREPARE);
 }
 
-enum status participant_apply_complete(struct shard *shard, struct transaction *txn,
+enum status participant_apply_complete(struct shard *shard, struct shard_txn *txn,
                                        uint64_t timestamp, uint64_t position) {
     CHECK(txn->slot == WRITER_NONE && txn->machine.state == TXN_PREPARED);
     if (timestamp != 0) {
@@ -79,7 +79,7 @@ enum status participant_apply_complete(struct shard *shard, struct transaction *
     return STATUS_OK;
 }
 
-static bool txn_is_undecided(const struct transaction *txn) {
+static bool txn_is_undecided(const struct shard_txn *txn) {
     return txn->machine.state == TXN_PREPARED || txn->machine.state == TXN_COMPLETING;
 }
 
@@ -89,7 +89,7 @@ struct writer_id *participant_prepared(const struct shard *shard, struct arena *
         arena_array(arena, struct writer_id, shard->participants->pool.count + 1);
     *count_out = 0;
     LIST_EACH(link, &shard->participants->transactions) {
-        const struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
+        const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         if (txn_is_undecided(txn)) ids[(*count_out)++] = txn->id;
     }
     CHECK(*count_out <= shard->participants->pool.count);
@@ -97,7 +97,7 @@ struct writer_id *participant_prepared(const struct shard *shard, struct arena *
 }
 
 void participant_item(const struct shard *shard, struct writer_id id, struct buffer *items) {
-    const struct transaction *txn = participant_find(shard, id);
+    const struct shard_txn *txn = participant_find(shard, id);
     if (txn == NULL || !txn_is_undecided(txn)) return;
     CHECK(txn->prepare_record.size > 0);
     struct item item = {.kind = ITEM_PREPARED, .prepared = {txn->prepare_record}};
@@ -136,7 +136,7 @@ bool participant_has_left(const struct shard *shard) {
 }
 
 /* Takes the slot away (PARTICIPANT-REPLICA-1). */
-static void txn_drop_slot(struct shard *shard, struct transaction *txn) {
+static void txn_drop_slot(struct shard *shard, struct shard_txn *txn) {
     CHECK(!list_holds(&txn->waiter.link));
     if (txn->slot == WRITER_NONE) return;
     struct participants *participants = shard->participants;
@@ -153,13 +153,13 @@ static void txn_drop_slot(struct shard *shard, struct transaction *txn) {
     txn->restored_count = 0;
 }
 
-static void txn_step_down(struct shard *shard, struct transaction *txn) {
+static void txn_step_down(struct shard *shard, struct shard_txn *txn) {
     CHECK(list_is_empty(&txn->queued));
     if (list_holds(&txn->waiter.link)) list_remove(&txn->waiter.link);
     if (list_holds(&txn->work_link)) list_remove(&txn->work_link);
-    if (list_holds(&txn->proof.link)) list_remove(&txn->proof.link);
+    if (list_holds(&txn->leader_check.link)) list_remove(&txn->leader_check.link);
     deadline_disarm(&shard->participants->finish_deadlines, &txn->finish_deadline);
-    coordinator_forget(shard, txn);
+    orphan_resolver_forget(shard, txn);
     txn->suspended = NULL;
     txn->reply_kind = 0; /* the outcome is not known here: its daemon asks the new primary (X7) */
     txn->branch_state = BRANCH_OPEN;
@@ -183,7 +183,7 @@ void participant_step_down(struct shard *shard, struct effects *out) {
         request_give(&participants->requests, request);
     }
     LIST_EACH(link, &participants->transactions)
-    txn_step_down(shard, CONTAINER_OF(link, struct transaction, link));
+    txn_step_down(shard, CONTAINER_OF(link, struct shard_txn, link));
     participants->floor_asked_us = 0;
     participants->report.at_us = UINT64_MAX;
     outcome_forget_ended(&shard->outcomes);
@@ -192,7 +192,7 @@ void participant_step_down(struct shard *shard, struct effects *out) {
     CHECK(list_is_empty(&participants->stamping) && list_is_empty(&participants->floor_asked));
 }
 
-static enum status restore_lock(struct shard *shard, const struct transaction *txn,
+static enum status restore_lock(struct shard *shard, const struct shard_txn *txn,
                                 struct lock_name name, enum lock_mode mode) {
     struct lock_request lock = {.name = name,
                                 .owner = txn->slot,
@@ -209,7 +209,7 @@ static enum status restore_lock(struct shard *shard, const struct transaction *t
     UNREACHABLE();
 }
 
-static enum status restore_range(struct shard *shard, const struct transaction *txn,
+static enum status restore_range(struct shard *shard, const struct shard_txn *txn,
                                  const struct record_op *op) {
     const struct range_request range = {
         .place = {op->table_id, load_le32(op->key.data)},
@@ -223,7 +223,7 @@ static enum status restore_range(struct shard *shard, const struct transaction *
     return range_lock(shard->locks, &range);
 }
 
-static enum status restore_op(struct shard *shard, struct transaction *txn,
+static enum status restore_op(struct shard *shard, struct shard_txn *txn,
                               const struct record_op *op) {
     if (op->kind == RECORD_OP_BRANCH) return STATUS_OK; /* participant_apply_prepare */
     branch_note_locked(shard, txn, op->table_id);
@@ -233,7 +233,7 @@ static enum status restore_op(struct shard *shard, struct transaction *txn,
         return restore_lock(shard, txn, name,
                             op->kind == RECORD_OP_SHARE ? LOCK_SHARED : LOCK_EXCLUSIVE);
     }
-    struct table *table = schema_find(&shard->schema, op->table_id);
+    struct shard_table *table = schema_find(&shard->schema, op->table_id);
     if (table == NULL) return STATUS_OK; /* dropped at a later position of this log */
     txn_note_table(txn, table);
     struct fragment_key key = fragment_key_of(op->key);
@@ -251,7 +251,7 @@ static enum status restore_op(struct shard *shard, struct transaction *txn,
 }
 
 /* All or some; what is there already changes nothing when it comes again. */
-static enum status restore_ops(struct shard *shard, struct transaction *txn, struct slice packed) {
+static enum status restore_ops(struct shard *shard, struct shard_txn *txn, struct slice packed) {
     enum status status = STATUS_OK;
     struct reader ops = reader_of(packed);
     struct record_op op;
@@ -259,13 +259,13 @@ static enum status restore_ops(struct shard *shard, struct transaction *txn, str
     return status;
 }
 
-static bool txn_is_restored(const struct shard *shard, const struct transaction *txn) {
+static bool txn_is_restored(const struct shard *shard, const struct shard_txn *txn) {
     return txn->slot != WRITER_NONE &&
            writer_at(shard->writers, txn->slot)->state == WRITER_PREPARED;
 }
 
 /* The next part of its versions and locks, as the prepare had them (X6). */
-static enum status txn_restore_part(struct shard *shard, struct transaction *txn) {
+static enum status txn_restore_part(struct shard *shard, struct shard_txn *txn) {
     enum status status = txn->slot == WRITER_NONE ? txn_give_slot(shard, txn) : STATUS_OK;
     if (status != STATUS_OK) return status;
     if (txn->chain != NULL && txn->restored_count < txn->chain->part_count) {
@@ -286,7 +286,7 @@ enum status participant_take_over(struct shard *shard) {
     uint64_t touched_max = memory->touch_count + shard->store->step_rows;
     if (!leaving_work(shard)) return STATUS_END;
     LIST_EACH(link, &shard->participants->transactions) {
-        struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
+        struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         CHECK(txn->machine.state == TXN_PREPARED);
         while (!txn_is_restored(shard, txn)) {
             if (memory->touch_count > touched_max) return STATUS_END;
@@ -296,8 +296,7 @@ enum status participant_take_over(struct shard *shard) {
         }
     }
     LIST_EACH(link, &shard->participants->transactions)
-    participant_finish_by(shard, CONTAINER_OF(link, struct transaction, link),
-                          shard->store->now_us);
+    participant_finish_by(shard, CONTAINER_OF(link, struct shard_txn, link), shard->store->now_us);
     return STATUS_OK;
 }
 
@@ -305,7 +304,7 @@ void participant_forget(struct shard *shard) {
     CHECK(!shard_leads(shard));
     while (!leaving_work(shard)) {} /* who has time does it before, see shard_empty */
     LIST_EACH(link, &shard->participants->transactions) {
-        struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
+        struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         CHECK(txn->machine.state == TXN_PREPARED && txn->slot == WRITER_NONE);
         machine_move(&txn->machine, TXN_STAMPING);
         txn_free(shard, txn);
@@ -316,8 +315,7 @@ void participant_forget(struct shard *shard) {
 
 bool participant_has_daemon(const struct shard *shard, uint32_t incarnation) {
     LIST_EACH(link, &shard->participants->transactions) {
-        if (CONTAINER_OF(link, struct transaction, link)->id.incarnation == incarnation)
-            return true;
+        if (CONTAINER_OF(link, struct shard_txn, link)->id.incarnation == incarnation) return true;
     }
     return false;
 }
@@ -332,7 +330,7 @@ void participant_on_daemon_gone(struct shard *shard, uint32_t incarnation, struc
     CHECK(incarnation != 0);
     if (!shard_leads(shard)) return;
     LIST_EACH(link, &shard->participants->transactions) {
-        struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
+        struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         if (txn->id.incarnation != incarnation) continue;
         txn->is_daemon_gone = true;
         if (txn->machine.state == TXN_ACTIVE || txn->machine.state == TXN_FLOOR ||
@@ -348,12 +346,12 @@ void participant_on_daemon_gone(struct shard *shard, uint32_t incarnation, struc
 }
 
 /* Every waiting transaction is among the exceptions, which rise, so they are searched by halves. */
-static bool mark_passes(const struct mark *mark, uint64_t txn_number) {
-    if (txn_number == 0 || txn_number >= mark->mark) return false;
-    size_t low = 0, high = mark->exceptions.size / 8;
+static bool low_watermark_passes(const struct low_watermark *low_watermark, uint64_t txn_number) {
+    if (txn_number == 0 || txn_number >= low_watermark->low_watermark) return false;
+    size_t low = 0, high = low_watermark->exceptions.size / 8;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        uint64_t exception = load_le64(mark->exceptions.data + 8 * middle);
+        uint64_t exception = load_le64(low_watermark->exceptions.data + 8 * middle);
         if (exception == txn_number) return false;
         if (exception < txn_number)
             low = middle + 1;
@@ -363,12 +361,14 @@ static bool mark_passes(const struct mark *mark, uint64_t txn_number) {
     return true;
 }
 
-void participant_on_mark(struct shard *shard, const struct mark *mark, struct effects *out) {
+void participant_on_low_watermark(struct shard *shard, const struct low_watermark *low_watermark,
+                                  struct effects *out) {
     CHECK(shard_is_primary(shard));
     LIST_EACH(link, &shard->participants->transactions) {
-        struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
-        if (txn->id.incarnation != mark->incarnation || txn->machine.state != TXN_ACTIVE) continue;
-        if (!mark_passes(mark, txn->id.txn_number)) continue;
+        struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
+        if (txn->id.incarnation != low_watermark->incarnation || txn->machine.state != TXN_ACTIVE)
+            continue;
+        if (!low_watermark_passes(low_watermark, txn->id.txn_number)) continue;
         txn->reply_kind = 0;
         participant_end(shard, txn, STATUS_ABORTED, out);
     }
@@ -376,7 +376,7 @@ void participant_on_mark(struct shard *shard, const struct mark *mark, struct ef
 
 /* ---- time ---- */
 
-void participant_finish_by(struct shard *shard, struct transaction *txn, uint64_t at_us) {
+void participant_finish_by(struct shard *shard, struct shard_txn *txn, uint64_t at_us) {
     CHECK(txn->machine.state == TXN_PREPARED);
     struct deadline *deadline = &txn->finish_deadline;
     if (deadline_is_armed(deadline) && deadline->at_us <= at_us) return;
@@ -398,7 +398,7 @@ static void participant_time_out(struct shard *shard, struct request *request,
                                  struct effects *out) {
     struct participants *participants = shard->participants;
     uint32_t slot = request->writer_slot;
-    struct transaction *txn = slot == WRITER_NONE ? NULL : participants->by_slot[slot];
+    struct shard_txn *txn = slot == WRITER_NONE ? NULL : participants->by_slot[slot];
     shard_refuse(shard, request->message, STATUS_LOCK_TIMEOUT, out);
     request_give(&participants->requests, request);
     if (txn == NULL) return;
@@ -415,7 +415,7 @@ static void participant_expire_locks(struct shard *shard, struct effects *out) {
     struct lock_ended ended;
     for (uint32_t i = 0; i < TIME_OUTS_AT_ONCE; i++) { /* the deadline stays due for the rest */
         if (!lock_expire_next(shard->locks, shard->store->now_us, &ended)) return;
-        struct transaction *txn = participants->by_slot[ended.owner];
+        struct shard_txn *txn = participants->by_slot[ended.owner];
         CHECK(txn != NULL);
         store_want_turn_end(shard->store); /* those behind it may pass */
         struct request *request = txn->suspended;
@@ -459,9 +459,9 @@ void participant_on_deadline(struct shard *shard, struct effects *out) {
     }
     struct deadline *deadline;
     while ((deadline = deadline_pop(&participants->finish_deadlines, now_us)) != NULL) {
-        struct transaction *txn = CONTAINER_OF(deadline, struct transaction, finish_deadline);
+        struct shard_txn *txn = CONTAINER_OF(deadline, struct shard_txn, finish_deadline);
         if (txn->machine.state == TXN_PREPARED && shard_leads(shard))
-            coordinator_finish(shard, txn, out);
+            orphan_resolver_finish(shard, txn, out);
     }
     if (participants->floor_asked_us != 0 &&
         now_us >= participants->floor_asked_us + FLOOR_RETRY_US) {
@@ -497,5 +497,5 @@ void participant_turn_end(struct shard *shard, struct effects *out) {
     struct message *fetch = shard_message(shard, MESSAGE_FETCH, node, SHARD_SYSTEM, out);
     fetch->header.request_id = participants->floor_ask_id;
     fetch->fetch.from_shard = shard->id;
-    proof_witness_own(shard->store, fetch);
+    leader_check_confirm_own(shard->store, fetch);
 }

@@ -11,7 +11,7 @@
  * for later ones with the row's lock in hand, and keeps it, so that nobody takes them away.
  * What it has passed it may close to new entries: see participant_range.c.
  *
- * A step has its rows, and its effort for the program: no row is begun behind step_effort, and
+ * A step has its rows, and its effort for the program: no row is begun behind step_work, and
  * one is given up at twice that. Then it is the SQL daemon's, which can let others run meanwhile.
  */
 #include "storage/txn/participant_scan.h"
@@ -43,9 +43,9 @@ enum status position_scan_program(struct position_scan *scan, struct slice progr
     scan->has_filter = program_has_filter(scan->program);
     status = program_start(scan->program, values, read_count, run->out->arena, &scan->program_run);
     if (status != STATUS_OK) return status;
-    struct effort *effort = program_effort(scan->program_run);
-    effort->limit = 2 * (uint64_t)run->shard->store->options.step_effort;
-    scan->effort = effort;
+    struct work_budget *work_budget = program_work(scan->program_run);
+    work_budget->limit = 2 * (uint64_t)run->shard->store->options.step_work;
+    scan->work_budget = work_budget;
     return STATUS_OK;
 }
 
@@ -108,7 +108,7 @@ static enum scan_stop scan_wait_outcome(struct position_scan *scan, uint32_t wri
 }
 
 static inline bool scan_has_toiled(const struct position_scan *scan) {
-    return scan->effort != NULL && scan->effort->spent >= scan->effort->limit / 2;
+    return scan->work_budget != NULL && scan->work_budget->spent >= scan->work_budget->limit / 2;
 }
 
 /* The next row goes beyond what one step may do. */
@@ -571,7 +571,7 @@ static bool scan_escalates(const struct position_scan *scan) {
  * writers out, which is why the limit is far above the one for ranges. */
 static enum scan_stop scan_shared_points(struct position_scan *scan) {
     const struct shard *shard = scan->run->shard;
-    struct transaction *txn = scan->run->txn;
+    struct shard_txn *txn = scan->run->txn;
     uint64_t count_max = MAX(shard->store->options.memory_bytes / MEMORY_BYTES_PER_LOOKUP_LOCK,
                              ESCALATION_STEPS * (uint64_t)shard->store->step_rows);
     uint64_t count_before = lock_count_of(shard->locks, txn->slot);
@@ -597,7 +597,7 @@ static enum scan_stop scan_positions(struct position_scan *scan) {
 /* Whether the scan resumes with a lock that it has waited for. A search for a primary key asks for
  * that lock again in any case. Other scans do not if the row has left its place meanwhile. */
 static bool scan_take_awaited(const struct position_scan *scan, struct lock_name *name_out) {
-    struct transaction *txn = scan->run->txn;
+    struct shard_txn *txn = scan->run->txn;
     if (scan->run->request == NULL || txn == NULL || scan->lock_mode == LOCK_NONE) return false;
     if (scan_is_probe(scan) || (scan->position_kind == POSITION_POINTS && scan->ordinal == 0))
         return false;
@@ -630,8 +630,8 @@ enum scan_stop position_scan_run(struct position_scan *scan) {
     bool has_awaited = scan_take_awaited(scan, &awaited) && !scan->covers_rows;
     enum scan_stop stop = has_awaited ? scan_resume_positions(scan, awaited) : scan_positions(scan);
     uint32_t *left = &scan->run->shard->participants->work_left;
-    if (scan->effort != NULL) /* as rows, for the other requests of this turn */
-        *left -=
-            (uint32_t)MIN((uint64_t)*left, scan->effort->spent / (STEP_EFFORT_MAX / STEP_ROWS_MAX));
+    if (scan->work_budget != NULL) /* as rows, for the other requests of this turn */
+        *left -= (uint32_t)MIN((uint64_t)*left,
+                               scan->work_budget->spent / (STEP_WORK_MAX / STEP_ROWS_MAX));
     return stop;
 }

@@ -31,7 +31,7 @@ struct position_cursor {
 
 struct position_scan {
     struct run *run;
-    struct table *table;
+    struct shard_table *table;
     uint32_t ordinal; /* of the index */
     enum lock_mode lock_mode;
     uint8_t wait_policy, position_kind, flags;
@@ -42,7 +42,7 @@ struct position_scan {
     struct slice positions;
     const struct program *program; /* NULL: none */
     struct program_run *program_run;
-    const struct effort *effort; /* the run's */
+    const struct work_budget *work_budget; /* the run's */
     bool has_filter;
     bool only_counts; /* rows of ranges go to program_count, not to `accept` */
 

@@ -32,7 +32,7 @@ static void answer_written(struct run *run, const struct written *written) {
     struct message answer;
     shard_answer_open(run->shard, run->message, MESSAGE_WRITTEN, &answer);
     answer.written = *written;
-    proof_answer(run->shard, &answer, ANSWER_NOW, run->out);
+    leader_check_answer(run->shard, &answer, ANSWER_NOW, run->out);
 }
 
 /* Refused: the statement fails (X9). */
@@ -49,7 +49,7 @@ static struct run_end write_failed(struct run *run, enum status status, uint32_t
     return run_done();
 }
 
-static uint32_t write_version_number(const struct transaction *txn, uint32_t request_number) {
+static uint32_t write_version_number(const struct shard_txn *txn, uint32_t request_number) {
     return txn->id.txn_number == 0 ? 1 : request_number;
 }
 
@@ -128,7 +128,7 @@ static const struct op_ahead *op_walk_next(struct op_walk *walk) {
 
 /* Whether the row may come to where ranges are locked (X12). Damaged ones are refused later, and
  * parts are in no range. */
-static enum lock_outcome op_pass_ranges(struct run *run, struct table *table,
+static enum lock_outcome op_pass_ranges(struct run *run, struct shard_table *table,
                                         const struct op_ahead *next) {
     const struct write *write = &run->message->write;
     struct txn_arrival arrival = {.table = table,
@@ -149,8 +149,8 @@ static enum lock_outcome op_pass_ranges(struct run *run, struct table *table,
 
 /* Who brings a new row waits before he has locked its key: the one whose range it is may write that
  * very row. */
-static enum lock_outcome op_lock(struct run *run, struct table *table, const struct op_ahead *next,
-                                 bool *is_duplicate_out) {
+static enum lock_outcome op_lock(struct run *run, struct shard_table *table,
+                                 const struct op_ahead *next, bool *is_duplicate_out) {
     const struct write *write = &run->message->write;
     struct txn_lock lock = {
         {write->table_id, next->key.hash}, LOCK_EXCLUSIVE, write->wait_policy, write->lock_wait_ms};
@@ -159,7 +159,7 @@ static enum lock_outcome op_lock(struct run *run, struct table *table, const str
     *is_duplicate_out =
         kind == WRITE_INSERT && txn_lock_duplicate(run, table, &next->key, &lock, &outcome);
     if (*is_duplicate_out) return outcome;
-    run->has_deletion |= kind == WRITE_DELETE;
+    run->has_tombstone |= kind == WRITE_DELETE;
     if (!range_is_any(run->shard->locks, write->table_id)) return txn_lock(run, &lock);
     if (kind == WRITE_DELETE) return txn_lock_row(run, table, &next->key, &lock);
     if (kind != WRITE_UPDATE) outcome = op_pass_ranges(run, table, next);
@@ -169,7 +169,7 @@ static enum lock_outcome op_lock(struct run *run, struct table *table, const str
 }
 
 /* All locks. false: one is queued. */
-static bool write_lock_ops(struct run *run, struct table *table, enum status *status_out,
+static bool write_lock_ops(struct run *run, struct shard_table *table, enum status *status_out,
                            uint32_t *at_out) {
     CHECK(run->txn != NULL);
     const struct write *write = &run->message->write;
@@ -191,7 +191,8 @@ static bool write_lock_ops(struct run *run, struct table *table, enum status *st
 }
 
 /* PARTICIPANT-WRITE-4 */
-static enum status write_row(struct run *run, struct table *table, struct fragment_write write) {
+static enum status write_row(struct run *run, struct shard_table *table,
+                             struct fragment_write write) {
     struct slice replaced = SLICE_EMPTY;
     struct record_op op = {.key = write.key.bytes, .row = write.row};
     if (record_op_size(&op) > txn_op_bytes_max(run->shard)) return STATUS_TOO_LARGE;
@@ -202,7 +203,7 @@ static enum status write_row(struct run *run, struct table *table, struct fragme
 }
 
 /* PARTICIPANT-WRITE-2 */
-static enum status op_verify(const struct run *run, const struct table *table,
+static enum status op_verify(const struct run *run, const struct shard_table *table,
                              const struct pack_op *op) {
     if (op->key.size == 0) return STATUS_INVALID;
     if (op->key.size > KEY_ENCODED_BYTES_MAX)
@@ -212,7 +213,8 @@ static enum status op_verify(const struct run *run, const struct table *table,
     return stub_verify(table->layout->row, op->row);
 }
 
-static enum status write_op(struct run *run, struct table *table, const struct op_ahead *next) {
+static enum status write_op(struct run *run, struct shard_table *table,
+                            const struct op_ahead *next) {
     CHECK(run->txn->machine.state == TXN_ACTIVE);
     const struct pack_op *op = &next->op;
     enum status status = op_verify(run, table, op);
@@ -227,7 +229,7 @@ static enum status write_op(struct run *run, struct table *table, const struct o
     return write_row(run, table, write);
 }
 
-static enum status write_apply_ops(struct run *run, struct table *table, uint32_t *at_out) {
+static enum status write_apply_ops(struct run *run, struct shard_table *table, uint32_t *at_out) {
     struct op_walk walk;
     op_walk_open(&walk, &run->message->write);
     const struct op_ahead *next;
@@ -240,7 +242,8 @@ static enum status write_apply_ops(struct run *run, struct table *table, uint32_
 }
 
 /* V3: a change of the table waits for who uses it, and lets nobody new in. */
-static enum status write_use_table(struct run *run, uint32_t table_id, struct table **table_out) {
+static enum status write_use_table(struct run *run, uint32_t table_id,
+                                   struct shard_table **table_out) {
     CHECK(run->txn != NULL);
     enum status status =
         schema_use(&run->shard->schema, table_id, run->message->header.schema_version, table_out);
@@ -262,7 +265,7 @@ struct run_end participant_write(struct run *run) {
                                   write->request_number,
                                   write->statement_number,
                                   write->lock_round};
-    struct table *table = NULL;
+    struct shard_table *table = NULL;
     uint32_t at = 0;
     enum status status = txn_enter(run, &request);
     if (status != STATUS_OK) return write_failed(run, status, 0);

@@ -35,11 +35,11 @@ struct participants *participants_open(struct shard *shard, uint32_t transaction
     struct participants *participants = arena_new(&store->store_arena, struct participants);
     CHECK(transaction_count_max >= shard->writers->slot_count);
     participants->slot_count_max = transaction_count_max;
-    pool_open(&participants->pool, source, sizeof(struct transaction), 2 * transaction_count_max);
+    pool_open(&participants->pool, source, sizeof(struct shard_txn), 2 * transaction_count_max);
     map_open(&participants->by_hash, source);
     participants->by_slot =
-        arena_array(&store->store_arena, struct transaction *, transaction_count_max);
-    memset(participants->by_slot, 0, transaction_count_max * sizeof(struct transaction *));
+        arena_array(&store->store_arena, struct shard_txn *, transaction_count_max);
+    memset(participants->by_slot, 0, transaction_count_max * sizeof(struct shard_txn *));
     list_open(&participants->transactions);
     list_open(&participants->floor_asked);
     list_open(&participants->floor_next);
@@ -55,7 +55,7 @@ struct participants *participants_open(struct shard *shard, uint32_t transaction
 
 void participants_close(struct participants *participants) {
     LIST_EACH(link, &participants->transactions) {
-        struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
+        struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         arena_close(&txn->transaction_arena);
     }
     request_queue_close(&participants->requests);
@@ -68,17 +68,17 @@ void participants_close(struct participants *participants) {
 
 static uint64_t txn_hash(struct writer_id id) { return hash_pair(id.incarnation, id.txn_number); }
 
-struct transaction *participant_find(const struct shard *shard, struct writer_id id) {
-    struct transaction *txn = map_find(&shard->participants->by_hash, txn_hash(id));
+struct shard_txn *participant_find(const struct shard *shard, struct writer_id id) {
+    struct shard_txn *txn = map_find(&shard->participants->by_hash, txn_hash(id));
     while (txn != NULL &&
            (txn->id.incarnation != id.incarnation || txn->id.txn_number != id.txn_number))
         txn = txn->next_hash;
     return txn;
 }
 
-struct transaction *txn_new(struct shard *shard, struct writer_id id) {
+struct shard_txn *txn_new(struct shard *shard, struct writer_id id) {
     struct participants *participants = shard->participants;
-    struct transaction *txn = pool_take(&participants->pool);
+    struct shard_txn *txn = pool_take(&participants->pool);
     if (txn == NULL) return NULL;
     machine_open(&txn->machine, states, TXN_ACTIVE);
     machine_trace(&txn->machine, shard->store->trace, "transaction", id.txn_number);
@@ -100,10 +100,10 @@ struct transaction *txn_new(struct shard *shard, struct writer_id id) {
     return txn;
 }
 
-static void txn_unhash(struct participants *participants, struct transaction *txn) {
+static void txn_unhash(struct participants *participants, struct shard_txn *txn) {
     if (txn->id.txn_number == 0) return;
     uint64_t hash = txn_hash(txn->id);
-    struct transaction *at = map_find(&participants->by_hash, hash);
+    struct shard_txn *at = map_find(&participants->by_hash, hash);
     CHECK(at != NULL);
     if (at != txn) {
         while (at->next_hash != txn) at = at->next_hash;
@@ -124,7 +124,7 @@ static bool slots_grow(struct shard *shard) {
     return true;
 }
 
-enum status txn_give_slot(struct shard *shard, struct transaction *txn) {
+enum status txn_give_slot(struct shard *shard, struct shard_txn *txn) {
     enum status status = writer_open(shard->writers, txn->id, &txn->slot);
     if (status != STATUS_OK && slots_grow(shard))
         status = writer_open(shard->writers, txn->id, &txn->slot);
@@ -137,7 +137,7 @@ enum status txn_give_slot(struct shard *shard, struct transaction *txn) {
     return STATUS_OK;
 }
 
-void txn_free(struct shard *shard, struct transaction *txn) {
+void txn_free(struct shard *shard, struct shard_txn *txn) {
     struct participants *participants = shard->participants;
     CHECK(list_is_empty(&txn->waiters) && list_is_empty(&txn->queued));
     CHECK(txn->suspended == NULL && !list_holds(&txn->waiter.link));
@@ -146,10 +146,10 @@ void txn_free(struct shard *shard, struct transaction *txn) {
         participants->by_slot[txn->slot] = NULL;
     }
     for (uint32_t i = 0; i < txn->table_count; i++) {
-        struct table *table = schema_peek(&shard->schema, txn->tables[i]);
+        struct shard_table *table = schema_peek(&shard->schema, txn->tables[i]);
         if (table != NULL && table->use_count > 0) table->use_count--;
     }
-    coordinator_forget(shard, txn);
+    orphan_resolver_forget(shard, txn);
     chain_free(txn->chain);
     deadline_disarm(&participants->finish_deadlines, &txn->finish_deadline);
     if (txn->is_daemon_gone) participants->is_daemon_over = true;
@@ -159,13 +159,13 @@ void txn_free(struct shard *shard, struct transaction *txn) {
     pool_give(&participants->pool, txn);
 }
 
-static bool txn_has_table(const struct transaction *txn, uint32_t table_id) {
+static bool txn_has_table(const struct shard_txn *txn, uint32_t table_id) {
     for (uint32_t i = 0; i < txn->table_count; i++)
         if (txn->tables[i] == table_id) return true;
     return false;
 }
 
-void txn_note_table(struct transaction *txn, struct table *table) {
+void txn_note_table(struct shard_txn *txn, struct shard_table *table) {
     CHECK(txn->table_count <= txn->table_capacity);
     if (txn_has_table(txn, table->table_id)) return;
     txn->tables = array_grow(&txn->transaction_arena, txn->tables, txn->table_count,
@@ -176,13 +176,13 @@ void txn_note_table(struct transaction *txn, struct table *table) {
 
 void participant_await(struct shard *shard) {
     LIST_EACH(link, &shard->participants->transactions) {
-        CONTAINER_OF(link, struct transaction, link)->is_awaited = true;
+        CONTAINER_OF(link, struct shard_txn, link)->is_awaited = true;
     }
 }
 
 bool participant_has_awaited(const struct shard *shard, uint32_t table_id) {
     LIST_EACH(link, &shard->participants->transactions) {
-        const struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
+        const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         if (txn->is_awaited && txn_has_table(txn, table_id)) return true;
     }
     return false;

@@ -11,13 +11,13 @@
 #include "wire/pack.h"
 
 /* Whether the transaction will release its locks without a further statement from a client. */
-static bool is_releasing(const struct transaction *txn) {
+static bool is_releasing(const struct shard_txn *txn) {
     if (txn == NULL) return true;
     if (txn->machine.state == TXN_PREPARED) return !transaction_is_branch(txn);
     return txn->machine.state != TXN_ACTIVE;
 }
 
-static bool awaits_release(const struct shard *shard, const struct transaction *waiter) {
+static bool awaits_release(const struct shard *shard, const struct shard_txn *waiter) {
     uint32_t holders[LOCK_BLOCKERS_MAX];
     uint32_t count = lock_awaited_holders(shard->locks, waiter->slot, holders);
     for (uint32_t i = 0; i < MIN(count, (uint32_t)LOCK_BLOCKERS_MAX); i++)
@@ -35,7 +35,7 @@ void wait_list_on_request(struct shard *shard, const struct message *message, st
     struct buffer list = buffer_of(out->arena);
     uint32_t left = MIN(message->lock_waits.count_max, (uint32_t)TXN_COUNT_MAX);
     LIST_EACH(link, &shard->participants->transactions) {
-        const struct transaction *txn = CONTAINER_OF(link, struct transaction, link);
+        const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         if (left == 0) break;
         if (txn->suspended == NULL || txn->suspended->wait != REQUEST_LOCK) continue;
         uint8_t is_release = awaits_release(shard, txn);

@@ -36,7 +36,7 @@ uint64_t wait_report_deadline(const struct shard *shard) {
 
 /* ---- reports ---- */
 
-static struct writer_id name_of(const struct shard *shard, const struct transaction *txn) {
+static struct writer_id name_of(const struct shard *shard, const struct shard_txn *txn) {
     if (txn->id.txn_number != 0) return txn->id;
     return (struct writer_id){0, (uint64_t)shard->id << 32 | txn->slot};
 }
@@ -46,7 +46,7 @@ static uint32_t list_holders(struct shard *shard, uint32_t waiter, struct buffer
                              uint32_t *count_out) {
     uint32_t cursor = 0, slot, looked = 0;
     for (; lock_holder_next(shard->locks, waiter, &cursor, &slot); looked++) {
-        struct transaction *holder = shard->participants->by_slot[slot];
+        struct shard_txn *holder = shard->participants->by_slot[slot];
         if (holder->machine.state == TXN_PREPARED) /* T8: it is time to ask for its outcome */
             participant_finish_by(shard, holder, shard->store->now_us);
         if (holder->machine.state != TXN_ACTIVE) continue;
@@ -123,9 +123,9 @@ void wait_report_on_deadline(struct shard *shard, struct effects *out) {
 /* ---- cycles ---- */
 
 /* Returns NULL unless the transaction is active. Any other one releases its locks by itself. */
-static struct transaction *find_active(const struct shard *shard, struct writer_id name) {
+static struct shard_txn *find_active(const struct shard *shard, struct writer_id name) {
     uint32_t slot = (uint32_t)name.txn_number;
-    struct transaction *txn = NULL;
+    struct shard_txn *txn = NULL;
     if (name.incarnation != 0)
         txn = participant_find(shard, name);
     else if (slot < shard->writers->slot_count)
@@ -134,8 +134,8 @@ static struct transaction *find_active(const struct shard *shard, struct writer_
 }
 
 static bool edge_exists(const struct shard *shard, const struct cycle_edge *edge) {
-    const struct transaction *waiter = find_active(shard, edge->waiter);
-    const struct transaction *holder = find_active(shard, edge->holder);
+    const struct shard_txn *waiter = find_active(shard, edge->waiter);
+    const struct shard_txn *holder = find_active(shard, edge->holder);
     struct lock_waiting wait;
     return waiter != NULL && holder != NULL && lock_wait_of(shard->locks, waiter->slot, &wait) &&
            wait.wait_id == edge->wait_id &&

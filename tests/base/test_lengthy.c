@@ -6,7 +6,7 @@
 #include "base/wait.h"
 #include "tests/base/chunks.h"
 
-#define SIZE (3 * LENGTHY_PIECE_BYTES + 5)
+#define SIZE (3 * YIELDING_COPY_CHUNK_BYTES + 5)
 
 struct mover {
     struct fiber fiber;
@@ -44,28 +44,28 @@ static uint32_t turns_of(void (*work)(struct mover *mover, struct slice bytes)) 
 }
 
 static void keep(struct mover *mover, struct slice bytes) {
-    CHECK(slice_equal(lengthy_keep(&mover->waiter, &mover->arena, bytes), bytes));
+    CHECK(slice_equal(yielding_arena_copy(&mover->waiter, &mover->arena, bytes), bytes));
 }
 
-Test(lengthy, a_copy_takes_a_turn_a_piece) { cr_assert_eq(turns_of(keep), 4); }
+Test(yielding, a_copy_takes_a_turn_a_piece) { cr_assert_eq(turns_of(keep), 4); }
 
 static void append_twice(struct mover *mover, struct slice bytes) {
     struct buffer buffer = buffer_of(&mover->arena);
-    lengthy_append(&mover->waiter, &buffer, bytes);
-    lengthy_append(&mover->waiter, &buffer, bytes);
+    yielding_append(&mover->waiter, &buffer, bytes);
+    yielding_append(&mover->waiter, &buffer, bytes);
     CHECK(buffer.size == 2 * SIZE);
     for (size_t at = 0; at < buffer.size; at += SIZE)
         CHECK(slice_equal(slice_part(buffer_slice(&buffer), at, SIZE), bytes));
 }
 
-Test(lengthy, what_a_buffer_has_moves_in_pieces_too) { cr_assert_eq(turns_of(append_twice), 10); }
+Test(yielding, what_a_buffer_has_moves_in_pieces_too) { cr_assert_eq(turns_of(append_twice), 10); }
 
 static void compare(struct mover *mover, struct slice bytes) {
     uint8_t *other = memcpy(arena_alloc(&mover->arena, SIZE), bytes.data, SIZE);
-    CHECK(lengthy_equal(NULL, bytes, slice_of(other, SIZE)));
-    CHECK(!lengthy_equal(&mover->waiter, bytes, slice_of(other, SIZE - 1)));
+    CHECK(yielding_equal(NULL, bytes, slice_of(other, SIZE)));
+    CHECK(!yielding_equal(&mover->waiter, bytes, slice_of(other, SIZE - 1)));
     other[SIZE - 1]++;
-    CHECK(!lengthy_equal(&mover->waiter, bytes, slice_of(other, SIZE)));
+    CHECK(!yielding_equal(&mover->waiter, bytes, slice_of(other, SIZE)));
 }
 
-Test(lengthy, the_last_byte_makes_a_difference) { cr_assert_eq(turns_of(compare), 4); }
+Test(yielding, the_last_byte_makes_a_difference) { cr_assert_eq(turns_of(compare), 4); }

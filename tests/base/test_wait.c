@@ -83,7 +83,7 @@ static void worker_run(struct fiber *fiber, void *argument) {
     (void)fiber;
     struct guest *guest = argument;
     for (uint32_t i = 0; i < guest->rounds; i++) {
-        waiter_pass(&guest->waiter);
+        waiter_yield(&guest->waiter);
         guest->result_count++;
     }
 }

@@ -8,7 +8,7 @@ static struct value integer(int64_t number) {
 }
 
 static struct table_definition *definition_make(struct arena *arena, const char *name,
-                                                enum realm_table_kind kind) {
+                                                enum test_cluster_table_kind kind) {
     struct table_definition *definition = arena_new(arena, struct table_definition);
     struct column_definition *columns = arena_array(arena, struct column_definition, 2);
     struct index_definition *indexes = arena_array(arena, struct index_definition, 2);
@@ -23,12 +23,12 @@ static struct table_definition *definition_make(struct arena *arena, const char 
                                            .kind = INDEX_PRIMARY,
                                            .part_count = 1,
                                            .parts = &parts[0]};
-    indexes[1] =
-        (struct index_definition){.name = SLICE_LITERAL("by_value"),
-                                  .kind = kind == REALM_UNIQUE ? INDEX_UNIQUE : INDEX_ORDERED,
-                                  .part_count = 1,
-                                  .parts = &parts[1]};
-    definition->database = REALM_DATABASE;
+    indexes[1] = (struct index_definition){.name = SLICE_LITERAL("by_value"),
+                                           .kind = kind == TEST_CLUSTER_UNIQUE ? INDEX_UNIQUE
+                                                                               : INDEX_ORDERED,
+                                           .part_count = 1,
+                                           .parts = &parts[1]};
+    definition->database = TEST_CLUSTER_DATABASE;
     definition->name = slice_of_text(name);
     definition->collation = COLLATION_BINARY;
     definition->column_count = 2;
@@ -39,22 +39,22 @@ static struct table_definition *definition_make(struct arena *arena, const char 
     return definition;
 }
 
-enum status realm_create_table(struct realm_fiber *fiber, const char *name,
-                               enum realm_table_kind kind) {
-    struct ddl_change database = {.kind = DDL_CREATE_DATABASE, .database = REALM_DATABASE};
+enum status test_cluster_create_table(struct test_cluster_fiber *fiber, const char *name,
+                                      enum test_cluster_table_kind kind) {
+    struct ddl_change database = {.kind = DDL_CREATE_DATABASE, .database = TEST_CLUSTER_DATABASE};
     enum status status = cluster_ddl(fiber->cluster, &fiber->waiter, &database);
     if (status != STATUS_OK && status != STATUS_DUPLICATE) return status;
     struct ddl_change table = {.kind = DDL_CREATE_TABLE,
-                               .database = REALM_DATABASE,
+                               .database = TEST_CLUSTER_DATABASE,
                                .name = slice_of_text(name),
                                .definition = definition_make(&fiber->arena, name, kind)};
     return cluster_ddl(fiber->cluster, &fiber->waiter, &table);
 }
 
-enum status realm_add_index(struct realm_fiber *fiber, const char *table, const char *name,
-                            enum realm_table_kind kind) {
+enum status test_cluster_add_index(struct test_cluster_fiber *fiber, const char *table,
+                                   const char *name, enum test_cluster_table_kind kind) {
     struct schema *schema = schema_hold(fiber->cluster);
-    const struct table *old = schema_table(schema, REALM_DATABASE, slice_of_text(table));
+    const struct table *old = schema_table(schema, TEST_CLUSTER_DATABASE, slice_of_text(table));
     struct table_definition definition = *old->definition;
     struct index_definition *indexes =
         arena_array(&fiber->arena, struct index_definition, definition.index_count + 1u);
@@ -63,29 +63,30 @@ enum status realm_add_index(struct realm_fiber *fiber, const char *table, const 
     indexes[definition.index_count].name = slice_of_text(name);
     indexes[definition.index_count].id = 0;
     indexes[definition.index_count].hidden_table_id = 0;
-    indexes[definition.index_count].kind = kind == REALM_UNIQUE ? INDEX_UNIQUE : INDEX_ORDERED;
+    indexes[definition.index_count].kind =
+        kind == TEST_CLUSTER_UNIQUE ? INDEX_UNIQUE : INDEX_ORDERED;
     definition.index_count++;
     definition.indexes = indexes;
     struct ddl_change change = {.kind = DDL_ALTER_TABLE,
-                                .database = REALM_DATABASE,
+                                .database = TEST_CLUSTER_DATABASE,
                                 .name = slice_of_text(table),
                                 .definition = &definition,
-                                .wait_s = fiber->realm->ddl_wait_s,
+                                .wait_s = fiber->test_cluster->ddl_wait_s,
                                 .based_on = schema_version(schema),
                                 .held = schema};
     return cluster_ddl(fiber->cluster, &fiber->waiter, &change);
 }
 
-const struct table *realm_table(struct cluster *cluster, const char *name) {
+const struct table *test_cluster_table(struct cluster *cluster, const char *name) {
     struct schema *schema = schema_hold(cluster);
-    const struct table *table = schema_table(schema, REALM_DATABASE, slice_of_text(name));
+    const struct table *table = schema_table(schema, TEST_CLUSTER_DATABASE, slice_of_text(name));
     schema_release(cluster, schema);
     CHECK(table != NULL);
     return table;
 }
 
-struct slice realm_row(struct realm_fiber *fiber, const struct table *table, int64_t id,
-                       int64_t value) {
+struct slice test_cluster_row(struct test_cluster_fiber *fiber, const struct table *table,
+                              int64_t id, int64_t value) {
     struct value values[2] = {integer(id), integer(value)};
     struct buffer buffer = buffer_of(&fiber->arena);
     struct slice row;
@@ -94,19 +95,19 @@ struct slice realm_row(struct realm_fiber *fiber, const struct table *table, int
     return row;
 }
 
-int64_t realm_column(struct realm_fiber *fiber, const struct table *table, struct slice row,
-                     uint32_t column) {
+int64_t test_cluster_column(struct test_cluster_fiber *fiber, const struct table *table,
+                            struct slice row, uint32_t column) {
     return row_value(table->layout, row, column, &fiber->arena).i;
 }
 
-struct txn *realm_begin(struct realm_fiber *fiber, enum txn_kind kind) {
+struct txn *test_cluster_begin(struct test_cluster_fiber *fiber, enum txn_kind kind) {
     struct txn_options options = {
         .isolation = ISOLATION_REPEATABLE_READ, .kind = kind, .lock_wait_ms = 1000};
     return txn_open(fiber->cluster, &fiber->waiter, &options);
 }
 
-static enum status write_one(struct realm_fiber *fiber, struct txn *txn, const struct table *table,
-                             const struct row_write *write) {
+static enum status write_one(struct test_cluster_fiber *fiber, struct txn *txn,
+                             const struct table *table, const struct row_write *write) {
     struct write_spec spec = {
         .table = table, .writes = write, .count = 1, .extent = WRITE_WHOLE_STATEMENT};
     txn_begin_statement(txn);
@@ -118,13 +119,14 @@ static enum status write_one(struct realm_fiber *fiber, struct txn *txn, const s
     return status;
 }
 
-enum status realm_insert(struct realm_fiber *fiber, struct txn *txn, const struct table *table,
-                         int64_t id, int64_t value) {
-    struct row_write write = {.kind = ROW_INSERT, .row = realm_row(fiber, table, id, value)};
+enum status test_cluster_insert(struct test_cluster_fiber *fiber, struct txn *txn,
+                                const struct table *table, int64_t id, int64_t value) {
+    struct row_write write = {.kind = ROW_INSERT, .row = test_cluster_row(fiber, table, id, value)};
     return write_one(fiber, txn, table, &write);
 }
 
-static struct slice point_of(struct realm_fiber *fiber, const struct table *table, int64_t id) {
+static struct slice point_of(struct test_cluster_fiber *fiber, const struct table *table,
+                             int64_t id) {
     struct buffer key = buffer_of(&fiber->arena), point = buffer_of(&fiber->arena);
     struct value value = integer(id);
     enum status status = key_of_values(table->index_keys[0], &value, 1, &key);
@@ -133,8 +135,9 @@ static struct slice point_of(struct realm_fiber *fiber, const struct table *tabl
     return buffer_slice(&point);
 }
 
-static enum status get_row(struct realm_fiber *fiber, struct txn *txn, const struct table *table,
-                           const struct scan_spec *spec, struct slice *row_out) {
+static enum status get_row(struct test_cluster_fiber *fiber, struct txn *txn,
+                           const struct table *table, const struct scan_spec *spec,
+                           struct slice *row_out) {
     (void)table;
     struct scan *scan;
     struct scan_batch batch;
@@ -146,17 +149,18 @@ static enum status get_row(struct realm_fiber *fiber, struct txn *txn, const str
     return status == STATUS_END ? STATUS_NOT_FOUND : status;
 }
 
-static enum status get_value(struct realm_fiber *fiber, struct txn *txn, const struct table *table,
-                             const struct scan_spec *spec, int64_t *value_out) {
+static enum status get_value(struct test_cluster_fiber *fiber, struct txn *txn,
+                             const struct table *table, const struct scan_spec *spec,
+                             int64_t *value_out) {
     struct slice row;
     txn_begin_statement(txn);
     enum status status = get_row(fiber, txn, table, spec, &row);
-    if (status == STATUS_OK) *value_out = realm_column(fiber, table, row, 1);
+    if (status == STATUS_OK) *value_out = test_cluster_column(fiber, table, row, 1);
     return status;
 }
 
-enum status realm_get(struct realm_fiber *fiber, struct txn *txn, const struct table *table,
-                      int64_t id, int64_t *value_out) {
+enum status test_cluster_get(struct test_cluster_fiber *fiber, struct txn *txn,
+                             const struct table *table, int64_t id, int64_t *value_out) {
     struct scan_spec spec = {.table = table,
                              .position_kind = POSITION_POINTS,
                              .positions = point_of(fiber, table, id),
@@ -165,8 +169,8 @@ enum status realm_get(struct realm_fiber *fiber, struct txn *txn, const struct t
     return get_value(fiber, txn, table, &spec, value_out);
 }
 
-enum status realm_lock(struct realm_fiber *fiber, struct txn *txn, const struct table *table,
-                       int64_t id, int64_t *value_out) {
+enum status test_cluster_lock(struct test_cluster_fiber *fiber, struct txn *txn,
+                              const struct table *table, int64_t id, int64_t *value_out) {
     struct scan_spec spec = {.table = table,
                              .position_kind = POSITION_POINTS,
                              .positions = point_of(fiber, table, id),
@@ -176,8 +180,8 @@ enum status realm_lock(struct realm_fiber *fiber, struct txn *txn, const struct 
 }
 
 /* The row, locked; then what the write says. */
-static enum status change_one(struct realm_fiber *fiber, struct txn *txn, const struct table *table,
-                              int64_t id, struct row_write *write) {
+static enum status change_one(struct test_cluster_fiber *fiber, struct txn *txn,
+                              const struct table *table, int64_t id, struct row_write *write) {
     struct scan_spec spec = {.table = table,
                              .position_kind = POSITION_POINTS,
                              .positions = point_of(fiber, table, id),
@@ -194,26 +198,27 @@ static enum status change_one(struct realm_fiber *fiber, struct txn *txn, const 
     return status;
 }
 
-enum status realm_update(struct realm_fiber *fiber, struct txn *txn, const struct table *table,
-                         int64_t id, int64_t value) {
-    struct row_write write = {.kind = ROW_UPDATE, .row = realm_row(fiber, table, id, value)};
+enum status test_cluster_update(struct test_cluster_fiber *fiber, struct txn *txn,
+                                const struct table *table, int64_t id, int64_t value) {
+    struct row_write write = {.kind = ROW_UPDATE, .row = test_cluster_row(fiber, table, id, value)};
     return change_one(fiber, txn, table, id, &write);
 }
 
-enum status realm_delete(struct realm_fiber *fiber, struct txn *txn, const struct table *table,
-                         int64_t id) {
+enum status test_cluster_delete(struct test_cluster_fiber *fiber, struct txn *txn,
+                                const struct table *table, int64_t id) {
     struct row_write write = {.kind = ROW_DELETE};
     return change_one(fiber, txn, table, id, &write);
 }
 
-enum status realm_scan(struct realm_fiber *fiber, struct txn *txn, const struct table *table,
-                       uint32_t index, struct realm_rows *rows_out) {
+enum status test_cluster_scan(struct test_cluster_fiber *fiber, struct txn *txn,
+                              const struct table *table, uint32_t index,
+                              struct test_cluster_rows *rows_out) {
     const struct scan_spec spec = {.table = table, .index = index, .order = SCAN_INDEX_ORDER};
-    return realm_scan_as(fiber, txn, &spec, rows_out);
+    return test_cluster_scan_as(fiber, txn, &spec, rows_out);
 }
 
-enum status realm_scan_as(struct realm_fiber *fiber, struct txn *txn, const struct scan_spec *how,
-                          struct realm_rows *rows_out) {
+enum status test_cluster_scan_as(struct test_cluster_fiber *fiber, struct txn *txn,
+                                 const struct scan_spec *how, struct test_cluster_rows *rows_out) {
     const struct table *table = how->table;
     struct buffer range = buffer_of(&fiber->arena);
     struct pack_range all = {.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE};
@@ -233,15 +238,15 @@ enum status realm_scan_as(struct realm_fiber *fiber, struct txn *txn, const stru
         for (uint32_t i = 0; i < batch.count; i++) {
             CHECK(rows_out->count < ARRAY_COUNT(rows_out->ids));
             struct slice row = batch.rows[i].bytes;
-            rows_out->ids[rows_out->count] = realm_column(fiber, table, row, 0);
-            rows_out->values[rows_out->count++] = realm_column(fiber, table, row, 1);
+            rows_out->ids[rows_out->count] = test_cluster_column(fiber, table, row, 0);
+            rows_out->values[rows_out->count++] = test_cluster_column(fiber, table, row, 1);
         }
     scan_close(scan);
     return status == STATUS_END ? STATUS_OK : status;
 }
 
 /* value = value + parameter 0 */
-static struct slice addition(struct realm_fiber *fiber) {
+static struct slice addition(struct test_cluster_fiber *fiber) {
     struct program_builder builder;
     struct buffer bytes = buffer_of(&fiber->arena);
     program_builder_open(&builder, &fiber->arena, 2);
@@ -255,7 +260,7 @@ static struct slice addition(struct realm_fiber *fiber) {
 }
 
 /* Waits for the locks of the change's rows in index order, as sql/ does before it writes them. */
-static enum status lock_rows(struct realm_fiber *fiber, struct txn *txn,
+static enum status lock_rows(struct test_cluster_fiber *fiber, struct txn *txn,
                              const struct change_spec *change) {
     const struct scan_spec spec = {.table = change->table,
                                    .position_kind = change->position_kind,
@@ -272,8 +277,9 @@ static enum status lock_rows(struct realm_fiber *fiber, struct txn *txn,
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-enum status realm_change_rows(struct realm_fiber *fiber, struct txn *txn, const struct table *table,
-                              int64_t more, struct change_result *result_out) {
+enum status test_cluster_change_rows(struct test_cluster_fiber *fiber, struct txn *txn,
+                                     const struct table *table, int64_t more,
+                                     struct change_result *result_out) {
     struct buffer range = buffer_of(&fiber->arena), parameters = buffer_of(&fiber->arena);
     struct pack_range all = {.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE};
     struct value value = integer(more);
@@ -300,31 +306,31 @@ enum status realm_change_rows(struct realm_fiber *fiber, struct txn *txn, const 
     return status;
 }
 
-enum status realm_change_all(struct realm_fiber *fiber, struct txn *txn, const struct table *table,
-                             int64_t more) {
+enum status test_cluster_change_all(struct test_cluster_fiber *fiber, struct txn *txn,
+                                    const struct table *table, int64_t more) {
     struct change_result result;
-    return realm_change_rows(fiber, txn, table, more, &result);
+    return test_cluster_change_rows(fiber, txn, table, more, &result);
 }
 
-enum status realm_commit(struct txn *txn) {
+enum status test_cluster_commit(struct txn *txn) {
     uint64_t floor;
     return txn_commit(txn, &floor);
 }
 
-enum status realm_insert_now(struct realm_fiber *fiber, const struct table *table, int64_t id,
-                             int64_t value) {
-    struct txn *txn = realm_begin(fiber, TXN_AUTOCOMMIT);
+enum status test_cluster_insert_now(struct test_cluster_fiber *fiber, const struct table *table,
+                                    int64_t id, int64_t value) {
+    struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
     uint64_t floor;
-    enum status status = realm_insert(fiber, txn, table, id, value);
-    if (status == STATUS_OK) return realm_commit(txn);
+    enum status status = test_cluster_insert(fiber, txn, table, id, value);
+    if (status == STATUS_OK) return test_cluster_commit(txn);
     txn_rollback(txn, &floor);
     return status;
 }
 
-enum status realm_get_now(struct realm_fiber *fiber, const struct table *table, int64_t id,
-                          int64_t *value_out) {
-    struct txn *txn = realm_begin(fiber, TXN_AUTOCOMMIT);
-    enum status status = realm_get(fiber, txn, table, id, value_out);
-    enum status committed = realm_commit(txn);
+enum status test_cluster_get_now(struct test_cluster_fiber *fiber, const struct table *table,
+                                 int64_t id, int64_t *value_out) {
+    struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
+    enum status status = test_cluster_get(fiber, txn, table, id, value_out);
+    enum status committed = test_cluster_commit(txn);
     return status == STATUS_OK ? committed : status;
 }

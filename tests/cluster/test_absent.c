@@ -7,7 +7,7 @@
 
 enum { MOMENTS = 70, HOLD_US = 3000 };
 
-static const struct realm_options wide = {
+static const struct test_cluster_options wide = {
     .storage_nodes = 2, .replicas = 1, .shards_per_node = 2, .sql_nodes = 2};
 
 struct looker {
@@ -17,8 +17,8 @@ struct looker {
     enum status inserted;
 };
 
-static enum status look(struct realm_fiber *fiber, struct txn *txn, struct looker *looker) {
-    const struct table *table = realm_table(fiber->cluster, "t");
+static enum status look(struct test_cluster_fiber *fiber, struct txn *txn, struct looker *looker) {
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
     const struct value value = {.kind = VALUE_INT, .i = looker->value};
     bool is_unique = table->definition->indexes[1].kind == INDEX_UNIQUE;
     struct buffer key = buffer_of(&fiber->arena), positions = buffer_of(&fiber->arena);
@@ -47,62 +47,63 @@ static enum status look(struct realm_fiber *fiber, struct txn *txn, struct looke
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-static void look_and_insert(struct realm_fiber *fiber) {
+static void look_and_insert(struct test_cluster_fiber *fiber) {
     struct looker *looker = fiber->argument;
-    struct txn *txn = realm_begin(fiber, TXN_EXPLICIT);
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
     uint64_t floor;
     enum status status = look(fiber, txn, looker);
     if (status == STATUS_OK && !looker->is_found) {
         fiber->waiter.deadline_us = fiber->waiter.now_us + HOLD_US;
         CHECK(waiter_wait(&fiber->waiter, WAIT_DEADLINE) == WAIT_WOKEN);
         fiber->waiter.deadline_us = UINT64_MAX;
-        status =
-            realm_insert(fiber, txn, realm_table(fiber->cluster, "t"), looker->id, looker->value);
+        status = test_cluster_insert(fiber, txn, test_cluster_table(fiber->cluster, "t"),
+                                     looker->id, looker->value);
     }
     looker->inserted = status;
     if (status != STATUS_OK || looker->is_found)
         txn_rollback(txn, &floor);
     else
-        CHECK(realm_commit(txn) == STATUS_OK);
+        CHECK(test_cluster_commit(txn) == STATUS_OK);
 }
 
-static void create_plain(struct realm_fiber *fiber) {
-    CHECK(realm_create_table(fiber, "t", REALM_PLAIN) == STATUS_OK);
+static void create_plain(struct test_cluster_fiber *fiber) {
+    CHECK(test_cluster_create_table(fiber, "t", TEST_CLUSTER_PLAIN) == STATUS_OK);
 }
-static void create_unique(struct realm_fiber *fiber) {
-    CHECK(realm_create_table(fiber, "t", REALM_UNIQUE) == STATUS_OK);
+static void create_unique(struct test_cluster_fiber *fiber) {
+    CHECK(test_cluster_create_table(fiber, "t", TEST_CLUSTER_UNIQUE) == STATUS_OK);
 }
 
-static void count_values(struct realm_fiber *fiber) {
-    static struct realm_rows rows;
+static void count_values(struct test_cluster_fiber *fiber) {
+    static struct test_cluster_rows rows;
     uint32_t *counts = fiber->argument;
-    struct txn *txn = realm_begin(fiber, TXN_AUTOCOMMIT);
-    CHECK(realm_scan(fiber, txn, realm_table(fiber->cluster, "t"), 0, &rows) == STATUS_OK);
-    CHECK(realm_commit(txn) == STATUS_OK);
+    struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
+    CHECK(test_cluster_scan(fiber, txn, test_cluster_table(fiber->cluster, "t"), 0, &rows) ==
+          STATUS_OK);
+    CHECK(test_cluster_commit(txn) == STATUS_OK);
     for (uint32_t i = 0; i < rows.count; i++) counts[rows.values[i]]++;
 }
 
 /* How often one of the two was told of a deadlock. */
-static uint32_t meet(void (*create)(struct realm_fiber *fiber), uint32_t row_limit) {
-    struct realm *realm = realm_open(&wide);
+static uint32_t meet(void (*create)(struct test_cluster_fiber *fiber), uint32_t row_limit) {
+    struct test_cluster *test_cluster = test_cluster_open(&wide);
     uint32_t counts[MOMENTS] = {0}, deadlocks = 0;
-    realm_call(realm, NODE_SQL_FIRST, create, NULL);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, create, NULL);
     for (uint32_t i = 0; i < MOMENTS; i++) {
         struct looker one = {row_limit, 2 * i, i, false, STATUS_OK};
         struct looker two = {row_limit, 2 * i + 1, i, false, STATUS_OK};
-        realm_spawn(realm, NODE_SQL_FIRST, look_and_insert, &one);
-        realm_run_messages(realm, i);
-        realm_spawn(realm, NODE_SQL_FIRST + 1, look_and_insert, &two);
-        realm_run_fibers(realm, 10000000);
+        test_cluster_spawn(test_cluster, NODE_SQL_FIRST, look_and_insert, &one);
+        test_cluster_run_messages(test_cluster, i);
+        test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, look_and_insert, &two);
+        test_cluster_run_fibers(test_cluster, 10000000);
         const enum status both[] = {one.inserted, two.inserted};
         for (uint32_t j = 0; j < 2; j++) {
             cr_assert(both[j] == STATUS_OK || both[j] == STATUS_DEADLOCK, "%u: %d", i, both[j]);
             deadlocks += both[j] == STATUS_DEADLOCK;
         }
     }
-    realm_call(realm, NODE_SQL_FIRST, count_values, counts);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, count_values, counts);
     for (uint32_t i = 0; i < MOMENTS; i++) cr_assert_eq(counts[i], 1, "%u: %u rows", i, counts[i]);
-    realm_close(realm);
+    test_cluster_close(test_cluster);
     return deadlocks;
 }
 
@@ -115,37 +116,37 @@ Test(absent, a_key_of_a_unique_index_is_locked_without_a_row) {
     cr_assert_gt(meet(create_unique, 0), 0);
 }
 
-static void insert_job(struct realm_fiber *fiber) {
-    const struct table *table = realm_table(fiber->cluster, "t");
-    CHECK(realm_insert_now(fiber, table, 0, 5) == STATUS_OK);
+static void insert_job(struct test_cluster_fiber *fiber) {
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
+    CHECK(test_cluster_insert_now(fiber, table, 0, 5) == STATUS_OK);
 }
 
 /* Takes the first job and adds some behind it, in all shards. */
-static void work(struct realm_fiber *fiber) {
+static void work(struct test_cluster_fiber *fiber) {
     struct looker *looker = fiber->argument;
-    struct txn *txn = realm_begin(fiber, TXN_EXPLICIT);
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
     CHECK(look(fiber, txn, looker) == STATUS_OK);
     fiber->waiter.deadline_us = fiber->waiter.now_us + HOLD_US;
     CHECK(waiter_wait(&fiber->waiter, WAIT_DEADLINE) == WAIT_WOKEN);
     fiber->waiter.deadline_us = UINT64_MAX;
     for (int64_t i = 1; i <= 20 && looker->inserted == STATUS_OK; i++)
-        looker->inserted = realm_insert(fiber, txn, realm_table(fiber->cluster, "t"),
-                                        looker->id + i, looker->value);
-    CHECK(looker->inserted != STATUS_OK || realm_commit(txn) == STATUS_OK);
+        looker->inserted = test_cluster_insert(fiber, txn, test_cluster_table(fiber->cluster, "t"),
+                                               looker->id + i, looker->value);
+    CHECK(looker->inserted != STATUS_OK || test_cluster_commit(txn) == STATUS_OK);
 }
 
 /* SCAN-7 */
 Test(absent, who_waits_for_the_first_job_keeps_nobody_from_adding_some) {
-    struct realm *realm = realm_open(&wide);
+    struct test_cluster *test_cluster = test_cluster_open(&wide);
     struct looker one = {1, 100, 5, false, STATUS_OK}, two = {1, 200, 5, false, STATUS_OK};
-    realm_call(realm, NODE_SQL_FIRST, create_plain, NULL);
-    realm_call(realm, NODE_SQL_FIRST, insert_job, NULL);
-    realm_spawn(realm, NODE_SQL_FIRST, work, &one);
-    realm_run_for(realm, HOLD_US / 2);
-    realm_spawn(realm, NODE_SQL_FIRST + 1, work, &two);
-    realm_run_fibers(realm, 10000000);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, insert_job, NULL);
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST, work, &one);
+    test_cluster_run_for(test_cluster, HOLD_US / 2);
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, work, &two);
+    test_cluster_run_fibers(test_cluster, 10000000);
     cr_assert(one.is_found && two.is_found);
     cr_assert(one.inserted == STATUS_OK && two.inserted == STATUS_OK, "%d, %d", one.inserted,
               two.inserted);
-    realm_close(realm);
+    test_cluster_close(test_cluster);
 }

@@ -7,111 +7,113 @@
 #define ROW_COUNT 24
 
 /* Two groups of one: four shards on two nodes. */
-static const struct realm_options wide = {
+static const struct test_cluster_options wide = {
     .storage_nodes = 2, .replicas = 1, .shards_per_node = 2, .sql_nodes = 2};
 
-static void set_up(struct realm_fiber *fiber) {
-    CHECK(realm_create_table(fiber, "t", REALM_PLAIN) == STATUS_OK);
-    const struct table *table = realm_table(fiber->cluster, "t");
+static void set_up(struct test_cluster_fiber *fiber) {
+    CHECK(test_cluster_create_table(fiber, "t", TEST_CLUSTER_PLAIN) == STATUS_OK);
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
     for (int64_t i = 0; i < ROW_COUNT; i++)
-        CHECK(realm_insert_now(fiber, table, i, 100) == STATUS_OK);
+        CHECK(test_cluster_insert_now(fiber, table, i, 100) == STATUS_OK);
 }
 
-static struct realm *realm_with_rows(void) {
-    struct realm *realm = realm_open(&wide);
-    realm_call(realm, NODE_SQL_FIRST, set_up, NULL);
-    return realm;
+static struct test_cluster *test_cluster_with_rows(void) {
+    struct test_cluster *test_cluster = test_cluster_open(&wide);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, set_up, NULL);
+    return test_cluster;
 }
 
 /* What all rows are, and how many; the rows at or above `from` are not looked at. */
-static void expect_rows(struct realm_fiber *fiber, int64_t from, int64_t value, uint32_t count) {
-    static struct realm_rows rows;
-    struct txn *txn = realm_begin(fiber, TXN_AUTOCOMMIT);
-    CHECK(realm_scan(fiber, txn, realm_table(fiber->cluster, "t"), 0, &rows) == STATUS_OK);
-    CHECK(realm_commit(txn) == STATUS_OK);
+static void expect_rows(struct test_cluster_fiber *fiber, int64_t from, int64_t value,
+                        uint32_t count) {
+    static struct test_cluster_rows rows;
+    struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
+    CHECK(test_cluster_scan(fiber, txn, test_cluster_table(fiber->cluster, "t"), 0, &rows) ==
+          STATUS_OK);
+    CHECK(test_cluster_commit(txn) == STATUS_OK);
     CHECK(rows.count == count);
     for (uint32_t i = 0; i < rows.count; i++) CHECK(rows.ids[i] >= from || rows.values[i] == value);
 }
 
 /* It is whole after the failure: its rows are there, it may go on and commit. */
-static void go_on(struct realm_fiber *fiber, struct txn *txn) {
-    const struct table *table = realm_table(fiber->cluster, "t");
+static void go_on(struct test_cluster_fiber *fiber, struct txn *txn) {
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
     int64_t value;
     CHECK(!txn_is_over(txn));
-    CHECK(realm_get(fiber, txn, table, 500, &value) == STATUS_OK);
-    CHECK(realm_get(fiber, txn, table, 2, &value) == STATUS_OK);
+    CHECK(test_cluster_get(fiber, txn, table, 500, &value) == STATUS_OK);
+    CHECK(test_cluster_get(fiber, txn, table, 2, &value) == STATUS_OK);
     CHECK(value == 100);
-    CHECK(realm_insert(fiber, txn, table, 501, 1) == STATUS_OK);
-    CHECK(realm_commit(txn) == STATUS_OK);
+    CHECK(test_cluster_insert(fiber, txn, table, 501, 1) == STATUS_OK);
+    CHECK(test_cluster_commit(txn) == STATUS_OK);
 }
 
 /* ---- refused ---- */
 
-static void be_refused(struct realm_fiber *fiber) {
-    const struct table *table = realm_table(fiber->cluster, "t");
+static void be_refused(struct test_cluster_fiber *fiber) {
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
     for (int64_t id = 0; id < ROW_COUNT; id += 5) { /* in one shard or another */
-        struct txn *txn = realm_begin(fiber, TXN_EXPLICIT);
-        CHECK(realm_insert(fiber, txn, table, 500, 1) == STATUS_OK);
-        CHECK(realm_update(fiber, txn, table, id, INT64_MAX) == STATUS_OK);
-        CHECK(realm_change_all(fiber, txn, table, 7) == STATUS_OUT_OF_RANGE);
-        CHECK(realm_update(fiber, txn, table, id, 100) == STATUS_OK);
+        struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+        CHECK(test_cluster_insert(fiber, txn, table, 500, 1) == STATUS_OK);
+        CHECK(test_cluster_update(fiber, txn, table, id, INT64_MAX) == STATUS_OK);
+        CHECK(test_cluster_change_all(fiber, txn, table, 7) == STATUS_OUT_OF_RANGE);
+        CHECK(test_cluster_update(fiber, txn, table, id, 100) == STATUS_OK);
         go_on(fiber, txn);
-        txn = realm_begin(fiber, TXN_EXPLICIT);
-        CHECK(realm_delete(fiber, txn, table, 500) == STATUS_OK);
-        CHECK(realm_delete(fiber, txn, table, 501) == STATUS_OK);
-        CHECK(realm_commit(txn) == STATUS_OK);
+        txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+        CHECK(test_cluster_delete(fiber, txn, table, 500) == STATUS_OK);
+        CHECK(test_cluster_delete(fiber, txn, table, 501) == STATUS_OK);
+        CHECK(test_cluster_commit(txn) == STATUS_OK);
         expect_rows(fiber, ROW_COUNT, 100, ROW_COUNT);
     }
-    struct txn *txn = realm_begin(fiber, TXN_AUTOCOMMIT);
+    struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
     uint64_t floor;
-    CHECK(realm_change_all(fiber, txn, table, INT64_MAX) == STATUS_OUT_OF_RANGE);
+    CHECK(test_cluster_change_all(fiber, txn, table, INT64_MAX) == STATUS_OUT_OF_RANGE);
     txn_rollback(txn, &floor);
     expect_rows(fiber, ROW_COUNT, 100, ROW_COUNT);
 }
 
 Test(change, a_change_that_one_shard_refuses_undoes_its_statement_alone) {
-    struct realm *realm = realm_with_rows();
-    realm_call(realm, NODE_SQL_FIRST, be_refused, NULL);
-    realm_close(realm);
+    struct test_cluster *test_cluster = test_cluster_with_rows();
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, be_refused, NULL);
+    test_cluster_close(test_cluster);
 }
 
 /* ---- lock time-outs ---- */
 
-static void hold_row_5(struct realm_fiber *fiber) {
-    const struct table *table = realm_table(fiber->cluster, "t");
-    struct txn *txn = realm_begin(fiber, TXN_EXPLICIT);
+static void hold_row_5(struct test_cluster_fiber *fiber) {
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
     uint64_t hold_us = *(const uint64_t *)fiber->argument;
     int64_t value;
-    CHECK(realm_lock(fiber, txn, table, 5, &value) == STATUS_OK);
+    CHECK(test_cluster_lock(fiber, txn, table, 5, &value) == STATUS_OK);
     fiber->waiter.deadline_us = fiber->waiter.now_us + hold_us;
     CHECK(waiter_wait(&fiber->waiter, WAIT_DEADLINE) == WAIT_WOKEN);
     fiber->waiter.deadline_us = UINT64_MAX;
-    CHECK(realm_commit(txn) == STATUS_OK);
+    CHECK(test_cluster_commit(txn) == STATUS_OK);
 }
 
-static void wait_too_long(struct realm_fiber *fiber) {
-    const struct table *table = realm_table(fiber->cluster, "t");
-    struct txn *txn = realm_begin(fiber, TXN_EXPLICIT);
+static void wait_too_long(struct test_cluster_fiber *fiber) {
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
     int64_t value;
-    CHECK(realm_insert(fiber, txn, table, 500, 1) == STATUS_OK);
+    CHECK(test_cluster_insert(fiber, txn, table, 500, 1) == STATUS_OK);
     txn_set_lock_wait(txn, 100);
-    CHECK(realm_change_all(fiber, txn, table, 7) == STATUS_LOCK_TIMEOUT);
-    CHECK(realm_update(fiber, txn, table, 5, 7) == STATUS_LOCK_TIMEOUT);
-    CHECK(realm_delete(fiber, txn, table, 5) == STATUS_LOCK_TIMEOUT);
-    CHECK(realm_lock(fiber, txn, table, 5, &value) == STATUS_LOCK_TIMEOUT);
-    CHECK(realm_insert(fiber, txn, table, 5, 7) == STATUS_LOCK_TIMEOUT);
+    CHECK(test_cluster_change_all(fiber, txn, table, 7) == STATUS_LOCK_TIMEOUT);
+    CHECK(test_cluster_update(fiber, txn, table, 5, 7) == STATUS_LOCK_TIMEOUT);
+    CHECK(test_cluster_delete(fiber, txn, table, 5) == STATUS_LOCK_TIMEOUT);
+    CHECK(test_cluster_lock(fiber, txn, table, 5, &value) == STATUS_LOCK_TIMEOUT);
+    CHECK(test_cluster_insert(fiber, txn, table, 5, 7) == STATUS_LOCK_TIMEOUT);
     go_on(fiber, txn);
     expect_rows(fiber, ROW_COUNT, 100, ROW_COUNT + 2);
 }
 
 Test(change, a_lock_time_out_undoes_its_statement_alone) {
-    struct realm *realm = realm_with_rows();
+    struct test_cluster *test_cluster = test_cluster_with_rows();
     uint64_t hold_us = 2000000;
-    realm_spawn(realm, NODE_SQL_FIRST + 1, hold_row_5, &hold_us);
-    realm_run_for(realm, 50000);
-    realm_spawn(realm, NODE_SQL_FIRST, wait_too_long, NULL);
-    realm_run_fibers(realm, 10000000);
-    realm_close(realm);
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, hold_row_5, &hold_us);
+    test_cluster_run_for(test_cluster, 50000);
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST, wait_too_long, NULL);
+    test_cluster_run_fibers(test_cluster, 10000000);
+    test_cluster_close(test_cluster);
 }
 
 /* ---- killed ---- */
@@ -121,14 +123,14 @@ struct killed_change {
     bool is_past, was_killed;
 };
 
-static void be_killed(struct realm_fiber *fiber) {
+static void be_killed(struct test_cluster_fiber *fiber) {
     struct killed_change *victim = fiber->argument;
-    const struct table *table = realm_table(fiber->cluster, "t");
-    struct txn *txn = realm_begin(fiber, victim->kind);
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
+    struct txn *txn = test_cluster_begin(fiber, victim->kind);
     uint64_t floor;
     bool is_explicit = victim->kind == TXN_EXPLICIT;
-    if (is_explicit) CHECK(realm_insert(fiber, txn, table, 500, 1) == STATUS_OK);
-    enum status status = realm_change_all(fiber, txn, table, 7);
+    if (is_explicit) CHECK(test_cluster_insert(fiber, txn, table, 500, 1) == STATUS_OK);
+    enum status status = test_cluster_change_all(fiber, txn, table, 7);
     victim->is_past = true;
     waiter_clear_cancel(&fiber->waiter);
     victim->was_killed = status == STATUS_CANCELLED;
@@ -138,7 +140,7 @@ static void be_killed(struct realm_fiber *fiber) {
     else if (victim->was_killed)
         txn_rollback(txn, &floor);
     else
-        CHECK(realm_commit(txn) == STATUS_OK);
+        CHECK(test_cluster_commit(txn) == STATUS_OK);
     uint32_t more = is_explicit ? 1 + victim->was_killed : 0;
     expect_rows(fiber, ROW_COUNT, victim->was_killed ? 100 : 107, ROW_COUNT + more);
 }
@@ -148,19 +150,20 @@ static void be_killed(struct realm_fiber *fiber) {
 static void kill_at_every_message(enum txn_kind kind, uint64_t from, uint64_t hold_us) {
     uint32_t killed_count = 0, done_count = 0;
     for (uint64_t messages = from; done_count < 2; messages++) {
-        struct realm *realm = realm_with_rows();
+        struct test_cluster *test_cluster = test_cluster_with_rows();
         struct killed_change victim = {.kind = kind};
         if (hold_us > 0) {
-            realm_spawn(realm, NODE_SQL_FIRST + 1, hold_row_5, &hold_us);
-            realm_run_for(realm, 10000);
+            test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, hold_row_5, &hold_us);
+            test_cluster_run_for(test_cluster, 10000);
         }
-        struct realm_fiber *fiber = realm_spawn(realm, NODE_SQL_FIRST, be_killed, &victim);
-        realm_run_messages(realm, messages);
+        struct test_cluster_fiber *fiber =
+            test_cluster_spawn(test_cluster, NODE_SQL_FIRST, be_killed, &victim);
+        test_cluster_run_messages(test_cluster, messages);
         if (!victim.is_past) waiter_cancel(&fiber->waiter, CANCEL_QUERY);
-        realm_run_fibers(realm, 10000000);
+        test_cluster_run_fibers(test_cluster, 10000000);
         killed_count += victim.was_killed;
         done_count += !victim.was_killed;
-        realm_close(realm);
+        test_cluster_close(test_cluster);
     }
     cr_assert_gt(killed_count, 2);
 }
@@ -183,18 +186,19 @@ struct doctor {
 };
 
 /* Leaves when the other one is there. */
-static void leave(struct realm_fiber *fiber) {
+static void leave(struct test_cluster_fiber *fiber) {
     struct doctor *doctor = fiber->argument;
-    const struct table *table = realm_table(fiber->cluster, "t");
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
     struct txn_options options = {.isolation = ISOLATION_SERIALIZABLE, .lock_wait_ms = 1000};
     struct txn *txn = txn_open(fiber->cluster, &fiber->waiter, &options);
     int64_t own = 0, others = 0;
     uint64_t floor;
-    enum status status = realm_get(fiber, txn, table, doctor->id, &own);
-    if (status == STATUS_OK) status = realm_get(fiber, txn, table, doctor->other, &others);
-    if (status == STATUS_OK && others > 0) status = realm_update(fiber, txn, table, doctor->id, 0);
+    enum status status = test_cluster_get(fiber, txn, table, doctor->id, &own);
+    if (status == STATUS_OK) status = test_cluster_get(fiber, txn, table, doctor->other, &others);
+    if (status == STATUS_OK && others > 0)
+        status = test_cluster_update(fiber, txn, table, doctor->id, 0);
     if (status == STATUS_OK)
-        status = realm_commit(txn);
+        status = test_cluster_commit(txn);
     else
         txn_rollback(txn, &floor);
     CHECK(status == STATUS_OK || status == STATUS_DEADLOCK);
@@ -202,32 +206,33 @@ static void leave(struct realm_fiber *fiber) {
 }
 
 Test(change, what_a_serializable_transaction_has_read_does_not_change_before_it_ends) {
-    struct realm *realm = realm_with_rows();
+    struct test_cluster *test_cluster = test_cluster_with_rows();
     struct doctor doctors[2] = {{.id = 3, .other = 4}, {.id = 4, .other = 3}};
     for (uint32_t i = 0; i < 2; i++)
-        realm_spawn(realm, (uint16_t)(NODE_SQL_FIRST + i), leave, &doctors[i]);
-    realm_run_fibers(realm, 10000000);
+        test_cluster_spawn(test_cluster, (uint16_t)(NODE_SQL_FIRST + i), leave, &doctors[i]);
+    test_cluster_run_fibers(test_cluster, 10000000);
     cr_assert((doctors[0].status == STATUS_OK) != (doctors[1].status == STATUS_OK));
-    realm_close(realm);
+    test_cluster_close(test_cluster);
 }
 
 /* ---- lost answers ---- */
 
-static const struct realm_options single = {
+static const struct test_cluster_options single = {
     .storage_nodes = 1, .replicas = 1, .shards_per_node = 1, .sql_nodes = 1};
 
-static bool lose_first_written(struct realm *realm, const struct message *message) {
-    bool *is_lost = realm->drops_argument;
+static bool lose_first_written(struct test_cluster *test_cluster, const struct message *message) {
+    bool *is_lost = test_cluster->drops_argument;
     if (*is_lost || message->header.kind != MESSAGE_WRITTEN) return false;
     *is_lost = true;
     return true;
 }
 
-static void change_and_believe(struct realm_fiber *fiber) {
-    struct txn *txn = realm_begin(fiber, TXN_AUTOCOMMIT);
+static void change_and_believe(struct test_cluster_fiber *fiber) {
+    struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
     struct change_result result;
-    CHECK(realm_change_rows(fiber, txn, realm_table(fiber->cluster, "t"), 1, &result) == STATUS_OK);
-    CHECK(realm_commit(txn) == STATUS_OK);
+    CHECK(test_cluster_change_rows(fiber, txn, test_cluster_table(fiber->cluster, "t"), 1,
+                                   &result) == STATUS_OK);
+    CHECK(test_cluster_commit(txn) == STATUS_OK);
     CHECK(result.matched == ROW_COUNT && result.changed == ROW_COUNT);
     expect_rows(fiber, ROW_COUNT, 101, ROW_COUNT);
 }
@@ -236,20 +241,20 @@ enum loss { LOSS_OF_CONNECTION, LOSS_OF_NODE };
 
 static void lose_answer(enum loss loss) {
     bool is_lost = false;
-    struct realm *realm = realm_open(&single);
-    realm_call(realm, NODE_SQL_FIRST, set_up, NULL);
-    realm->drops_argument = &is_lost;
-    realm->drops = lose_first_written;
-    realm_spawn(realm, NODE_SQL_FIRST, change_and_believe, NULL);
-    while (!is_lost) realm_run_messages(realm, 1);
+    struct test_cluster *test_cluster = test_cluster_open(&single);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, set_up, NULL);
+    test_cluster->drops_argument = &is_lost;
+    test_cluster->drops = lose_first_written;
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST, change_and_believe, NULL);
+    while (!is_lost) test_cluster_run_messages(test_cluster, 1);
     if (loss == LOSS_OF_NODE) {
-        realm_kill(realm, NODE_STORAGE_FIRST);
-        realm_start(realm, NODE_STORAGE_FIRST);
+        test_cluster_kill(test_cluster, NODE_STORAGE_FIRST);
+        test_cluster_start(test_cluster, NODE_STORAGE_FIRST);
     } else {
-        realm_reconnect(realm, NODE_SQL_FIRST, NODE_STORAGE_FIRST);
+        test_cluster_reconnect(test_cluster, NODE_SQL_FIRST, NODE_STORAGE_FIRST);
     }
-    realm_run_fibers(realm, 20000000);
-    realm_close(realm);
+    test_cluster_run_fibers(test_cluster, 20000000);
+    test_cluster_close(test_cluster);
 }
 
 /* Who compares and sets concludes from the count whether it was he. */
@@ -263,8 +268,8 @@ Test(change, a_commit_whose_answer_is_lost_is_told_with_its_count) {
 #define HOLD_US 2000000
 
 /* Loses the UNLOCKs of all shards but the one that has met a lock. */
-static bool lose_other_unlocks(struct realm *realm, const struct message *message) {
-    uint16_t *locked_shard = realm->drops_argument;
+static bool lose_other_unlocks(struct test_cluster *test_cluster, const struct message *message) {
+    uint16_t *locked_shard = test_cluster->drops_argument;
     const struct message_header *header = &message->header;
     if (header->kind == MESSAGE_WRITTEN && message->written.status == STATUS_LOCK_NOWAIT)
         *locked_shard = header->shard;
@@ -272,15 +277,15 @@ static bool lose_other_unlocks(struct realm *realm, const struct message *messag
            header->shard != *locked_shard;
 }
 
-static void update_from_row_5(struct realm_fiber *fiber) {
-    const struct table *table = realm_table(fiber->cluster, "t");
+static void update_from_row_5(struct test_cluster_fiber *fiber) {
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
     struct row_write writes[ROW_COUNT - 5];
     for (uint32_t i = 0; i < ARRAY_COUNT(writes); i++)
         writes[i] = (struct row_write){.kind = ROW_UPDATE,
-                                       .row = realm_row(fiber, table, 5 + i, 7),
-                                       .old_row = realm_row(fiber, table, 5 + i, 100)};
+                                       .row = test_cluster_row(fiber, table, 5 + i, 7),
+                                       .old_row = test_cluster_row(fiber, table, 5 + i, 100)};
     const struct write_spec spec = {.table = table, .writes = writes, .count = ARRAY_COUNT(writes)};
-    struct txn *txn = realm_begin(fiber, TXN_EXPLICIT);
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
     uint64_t since_us = fiber->waiter.now_us, floor;
     txn_begin_statement(txn);
     CHECK(txn_write(txn, &spec, &fiber->arena) == STATUS_ABORTED);
@@ -290,14 +295,14 @@ static void update_from_row_5(struct realm_fiber *fiber) {
 }
 
 Test(change, a_batch_does_not_wait_for_a_row_while_later_rows_may_be_locked) {
-    struct realm *realm = realm_with_rows();
+    struct test_cluster *test_cluster = test_cluster_with_rows();
     uint64_t hold_us = HOLD_US;
     uint16_t locked_shard = 0;
-    realm_spawn(realm, NODE_SQL_FIRST + 1, hold_row_5, &hold_us);
-    realm_run_for(realm, 50000);
-    realm->drops_argument = &locked_shard;
-    realm->drops = lose_other_unlocks;
-    realm_spawn(realm, NODE_SQL_FIRST, update_from_row_5, NULL);
-    realm_run_fibers(realm, 10000000);
-    realm_close(realm);
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, hold_row_5, &hold_us);
+    test_cluster_run_for(test_cluster, 50000);
+    test_cluster->drops_argument = &locked_shard;
+    test_cluster->drops = lose_other_unlocks;
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST, update_from_row_5, NULL);
+    test_cluster_run_fibers(test_cluster, 10000000);
+    test_cluster_close(test_cluster);
 }

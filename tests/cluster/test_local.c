@@ -5,19 +5,19 @@
 #include "base/random.h"
 #include "tests/cluster/realm_tables.h"
 
-static const struct realm_options small = {
+static const struct test_cluster_options small = {
     .storage_nodes = 1, .replicas = 1, .shards_per_node = 2, .sql_nodes = 1};
 
-static void create_unique(struct realm_fiber *fiber) {
-    CHECK(realm_create_table(fiber, "t", REALM_UNIQUE) == STATUS_OK);
+static void create_unique(struct test_cluster_fiber *fiber) {
+    CHECK(test_cluster_create_table(fiber, "t", TEST_CLUSTER_UNIQUE) == STATUS_OK);
 }
 
 /* In a pool with a table `t`. */
-static void run_beside_table(void (*run)(struct realm_fiber *fiber)) {
-    struct realm *realm = realm_open(&small);
-    realm_call(realm, NODE_SQL_FIRST, create_unique, NULL);
-    realm_call(realm, NODE_SQL_FIRST, run, NULL);
-    realm_close(realm);
+static void run_beside_table(void (*run)(struct test_cluster_fiber *fiber)) {
+    struct test_cluster *test_cluster = test_cluster_open(&small);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, create_unique, NULL);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, run, NULL);
+    test_cluster_close(test_cluster);
 }
 
 /* ---- the same in both ---- */
@@ -28,18 +28,18 @@ struct pair {
     struct random random;
 };
 
-static enum status change_one(struct realm_fiber *fiber, struct pair *pair, uint32_t which,
+static enum status change_one(struct test_cluster_fiber *fiber, struct pair *pair, uint32_t which,
                               const int64_t *chosen) {
     const struct table *table = pair->tables[which];
     switch (chosen[0]) {
-    case 0: return realm_delete(fiber, pair->txn, table, chosen[1]);
+    case 0: return test_cluster_delete(fiber, pair->txn, table, chosen[1]);
     case 1:
-    case 2: return realm_update(fiber, pair->txn, table, chosen[1], chosen[2]);
-    default: return realm_insert(fiber, pair->txn, table, chosen[1], chosen[2]);
+    case 2: return test_cluster_update(fiber, pair->txn, table, chosen[1], chosen[2]);
+    default: return test_cluster_insert(fiber, pair->txn, table, chosen[1], chosen[2]);
     }
 }
 
-static void change_both(struct realm_fiber *fiber, struct pair *pair) {
+static void change_both(struct test_cluster_fiber *fiber, struct pair *pair) {
     const int64_t chosen[] = {(int64_t)random_below(&pair->random, 6),
                               (int64_t)random_below(&pair->random, 40),
                               (int64_t)random_below(&pair->random, 60)};
@@ -48,11 +48,12 @@ static void change_both(struct realm_fiber *fiber, struct pair *pair) {
     cr_assert_eq(of_pool, own, "%d %d", (int)of_pool, (int)own);
 }
 
-static void compare_rows(struct realm_fiber *fiber, struct pair *pair) {
-    static struct realm_rows rows[2];
+static void compare_rows(struct test_cluster_fiber *fiber, struct pair *pair) {
+    static struct test_cluster_rows rows[2];
     for (uint32_t index = 0; index < 2; index++) {
         for (uint32_t i = 0; i < 2; i++)
-            CHECK(realm_scan(fiber, pair->txn, pair->tables[i], index, &rows[i]) == STATUS_OK);
+            CHECK(test_cluster_scan(fiber, pair->txn, pair->tables[i], index, &rows[i]) ==
+                  STATUS_OK);
         cr_assert_eq(rows[0].count, rows[1].count);
         for (uint32_t i = 0; i < rows[0].count; i++) {
             cr_assert_eq(rows[0].ids[i], rows[1].ids[i]);
@@ -61,10 +62,10 @@ static void compare_rows(struct realm_fiber *fiber, struct pair *pair) {
     }
 }
 
-static void run_transaction(struct realm_fiber *fiber, struct pair *pair) {
+static void run_transaction(struct test_cluster_fiber *fiber, struct pair *pair) {
     uint32_t count = 1 + (uint32_t)random_below(&pair->random, 12), savepoint = 0;
     uint64_t floor;
-    pair->txn = realm_begin(fiber, TXN_EXPLICIT);
+    pair->txn = test_cluster_begin(fiber, TXN_EXPLICIT);
     for (uint32_t i = 0; i < count; i++) {
         if (i == count / 2) savepoint = txn_savepoint(pair->txn);
         change_both(fiber, pair);
@@ -77,15 +78,15 @@ static void run_transaction(struct realm_fiber *fiber, struct pair *pair) {
     if (random_below(&pair->random, 3) == 0)
         txn_rollback(pair->txn, &floor);
     else
-        CHECK(realm_commit(pair->txn) == STATUS_OK);
-    pair->txn = realm_begin(fiber, TXN_AUTOCOMMIT);
+        CHECK(test_cluster_commit(pair->txn) == STATUS_OK);
+    pair->txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
     compare_rows(fiber, pair);
-    CHECK(realm_commit(pair->txn) == STATUS_OK);
+    CHECK(test_cluster_commit(pair->txn) == STATUS_OK);
 }
 
-static void run_pair(struct realm_fiber *fiber) {
+static void run_pair(struct test_cluster_fiber *fiber) {
     struct locals *locals = locals_open(fiber->cluster, fiber->arena.source);
-    struct pair pair = {.tables = {realm_table(fiber->cluster, "t")}};
+    struct pair pair = {.tables = {test_cluster_table(fiber->cluster, "t")}};
     pair.tables[1] = local_table_create(locals, pair.tables[0]->definition);
     random_open(&pair.random, 7);
     for (uint32_t i = 0; i < 150; i++) run_transaction(fiber, &pair);
@@ -96,18 +97,18 @@ Test(local, a_local_table_does_what_one_of_the_pool_does) { run_beside_table(run
 
 /* ---- names and counters ---- */
 
-static void names(struct realm_fiber *fiber) {
-    const struct table *pool = realm_table(fiber->cluster, "t");
+static void names(struct test_cluster_fiber *fiber) {
+    const struct table *pool = test_cluster_table(fiber->cluster, "t");
     struct locals *locals = locals_open(fiber->cluster, fiber->arena.source);
     const struct slice u = SLICE_LITERAL("u"), t = SLICE_LITERAL("t");
     uint64_t first;
-    cr_assert_null(local_table_find(locals, REALM_DATABASE, t));
+    cr_assert_null(local_table_find(locals, TEST_CLUSTER_DATABASE, t));
     const struct table *own = local_table_create(locals, pool->definition);
-    cr_assert_eq(local_table_find(locals, REALM_DATABASE, t), own);
+    cr_assert_eq(local_table_find(locals, TEST_CLUSTER_DATABASE, t), own);
     cr_assert_null(local_table_find(locals, u, t));
-    local_table_rename(locals, own, REALM_DATABASE, u);
-    cr_assert_null(local_table_find(locals, REALM_DATABASE, t));
-    cr_assert_eq(local_table_find(locals, REALM_DATABASE, u), own);
+    local_table_rename(locals, own, TEST_CLUSTER_DATABASE, u);
+    cr_assert_null(local_table_find(locals, TEST_CLUSTER_DATABASE, t));
+    cr_assert_eq(local_table_find(locals, TEST_CLUSTER_DATABASE, u), own);
     struct sequence_draw draw = {own, SEQUENCE_AUTO_INCREMENT, 3};
     CHECK(cluster_sequence_next(fiber->cluster, &fiber->waiter, &draw, &first) == STATUS_OK);
     cr_assert_eq(first, 1);
@@ -115,7 +116,7 @@ static void names(struct realm_fiber *fiber) {
     CHECK(cluster_sequence_next(fiber->cluster, &fiber->waiter, &draw, &first) == STATUS_OK);
     cr_assert_eq(first, 11);
     local_table_drop(locals, own);
-    cr_assert_null(local_table_find(locals, REALM_DATABASE, u));
+    cr_assert_null(local_table_find(locals, TEST_CLUSTER_DATABASE, u));
     locals_close(locals);
 }
 
@@ -123,19 +124,19 @@ Test(local, a_local_table_has_its_name_and_counter_for_itself) { run_beside_tabl
 
 /* ---- full ---- */
 
-static void fill(struct realm_fiber *fiber) {
+static void fill(struct test_cluster_fiber *fiber) {
     struct locals *locals = locals_open(fiber->cluster, fiber->arena.source);
     const struct table *own =
-        local_table_create(locals, realm_table(fiber->cluster, "t")->definition);
+        local_table_create(locals, test_cluster_table(fiber->cluster, "t")->definition);
     struct row_write writes[1000];
     enum status status = STATUS_OK;
     int64_t id = 0, value;
     while (status == STATUS_OK) { /* each batch is a transaction */
-        struct txn *txn = realm_begin(fiber, TXN_AUTOCOMMIT);
+        struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
         uint64_t floor;
         for (uint32_t i = 0; i < ARRAY_COUNT(writes); i++, id++)
             writes[i] =
-                (struct row_write){.kind = ROW_INSERT, .row = realm_row(fiber, own, id, id)};
+                (struct row_write){.kind = ROW_INSERT, .row = test_cluster_row(fiber, own, id, id)};
         const struct write_spec spec = {own, writes, ARRAY_COUNT(writes), WRITE_PART};
         txn_begin_statement(txn);
         status = txn_write(txn, &spec, &fiber->arena);
@@ -146,12 +147,12 @@ static void fill(struct realm_fiber *fiber) {
         arena_reset(&fiber->arena);
     }
     cr_assert_eq(status, STATUS_FULL);
-    struct txn *txn = realm_begin(fiber, TXN_AUTOCOMMIT);
-    cr_assert_eq(realm_get(fiber, txn, own, id - 1001, &value), STATUS_OK);
-    cr_assert_eq(realm_get(fiber, txn, own, id - 1000, &value), STATUS_NOT_FOUND);
+    struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
+    cr_assert_eq(test_cluster_get(fiber, txn, own, id - 1001, &value), STATUS_OK);
+    cr_assert_eq(test_cluster_get(fiber, txn, own, id - 1000, &value), STATUS_NOT_FOUND);
     for (int64_t i = 0; i < 10000; i++) /* which makes room, and takes some before */
-        cr_assert_eq(realm_delete(fiber, txn, own, i), STATUS_OK);
-    CHECK(realm_commit(txn) == STATUS_OK);
+        cr_assert_eq(test_cluster_delete(fiber, txn, own, i), STATUS_OK);
+    CHECK(test_cluster_commit(txn) == STATUS_OK);
     locals_close(locals);
 }
 

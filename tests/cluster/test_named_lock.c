@@ -5,10 +5,10 @@
 
 #define NAME SLICE_LITERAL("job")
 
-static const struct realm_options pair = {
+static const struct test_cluster_options pair = {
     .storage_nodes = 2, .replicas = 2, .shards_per_node = 1, .sql_nodes = 2};
 
-static void count_and_release(struct realm_fiber *fiber) {
+static void count_and_release(struct test_cluster_fiber *fiber) {
     struct cluster *cluster = fiber->cluster;
     struct named_lock_owner first, second;
     uint64_t number;
@@ -31,13 +31,13 @@ static void count_and_release(struct realm_fiber *fiber) {
 }
 
 Test(named_lock, has_one_owner_and_is_counted) {
-    struct realm *realm = realm_open(&pair);
-    realm_call(realm, NODE_SQL_FIRST, count_and_release, NULL);
-    realm_close(realm);
+    struct test_cluster *test_cluster = test_cluster_open(&pair);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, count_and_release, NULL);
+    test_cluster_close(test_cluster);
 }
 
 /* Holds the lock until its waiter is cancelled. */
-static void hold(struct realm_fiber *fiber) {
+static void hold(struct test_cluster_fiber *fiber) {
     struct named_lock_owner *owner = fiber->argument;
     named_lock_owner_open(owner, 7, &fiber->waiter);
     CHECK(cluster_named_lock_get(fiber->cluster, owner, NAME, 0) == STATUS_OK);
@@ -45,7 +45,7 @@ static void hold(struct realm_fiber *fiber) {
     cluster_named_lock_forget(fiber->cluster, owner);
 }
 
-static void wait_for_lock(struct realm_fiber *fiber) {
+static void wait_for_lock(struct test_cluster_fiber *fiber) {
     struct named_lock_owner owner;
     named_lock_owner_open(&owner, 8, &fiber->waiter);
     CHECK(cluster_named_lock_get(fiber->cluster, &owner, NAME, UINT32_MAX) == STATUS_OK);
@@ -53,69 +53,72 @@ static void wait_for_lock(struct realm_fiber *fiber) {
 }
 
 struct contest {
-    struct realm *realm;
+    struct test_cluster *test_cluster;
     struct named_lock_owner owner;
-    struct realm_fiber *holder, *waiter;
+    struct test_cluster_fiber *holder, *waiter;
 };
 
 static void contest_open(struct contest *contest) {
-    contest->realm = realm_open(&pair);
-    contest->holder = realm_spawn(contest->realm, NODE_SQL_FIRST, hold, &contest->owner);
-    realm_run_for(contest->realm, 100000);
-    contest->waiter = realm_spawn(contest->realm, NODE_SQL_FIRST + 1, wait_for_lock, NULL);
-    realm_run_for(contest->realm, 100000);
+    contest->test_cluster = test_cluster_open(&pair);
+    contest->holder =
+        test_cluster_spawn(contest->test_cluster, NODE_SQL_FIRST, hold, &contest->owner);
+    test_cluster_run_for(contest->test_cluster, 100000);
+    contest->waiter =
+        test_cluster_spawn(contest->test_cluster, NODE_SQL_FIRST + 1, wait_for_lock, NULL);
+    test_cluster_run_for(contest->test_cluster, 100000);
 }
 
-static void reconnect_holder(struct realm *realm) {
+static void reconnect_holder(struct test_cluster *test_cluster) {
     for (uint16_t i = 0; i < pair.storage_nodes; i++)
-        realm_reconnect(realm, NODE_SQL_FIRST, (uint16_t)(NODE_STORAGE_FIRST + i));
+        test_cluster_reconnect(test_cluster, NODE_SQL_FIRST, (uint16_t)(NODE_STORAGE_FIRST + i));
 }
 
 Test(named_lock, is_kept_over_broken_connections_and_fail_overs) {
     struct contest contest;
     contest_open(&contest);
-    reconnect_holder(contest.realm);
+    reconnect_holder(contest.test_cluster);
     for (uint16_t i = 0; i < pair.storage_nodes; i++) {
-        realm_kill(contest.realm, (uint16_t)(NODE_STORAGE_FIRST + i));
-        realm_run_for(contest.realm, 1000000);
-        realm_start(contest.realm, (uint16_t)(NODE_STORAGE_FIRST + i));
-        realm_run_for(contest.realm, 1000000);
+        test_cluster_kill(contest.test_cluster, (uint16_t)(NODE_STORAGE_FIRST + i));
+        test_cluster_run_for(contest.test_cluster, 1000000);
+        test_cluster_start(contest.test_cluster, (uint16_t)(NODE_STORAGE_FIRST + i));
+        test_cluster_run_for(contest.test_cluster, 1000000);
     }
     cr_assert(!contest.holder->is_done && !contest.waiter->is_done);
     waiter_cancel(&contest.holder->waiter, CANCEL_CONNECTION);
-    realm_run_fibers(contest.realm, 1000000);
+    test_cluster_run_fibers(contest.test_cluster, 1000000);
     cr_assert(!contest.owner.has_lost);
-    realm_close(contest.realm);
+    test_cluster_close(contest.test_cluster);
 }
 
-static bool drops_requests(struct realm *realm, const struct message *message) {
-    (void)realm;
+static bool drops_requests(struct test_cluster *test_cluster, const struct message *message) {
+    (void)test_cluster;
     return message->header.kind == MESSAGE_NAMED_LOCK;
 }
 
 Test(named_lock, a_lost_release_is_repeated_after_its_session_has_ended) {
     struct contest contest;
     contest_open(&contest);
-    contest.realm->drops = drops_requests;
+    contest.test_cluster->drops = drops_requests;
     waiter_cancel(&contest.holder->waiter, CANCEL_CONNECTION);
-    realm_run_for(contest.realm, 100000);
+    test_cluster_run_for(contest.test_cluster, 100000);
     cr_assert(contest.holder->is_done && !contest.waiter->is_done);
-    contest.realm->drops = NULL;
-    reconnect_holder(contest.realm);
-    realm_run_fibers(contest.realm, 1000000);
-    realm_close(contest.realm);
+    contest.test_cluster->drops = NULL;
+    reconnect_holder(contest.test_cluster);
+    test_cluster_run_fibers(contest.test_cluster, 1000000);
+    test_cluster_close(contest.test_cluster);
 }
 
-static bool drops_beats_of_holder(struct realm *realm, const struct message *message) {
-    (void)realm;
+static bool drops_beats_of_holder(struct test_cluster *test_cluster,
+                                  const struct message *message) {
+    (void)test_cluster;
     return message->header.kind == MESSAGE_BEAT && message->header.from_node == NODE_SQL_FIRST;
 }
 
 Test(named_lock, a_holder_whose_daemon_is_declared_dead_is_cancelled) {
     struct contest contest;
     contest_open(&contest);
-    contest.realm->drops = drops_beats_of_holder;
-    realm_run_fibers(contest.realm, 10000000);
+    contest.test_cluster->drops = drops_beats_of_holder;
+    test_cluster_run_fibers(contest.test_cluster, 10000000);
     cr_assert(contest.owner.has_lost);
-    realm_close(contest.realm);
+    test_cluster_close(contest.test_cluster);
 }

@@ -33,9 +33,9 @@ static struct schema_entry numbered(uint64_t id) {
     return (struct schema_entry){.table_id = id, .bytes = SLICE_LITERAL("bytes")};
 }
 
-static void put_numbered(struct shelf *shelf, uint64_t id) {
+static void put_numbered(struct cow_map *cow_map, uint64_t id) {
     struct schema_entry key = numbered(id), *entry = schema_entry_make(&chunks, &key);
-    shelf_put(shelf, entry);
+    cow_map_put(cow_map, entry);
     schema_entry_release(&chunks, entry);
 }
 
@@ -43,56 +43,56 @@ static void put_numbered(struct shelf *shelf, uint64_t id) {
 Test(schema, versions_of_a_shelf_do_not_change_each_other, .init = setup, .fini = teardown) {
     enum { IDS = 2000, VERSIONS = 8 };
     static bool model[VERSIONS][IDS];
-    struct shelf shelves[VERSIONS];
+    struct cow_map cow_maps[VERSIONS];
     struct random random;
     random_open(&random, 5);
-    for (uint32_t v = 0; v < VERSIONS; v++) shelf_open(&shelves[v], &chunks, SHELF_BY_ID);
+    for (uint32_t v = 0; v < VERSIONS; v++) cow_map_open(&cow_maps[v], &chunks, COW_MAP_BY_ID);
     for (uint32_t step = 0; step < 60000; step++) {
         uint32_t v = (uint32_t)random_below(&random, VERSIONS);
         uint64_t id = random_below(&random, IDS);
         struct schema_entry key = numbered(id);
         if (random_chance(&random, 0.001)) {
             uint32_t from = (v + 1) % VERSIONS;
-            shelf_close(&shelves[v]);
-            shelf_copy(&shelves[v], &shelves[from]);
+            cow_map_close(&cow_maps[v]);
+            cow_map_copy(&cow_maps[v], &cow_maps[from]);
             memcpy(model[v], model[from], sizeof model[v]);
         } else if (random_chance(&random, 0.6)) {
-            put_numbered(&shelves[v], id);
+            put_numbered(&cow_maps[v], id);
             model[v][id] = true;
         } else {
-            shelf_remove(&shelves[v], &key);
+            cow_map_remove(&cow_maps[v], &key);
             model[v][id] = false;
         }
-        cr_assert_eq(shelf_find(&shelves[v], &key) != NULL, model[v][id]);
+        cr_assert_eq(cow_map_find(&cow_maps[v], &key) != NULL, model[v][id]);
     }
     for (uint32_t v = 0; v < VERSIONS; v++) {
-        struct shelf_place place = {0};
+        struct cow_map_place place = {0};
         for (uint64_t id = 0; id < IDS; id++) {
             if (!model[v][id]) continue;
-            const struct schema_entry *entry = shelf_next(&shelves[v], &place);
+            const struct schema_entry *entry = cow_map_next(&cow_maps[v], &place);
             cr_assert(entry != NULL && entry->table_id == id);
         }
-        cr_assert_null(shelf_next(&shelves[v], &place));
-        shelf_close(&shelves[v]);
+        cr_assert_null(cow_map_next(&cow_maps[v], &place));
+        cow_map_close(&cow_maps[v]);
     }
 }
 
 static uint32_t parent_id; /* that the tables refer to; 0: none */
 
-static void add_reference(struct table_definition *definition) {
+static void add_foreign_key(struct table_definition *definition) {
     static const uint16_t column = 1;
     static const struct slice id = SLICE_LITERAL("id");
     struct buffer name = buffer_of(&arena);
     buffer_printf(&name, "t%06u", parent_id);
-    struct reference_definition *reference = arena_new(&arena, struct reference_definition);
-    *reference = (struct reference_definition){.ordinal = 1,
-                                               .database = definition->database,
-                                               .table = buffer_slice(&name),
-                                               .part_count = 1,
-                                               .columns = &column,
-                                               .parent_columns = &id};
-    definition->references = reference;
-    definition->reference_count = 1;
+    struct foreign_key_definition *foreign_key = arena_new(&arena, struct foreign_key_definition);
+    *foreign_key = (struct foreign_key_definition){.ordinal = 1,
+                                                   .database = definition->database,
+                                                   .table = buffer_slice(&name),
+                                                   .part_count = 1,
+                                                   .columns = &column,
+                                                   .parent_columns = &id};
+    definition->foreign_keys = foreign_key;
+    definition->foreign_key_count = 1;
 }
 
 static void add_table(struct buffer *entries, uint32_t id) {
@@ -105,7 +105,7 @@ static void add_table(struct buffer *entries, uint32_t id) {
     struct buffer name = buffer_of(&arena), bytes = buffer_of(&arena);
     buffer_printf(&name, "t%06u", id);
     definition->name = buffer_slice(&name);
-    if (parent_id != 0) add_reference(definition);
+    if (parent_id != 0) add_foreign_key(definition);
     table_encode(definition, &bytes);
     struct slice texts[3] = {definition->database, definition->name, buffer_slice(&bytes)};
     buffer_append_byte(entries, DICTIONARY_TABLE);
@@ -129,9 +129,9 @@ static enum status push(struct schemas *schemas, struct dictionary message, uint
     return status;
 }
 
-static uint32_t referrers_of(const struct schema *schema, uint32_t id) {
+static uint32_t child_keys_of(const struct schema *schema, uint32_t id) {
     const struct table *table = schema_table_by_id(schema, id);
-    return table->referrer_count == 0 ? 0 : (uint32_t)table->referrers[0].table_id;
+    return table->child_key_count == 0 ? 0 : (uint32_t)table->child_keys[0].table_id;
 }
 
 /* DICTIONARY-SCHEMA-4 */
@@ -140,22 +140,22 @@ Test(schema, a_table_knows_in_each_version_who_refers_to_it, .init = setup, .fin
     schemas_open(&schemas, &chunks);
     cr_assert_eq(push(&schemas, (struct dictionary){.version = 1}, 1, 2), STATUS_OK);
     struct schema *before = schemas.newest;
-    before->reference_count++; /* a statement holds it */
-    cr_assert_eq(referrers_of(before, 1), 0);
+    before->foreign_key_count++; /* a statement holds it */
+    cr_assert_eq(child_keys_of(before, 1), 0);
     parent_id = 1;
     cr_assert_eq(push(&schemas, (struct dictionary){.from_version = 1, .version = 2}, 3, 1),
                  STATUS_OK);
     parent_id = 0;
-    cr_assert_eq(referrers_of(schemas.newest, 1), 3);
-    cr_assert_eq(referrers_of(schemas.newest, 2), 0);
-    cr_assert_eq(referrers_of(before, 1), 0);
+    cr_assert_eq(child_keys_of(schemas.newest, 1), 3);
+    cr_assert_eq(child_keys_of(schemas.newest, 2), 0);
+    cr_assert_eq(child_keys_of(before, 1), 0);
     struct slice database = SLICE_LITERAL("test"), name = SLICE_LITERAL("T000003_ibfk_1");
-    cr_assert_eq(schema_constraint(schemas.newest, database, CONSTRAINT_REFERENCE, name), 3);
+    cr_assert_eq(schema_constraint(schemas.newest, database, CONSTRAINT_FOREIGN_KEY, name), 3);
     cr_assert_eq(schema_constraint(schemas.newest, database, CONSTRAINT_CHECK, name), 0);
     cr_assert_eq(push(&schemas, (struct dictionary){.from_version = 2, .version = 3}, 3, 1),
                  STATUS_OK); /* without it */
-    cr_assert_eq(referrers_of(schemas.newest, 1), 0);
-    cr_assert_eq(schema_constraint(schemas.newest, database, CONSTRAINT_REFERENCE, name), 0);
+    cr_assert_eq(child_keys_of(schemas.newest, 1), 0);
+    cr_assert_eq(schema_constraint(schemas.newest, database, CONSTRAINT_FOREIGN_KEY, name), 0);
     schemas_close(&schemas);
 }
 

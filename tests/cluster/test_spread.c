@@ -6,52 +6,56 @@
 
 enum { ROWS = 12, STORES = 3 };
 
-static struct realm *realm;
+static struct test_cluster *test_cluster;
 static uint32_t sent[UINT8_MAX]; /* by kind */
 static uint8_t lost_kind;
 static int64_t value; /* of all rows */
 
-static bool count_and_lose(struct realm *of, const struct message *message) {
+static bool count_and_lose(struct test_cluster *of, const struct message *message) {
     (void)of;
     sent[message->header.kind]++;
     return message->header.kind == lost_kind;
 }
 
-static void fill(struct realm_fiber *fiber) {
-    CHECK(realm_create_table(fiber, "t", REALM_PLAIN) == STATUS_OK);
+static void fill(struct test_cluster_fiber *fiber) {
+    CHECK(test_cluster_create_table(fiber, "t", TEST_CLUSTER_PLAIN) == STATUS_OK);
     for (int64_t id = 0; id < ROWS; id++)
-        CHECK(realm_insert_now(fiber, realm_table(fiber->cluster, "t"), id, 0) == STATUS_OK);
+        CHECK(test_cluster_insert_now(fiber, test_cluster_table(fiber->cluster, "t"), id, 0) ==
+              STATUS_OK);
 }
 
 static void set_up(void) {
-    realm = realm_open(&(struct realm_options){
+    test_cluster = test_cluster_open(&(struct test_cluster_options){
         .storage_nodes = STORES, .replicas = STORES, .shards_per_node = 1, .sql_nodes = 1});
-    realm_call(realm, NODE_SQL_FIRST, fill, NULL);
-    realm_run_for(realm, 2000000);
-    realm->drops = count_and_lose;
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, fill, NULL);
+    test_cluster_run_for(test_cluster, 2000000);
+    test_cluster->drops = count_and_lose;
 }
 
-static void tear_down(void) { realm_close(realm); }
+static void tear_down(void) { test_cluster_close(test_cluster); }
 
-TestSuite(witness, .init = set_up, .fini = tear_down);
+TestSuite(leader_check, .init = set_up, .fini = tear_down);
 TestSuite(spread, .init = set_up, .fini = tear_down);
 
-static void read_each(struct realm_fiber *fiber) {
+static void read_each(struct test_cluster_fiber *fiber) {
     for (int64_t id = 0, read; id < ROWS; id++) {
-        CHECK(realm_get_now(fiber, realm_table(fiber->cluster, "t"), id, &read) == STATUS_OK);
+        CHECK(test_cluster_get_now(fiber, test_cluster_table(fiber->cluster, "t"), id, &read) ==
+              STATUS_OK);
         CHECK(read == value);
     }
 }
 
 /* A commit over all shards, and at once what it wrote: newest, and at a snapshot. */
-static void change_and_read(struct realm_fiber *fiber) {
-    static struct realm_rows rows;
-    const struct table *table = realm_table(fiber->cluster, "t");
-    struct txn *txn = realm_begin(fiber, TXN_EXPLICIT);
-    CHECK(realm_change_all(fiber, txn, table, 1) == STATUS_OK && realm_commit(txn) == STATUS_OK);
+static void change_and_read(struct test_cluster_fiber *fiber) {
+    static struct test_cluster_rows rows;
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+    CHECK(test_cluster_change_all(fiber, txn, table, 1) == STATUS_OK &&
+          test_cluster_commit(txn) == STATUS_OK);
     if (++value % 2 == 0) read_each(fiber);
-    txn = realm_begin(fiber, TXN_EXPLICIT);
-    CHECK(realm_scan(fiber, txn, table, 1, &rows) == STATUS_OK && realm_commit(txn) == STATUS_OK);
+    txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+    CHECK(test_cluster_scan(fiber, txn, table, 1, &rows) == STATUS_OK &&
+          test_cluster_commit(txn) == STATUS_OK);
     CHECK(rows.count == ROWS && rows.values[0] == value && rows.values[ROWS - 1] == value);
 }
 
@@ -59,7 +63,7 @@ static uint64_t backup_reads(void) {
     uint64_t count = 0;
     for (uint16_t node = NODE_STORAGE_FIRST; node < NODE_STORAGE_FIRST + STORES; node++) {
         struct inspect_store store;
-        inspect_store(realm_node(realm, node)->store, &store);
+        inspect_store(test_cluster_node(test_cluster, node)->store, &store);
         count += store.backup_reads;
     }
     return count;
@@ -69,23 +73,24 @@ static uint64_t backup_reads(void) {
 static uint64_t work_with_busy(uint8_t first_percent, uint8_t other_percent) {
     uint64_t before = backup_reads();
     for (uint16_t i = 0; i < STORES; i++)
-        realm_node(realm, NODE_STORAGE_FIRST + i)->busy_percent = i ? other_percent : first_percent;
+        test_cluster_node(test_cluster, NODE_STORAGE_FIRST + i)->busy_percent =
+            i ? other_percent : first_percent;
     for (int i = 0; i < 30; i++) {
-        realm_call(realm, NODE_SQL_FIRST, change_and_read, NULL);
-        realm_run_for(realm, 10000);
+        test_cluster_call(test_cluster, NODE_SQL_FIRST, change_and_read, NULL);
+        test_cluster_run_for(test_cluster, 10000);
     }
     return backup_reads() - before;
 }
 
-Test(witness, a_newest_read_needs_no_round_of_the_primary) {
-    realm_call(realm, NODE_SQL_FIRST, read_each, NULL);
-    cr_assert_eq(sent[MESSAGE_VOUCH], ROWS * (STORES - 1));
+Test(leader_check, a_newest_read_needs_no_round_of_the_primary) {
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, read_each, NULL);
+    cr_assert_eq(sent[MESSAGE_CHECK_LEADER], ROWS * (STORES - 1));
     cr_assert_eq(sent[MESSAGE_APPEND], 0);
 }
 
-Test(witness, without_their_word_the_answer_does_not_count_and_the_primary_proves) {
-    lost_kind = MESSAGE_VOUCHED;
-    realm_call(realm, NODE_SQL_FIRST, read_each, NULL);
+Test(leader_check, without_their_word_the_answer_does_not_count_and_the_primary_proves) {
+    lost_kind = MESSAGE_LEADER_CHECKED;
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, read_each, NULL);
     cr_assert_gt(sent[MESSAGE_READ], ROWS);
     cr_assert_geq(sent[MESSAGE_APPEND], ROWS * (STORES - 1));
 }

@@ -10,7 +10,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { CUT_SMALL = 1, IS_TLS = 2, IS_SQUEEZED = 4, IS_INSIDE = 8, HAS_ATTRIBUTES = 16 };
+enum { CUT_SMALL = 1, IS_TLS = 2, USES_COMPRESSION = 4, IS_INSIDE = 8, HAS_ATTRIBUTES = 16 };
 enum { PARAMETERS = 3, PACKET_BYTES = 1 << 18 };
 
 struct fuzz {
@@ -22,7 +22,7 @@ struct fuzz {
     int is_closed;
 };
 
-static void decode(struct fuzz *fuzz, const struct command *command) {
+static void decode(struct fuzz *fuzz, const struct client_command *command) {
     struct parameter_list list = {0};
     enum status status = STATUS_OK;
     if (command->kind == COMMAND_STMT_EXECUTE) {
@@ -40,7 +40,7 @@ static void decode(struct fuzz *fuzz, const struct command *command) {
     arena_reset(&fuzz->arena);
 }
 
-static void on_command(struct fuzz *fuzz, const struct command *command) {
+static void on_command(struct fuzz *fuzz, const struct client_command *command) {
     static const struct reply_ok ok = {.status = SERVER_AUTOCOMMIT};
     bool wants_file = command->kind == COMMAND_QUERY && command->query.text.size == 1 &&
                       (protocol_capabilities(fuzz->protocol) & CAPABILITY_LOCAL_FILES) != 0;
@@ -102,7 +102,7 @@ static void feed(struct fuzz *fuzz, const uint8_t *data, size_t size) {
 static void feed_login(struct fuzz *fuzz, uint8_t choice) {
     uint32_t capabilities = CAPABILITY_PROTOCOL_41 | CAPABILITY_SECURE_CONNECTION |
                             CAPABILITY_PLUGIN_AUTH | CAPABILITY_LOCAL_FILES;
-    if (choice & IS_SQUEEZED) capabilities |= CAPABILITY_COMPRESS;
+    if (choice & USES_COMPRESSION) capabilities |= CAPABILITY_COMPRESS;
     if (choice & HAS_ATTRIBUTES) capabilities |= CAPABILITY_QUERY_ATTRIBUTES;
     static const char plugin[] = "root\0\0caching_sha2_password"; /* "root", no response, plugin */
     uint8_t packet[4 + 32 + sizeof plugin] = {32 + sizeof plugin, 0, 0, 1};

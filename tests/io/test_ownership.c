@@ -106,9 +106,9 @@ Test(ownership, a_link_in_the_place_of_the_temporary_file_is_replaced) {
 
 Test(ownership, a_linked_liveness_page_is_not_mapped) {
     run("mkdir other && ln -s ../other/page data/page");
-    (void)life_hold("other/page");
-    cr_assert_not_null(life_map("other/page"));
-    cr_assert_null(life_map("data/page"));
+    (void)liveness_hold("other/page");
+    cr_assert_not_null(liveness_map("other/page"));
+    cr_assert_null(liveness_map("data/page"));
 }
 
 static void job_done(struct disk_job *job) { (void)job; }

@@ -18,9 +18,9 @@ static pid_t child_start(const char *path) {
     pid_t pid = fork();
     CHECK(pid >= 0);
     if (pid == 0) {
-        struct life *life = life_hold(path);
-        life_post(life, 7, 70);
-        life_post(life, LIFE_NOTICES_MAX, 1);
+        struct liveness_page *liveness_page = liveness_hold(path);
+        liveness_post(liveness_page, 7, 70);
+        liveness_post(liveness_page, LIVENESS_NOTICES_MAX, 1);
         CHECK(write(pipe_fds[1], "x", 1) == 1);
         for (;;) pause();
     }
@@ -38,7 +38,7 @@ static void copy_is_not_read(const char *path) {
     CHECK(file_read(path, MIB, &bytes) == STATUS_OK);
     FILE *copy = fopen(copy_path, "w");
     CHECK(copy != NULL && fwrite(bytes.data, bytes.size, 1, copy) == 1 && fclose(copy) == 0);
-    CHECK(life_map(copy_path) == NULL);
+    CHECK(liveness_map(copy_path) == NULL);
     unlink(copy_path);
     free((void *)(uintptr_t)bytes.data);
 }
@@ -50,26 +50,26 @@ int main(void) {
     snprintf(path, sizeof path, "%s/alive", directory);
     pid_t pid = child_start(path);
     struct loop *loop = loop_open();
-    struct life_watcher *watcher = life_watcher_open(loop, &sum, on_dead);
-    life_watch(watcher, path, 1);
-    life_watch(watcher, path, 10);
-    life_watch(watcher, "/nowhere", 100);
-    const struct life *page = life_map(path);
-    CHECK(page != NULL && life_map("/nowhere") == NULL);
+    struct liveness_watcher *watcher = liveness_watcher_open(loop, &sum, on_dead);
+    liveness_watch(watcher, path, 1);
+    liveness_watch(watcher, path, 10);
+    liveness_watch(watcher, "/nowhere", 100);
+    const struct liveness_page *page = liveness_map(path);
+    CHECK(page != NULL && liveness_map("/nowhere") == NULL);
     copy_is_not_read(path);
     kill(pid, SIGSTOP);
     loop_turn(loop, clock_monotonic_us() + 50000);
     CHECK(sum == 0);
-    CHECK(life_notice(page, 7) == 70);
-    CHECK(life_notice(page, 6) == 0 && life_notice(page, LIFE_NOTICES_MAX) == 0);
+    CHECK(liveness_notice(page, 7) == 70);
+    CHECK(liveness_notice(page, 6) == 0 && liveness_notice(page, LIVENESS_NOTICES_MAX) == 0);
     uint64_t killed_us = clock_monotonic_us();
     kill(pid, SIGKILL);
     while (sum != 11) loop_turn(loop, UINT64_MAX);
     printf("dead after %lu us\n", (unsigned long)(clock_monotonic_us() - killed_us));
-    CHECK(life_notice(page, 7) == 0);
-    life_unmap(page);
+    CHECK(liveness_notice(page, 7) == 0);
+    liveness_unmap(page);
     waitpid(pid, NULL, 0);
-    life_watcher_close(watcher);
+    liveness_watcher_close(watcher);
     loop_close(loop);
     unlink(path);
     rmdir(directory);

@@ -17,7 +17,7 @@ from collections import defaultdict
 import tidy
 
 DIRECTORIES = ("base", "row", "cluster", "sql", "protocol")
-CHECKS = {"stack_check", "stack_is_below", "bind_pause", "plan_pause"}
+CHECKS = {"stack_check", "stack_is_below", "bind_yield", "plan_yield"}
 
 # The kinds of trees, each with the limit that the code enforces where it builds one.
 TREES = {
@@ -52,7 +52,7 @@ OTHERS = {
         "sql/expr/match_rank.c:add_ranks sql/expr/match_rank.c:match_node",
     "an index has KEY_PARTS_MAX parts": "sql/plan/access_positions.c:make_part",
     "the arms of a path follow the ORs of an expression": "sql/plan/access_positions.c:make_path sql/plan/access.c:path_of_arms",
-    "a join has JOIN_UNITS_MAX units": "sql/plan/join_order.c:steps_fill",
+    "a join has JOIN_RELATIONS_MAX units": "sql/plan/join_order.c:steps_fill",
     "the path is one of a plan's access paths": "sql/plan/rewrite/prune.c:note_path",
     "a cascade of foreign keys has 15 levels": "sql/dml/reference.c:children_change",
     "it calls itself once, for the change of state": "sql/session/frame.c:answer_track_state",

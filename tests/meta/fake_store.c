@@ -28,9 +28,9 @@ static struct fake_pair *pair_find(const struct fake_store *store, struct slice 
     return NULL;
 }
 
-static bool change_matches(const struct fake_store *store, const struct store_op *op) {
+static bool change_matches(const struct fake_store *store, const struct config_store_op *op) {
     for (uint32_t i = 0; i < op->pair_count; i++) {
-        const struct store_pair *wanted = &op->pairs[i];
+        const struct config_store_pair *wanted = &op->pairs[i];
         const struct fake_pair *pair = pair_find(store, wanted->key);
         uint64_t revision = pair == NULL || pair->value.size == 0 ? 0 : pair->revision;
         if (wanted->revision != UINT64_MAX && wanted->revision != revision) return false;
@@ -38,7 +38,7 @@ static bool change_matches(const struct fake_store *store, const struct store_op
     return true;
 }
 
-static void change_apply(struct fake_store *store, const struct store_op *op) {
+static void change_apply(struct fake_store *store, const struct config_store_op *op) {
     store->revision++;
     store->change_count++;
     for (uint32_t i = 0; i < op->pair_count; i++) {
@@ -58,7 +58,7 @@ static void change_apply(struct fake_store *store, const struct store_op *op) {
     }
 }
 
-static enum status change(struct fake_store *store, const struct store_op *op) {
+static enum status change(struct fake_store *store, const struct config_store_op *op) {
     enum fake_loss loss = store->lose_count > 0 ? store->loss : LOSE_NOTHING;
     if (store->lose_count > 0) store->lose_count--;
     if (loss != LOSE_NOTHING) store->lost_count++;
@@ -73,8 +73,8 @@ static void read_pairs(const struct fake_store *store, struct fake_store_done *o
     for (uint32_t i = 0; i < store->pair_count; i++) {
         const struct fake_pair *pair = &store->pairs[i];
         if (pair->value.size == 0) continue;
-        out->pairs[out->done.pair_count++] =
-            (struct store_pair){bytes_copy(pair->key), bytes_copy(pair->value), pair->revision};
+        out->pairs[out->done.pair_count++] = (struct config_store_pair){
+            bytes_copy(pair->key), bytes_copy(pair->value), pair->revision};
     }
     out->done.pairs = out->pairs;
 }
@@ -88,7 +88,7 @@ static void done_free(struct fake_store_done *done) {
     *done = (struct fake_store_done){0};
 }
 
-static void perform(struct fake_store *store, const struct store_op *op) {
+static void perform(struct fake_store *store, const struct config_store_op *op) {
     CHECK(store->done_count < ARRAY_COUNT(store->dones));
     struct fake_store_done *out = &store->dones[store->done_count++];
     *out = (struct fake_store_done){.done = {.tag = op->tag, .kind = op->kind}};
@@ -103,7 +103,8 @@ static void perform(struct fake_store *store, const struct store_op *op) {
 
 void fake_store_take(struct fake_store *store, const struct effects *effects) {
     for (uint32_t i = 0; i < effects->count; i++)
-        if (effects->list[i].kind == EFFECT_STORE) perform(store, &effects->list[i].store_op);
+        if (effects->list[i].kind == EFFECT_STORE)
+            perform(store, &effects->list[i].config_store_op);
 }
 
 bool fake_store_next(struct fake_store *store, struct event *event_out) {
@@ -112,7 +113,7 @@ bool fake_store_next(struct fake_store *store, struct event *event_out) {
     if (store->done_count == 0) return false;
     current = store->dones[0];
     memmove(store->dones, store->dones + 1, --store->done_count * sizeof *store->dones);
-    *event_out = (struct event){.kind = EVENT_STORE_DONE, .store_done = current.done};
+    *event_out = (struct event){.kind = EVENT_STORE_DONE, .config_store_done = current.done};
     return true;
 }
 

@@ -13,8 +13,9 @@ struct fake_pair {
     uint64_t revision;
 };
 struct fake_store_done {
-    struct store_done done;
-    struct store_pair *pairs; /* malloc'ed list; bytes belong to the store until its next change */
+    struct config_store_done done;
+    /* malloc'ed list; bytes belong to the store until its next change */
+    struct config_store_pair *pairs;
 };
 
 /* What happens to the changes to come. */

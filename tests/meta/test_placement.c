@@ -49,8 +49,9 @@ Test(placement, all_shards_of_a_dead_node_move_in_one_decision) {
 Test(placement, a_proposal_of_an_older_version_is_refused) {
     open_pair(DURABILITY_SYNC);
     const struct configuration_shard old = *meta_world_shard(&world, 1);
-    cr_assert_eq(meta_world_propose(&world, PROPOSAL_UNLIST, B, meta_world_incarnation(&world, B)),
-                 STATUS_OK);
+    cr_assert_eq(
+        meta_world_propose(&world, PROPOSAL_REMOVE_IN_SYNC, B, meta_world_incarnation(&world, B)),
+        STATUS_OK);
     cr_assert_eq(meta_world_shard(&world, 1)->replica_count, 1);
     struct message late = {.header = {.kind = MESSAGE_PROPOSE,
                                       .shard = 1,
@@ -68,9 +69,9 @@ Test(placement, a_proposal_of_an_older_version_is_refused) {
 Test(placement, the_last_backup_is_unlisted_only_after_the_switch_to_sync) {
     open_pair(DURABILITY_REPLICATED);
     uint32_t b = meta_world_incarnation(&world, B);
-    cr_assert_eq(meta_world_propose(&world, PROPOSAL_UNLIST, B, b), STATUS_INVALID);
+    cr_assert_eq(meta_world_propose(&world, PROPOSAL_REMOVE_IN_SYNC, B, b), STATUS_INVALID);
     cr_assert_eq(meta_world_propose(&world, PROPOSAL_SYNC, 0, 0), STATUS_OK);
-    cr_assert_eq(meta_world_propose(&world, PROPOSAL_UNLIST, B, b), STATUS_OK);
+    cr_assert_eq(meta_world_propose(&world, PROPOSAL_REMOVE_IN_SYNC, B, b), STATUS_OK);
     cr_assert_eq(meta_world_propose(&world, PROPOSAL_LIST, B, b), STATUS_OK);
     cr_assert_eq(meta_world_shard(&world, 1)->durability, DURABILITY_REPLICATED);
     cr_assert_eq(meta_world_propose(&world, PROPOSAL_LIST, B, b + 7), STATUS_INVALID);
@@ -123,9 +124,10 @@ static void restart_with_tables(void) {
     uint8_t value[8];
     store_le32(value, 9);
     store_le32(value + 4, 4);
-    struct store_pair pair = {SLICE_LITERAL("dictionary"), slice_of(value, 8), UINT64_MAX};
-    struct effect effect = {.kind = EFFECT_STORE,
-                            .store_op = {.kind = STORE_CHANGE, .pairs = &pair, .pair_count = 1}};
+    struct config_store_pair pair = {SLICE_LITERAL("dictionary"), slice_of(value, 8), UINT64_MAX};
+    struct effect effect = {
+        .kind = EFFECT_STORE,
+        .config_store_op = {.kind = STORE_CHANGE, .pairs = &pair, .pair_count = 1}};
     struct effects effects = {.list = &effect, .count = 1};
     fake_store_take(&world.store, &effects);
     fake_store_forget(&world.store);
@@ -237,9 +239,10 @@ static void forget_host(const char *key) {
     cr_assert_eq(value.data[value.size - 1], 0); /* the empty host */
     uint8_t old[64];
     memcpy(old, value.data, value.size - 1);
-    struct store_pair pair = {slice_of_text(key), slice_of(old, value.size - 1), UINT64_MAX};
-    struct effect effect = {.kind = EFFECT_STORE,
-                            .store_op = {.kind = STORE_CHANGE, .pairs = &pair, .pair_count = 1}};
+    struct config_store_pair pair = {slice_of_text(key), slice_of(old, value.size - 1), UINT64_MAX};
+    struct effect effect = {
+        .kind = EFFECT_STORE,
+        .config_store_op = {.kind = STORE_CHANGE, .pairs = &pair, .pair_count = 1}};
     struct effects effects = {.list = &effect, .count = 1};
     fake_store_take(&world.store, &effects);
     fake_store_forget(&world.store);

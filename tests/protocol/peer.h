@@ -71,7 +71,7 @@ struct peer {
     int is_closed;
     int is_tls_wanted;
     int keeps_command; /* the test answers commands itself */
-    struct command command;
+    struct client_command command;
     struct bytes infile;
 };
 
@@ -162,7 +162,7 @@ static inline void peer_cache(struct peer *peer, const char *password) {
     peer->account.cache_digest = slice_of(peer->cache, sizeof peer->cache);
 }
 
-static inline void peer_command(struct peer *peer, const struct command *command) {
+static inline void peer_command(struct peer *peer, const struct client_command *command) {
     static const struct reply_ok ok = {.status = SERVER_AUTOCOMMIT};
     char word[32];
     snprintf(word, sizeof word, "command %d", (int)command->kind);

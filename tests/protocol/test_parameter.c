@@ -38,7 +38,7 @@ static enum status execute(struct bench *bench, uint8_t flags, const void *bytes
     put(&payload, bytes, size);
     put_packet(&stream, 0, &payload);
     peer_send_all(bench->peer, &stream);
-    struct command *command = &bench->peer->command;
+    struct client_command *command = &bench->peer->command;
     cr_assert_eq(command->kind, COMMAND_STMT_EXECUTE);
     cr_assert_eq(command->execute.statement_id, 77);
     cr_assert_eq(command->execute.flags, flags);

@@ -1,21 +1,21 @@
 #include "tests/protocol/peer.h"
 
-struct squeezed {
+struct compressed {
     struct peer *peer;
     enum compress_method method;
 };
 
-static struct squeezed squeezed_open(enum compress_method method) {
+static struct compressed compressed_open(enum compress_method method) {
     uint32_t capability = method == COMPRESS_ZLIB ? CAPABILITY_COMPRESS : CAPABILITY_ZSTD;
     struct peer *peer = peer_open_with(CAPABILITY_COMPRESS | CAPABILITY_ZSTD, 64 * MIB);
     peer_login(peer, capability);
     cr_assert_str_eq(protocol_compression_name(peer->protocol),
                      method == COMPRESS_ZLIB ? "zlib" : "zstd");
-    return (struct squeezed){peer, method};
+    return (struct compressed){peer, method};
 }
 
-static void put_squeezed(struct squeezed *to, struct bytes *stream, uint8_t sequence,
-                         struct slice plain) {
+static void put_compressed(struct compressed *to, struct bytes *stream, uint8_t sequence,
+                           struct slice plain) {
     size_t bound = compress_bound(to->method, plain.size), size = 0;
     uint8_t *packed = malloc(bound + 1);
     struct compress_job job = {to->method, 3, plain, packed, bound};
@@ -28,7 +28,7 @@ static void put_squeezed(struct squeezed *to, struct bytes *stream, uint8_t sequ
 }
 
 /* All compressed packets that came, unpacked; their numbers must count from `sequence`. */
-static struct bytes unpack_got(struct squeezed *from, uint8_t sequence) {
+static struct bytes unpack_got(struct compressed *from, uint8_t sequence) {
     struct bytes plain = {0}, *got = &from->peer->got;
     for (size_t at = 0; at < got->size;) {
         size_t size = load_le24(got->data + at), whole = load_le24(got->data + at + 4);
@@ -52,8 +52,8 @@ static struct bytes unpack_got(struct squeezed *from, uint8_t sequence) {
 }
 
 static void round_trip(enum compress_method method) {
-    struct squeezed squeezed = squeezed_open(method);
-    struct peer *peer = squeezed.peer;
+    struct compressed compressed = compressed_open(method);
+    struct peer *peer = compressed.peer;
     struct bytes command = {0}, stream = {0};
     char text[5000];
     memset(text, 's', sizeof text);
@@ -61,7 +61,7 @@ static void round_trip(enum compress_method method) {
     peer->keeps_command = 1;
     put_command(&command, COMMAND_QUERY, text);
     /* One packet in two compressed ones, the second not packed. */
-    put_squeezed(&squeezed, &stream, 0, slice_of(command.data, 3000));
+    put_compressed(&compressed, &stream, 0, slice_of(command.data, 3000));
     put_int(&stream, command.size - 3000, 3);
     put_int(&stream, 1, 1);
     put_int(&stream, 0, 3);
@@ -78,7 +78,7 @@ static void round_trip(enum compress_method method) {
     protocol_command_done(peer->protocol);
     peer_drain(peer);
     cr_assert_lt(peer->got.size, 100000);
-    struct bytes plain = unpack_got(&squeezed, 2);
+    struct bytes plain = unpack_got(&compressed, 2);
     cr_assert_eq(plain.size, 400 * (4 + 3 + 4999));
     cr_assert_eq(plain.data[3], 1);
     cr_assert_eq(memcmp(plain.data + 7, text, 4999), 0);
@@ -88,52 +88,52 @@ static void round_trip(enum compress_method method) {
     free(stream.data);
 }
 
-Test(squeeze, zlib_goes_both_ways) { round_trip(COMPRESS_ZLIB); }
-Test(squeeze, zstd_goes_both_ways) { round_trip(COMPRESS_ZSTD); }
+Test(compression, zlib_goes_both_ways) { round_trip(COMPRESS_ZLIB); }
+Test(compression, zstd_goes_both_ways) { round_trip(COMPRESS_ZSTD); }
 
-Test(squeeze, numbers_start_again_with_each_command) {
-    struct squeezed squeezed = squeezed_open(COMPRESS_ZLIB);
+Test(compression, numbers_start_again_with_each_command) {
+    struct compressed compressed = compressed_open(COMPRESS_ZLIB);
     struct bytes command = {0}, stream = {0};
     put_command(&command, COMMAND_PING, "");
     for (int i = 0; i < 3; i++) {
-        put_squeezed(&squeezed, &stream, 0, slice_of(command.data, command.size));
-        peer_send_all(squeezed.peer, &stream);
-        struct bytes plain = unpack_got(&squeezed, 1);
+        put_compressed(&compressed, &stream, 0, slice_of(command.data, command.size));
+        peer_send_all(compressed.peer, &stream);
+        struct bytes plain = unpack_got(&compressed, 1);
         cr_assert_eq(plain.data[3], 1);
         free(plain.data);
     }
-    peer_close(squeezed.peer);
+    peer_close(compressed.peer);
     free(command.data);
     free(stream.data);
 }
 
-Test(squeeze, rubbish_is_1157_and_closes) {
-    struct squeezed squeezed = squeezed_open(COMPRESS_ZLIB);
-    peer_send(squeezed.peer, "\4\0\0\0\x64\0\0rubb", 11);
-    cr_assert_str_eq(squeezed.peer->log, "close; ");
-    struct bytes plain = unpack_got(&squeezed, 1);
+Test(compression, rubbish_is_1157_and_closes) {
+    struct compressed compressed = compressed_open(COMPRESS_ZLIB);
+    peer_send(compressed.peer, "\4\0\0\0\x64\0\0rubb", 11);
+    cr_assert_str_eq(compressed.peer->log, "close; ");
+    struct bytes plain = unpack_got(&compressed, 1);
     cr_assert_eq(load_le16(plain.data + 5), 1157);
-    peer_close(squeezed.peer);
+    peer_close(compressed.peer);
     free(plain.data);
 }
 
-Test(squeeze, a_wrong_number_closes) {
-    struct squeezed squeezed = squeezed_open(COMPRESS_ZSTD);
-    peer_send(squeezed.peer, "\4\0\0\7\0\0\0rubb", 11);
-    cr_assert_str_eq(squeezed.peer->log, "close; ");
-    peer_close(squeezed.peer);
+Test(compression, a_wrong_number_closes) {
+    struct compressed compressed = compressed_open(COMPRESS_ZSTD);
+    peer_send(compressed.peer, "\4\0\0\7\0\0\0rubb", 11);
+    cr_assert_str_eq(compressed.peer->log, "close; ");
+    peer_close(compressed.peer);
 }
 
-Test(squeeze, every_size_that_a_piece_says_wrongly_is_refused) {
+Test(compression, every_size_that_a_piece_says_wrongly_is_refused) {
     for (size_t wrong = 0; wrong < 300; wrong += 7) {
-        struct squeezed squeezed = squeezed_open(COMPRESS_ZLIB);
+        struct compressed compressed = compressed_open(COMPRESS_ZLIB);
         struct bytes stream = {0}, command = {0};
         put_command(&command, COMMAND_QUERY, "select 'some text that is long enough to be packed'");
-        put_squeezed(&squeezed, &stream, 0, slice_of(command.data, command.size));
+        put_compressed(&compressed, &stream, 0, slice_of(command.data, command.size));
         store_le24(stream.data + 4, (uint32_t)wrong);
-        peer_send_all(squeezed.peer, &stream);
-        cr_assert(squeezed.peer->is_closed || wrong == command.size || wrong == 0);
-        peer_close(squeezed.peer);
+        peer_send_all(compressed.peer, &stream);
+        cr_assert(compressed.peer->is_closed || wrong == command.size || wrong == 0);
+        peer_close(compressed.peer);
         free(stream.data);
         free(command.data);
     }

@@ -54,14 +54,14 @@ static inline struct table_definition *table_sample(struct arena *arena) {
                                           .text = SLICE_LITERAL("(`k` < 9)")};
     static const uint16_t k = 1;
     static const struct slice id = SLICE_LITERAL("id");
-    struct reference_definition *reference = arena_new(arena, struct reference_definition);
-    *reference = (struct reference_definition){.name = SLICE_LITERAL("parent"),
-                                               .database = SLICE_LITERAL("test"),
-                                               .table = SLICE_LITERAL("sample"),
-                                               .part_count = 1,
-                                               .columns = &k,
-                                               .parent_columns = &id,
-                                               .on_delete = REFERENCE_CASCADE};
+    struct foreign_key_definition *foreign_key = arena_new(arena, struct foreign_key_definition);
+    *foreign_key = (struct foreign_key_definition){.name = SLICE_LITERAL("parent"),
+                                                   .database = SLICE_LITERAL("test"),
+                                                   .table = SLICE_LITERAL("sample"),
+                                                   .part_count = 1,
+                                                   .columns = &k,
+                                                   .parent_columns = &id,
+                                                   .on_delete = FOREIGN_KEY_CASCADE};
     struct table_definition *table = arena_new(arena, struct table_definition);
     *table = (struct table_definition){.id = 12,
                                        .schema_version = 3,
@@ -76,8 +76,8 @@ static inline struct table_definition *table_sample(struct arena *arena) {
                                        .columns = columns,
                                        .indexes = indexes,
                                        .check_count = 2,
-                                       .reference_count = 1,
-                                       .references = reference,
+                                       .foreign_key_count = 1,
+                                       .foreign_keys = foreign_key,
                                        .checks = checks};
     return table;
 }

@@ -207,16 +207,16 @@ Test(program, texts_are_cut_and_change_case) {
 Test(program, a_sieve_has_all_that_was_put_in_and_little_else) {
     struct bench b;
     uint8_t bits[1024] = {0};
-    const uint32_t bytes = sieve_bytes(1000);
+    const uint32_t bytes = bloom_filter_bytes(1000);
     cr_assert_eq(bytes, sizeof bits);
     for (int64_t i = 0; i < 1000; i++) {
         const struct value key = value_of_int(i * 7);
-        sieve_add(bits, bytes, &key);
+        bloom_filter_add(bits, bytes, &key);
     }
     bench_open(&b);
     program_begin(&b.builder, SECTION_FILTER);
-    program_set_filter(&b.builder,
-                       program_emit_in_sieve(&b.builder, operand_column(ID), operand_param(0)));
+    program_set_filter(
+        &b.builder, program_emit_in_bloom_filter(&b.builder, operand_column(ID), operand_param(0)));
     b.params[0] = value_of_string(slice_of(bits, bytes), COLLATION_BINARY);
     bench_start(&b);
     uint32_t others = 0;
@@ -649,12 +649,12 @@ Test(program, effort_adds_up_over_rows_and_a_row_is_given_up_at_its_limit) {
     bench_open(&b);
     filter_like(&b, 100);
     bench_start(&b);
-    struct effort *effort = program_effort(b.run);
+    struct work_budget *work_budget = program_work(b.run);
     const struct slice row = bench_row(&b, 1, 5, "twenty letters and x", 0);
     cr_assert(accepts(&b, row));
-    uint64_t of_one = effort->spent;
+    uint64_t of_one = work_budget->spent;
     cr_assert_geq(of_one, 100 * 20);
-    effort->limit = 2 * of_one;
+    work_budget->limit = 2 * of_one;
     cr_assert(accepts(&b, row));
     cr_assert_eq(program_accepts(b.run, row, &result), STATUS_BUSY);
     bench_close(&b);
@@ -671,9 +671,9 @@ Test(program, nothing_is_collected_of_a_row_that_was_given_up) {
     program_add_aggregate(&b.builder, AGGREGATE_COUNT_ROWS, OPERAND_NONE, &count);
     program_add_aggregate(&b.builder, AGGREGATE_MAX, program_emit_text(&b.builder, &upper), name);
     bench_start(&b);
-    struct effort *effort = program_effort(b.run);
+    struct work_budget *work_budget = program_work(b.run);
     cr_assert_eq(program_collect(b.run, bench_row(&b, 1, 5, "ann", 0)), STATUS_OK);
-    effort->limit = 2 * effort->spent - 1;
+    work_budget->limit = 2 * work_budget->spent - 1;
     cr_assert_eq(program_collect(b.run, bench_row(&b, 2, 5, "bob", 0)), STATUS_BUSY);
     cr_assert_eq(program_finish(b.run, FINISH_PARTIAL), STATUS_OK);
     cr_assert_str_eq(results(&b), "(1, 'ANN')");

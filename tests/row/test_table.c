@@ -80,8 +80,8 @@ Test(table, a_check_without_a_name_is_called_after_its_table) {
     cr_assert_eq(back->checks[1].is_enforced, 0);
     struct table_definition seen;
     cr_assert_eq(table_read_constraints(buffer_slice(&out), arena, &seen), STATUS_OK);
-    cr_assert(slice_equal(seen.references[0].table, SLICE_LITERAL("sample")));
-    cr_assert_eq(seen.references[0].on_delete, REFERENCE_CASCADE);
+    cr_assert(slice_equal(seen.foreign_keys[0].table, SLICE_LITERAL("sample")));
+    cr_assert_eq(seen.foreign_keys[0].on_delete, FOREIGN_KEY_CASCADE);
     fixture_close(&fixture);
 }
 

@@ -62,7 +62,7 @@ enum status sql_server_reset_root(struct sql_server *server, struct waiter *wait
     return sql_server_bootstrap(server, waiter);
 }
 
-void sql_server_answer_fellows(struct sql_server *server, struct waiter *waiter) {
+void sql_server_answer_sql_peers(struct sql_server *server, struct waiter *waiter) {
     (void)server;
     while (waiter_wait(waiter, WAIT_CLUSTER) == WAIT_WOKEN) continue;
 }

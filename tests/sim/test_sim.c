@@ -78,10 +78,12 @@ static void counter_on_disk(struct counter *counter, const struct disk_done *don
 static void counter_step(void *machine, const struct event *event, struct effects *out) {
     struct counter *counter = machine;
     if (event->kind == EVENT_DISK_DONE) counter_on_disk(counter, &event->disk_done, out);
-    if (event->kind != EVENT_MESSAGE || event->message->header.kind != MESSAGE_MARK) return;
+    if (event->kind != EVENT_MESSAGE || event->message->header.kind != MESSAGE_LOW_WATERMARK)
+        return;
     if (!counter->is_read) return;
-    if (event->message->mark.mark <= counter->durable) counter_answer(counter, out);
-    counter->value = MAX(counter->value, event->message->mark.mark);
+    if (event->message->low_watermark.low_watermark <= counter->durable)
+        counter_answer(counter, out);
+    counter->value = MAX(counter->value, event->message->low_watermark.low_watermark);
     counter_write(counter, out);
 }
 
@@ -106,10 +108,10 @@ static void asker_step(void *machine, const struct event *event, struct effects 
         if (asker->seen >= asker->asked) asker->asked++;
     }
     if (asker->asked == 0) asker->asked = 1;
-    struct message *ask = effects_message(out, MESSAGE_MARK);
+    struct message *ask = effects_message(out, MESSAGE_LOW_WATERMARK);
     ask->header.from_node = CLIENT;
     ask->header.to_node = COUNTER;
-    ask->mark.mark = asker->asked;
+    ask->low_watermark.low_watermark = asker->asked;
 }
 
 static const struct sim_machine counter_machine = {.open = counter_open, .step = counter_step};

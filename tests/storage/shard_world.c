@@ -446,7 +446,7 @@ static void world_on_propose(struct world *world, const struct message *message)
         shard->replica_count++;
         if (shard->replica_count > 1) shard->durability = (uint8_t)world->durability;
         break;
-    case PROPOSAL_UNLIST:
+    case PROPOSAL_REMOVE_IN_SYNC:
         for (uint32_t i = 0; i < shard->replica_count; i++)
             if (shard->replicas[i].node != propose->node ||
                 shard->replicas[i].incarnation != propose->node_incarnation)

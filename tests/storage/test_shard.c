@@ -224,7 +224,7 @@ static void soak_replicas_agree(struct world *world) {
         cr_assert_eq(world->shards[s - 1].replica_count, world->node_count);
         for (uint32_t i = 0; i < world->node_count; i++) {
             struct shard *shard = world_shard(world, i, s);
-            struct table *table = schema_find(&shard->schema, WORLD_TABLE);
+            struct shard_table *table = schema_find(&shard->schema, WORLD_TABLE);
             uint64_t other = inspect_fragment_digest(table->fragment);
             if (i > 0) cr_assert_eq(digest, other, "replicas of shard %u differ", s);
             digest = other;

@@ -136,14 +136,14 @@ enum status json_path_parse(struct slice text, struct arena *arena, struct json_
 
 /* ---- following ---- */
 
-#define PAUSE_ITEMS 1024
+#define YIELD_ITEMS 1024
 
 bool json_goes_on(struct json_walk *walk) {
     /* One item may take much memory, such as a path with long keys in JSON_SEARCH. */
-    bool is_due = ++walk->since_pause >= PAUSE_ITEMS || arena_over_budget(walk->context->arena);
+    bool is_due = ++walk->since_yield >= YIELD_ITEMS || arena_over_budget(walk->context->arena);
     if (walk->status == STATUS_OK && is_due) {
-        walk->since_pause = 0;
-        walk->status = expr_pause(walk->context);
+        walk->since_yield = 0;
+        walk->status = expr_yield(walk->context);
     }
     return walk->status == STATUS_OK;
 }

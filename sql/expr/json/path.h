@@ -43,7 +43,7 @@ struct json_path {
 struct json_walk {
     struct eval_context *context;
     enum status status;
-    uint32_t since_pause;
+    uint32_t since_yield;
 };
 /* Before each item: gives way now and then. */
 bool json_goes_on(struct json_walk *walk);

@@ -90,7 +90,7 @@ column_attribute ::= SRID number(N). { p->column->has_srid = true; p->column->sr
 column_attribute ::= ENGINE_ATTRIBUTE equal_opt text.
 column_attribute ::= SECONDARY_ENGINE_ATTRIBUTE equal_opt text.
 column_attribute ::= not SECONDARY.
-column_attribute ::= reference(R). [LOWEST] { p->column->reference = R; }
+column_attribute ::= foreign_key(R). [LOWEST] { p->column->foreign_key = R; }
 column_attribute ::= check_bare(C). { build_checks(p, &p->column->checks, C); }
 column_attribute ::= constraint_name(N) check_bare(C). { C->name = N; build_checks(p, &p->column->checks, C); }
 column_attribute ::= ENFORCED. { build_check_enforced(p, AST_YES); }
@@ -131,9 +131,9 @@ key_word_opt ::= key_word.
 %type constraint_key {struct ast_key *}
 constraint_key(A) ::= PRIMARY KEY key_name(N) LP key_parts(P) RP. { A = build_key(p, AST_KEY_PRIMARY, N, P); }
 constraint_key(A) ::= UNIQUE key_word_opt key_name(N) LP key_parts(P) RP. { A = build_key(p, AST_KEY_UNIQUE, N, P); }
-constraint_key(A) ::= FOREIGN KEY key_name(N) LP key_parts(P) RP reference(R). {
+constraint_key(A) ::= FOREIGN KEY key_name(N) LP key_parts(P) RP foreign_key(R). {
     A = build_key(p, AST_KEY_FOREIGN, N, P);
-    A->reference = R; }
+    A->foreign_key = R; }
 %type key_name {struct key_name *}
 key_name(A) ::= . { A = build_key_name(p, SLICE_EMPTY, AST_KEY_METHOD_UNSET); }
 key_name(A) ::= USING key_method_word(M). { A = build_key_name(p, SLICE_EMPTY, M); }
@@ -164,19 +164,19 @@ key_part(A) ::= ident(N). { A = build_key_part(p, N, 0); }
 key_part(A) ::= ident(N) LP number(L) RP. { A = build_key_part(p, N, L); }
 key_part(A) ::= LP expr(E) RP. { A = build_key_part(p, SLICE_EMPTY, 0); A->expr = E; }
 
-%type reference {struct ast_reference *}
-reference(A) ::= REFERENCES table_name(N) ident_list_opt(C). [LOWEST] { A = build_reference(p, N, C); }
-reference(A) ::= reference(A) MATCH match_word(M). { A->match = M; }
-reference(A) ::= reference(A) ON DELETE reference_action(R). { A->on_delete = R; }
-reference(A) ::= reference(A) ON UPDATE reference_action(R). { A->on_update = R; }
-match_word(A) ::= FULL. { A = AST_REFERENCE_MATCH_FULL; }
-match_word(A) ::= PARTIAL. { A = AST_REFERENCE_MATCH_PARTIAL; }
-match_word(A) ::= SIMPLE. { A = AST_REFERENCE_MATCH_SIMPLE; }
-reference_action(A) ::= RESTRICT. { A = AST_ACTION_RESTRICT; }
-reference_action(A) ::= CASCADE. { A = AST_ACTION_CASCADE; }
-reference_action(A) ::= SET NULL. { A = AST_ACTION_SET_NULL; }
-reference_action(A) ::= SET DEFAULT. { A = AST_ACTION_SET_DEFAULT; }
-reference_action(A) ::= NO ACTION. { A = AST_ACTION_NO_ACTION; }
+%type foreign_key {struct ast_foreign_key *}
+foreign_key(A) ::= REFERENCES table_name(N) ident_list_opt(C). [LOWEST] { A = build_foreign_key(p, N, C); }
+foreign_key(A) ::= foreign_key(A) MATCH match_word(M). { A->match = M; }
+foreign_key(A) ::= foreign_key(A) ON DELETE foreign_key_action(R). { A->on_delete = R; }
+foreign_key(A) ::= foreign_key(A) ON UPDATE foreign_key_action(R). { A->on_update = R; }
+match_word(A) ::= FULL. { A = AST_FOREIGN_KEY_MATCH_FULL; }
+match_word(A) ::= PARTIAL. { A = AST_FOREIGN_KEY_MATCH_PARTIAL; }
+match_word(A) ::= SIMPLE. { A = AST_FOREIGN_KEY_MATCH_SIMPLE; }
+foreign_key_action(A) ::= RESTRICT. { A = AST_ACTION_RESTRICT; }
+foreign_key_action(A) ::= CASCADE. { A = AST_ACTION_CASCADE; }
+foreign_key_action(A) ::= SET NULL. { A = AST_ACTION_SET_NULL; }
+foreign_key_action(A) ::= SET DEFAULT. { A = AST_ACTION_SET_DEFAULT; }
+foreign_key_action(A) ::= NO ACTION. { A = AST_ACTION_NO_ACTION; }
 
 %type table_options_opt {struct ast_options *}
 table_options_opt(A) ::= . [LOWEST] { A = build_new(p, struct ast_options); }

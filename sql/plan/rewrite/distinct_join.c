@@ -17,15 +17,16 @@ static bool conditions_read(const struct planner *planner, const struct conditio
 
 /* Returns whether the unit is a table that nothing but the conditions of WHERE reads. */
 static bool only_filters(struct planner *planner, const struct bound_select *select,
-                         const struct join_units *units, uint32_t place) {
-    const struct join_unit *unit = &units->items[place];
-    const struct bound_table *table = join_unit_table(unit);
-    if (table == NULL || unit->on != NULL) return false;
+                         const struct join_relations *relations, uint32_t place) {
+    const struct join_relation *relation = &relations->items[place];
+    const struct bound_table *table = join_relation_table(relation);
+    if (table == NULL || relation->on != NULL) return false;
     bool is_own = false; /* the columns of a merged table are all computed above FROM */
     for (uint32_t i = 0; i < select->table_count; i++) is_own |= select->tables[i] == table;
-    for (uint32_t i = 0; i < units->count; i++) {
-        const struct join_unit *other = &units->items[i];
-        if ((other->after & BIT(place)) != 0 || conditions_read(planner, other->on, unit->slots))
+    for (uint32_t i = 0; i < relations->count; i++) {
+        const struct join_relation *other = &relations->items[i];
+        if ((other->after & BIT(place)) != 0 ||
+            conditions_read(planner, other->on, relation->slots))
             return false;
     }
     uint64_t *read = slots_new(planner);
@@ -34,31 +35,31 @@ static bool only_filters(struct planner *planner, const struct bound_select *sel
             return false;
         expr_slots(select->items[i].expr, read);
     }
-    return is_own && !slots_meet(planner, read, unit->slots);
+    return is_own && !slots_meet(planner, read, relation->slots);
 }
 
 /* Keeps the change if the join then costs much less. */
 static void semijoin_try(struct planner *planner, struct conditions *where, const uint64_t *known,
-                         struct join_units *units, uint32_t place) {
-    struct join_unit *unit = &units->items[place], before = *unit;
+                         struct join_relations *relations, uint32_t place) {
+    struct join_relation *relation = &relations->items[place], before = *relation;
     struct conditions rest = *where, *on = arena_new(planner->arena, struct conditions);
     rest.items = arena_array(planner->arena, struct condition_pending, where->capacity + 1);
     for (uint32_t i = 0; i < where->count; i++) {
         struct condition_pending *item = &rest.items[i];
         *item = where->items[i];
         if (item->is_for_whole_rows) return;
-        if (item->is_used || !slots_meet(planner, item->slots, unit->slots)) continue;
+        if (item->is_used || !slots_meet(planner, item->slots, relation->slots)) continue;
         conditions_add(planner, on, item->expr);
         item->is_used = true;
     }
-    const double cost = join_estimate(planner, units, where, known).cost;
-    unit->kind = JOIN_SEMI;
-    unit->on = on;
-    unit->after = join_units_read(planner, units, on) & ~BIT(place);
-    bool is_better = cost > COST_REQUEST + ROWS_SUPPOSED && join_has_order(units) &&
-                     join_estimate(planner, units, &rest, known).cost * OUTWEIGHS < cost;
+    const double cost = join_estimate(planner, relations, where, known).cost;
+    relation->kind = JOIN_SEMI;
+    relation->on = on;
+    relation->after = join_relations_read(planner, relations, on) & ~BIT(place);
+    bool is_better = cost > COST_REQUEST + ROWS_SUPPOSED && join_has_order(relations) &&
+                     join_estimate(planner, relations, &rest, known).cost * OUTWEIGHS < cost;
     if (!is_better) {
-        *unit = before;
+        *relation = before;
         return;
     }
     *where = rest;
@@ -66,14 +67,14 @@ static void semijoin_try(struct planner *planner, struct conditions *where, cons
 }
 
 void join_for_distinct(struct planner *planner, struct conditions *where, const uint64_t *known,
-                       struct join_units *units) {
+                       struct join_relations *relations) {
     const struct bound_select *select = where->block;
     bool is_plain = !select->is_grouped && select->having_count == 0 &&
                     select->window_call_count == 0 && !subqueries_wait(planner);
-    if (units->count < 2 || !is_plain || units->is_straight ||
+    if (relations->count < 2 || !is_plain || relations->is_straight ||
         !rule_is_on(planner, RULE_FIRSTMATCH) || plan_locks_rows(planner, select->from))
         return;
-    for (uint32_t i = units->count; i > 0; i--)
-        if (only_filters(planner, select, units, i - 1) && plan_may_try_alternative(planner))
-            semijoin_try(planner, where, known, units, i - 1);
+    for (uint32_t i = relations->count; i > 0; i--)
+        if (only_filters(planner, select, relations, i - 1) && plan_may_try_alternative(planner))
+            semijoin_try(planner, where, known, relations, i - 1);
 }

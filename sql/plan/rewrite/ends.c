@@ -93,7 +93,7 @@ static enum status scan_of_end(struct planner *planner, const struct plan_scan *
     struct expr *column = aggregate->args[0];
     bool is_decided = scan->filter_count + scan->pushed_count == 0 && !scan->path->skips;
     struct access_path *path = is_decided ? path_by(planner, scan->path, column->column) : NULL;
-    struct scan_want want = {.table = (struct bound_table *)(uintptr_t)scan->bound,
+    struct scan_goal want = {.table = (struct bound_table *)(uintptr_t)scan->bound,
                              .known = slots_new(planner),
                              .row_slot = UINT32_MAX};
     if (path == NULL) {

@@ -124,13 +124,13 @@ struct expr *join_compared(struct planner *planner, const struct bound_select *s
     return copy;
 }
 
-uint64_t join_units_read(const struct planner *planner, const struct join_units *units,
-                         const struct conditions *on) {
+uint64_t join_relations_read(const struct planner *planner, const struct join_relations *relations,
+                             const struct conditions *on) {
     uint64_t read = 0, all = 0;
-    for (uint32_t i = 0; i < units->count; i++) {
+    for (uint32_t i = 0; i < relations->count; i++) {
         all |= BIT(i);
         for (uint32_t k = 0; k < on->count; k++)
-            if (slots_meet(planner, on->items[k].slots, units->items[i].slots)) read |= BIT(i);
+            if (slots_meet(planner, on->items[k].slots, relations->items[i].slots)) read |= BIT(i);
     }
     return read != 0 ? read : all;
 }
@@ -148,8 +148,8 @@ static const struct bound_from *from_needed(struct planner *planner, const struc
     return from;
 }
 
-static struct join_unit unit_of(struct planner *planner, const struct question *question,
-                                const struct join_units *units) {
+static struct join_relation relation_of(struct planner *planner, const struct question *question,
+                                        const struct join_relations *relations) {
     const struct bound_subquery *subquery = question->subquery;
     const struct bound_select *select = subquery->query->arms[0].select;
     struct conditions *on = arena_new(planner->arena, struct conditions);
@@ -160,10 +160,11 @@ static struct join_unit unit_of(struct planner *planner, const struct question *
         conditions_add(planner, on, join_compared(planner, select, subquery->comparisons[i]));
     if (subquery->query->limit != NULL) /* EXISTS-4 */
         conditions_add(planner, on, subquery->query->limit);
-    struct join_unit unit = {.kind = question->is_negated ? JOIN_ANTI : JOIN_SEMI, .on = on};
-    unit.from = join_from_merged(planner, from_needed(planner, select->from, on), on);
-    unit.after = join_units_read(planner, units, on);
-    return unit;
+    struct join_relation relation = {.kind = question->is_negated ? JOIN_ANTI : JOIN_SEMI,
+                                     .on = on};
+    relation.from = join_from_merged(planner, from_needed(planner, select->from, on), on);
+    relation.after = join_relations_read(planner, relations, on);
+    return relation;
 }
 
 double join_table_rows(struct planner *planner, const struct bound_from *from) {
@@ -177,12 +178,12 @@ double join_table_rows(struct planner *planner, const struct bound_from *from) {
 }
 
 /* EXISTS-1: is it less to read the tables than to ask for each row? */
-static bool is_worth_reading(struct planner *planner, const struct join_unit *unit,
+static bool is_worth_reading(struct planner *planner, const struct join_relation *relation,
                              const struct conditions *where, const uint64_t *known,
-                             const struct join_units *units) {
-    if (unit->from->kind == FROM_TABLE) return true;
-    double rows = join_table_rows(planner, unit->from);
-    return join_estimate(planner, units, where, known).rows * COST_REQUEST > OUTWEIGHS * rows;
+                             const struct join_relations *relations) {
+    if (relation->from->kind == FROM_TABLE) return true;
+    double rows = join_table_rows(planner, relation->from);
+    return join_estimate(planner, relations, where, known).rows * COST_REQUEST > OUTWEIGHS * rows;
 }
 
 static enum status join_first_match(struct planner *planner, const struct join_outer_side *side,
@@ -193,23 +194,23 @@ static enum status join_first_match(struct planner *planner, const struct join_o
     if (!is_allowed || select->row_subquery_count > 0) return STATUS_OK;
     if (question->is_probed && select->from->kind != FROM_TABLE) return STATUS_OK;
     const struct subqueries_pending before = *planner->subqueries;
-    const struct join_unit unit = unit_of(planner, question, side->units);
+    const struct join_relation relation = relation_of(planner, question, side->relations);
     bool has_subqueries = planner->subqueries->count > before.count; /* of a view in it */
     if (has_subqueries ||
-        !is_worth_reading(planner, &unit, side->where, side->known, side->units)) {
+        !is_worth_reading(planner, &relation, side->where, side->known, side->relations)) {
         *planner->subqueries = before;
         return STATUS_OK;
     }
     *is_joined_out = true;
     rule_fired(planner, RULE_FIRSTMATCH);
-    return join_unit_add(planner, side->units, &unit);
+    return join_relation_add(planner, side->relations, &relation);
 }
 
 enum status join_questions(struct planner *planner, struct conditions *where, const uint64_t *known,
-                           struct join_units *units) {
-    const struct join_outer_side side = {where, known, units};
+                           struct join_relations *relations) {
+    const struct join_outer_side side = {where, known, relations};
     if (!rule_is_on(planner, RULE_SEMIJOIN)) return STATUS_OK;
-    for (uint32_t i = 0; i < where->count && units->count < JOIN_UNITS_MAX; i++) {
+    for (uint32_t i = 0; i < where->count && relations->count < JOIN_RELATIONS_MAX; i++) {
         const struct question question = question_of(&where->items[i]);
         if (!may_join(planner, &question)) continue;
         bool is_joined = false;

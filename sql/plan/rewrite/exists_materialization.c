@@ -174,20 +174,21 @@ static enum status join_as_values(struct planner *planner, const struct join_out
                                   const struct bound_item *keys) {
     for (uint32_t i = 0; i < own->on->count; i++)
         conditions_add(planner, side->where, own->on->items[i].expr);
-    struct join_unit unit = {.node =
-                                 join_different_values(planner, own->rows, keys, own->on->count)};
-    unit.slots = node_slots(planner, unit.node);
-    return join_unit_add(planner, side->units, &unit);
+    struct join_relation relation = {
+        .node = join_different_values(planner, own->rows, keys, own->on->count)};
+    relation.slots = node_slots(planner, relation.node);
+    return join_relation_add(planner, side->relations, &relation);
 }
 
 static enum status join_as_inner_side(struct planner *planner, const struct join_outer_side *side,
                                       const struct materialization *own, enum plan_join_kind kind) {
-    const struct join_unit unit = {.node = own->rows,
-                                   .kind = kind,
-                                   .on = own->on,
-                                   .slots = node_slots(planner, own->rows),
-                                   .after = join_units_read(planner, side->units, own->on)};
-    return join_unit_add(planner, side->units, &unit);
+    const struct join_relation relation = {
+        .node = own->rows,
+        .kind = kind,
+        .on = own->on,
+        .slots = node_slots(planner, own->rows),
+        .after = join_relations_read(planner, side->relations, own->on)};
+    return join_relation_add(planner, side->relations, &relation);
 }
 
 static bool has_equality(const struct conditions *on) {
@@ -211,14 +212,14 @@ enum status join_materialized(struct planner *planner, const struct join_outer_s
     const struct bound_select *select = subquery->query->arms[0].select;
     const bool locks = plan_locks_rows(planner, select->from) ||
                        plan_locks_rows(planner, side->where->block->from);
-    bool is_allowed = rule_is_on(planner, RULE_MATERIALIZATION) && !side->units->is_straight &&
+    bool is_allowed = rule_is_on(planner, RULE_MATERIALIZATION) && !side->relations->is_straight &&
                       (select->semijoins_off & SEMIJOIN_MATERIALIZATION) == 0 &&
                       (!locks || may_lead_locks(planner, select));
     if (!is_allowed) return STATUS_OK;
     /* A semi-join asks one table for many rows with a request. Anything else takes one for each. */
     const bool is_batched = select->from->kind == FROM_TABLE && select->row_subquery_count == 0;
     const struct join_estimate outer =
-        join_estimate(planner, side->units, side->where, side->known);
+        join_estimate(planner, side->relations, side->where, side->known);
     const bool may_lead = kind == JOIN_SEMI && outer.cost > COST_REQUEST + ROWS_SUPPOSED;
     struct materialization own = {.subquery = subquery};
     if (!may_lead && (locks || is_batched || outer.rows <= OUTWEIGHS)) return STATUS_OK;
@@ -227,13 +228,13 @@ enum status join_materialized(struct planner *planner, const struct join_outer_s
     const uint64_t rules_used = planner->rules_used;
     enum status status = rows_plan(planner, side->known, &own);
     if (status != STATUS_OK) return status;
-    double wanted = join_rows_wanted(planner, side->units, side->where, side->known);
-    double share = MIN(1.0, wanted / MAX(1.0, MIN(outer.rows, own.rows->rows)));
-    double asking = share * outer.rows * (is_batched ? COST_KEY : COST_REQUEST);
+    double wanted = join_rows_wanted(planner, side->relations, side->where, side->known);
+    double selectivity = MIN(1.0, wanted / MAX(1.0, MIN(outer.rows, own.rows->rows)));
+    double asking = selectivity * outer.rows * (is_batched ? COST_KEY : COST_REQUEST);
     double making = COST_REQUEST + own.rows->cost + own.rows->rows * COST_KEPT;
     const struct bound_item *keys = may_lead ? keys_of(planner, &own) : NULL;
-    bool leads = keys != NULL &&
-                 OUTWEIGHS * (making + own.rows->rows * COST_KEY) < share * outer.cost + asking;
+    bool leads = keys != NULL && OUTWEIGHS * (making + own.rows->rows * COST_KEY) <
+                                     selectivity * outer.cost + asking;
     *is_joined_out = leads || (!locks && !is_batched && making < asking && has_equality(own.on));
     if (!*is_joined_out) {
         planner->rules_used = rules_used;

@@ -97,7 +97,7 @@ static bool is_equal_in_group(struct planner *planner, const struct expr *column
 
 /* Returns how many first keys of the query's order can be read from an index of the table, if that
  * saves enough; or 0. */
-static uint32_t keys_in_index(struct planner *planner, const struct scan_want *want,
+static uint32_t keys_in_index(struct planner *planner, const struct scan_goal *want,
                               const struct access_path *best, struct bound_query query) {
     const struct table *table = want->table->base;
     const struct table_statistics *statistics = plan_statistics(planner, table);
@@ -121,7 +121,7 @@ static uint32_t keys_in_index(struct planner *planner, const struct scan_want *w
     return 0;
 }
 
-bool plan_leads_groups(struct planner *planner, const struct scan_want *want,
+bool plan_leads_groups(struct planner *planner, const struct scan_goal *want,
                        const struct access_path *best) {
     const struct first_groups *groups = planner->first_groups;
     if (!groups->select->is_grouped && groups->query->order_count == 0) return true; /* streams */

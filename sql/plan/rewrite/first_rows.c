@@ -106,31 +106,31 @@ static bool is_of_limited(const struct planner *planner, const struct conditions
     return planner->limited != NULL && where->block == planner->limited->arms[0].select;
 }
 
-static bool is_awaited(struct planner *planner, const struct join_unit *unit,
+static bool is_awaited(struct planner *planner, const struct join_relation *relation,
                        const struct conditions *where) {
     for (uint32_t i = 0; i < where->count; i++)
-        if (!where->items[i].is_used && slots_meet(planner, where->items[i].slots, unit->slots))
+        if (!where->items[i].is_used && slots_meet(planner, where->items[i].slots, relation->slots))
             return true;
-    return order_reads(planner, unit->slots);
+    return order_reads(planner, relation->slots);
 }
 
 /* (FIRST-ROWS-1) Outer joins that may come last; whoever needs one of them keeps it early. */
-void plan_first_rows_units(struct planner *planner, const struct conditions *where,
-                           struct join_units *units) {
-    uint64_t late = 0, all = BIT(units->count) - 1, before;
-    if (!is_of_limited(planner, where) || units->is_straight) return;
-    for (uint32_t i = 0; i < units->count; i++) {
-        const struct join_unit *unit = &units->items[i];
-        if (unit->kind == JOIN_LEFT && !is_awaited(planner, unit, where)) late |= BIT(i);
+void plan_first_rows_relations(struct planner *planner, const struct conditions *where,
+                               struct join_relations *relations) {
+    uint64_t late = 0, all = BIT(relations->count) - 1, before;
+    if (!is_of_limited(planner, where) || relations->is_straight) return;
+    for (uint32_t i = 0; i < relations->count; i++) {
+        const struct join_relation *relation = &relations->items[i];
+        if (relation->kind == JOIN_LEFT && !is_awaited(planner, relation, where)) late |= BIT(i);
     }
     do {
         before = late;
-        for (uint32_t i = 0; i < units->count; i++)
-            if ((late & BIT(i)) == 0) late &= ~units->items[i].after;
+        for (uint32_t i = 0; i < relations->count; i++)
+            if ((late & BIT(i)) == 0) late &= ~relations->items[i].after;
     } while (late != before);
-    for (uint32_t i = 0; i < units->count; i++)
-        if ((late & BIT(i)) != 0) units->items[i].after |= all & ~late;
-    units->late = late;
+    for (uint32_t i = 0; i < relations->count; i++)
+        if ((late & BIT(i)) != 0) relations->items[i].after |= all & ~late;
+    relations->late = late;
 }
 
 /* ---- inner joins ---- */
@@ -146,13 +146,13 @@ static bool is_repeatable(const struct conditions *conditions, uint8_t later) {
 }
 
 bool plan_may_try(const struct planner *planner, const struct conditions *where,
-                  const struct join_units *units) {
+                  const struct join_relations *relations) {
     const uint8_t later = plan_wants_first_groups(planner, where) ? 0 : EXPR_HAS_SUBQUERY;
-    for (uint32_t i = 0; i < units->count; i++) {
-        const struct bound_table *table = join_unit_table(&units->items[i]);
+    for (uint32_t i = 0; i < relations->count; i++) {
+        const struct bound_table *table = join_relation_table(&relations->items[i]);
         bool is_locked = table != NULL && table->lock_mode != LOCK_NONE;
         bool may_call = table == NULL && planner->input->bound->has_routine;
-        if (is_locked || may_call || !is_repeatable(units->items[i].on, later)) return false;
+        if (is_locked || may_call || !is_repeatable(relations->items[i].on, later)) return false;
     }
     return is_repeatable(where, later);
 }
@@ -162,50 +162,51 @@ static bool gives_order(struct planner *planner, const struct conditions *where,
     const bool is_plain = is_of_limited(planner, where);
     if (is_plain && planner->limited->order_count == 0) return true;
     const struct plan_mark mark = plan_mark(planner);
-    struct scan_want want;
-    const struct access_path *path = join_path(planner, where, table, known, &want);
+    struct scan_goal want;
+    const struct access_path *path = join_access_path(planner, where, table, known, &want);
     bool gives = is_plain ? plan_has_ordered_path(planner, &want, path, planner->limited)
                           : plan_leads_groups(planner, &want, path);
     plan_release(planner, &mark);
     return gives;
 }
 
-static uint64_t units_in_order(struct planner *planner, const struct conditions *where,
-                               const uint64_t *known, const struct join_units *units) {
+static uint64_t relations_in_order(struct planner *planner, const struct conditions *where,
+                                   const uint64_t *known, const struct join_relations *relations) {
     uint64_t leaders = 0;
-    for (uint32_t i = 0; i < units->count; i++) {
-        const struct join_unit *unit = &units->items[i];
-        struct bound_table *table = join_unit_table(unit);
-        if (table == NULL || unit->on != NULL || unit->after != 0) continue;
+    for (uint32_t i = 0; i < relations->count; i++) {
+        const struct join_relation *relation = &relations->items[i];
+        struct bound_table *table = join_relation_table(relation);
+        if (table == NULL || relation->on != NULL || relation->after != 0) continue;
         if (gives_order(planner, where, known, table)) leaders |= BIT(i);
     }
     return leaders;
 }
 
-double join_rows_wanted(struct planner *planner, const struct join_units *units,
+double join_rows_wanted(struct planner *planner, const struct join_relations *relations,
                         const struct conditions *where, const uint64_t *known) {
     bool is_limited = is_of_limited(planner, where) || plan_wants_first_groups(planner, where);
-    if (!is_limited || units_in_order(planner, where, known, units) == 0) return INFINITY;
+    if (!is_limited || relations_in_order(planner, where, known, relations) == 0) return INFINITY;
     return plan_limit_rows(planner, is_of_limited(planner, where) ? planner->limited
                                                                   : planner->first_groups->query);
 }
 
 bool plan_locks_first_rows(const struct planner *planner, const struct conditions *where,
-                           const struct join_units *units) {
-    for (uint32_t i = 0; i < units->count && is_of_limited(planner, where); i++) {
-        const struct bound_table *table = join_unit_table(&units->items[i]);
+                           const struct join_relations *relations) {
+    for (uint32_t i = 0; i < relations->count && is_of_limited(planner, where); i++) {
+        const struct bound_table *table = join_relation_table(&relations->items[i]);
         if (table != NULL && table->lock_mode != LOCK_NONE) return true;
     }
     return false;
 }
 
 uint64_t plan_first_rows_leaders(struct planner *planner, const struct conditions *where,
-                                 const uint64_t *known, const struct join_units *units) {
+                                 const uint64_t *known, const struct join_relations *relations) {
     bool is_limited = is_of_limited(planner, where) || plan_wants_first_groups(planner, where);
     if (!is_limited) return 0;
-    if (!plan_may_try(planner, where, units) && !plan_locks_first_rows(planner, where, units))
+    if (!plan_may_try(planner, where, relations) &&
+        !plan_locks_first_rows(planner, where, relations))
         return 0;
-    return units_in_order(planner, where, known, units);
+    return relations_in_order(planner, where, known, relations);
 }
 
 struct plan_node *plan_leading_scan(struct plan_node *node) {

@@ -173,7 +173,7 @@ static double cost_of_asking(struct planner *planner, const struct grouping *gro
     const struct plan_mark mark = plan_mark(planner);
     uint64_t *others = slots_new(planner);
     for (uint32_t i = 0; i < planner->slot_words; i++) others[i] = ~grouping->inner[i];
-    struct scan_want want = {.table = from->table, .known = others, .row_slot = UINT32_MAX};
+    struct scan_goal want = {.table = from->table, .known = others, .row_slot = UINT32_MAX};
     want.conjuncts = arena_array(planner->arena, struct expr *, select->where_count + 1);
     for (uint32_t i = 0; i < select->where_count; i++)
         want.conjuncts[want.conjunct_count++] = plan_merged_expr(planner, select->where[i]);
@@ -186,36 +186,38 @@ static double cost_of_asking(struct planner *planner, const struct grouping *gro
 
 static enum status grouping_join(struct planner *planner, const struct grouping *grouping,
                                  struct conditions *where, const uint64_t *known,
-                                 struct join_units *units) {
+                                 struct join_relations *relations) {
     struct plan_query *plan;
-    double outer_rows = join_estimate(planner, units, where, known).rows;
+    double outer_rows = join_estimate(planner, relations, where, known).rows;
     enum status status = plan_query_make(planner, grouped_query(planner, grouping), known, &plan);
     if (status != STATUS_OK) return status;
     double cost = plan->root->cost + plan->root->rows;
     double each = cost_of_asking(planner, grouping);
     if (each < COST_REQUEST) /* it stays cheap even if the LIMIT is reached late */
         outer_rows =
-            MIN(outer_rows, ROWS_PER_MATCH * join_rows_wanted(planner, units, where, known));
+            MIN(outer_rows, ROWS_PER_MATCH * join_rows_wanted(planner, relations, where, known));
     if (outer_rows * each < OUTWEIGHS * cost) return STATUS_OK;
     rule_fired(planner, RULE_SUBQUERY_TO_DERIVED);
     subquery_place(planner, grouping->subquery);
     for (uint32_t i = 0; i < grouping->key_count; i++)
         conditions_add(planner, where, grouping->equals[i]);
-    const struct join_unit unit = {.node = plan->root, .slots = node_slots(planner, plan->root)};
-    return join_unit_add(planner, units, &unit);
+    const struct join_relation relation = {.node = plan->root,
+                                           .slots = node_slots(planner, plan->root)};
+    return join_relation_add(planner, relations, &relation);
 }
 
 enum status join_groups(struct planner *planner, struct conditions *where, const uint64_t *known,
-                        struct join_units *units) {
+                        struct join_relations *relations) {
     const struct subqueries_pending *pending = planner->subqueries;
     bool is_on =
         pending != NULL && planner->modify == NULL && rule_is_on(planner, RULE_SUBQUERY_TO_DERIVED);
-    for (uint32_t i = 0; is_on && i < pending->count && units->count < JOIN_UNITS_MAX; i++) {
+    for (uint32_t i = 0; is_on && i < pending->count && relations->count < JOIN_RELATIONS_MAX;
+         i++) {
         struct grouping grouping;
         bool may_join = !pending->is_placed[i] && refuses_null(planner, where, pending->items[i]) &&
                         grouping_find(planner, pending->items[i], &grouping);
         if (!may_join) continue;
-        enum status status = grouping_join(planner, &grouping, where, known, units);
+        enum status status = grouping_join(planner, &grouping, where, known, relations);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;

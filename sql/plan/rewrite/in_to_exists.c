@@ -99,14 +99,14 @@ enum status join_weigh_probe(struct planner *planner, const struct join_outer_si
     if (!is_large(whole, 1) || !may_narrow(planner, subquery, TRUE_OR_NOT) ||
         plan_locks_rows(planner, side->where->block->from))
         return STATUS_OK;
-    double runs = join_estimate(planner, side->units, side->where, side->known).rows;
-    double wanted = join_rows_wanted(planner, side->units, side->where, side->known);
+    double runs = join_estimate(planner, side->relations, side->where, side->known).rows;
+    double wanted = join_rows_wanted(planner, side->relations, side->where, side->known);
     runs *= MIN(1.0, wanted / MAX(1.0, MIN(runs, values_of(planner, whole))));
     if (!is_large(whole, runs) || !plan_may_try_alternative(planner)) return STATUS_OK;
     uint64_t *known = slots_new(planner);
     slots_add(planner, known, side->known);
-    for (uint32_t i = 0; i < side->units->count; i++)
-        slots_add(planner, known, side->units->items[i].slots);
+    for (uint32_t i = 0; i < side->relations->count; i++)
+        slots_add(planner, known, side->relations->items[i].slots);
     const uint64_t rules_used = planner->rules_used;
     struct plan_apply probe = {.subquery = narrowed(planner, subquery, TRUE_OR_NOT)};
     double cost;

@@ -26,7 +26,7 @@ static bool takes_conditions(const struct planner *planner, const struct bound_t
     if (table->kind == BOUND_CTE) {
         const struct bound_cte *cte = table->cte;
         query = cte->query;
-        is_own = !cte->is_recursive && !cte->is_open && cte->reference_count == 1;
+        is_own = !cte->is_recursive && !cte->is_open && cte->foreign_key_count == 1;
     }
     return is_own && query->limit == NULL && query->offset == NULL &&
            (table->rules_off & HINT_RULE_CONDITION_PUSHDOWN) == 0 &&

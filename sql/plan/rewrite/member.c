@@ -65,10 +65,10 @@ struct plan_node *join_different_values(struct planner *planner, struct plan_nod
 }
 
 /* MEMBER-3 */
-static bool keeps_order(struct planner *planner, const struct join_units *units,
+static bool keeps_order(struct planner *planner, const struct join_relations *relations,
                         const struct plan_query *plan) {
-    if (!planner->wants_first_rows || units->count != 1) return true;
-    const struct bound_table *table = join_unit_table(&units->items[0]);
+    if (!planner->wants_first_rows || relations->count != 1) return true;
+    const struct bound_table *table = join_relation_table(&relations->items[0]);
     if (table == NULL) return true;
     const struct table_statistics *statistics = plan_statistics(planner, table->base);
     double rows = statistics == NULL ? ROWS_SUPPOSED : (double)statistics->rows;
@@ -76,29 +76,29 @@ static bool keeps_order(struct planner *planner, const struct join_units *units,
 }
 
 enum status join_members(struct planner *planner, struct conditions *where, const uint64_t *known,
-                         struct join_units *units) {
+                         struct join_relations *relations) {
     uint32_t count = where->count; /* comparisons are added behind them */
     if (!rule_is_on(planner, RULE_SEMIJOIN) || !rule_is_on(planner, RULE_MATERIALIZATION))
         return STATUS_OK;
-    for (uint32_t i = 0; i < count && units->count < JOIN_UNITS_MAX; i++) {
+    for (uint32_t i = 0; i < count && relations->count < JOIN_RELATIONS_MAX; i++) {
         const struct bound_subquery *subquery = subquery_of(&where->items[i]);
         if (subquery == NULL || !subquery_is_pending(planner, subquery)) continue;
         struct plan_query *plan;
         const struct bound_query *query = plan_without_order(planner, subquery->query);
         enum status status = plan_query_make(planner, query, known, &plan);
-        const struct join_outer_side side = {where, known, units};
+        const struct join_outer_side side = {where, known, relations};
         if (status == STATUS_OK) status = join_weigh_probe(planner, &side, plan, &where->items[i]);
         if (status != STATUS_OK) return status;
-        if (where->items[i].is_probed || !keeps_order(planner, units, plan)) continue;
+        if (where->items[i].is_probed || !keeps_order(planner, relations, plan)) continue;
         subquery_place(planner, subquery);
         where->items[i].is_used = true;
         rule_fired(planner, RULE_MATERIALIZATION);
         for (uint32_t k = 0; k < subquery->column_count; k++)
             conditions_add(planner, where, subquery->comparisons[k]);
-        struct join_unit unit = {
+        struct join_relation relation = {
             .node = join_different_values(planner, plan->root, plan->items, plan->item_count)};
-        unit.slots = node_slots(planner, unit.node);
-        status = join_unit_add(planner, units, &unit);
+        relation.slots = node_slots(planner, relation.node);
+        status = join_relation_add(planner, relations, &relation);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;

@@ -123,10 +123,10 @@ static struct expr *item_never_null(struct planner *planner, const struct bound_
 /* (MERGE-2) CASE WHEN witness IS NOT NULL THEN value END; NULL if there is no witness. */
 static struct expr *unless_missing(struct planner *planner, const struct bound_select *select,
                                    struct expr *value) {
-    struct expr *witness = item_never_null(planner, select);
-    if (witness == NULL) return NULL;
+    struct expr *non_null_item = item_never_null(planner, select);
+    if (non_null_item == NULL) return NULL;
     struct expr *choice = expr_new(planner->arena, EXPR_CASE, 3);
-    choice->args[0] = plan_is_null_of(planner, witness);
+    choice->args[0] = plan_is_null_of(planner, non_null_item);
     choice->args[0]->flags |= EXPR_IS_NEGATED;
     choice->args[1] = value;
     choice->args[2] = expr_constant(planner->arena, value_null(), &value->type);
@@ -142,7 +142,7 @@ static struct expr *unless_missing(struct planner *planner, const struct bound_s
 static const struct bound_query *query_of(const struct bound_table *table) {
     if (table->kind == BOUND_DERIVED && !table->is_lateral) return table->query;
     bool is_named_once = table->kind == BOUND_CTE && !table->cte->is_recursive &&
-                         !table->cte->is_open && table->cte->reference_count == 1;
+                         !table->cte->is_open && table->cte->foreign_key_count == 1;
     return is_named_once ? table->cte->query : NULL;
 }
 
@@ -284,13 +284,13 @@ static void merge_table(struct planner *planner, const struct bound_select *oute
             value = unless_missing(planner, select, value);
         if (value == NULL) return;
         expr_measure(value);
-        node_count += (uint64_t)(value->size - 1) * column->reference_count;
+        node_count += (uint64_t)(value->size - 1) * column->foreign_key_count;
         if (value->depth > MERGED_DEPTH_MAX || node_count > MERGED_NODES_MAX) return; /* MERGE-5 */
         merged->columns[i] = value;
     }
     table->was_merged = 1;
     planner->merged = merged;
-    if (count_tables(planner, outer) > JOIN_UNITS_MAX) {
+    if (count_tables(planner, outer) > JOIN_RELATIONS_MAX) {
         planner->merged = merged->next;
         return;
     }

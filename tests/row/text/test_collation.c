@@ -338,7 +338,7 @@ Test(collation, long_texts_have_the_same_order_when_the_effort_is_counted) {
         for (size_t pair = 0; pair < ARRAY_COUNT(texts) * ARRAY_COUNT(texts); pair++) {
             struct slice a = texts[pair / ARRAY_COUNT(texts)], b = texts[pair % ARRAY_COUNT(texts)];
             int plain = collation_compare(ids[i], a, b);
-            int counted = collation_compare_long(ids[i], a, b, &(struct effort){0});
+            int counted = collation_compare_long(ids[i], a, b, &(struct work_budget){0});
             cr_assert((plain < 0) == (counted < 0) && (plain > 0) == (counted > 0), "%u %zu",
                       ids[i], pair);
         }
@@ -349,12 +349,13 @@ Test(collation, long_texts_have_the_same_order_when_the_effort_is_counted) {
 Test(collation, a_comparison_costs_what_it_reads_and_ends_at_the_limit) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
-    struct effort effort = {.limit = 1000};
-    cr_assert_gt(collation_compare_long(255, repeated("b", 100000, "", arena), S("a"), &effort), 0);
-    cr_assert_not(effort_is_over(&effort));
-    collation_compare_long(255, repeated("\x01", 100000, "", arena), S("a"), &effort);
-    cr_assert(effort_is_over(&effort));
-    cr_assert_lt(effort.spent, 2000);
+    struct work_budget work_budget = {.limit = 1000};
+    cr_assert_gt(
+        collation_compare_long(255, repeated("b", 100000, "", arena), S("a"), &work_budget), 0);
+    cr_assert_not(work_budget_is_exhausted(&work_budget));
+    collation_compare_long(255, repeated("\x01", 100000, "", arena), S("a"), &work_budget);
+    cr_assert(work_budget_is_exhausted(&work_budget));
+    cr_assert_lt(work_budget.spent, 2000);
     fixture_close(&fixture);
 }
 

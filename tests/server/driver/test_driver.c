@@ -256,11 +256,11 @@ static void chatterer_step(void *machine, const struct event *event, struct effe
     uint8_t words[1000] = {7};
     if (event->kind != EVENT_MESSAGE) return;
     const struct message *heard = event->message;
-    if (heard->header.kind == MESSAGE_STATUS_TELL) /* whatever turn it was said in */
-        cr_assert_eq(heard->status_tell.json.data[0], 7);
-    struct message *next = effects_message(out, MESSAGE_STATUS_TELL);
+    if (heard->header.kind == MESSAGE_STATUS_REPLY) /* whatever turn it was said in */
+        cr_assert_eq(heard->status_reply.json.data[0], 7);
+    struct message *next = effects_message(out, MESSAGE_STATUS_REPLY);
     next->header.to_node = heard->header.to_node;
-    next->status_tell.json = arena_copy(out->arena, slice_of(words, sizeof words));
+    next->status_reply.json = arena_copy(out->arena, slice_of(words, sizeof words));
     chatterer->said_bytes += sizeof words;
 }
 

@@ -33,13 +33,13 @@ static enum setting_outcome read_options(struct options *options, int count, cha
          .choices = "sync|replicated"},
         {.name = "embedded", .kind = SETTING_FLAG, .value = &options->embedded},
     };
-    struct program program = {.name = "test",
-                              .group = "test",
-                              .usage = "test [options]",
-                              .settings = settings,
-                              .setting_count = ARRAY_COUNT(settings),
-                              .words = options->words,
-                              .word_count_max = 1};
+    struct program_options program = {.name = "test",
+                                      .group = "test",
+                                      .usage = "test [options]",
+                                      .settings = settings,
+                                      .setting_count = ARRAY_COUNT(settings),
+                                      .words = options->words,
+                                      .word_count_max = 1};
     enum setting_outcome outcome = setting_read(&program, count, arguments);
     if (program.file_text != NULL && options->data != NULL)
         cr_assert_str_eq(options->data, "/from/file");

@@ -311,7 +311,7 @@ Test(plan, a_hash_join_tells_the_other_scan_its_keys) {
     run("INSERT INTO a VALUES (1, 1, 'x')");
     expect_parts(explained, with, ARRAY_COUNT(with));
     cr_expect_str_eq(exec_world_run(world, text), "40|1560");
-    world->rules_off = BIT(RULE_JOIN_SIEVES);
+    world->rules_off = BIT(RULE_JOIN_BLOOM_FILTERS);
     expect_parts(explained, without, ARRAY_COUNT(without));
     cr_expect_str_eq(exec_world_run(world, text), "40|1560");
     world->rules_off = 0;

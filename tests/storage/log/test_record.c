@@ -35,10 +35,10 @@ static uint32_t add_ops(struct random *random, struct buffer *ops) {
 }
 
 static const uint8_t kinds[] = {
-    RECORD_COMMIT,     RECORD_PREPARE,  RECORD_COMPLETE,  RECORD_TOMBSTONE, RECORD_SCHEMA,
-    RECORD_MARK,       RECORD_ENDED,    RECORD_TERM,      RECORD_COUNTER,   RECORD_SEQUENCE,
-    RECORD_DURABILITY, RECORD_REVISION, RECORD_EMPTY,     RECORD_CONFIRMED, RECORD_CUT,
-    RECORD_RESET,      RECORD_OPENED,   RECORD_NAMED_LOCK};
+    RECORD_COMMIT,        RECORD_PREPARE,  RECORD_COMPLETE,  RECORD_ABORT_MARKER, RECORD_SCHEMA,
+    RECORD_LOW_WATERMARK, RECORD_ENDED,    RECORD_TERM,      RECORD_COUNTER,      RECORD_SEQUENCE,
+    RECORD_DURABILITY,    RECORD_REVISION, RECORD_EMPTY,     RECORD_CONFIRMED,    RECORD_CUT,
+    RECORD_RESET,         RECORD_OPENED,   RECORD_NAMED_LOCK};
 
 static struct record random_record(struct random *random, uint8_t kind) {
     static const uint8_t shards[] = {1, 0, 2, 0, 9, 0},
@@ -60,9 +60,9 @@ static struct record random_record(struct random *random, uint8_t kind) {
     } else if (kind == RECORD_SCHEMA) {
         record.schema = (struct record_schema){
             .schema_change = 1, .version = 4, .definition = random_slice(random, 500)};
-    } else if (kind == RECORD_MARK) {
-        record.mark =
-            (struct record_mark){.mark = 9, .exceptions = slice_of(numbers, sizeof(numbers))};
+    } else if (kind == RECORD_LOW_WATERMARK) {
+        record.low_watermark = (struct record_low_watermark){
+            .low_watermark = 9, .exceptions = slice_of(numbers, sizeof(numbers))};
     } else if (kind == RECORD_REVISION) {
         record.revision =
             (struct record_revision){.revision = 8, .configuration = random_slice(random, 100)};

@@ -39,7 +39,7 @@ Test(recovery, what_was_synced_survives_every_crash, .timeout = 3600) {
     for (uint64_t seed = 1; seed <= seed_count(150); seed++) {
         struct world *world = world_open(seed, seed % 3 == 0 ? 16 * KIB : SEGMENT);
         recover_whole(world, seed);
-        for (int life = 0; life < 6; life++) {
+        for (int generation = 0; generation < 6; generation++) {
             run_turns(world, seed, random_below(&world->random, 150));
             if (random_chance(&world->random, 0.3))
                 world_kill(world);
@@ -273,7 +273,7 @@ Test(recovery, what_an_earlier_life_left_behind_the_end_stays_dead) {
     world_kill(world);
     struct fake_file *file = fake_disk_file(world->disk, DISK_LOG, 1);
     memset(file->now + lsn % SEGMENT, 0, BATCH_SECTOR_BYTES);
-    for (int life = 0; life < 3; life++) {
+    for (int generation = 0; generation < 3; generation++) {
         recover_whole(world, 5);
         cr_assert_eq(redo_appended_position(world->redo, WORLD_SHARD(0)), 0);
         while (world_disk_step(world)) {}

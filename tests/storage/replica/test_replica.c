@@ -22,7 +22,7 @@ static struct world *world_with_table(uint32_t nodes) {
 
 static uint64_t digest(struct world *world, uint32_t node) {
     struct shard *shard = world_shard(world, node, 1);
-    struct table *table = schema_find(&shard->schema, WORLD_TABLE);
+    struct shard_table *table = schema_find(&shard->schema, WORLD_TABLE);
     cr_assert_not_null(table);
     return inspect_fragment_digest(table->fragment);
 }
@@ -454,7 +454,7 @@ static bool drop_ends(struct world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_PEER ||
            (message->header.kind == MESSAGE_PROPOSE &&
-            message->propose.proposal_kind == PROPOSAL_UNLIST);
+            message->propose.proposal_kind == PROPOSAL_REMOVE_IN_SYNC);
 }
 
 /* Simulator seed 3101: the round under way when a learner became required was never confirmed by

@@ -652,7 +652,7 @@ Test(fragment, a_version_in_the_next_cell_is_not_the_rows_own) {
     cr_assert_eq(row_make(table.fragment, &key, 9000, MEMORY_GROW, &row), STATUS_OK);
     const struct row_anchor *anchor = row_at(fragment_memory(table.fragment), row);
     for (uint32_t i = 0; i < ARRAY_COUNT(versions); i++) {
-        struct version_make make = {.is_deletion = true, .need = MEMORY_GROW};
+        struct version_make make = {.is_tombstone = true, .need = MEMORY_GROW};
         cr_assert_eq(version_make(table.fragment, row, &make, &versions[i]), STATUS_OK);
         behind += versions[i] == row_inline_version(anchor, row);
     }

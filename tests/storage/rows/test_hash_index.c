@@ -15,7 +15,7 @@ static uint32_t row_make(struct memory *memory, uint64_t number) {
     return handle;
 }
 
-static uint32_t find(const struct hash_index *index, uint64_t number) {
+static uint32_t find(const struct row_hash_index *index, uint64_t number) {
     uint8_t key[8];
     store_be64(key, number);
     return hash_index_find(index, slice_of(key, 8), hash_bytes(slice_of(key, 8)));
@@ -27,7 +27,7 @@ static uint64_t hash_of_row(const struct memory *memory, uint32_t row) {
 
 Test(hash_index, finds_what_was_inserted_and_nothing_else) {
     struct region region;
-    struct hash_index index;
+    struct row_hash_index index;
     enum { COUNT = 100000 };
     region_open(&region, 64 << 20, 0);
     cr_assert_eq(hash_index_open(&index, &region.memory, MEMORY_GROW), STATUS_OK);
@@ -57,7 +57,7 @@ Test(hash_index, finds_what_was_inserted_and_nothing_else) {
 
 Test(hash_index, grows_on_when_memory_is_short) {
     struct region region;
-    struct hash_index index;
+    struct row_hash_index index;
     region_open(&region, 16 * MEMORY_PAGE_BYTES, 0);
     cr_assert_eq(hash_index_open(&index, &region.memory, MEMORY_GROW), STATUS_OK);
     uint32_t rows[32768], count = 0, handle;
@@ -78,7 +78,7 @@ Test(hash_index, grows_on_when_memory_is_short) {
 
 Test(hash_index, keys_with_equal_hashes_are_told_apart) {
     struct region region;
-    struct hash_index index;
+    struct row_hash_index index;
     region_open(&region, 1 << 20, 0);
     cr_assert_eq(hash_index_open(&index, &region.memory, MEMORY_GROW), STATUS_OK);
     uint32_t rows[100];

@@ -28,7 +28,7 @@ Test(outcome, a_mark_passes_all_but_its_exceptions) {
         put(&outcomes, number, OUTCOME_KIND_COMMITTED, number + 10);
     uint8_t bytes[16];
     uint64_t open[2] = {5, 900};
-    cr_assert_eq(outcome_mark(&outcomes, 7, 1000, pack(bytes, open, 2)), STATUS_OK);
+    cr_assert_eq(outcome_low_watermark(&outcomes, 7, 1000, pack(bytes, open, 2)), STATUS_OK);
     cr_assert_eq(outcome_count(&outcomes), 1001 + 2);
     cr_assert_null(find(&outcomes, 4));
     cr_assert_eq(find(&outcomes, 5)->timestamp, 15);
@@ -47,13 +47,13 @@ Test(outcome, a_lower_mark_changes_nothing_and_fewer_exceptions_are_news) {
     put(&outcomes, 3, OUTCOME_KIND_COMMITTED, 9);
     uint8_t bytes[16];
     uint64_t open[1] = {3};
-    cr_assert_eq(outcome_mark(&outcomes, 7, 10, pack(bytes, open, 1)), STATUS_OK);
-    cr_assert_not(outcome_mark_is_news(&outcomes, 7, 9, 0));
-    cr_assert_not(outcome_mark_is_news(&outcomes, 7, 10, 1));
-    cr_assert(outcome_mark_is_news(&outcomes, 7, 10, 0));
-    cr_assert_eq(outcome_mark(&outcomes, 7, 5, SLICE_EMPTY), STATUS_OK);
+    cr_assert_eq(outcome_low_watermark(&outcomes, 7, 10, pack(bytes, open, 1)), STATUS_OK);
+    cr_assert_not(outcome_low_watermark_is_news(&outcomes, 7, 9, 0));
+    cr_assert_not(outcome_low_watermark_is_news(&outcomes, 7, 10, 1));
+    cr_assert(outcome_low_watermark_is_news(&outcomes, 7, 10, 0));
+    cr_assert_eq(outcome_low_watermark(&outcomes, 7, 5, SLICE_EMPTY), STATUS_OK);
     cr_assert_not_null(find(&outcomes, 3));
-    cr_assert_eq(outcome_mark(&outcomes, 7, 10, SLICE_EMPTY), STATUS_OK);
+    cr_assert_eq(outcome_low_watermark(&outcomes, 7, 10, SLICE_EMPTY), STATUS_OK);
     cr_assert_null(find(&outcomes, 3));
     outcomes_close(&outcomes);
 }
@@ -64,9 +64,9 @@ Test(outcome, malformed_exceptions_are_refused) {
     outcomes_open(&outcomes, &chunks);
     uint8_t bytes[16];
     uint64_t above[1] = {10}, falling[2] = {5, 4};
-    cr_assert_eq(outcome_mark(&outcomes, 7, 10, pack(bytes, above, 1)), STATUS_CORRUPT);
-    cr_assert_eq(outcome_mark(&outcomes, 7, 10, pack(bytes, falling, 2)), STATUS_CORRUPT);
-    cr_assert_eq(outcome_mark(&outcomes, 7, 10, slice_of(bytes, 7)), STATUS_CORRUPT);
+    cr_assert_eq(outcome_low_watermark(&outcomes, 7, 10, pack(bytes, above, 1)), STATUS_CORRUPT);
+    cr_assert_eq(outcome_low_watermark(&outcomes, 7, 10, pack(bytes, falling, 2)), STATUS_CORRUPT);
+    cr_assert_eq(outcome_low_watermark(&outcomes, 7, 10, slice_of(bytes, 7)), STATUS_CORRUPT);
     outcomes_close(&outcomes);
 }
 

@@ -12,7 +12,7 @@ Test(schema, an_index_on_its_way_out_is_read_by_what_was_planned_before_alone) {
     struct arena arena;
     region_open(&region, 1 << 20, 5);
     arena_open(&arena, &chunks, 0);
-    struct table table = {.version = 7, .previous = 6};
+    struct shard_table table = {.version = 7, .previous = 6};
     uint32_t ordinal;
     table.layout = fragment_schema_make(test_definition(&arena, 3, INDEX_WRITE_ONLY), &arena);
     cr_assert_eq(table_index_ordinal(&table, 7, 2, &ordinal), STATUS_OK);
@@ -93,7 +93,7 @@ Test(schema, a_hundred_thousand_tables_at_rest_cost_a_kilobyte_each) {
     cr_assert_leq(memory_page_bytes_used(&catalog.region.memory) / count, 1024);
     cr_assert_leq(catalog.schema.awake_count, 2000);
     for (uint32_t id = 1; id <= count; id += 7) {
-        const struct table *table = schema_find(&catalog.schema, id);
+        const struct shard_table *table = schema_find(&catalog.schema, id);
         cr_assert(table != NULL && table->layout->definition->id == id);
         schema_rest(&catalog.schema);
     }

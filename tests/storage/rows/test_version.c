@@ -11,7 +11,7 @@ Test(version, a_header_keeps_all_its_fields) {
     struct version *version = &cell.version;
     version_set_older(version, 0xfedcba98);
     version_set_pending(version, 0xfffffffe, 0xabcdef01);
-    version_set_flag(version, VERSION_DELETION);
+    version_set_flag(version, VERSION_TOMBSTONE);
     cr_assert_eq(version_writer(version), 0xfffffffe);
     cr_assert_eq(version_statement(version), 0xabcdef01);
     cr_assert_eq(version_older(version), 0xfedcba98);
@@ -19,10 +19,10 @@ Test(version, a_header_keeps_all_its_fields) {
     cr_assert_eq(version_timestamp(version), TIMESTAMP_MAX);
     cr_assert_eq(version_position(version), POSITION_MASK - 5);
     cr_assert_eq(version_older(version), 0xfedcba98);
-    cr_assert(version_is_deletion(version) && !version_is_pending(version));
+    cr_assert(version_is_tombstone(version) && !version_is_pending(version));
     version_set_older(version, 1);
     version_set_flag(version, VERSION_SAME_KEYS);
-    version_clear_flag(version, VERSION_DELETION);
+    version_clear_flag(version, VERSION_TOMBSTONE);
     cr_assert_eq(version_flags_of(version), VERSION_SAME_KEYS);
     cr_assert_eq(version_position(version), POSITION_MASK - 5);
 }

@@ -19,7 +19,7 @@ static enum status complete(struct world *world, uint16_t shard, uint64_t txn, u
     return answer == NULL ? STATUS_TIMEOUT : (enum status)answer->done.status;
 }
 
-Test(coordinator, a_transaction_over_two_shards_commits_in_both) {
+Test(orphan_resolver, a_transaction_over_two_shards_commits_in_both) {
     struct world *world = world_of_two(1);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
@@ -35,7 +35,7 @@ Test(coordinator, a_transaction_over_two_shards_commits_in_both) {
     world_close(world);
 }
 
-Test(coordinator, readers_wait_for_a_prepared_row_and_shards_finish_it_alone) {
+Test(orphan_resolver, readers_wait_for_a_prepared_row_and_shards_finish_it_alone) {
     struct world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
@@ -63,7 +63,7 @@ static struct message *lock_row(struct world *world, uint64_t txn, uint32_t requ
 
 /* The client of a transaction has his OK when all are prepared: from then on its locks are in
  * nobody's way. */
-Test(coordinator, a_prepared_row_is_not_locked_for_who_does_not_wait) {
+Test(orphan_resolver, a_prepared_row_is_not_locked_for_who_does_not_wait) {
     struct world *world = world_of_two(1);
     for (uint32_t policy = WAIT_NOWAIT; policy <= WAIT_SKIP_LOCKED; policy++) {
         uint64_t txn = 10 * policy;
@@ -85,7 +85,7 @@ Test(coordinator, a_prepared_row_is_not_locked_for_who_does_not_wait) {
     world_close(world);
 }
 
-Test(coordinator, a_missing_prepare_is_buried_after_200_ms) {
+Test(orphan_resolver, a_missing_prepare_is_buried_after_200_ms) {
     struct world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
@@ -103,7 +103,7 @@ Test(coordinator, a_missing_prepare_is_buried_after_200_ms) {
 }
 
 /* 8 hosts with 8 storage nodes and 8 shards each. */
-Test(coordinator, an_orphan_of_512_shards_is_finished_like_any) {
+Test(orphan_resolver, an_orphan_of_512_shards_is_finished_like_any) {
     struct world *world = world_of_two(1);
     uint8_t participants[2 * 512];
     for (uint16_t i = 0; i < 512; i++) store_le16(participants + 2 * i, i + 1);
@@ -117,7 +117,7 @@ Test(coordinator, an_orphan_of_512_shards_is_finished_like_any) {
     world_close(world);
 }
 
-Test(coordinator, the_second_shard_prepared_alone_finds_the_first_without_it) {
+Test(orphan_resolver, the_second_shard_prepared_alone_finds_the_first_without_it) {
     struct world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
@@ -129,7 +129,7 @@ Test(coordinator, the_second_shard_prepared_alone_finds_the_first_without_it) {
     world_close(world);
 }
 
-Test(coordinator, a_new_primary_finishes_what_it_finds_prepared) {
+Test(orphan_resolver, a_new_primary_finishes_what_it_finds_prepared) {
     struct world *world = world_of_two(3);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
@@ -158,7 +158,7 @@ static void fail_over_alone(struct world *world) {
 }
 
 /* All nodes were killed, and one group came back alone: it gave none of its own rows. */
-Test(coordinator, a_new_primary_serves_all_rows_but_those_of_undecided_transactions) {
+Test(orphan_resolver, a_new_primary_serves_all_rows_but_those_of_undecided_transactions) {
     struct world *world = world_of_two(3);
     cr_assert_eq(world_put(world, 1, 4, 3, 30), STATUS_OK);
     cr_assert_eq(world_commit(world, 1, 4, 1), STATUS_OK);
@@ -212,7 +212,7 @@ static void report_snapshots(struct world *world) {
 
 /* Versions and locks of an undecided transaction do not fit beside the other rows of the node: its
  * shard waits until there is room, the others serve, and the daemon goes on. */
-Test(coordinator, a_new_primary_without_memory_for_an_undecided_transaction_waits_for_some) {
+Test(orphan_resolver, a_new_primary_without_memory_for_an_undecided_transaction_waits_for_some) {
     enum { ROWS = 100 };
     struct world *world = world_of_two(2);
     cr_assert_eq(put_large(world, 1, 4, ROWS), STATUS_OK);
@@ -262,7 +262,7 @@ static enum status write_patiently(struct world *world, uint64_t txn, uint32_t i
 }
 
 /* A row that was only locked is in no record as a change: the prepare names its lock. */
-Test(coordinator, a_new_primary_knows_the_locks_of_rows_that_were_only_read) {
+Test(orphan_resolver, a_new_primary_knows_the_locks_of_rows_that_were_only_read) {
     struct world *world = world_of_two(3);
     struct message *locked = world_read_message(world, 1, 7, 0);
     locked->read.txn_number = 5;
@@ -288,7 +288,7 @@ Test(coordinator, a_new_primary_knows_the_locks_of_rows_that_were_only_read) {
 }
 
 /* Nor does a range of rows that are not there change anything: the prepare names it, too (X12). */
-Test(coordinator, a_new_primary_keeps_closed_what_undecided_transactions_looked_through) {
+Test(orphan_resolver, a_new_primary_keeps_closed_what_undecided_transactions_looked_through) {
     struct world *world = world_of_two(3);
     struct message *looked = world_read_message(world, 1, 0, 0);
     struct buffer positions = buffer_of(&world->arena);
@@ -314,7 +314,7 @@ Test(coordinator, a_new_primary_keeps_closed_what_undecided_transactions_looked_
     world_close(world);
 }
 
-Test(coordinator, who_reads_a_prepared_row_waits_no_longer_than_for_a_lock) {
+Test(orphan_resolver, who_reads_a_prepared_row_waits_no_longer_than_for_a_lock) {
     struct world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
@@ -344,7 +344,7 @@ static void close_daemon(struct world *world, uint32_t node) {
 
 /* Simulator seed 420 with a planted fault that it does not need: the outcome that lay in the log
  * was decided again, and applying the first one ended the process. */
-Test(coordinator, a_new_primary_decides_nothing_before_its_log_is_applied) {
+Test(orphan_resolver, a_new_primary_decides_nothing_before_its_log_is_applied) {
     struct world *world = world_of_two(3);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
@@ -366,7 +366,7 @@ Test(coordinator, a_new_primary_decides_nothing_before_its_log_is_applied) {
     world_close(world);
 }
 
-Test(coordinator, a_crash_of_all_keeps_prepared_transactions_whole) {
+Test(orphan_resolver, a_crash_of_all_keeps_prepared_transactions_whole) {
     struct world *world = world_of_two(1);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
@@ -379,7 +379,7 @@ Test(coordinator, a_crash_of_all_keeps_prepared_transactions_whole) {
     world_close(world);
 }
 
-Test(coordinator, a_daemon_learns_the_outcome_of_its_commit) {
+Test(orphan_resolver, a_daemon_learns_the_outcome_of_its_commit) {
     struct world *world = world_of_two(2);
     struct world_write write = {.shard = 1,
                                 .txn = 9,
@@ -392,21 +392,21 @@ Test(coordinator, a_daemon_learns_the_outcome_of_its_commit) {
     cr_assert_eq(world_write(world, &write), STATUS_OK);
     world_kill(world, 0);
     world_run_for(world, 2000000);
-    struct message *ask = world_request(world, MESSAGE_ASK_OUTCOME, 1);
-    ask->ask_outcome = (struct ask_outcome){WORLD_INCARNATION, 9, 1, 1};
+    struct message *ask = world_request(world, MESSAGE_QUERY_OUTCOME, 1);
+    ask->query_outcome = (struct query_outcome){WORLD_INCARNATION, 9, 1, 1};
     cr_assert_eq(world_ask(world, ask)->outcome.state, OUTCOME_COMMITTED);
-    ask = world_request(world, MESSAGE_ASK_OUTCOME, 1);
-    ask->ask_outcome = (struct ask_outcome){WORLD_INCARNATION, 10, 1, 0};
+    ask = world_request(world, MESSAGE_QUERY_OUTCOME, 1);
+    ask->query_outcome = (struct query_outcome){WORLD_INCARNATION, 10, 1, 0};
     cr_assert_eq(world_ask(world, ask)->outcome.state, OUTCOME_UNKNOWN);
-    ask = world_request(world, MESSAGE_ASK_OUTCOME, 1);
-    ask->ask_outcome = (struct ask_outcome){WORLD_INCARNATION, 10, 1, 1};
+    ask = world_request(world, MESSAGE_QUERY_OUTCOME, 1);
+    ask->query_outcome = (struct query_outcome){WORLD_INCARNATION, 10, 1, 1};
     cr_assert_eq(world_ask(world, ask)->outcome.state, OUTCOME_ABORTED);
     write.txn = 10;
     cr_assert_eq(world_write(world, &write), STATUS_ABORTED);
     world_close(world);
 }
 
-Test(coordinator, marks_let_outcomes_go) {
+Test(orphan_resolver, marks_let_outcomes_go) {
     struct world *world = world_of_two(1);
     for (uint64_t txn = 1; txn <= 10; txn++) {
         struct world_write write = {.shard = 1,
@@ -423,16 +423,17 @@ Test(coordinator, marks_let_outcomes_go) {
     cr_assert_eq(outcome_count(&shard->outcomes), 10);
     uint8_t exceptions[8];
     store_le64(exceptions, 3);
-    struct message *mark = world_request(world, MESSAGE_MARK, 1);
-    mark->mark = (struct mark){WORLD_INCARNATION, 8, slice_of(exceptions, 8)};
-    world_send(world, mark);
+    struct message *low_watermark = world_request(world, MESSAGE_LOW_WATERMARK, 1);
+    low_watermark->low_watermark =
+        (struct low_watermark){WORLD_INCARNATION, 8, slice_of(exceptions, 8)};
+    world_send(world, low_watermark);
     world_run(world);
     cr_assert_eq(outcome_count(&shard->outcomes), 4);
     cr_assert_not_null(outcome_find(&shard->outcomes, (struct writer_id){WORLD_INCARNATION, 3}));
     world_close(world);
 }
 
-Test(coordinator, deadlocks_over_two_shards_end_one_of_two) {
+Test(orphan_resolver, deadlocks_over_two_shards_end_one_of_two) {
     struct world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 6, 2, 20), STATUS_OK);

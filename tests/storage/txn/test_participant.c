@@ -281,7 +281,7 @@ Test(participant, a_request_that_is_ready_ends_with_its_transaction) {
 }
 
 static uint64_t digest(struct world *world, uint32_t node) {
-    struct table *table = schema_find(&world_shard(world, node, 1)->schema, WORLD_TABLE);
+    struct shard_table *table = schema_find(&world_shard(world, node, 1)->schema, WORLD_TABLE);
     return inspect_fragment_digest(table->fragment);
 }
 
