@@ -59,8 +59,9 @@
 #define PREPARED_STATEMENTS_MAX  4194304
 
 /* Work. */
-#define STEP_WORK_MAX        (512 * KIB) /* of a program in one step of a shard (base/effort.h) */
-#define STEP_ROWS_MAX        1000        /* of one step of a shard */
+/* of a program in one step of a shard (base/work_budget.h) */
+#define STEP_WORK_MAX        (512 * KIB)
+#define STEP_ROWS_MAX        1000 /* of one step of a shard */
 #define STEP_US_MAX          200
 #define FIBER_SLICE_US_MAX   1000 /* then an operator yields */
 #define EXPRESSION_DEPTH_MAX 500  /* of a bound expression, with its casts and views */

@@ -17,9 +17,8 @@
  *   (WAIT-6) Long work that cannot end in the middle lets others run with waiter_yield: with
  *       waiter_wait it would keep them waiting from the moment when it is cancelled. At a shutdown
  *       nobody is left to run.
- *   (WAIT-7) Work on texts is counted since the fiber last waited (base/effort.h), whoever does it:
- *       many values of middling length give way as one long one does.
- */
+ *   (WAIT-7) Work on texts is counted since the fiber last waited (base/work_budget.h), whoever
+ *       does it: many values of middling length give way as one long one does. */
 #ifndef BASE_WAIT_H
 #define BASE_WAIT_H
 

@@ -119,7 +119,7 @@ static struct slice row_make(struct bench *bench, uint32_t id, int32_t k) {
     return row;
 }
 
-/* id and k are the first of the fixed part: no column is nullable (row/row.h). */
+/* id and k are the first of the fixed part: no column is nullable (row/format/row.h). */
 static void row_patch(uint8_t *row, uint32_t id, uint32_t k) {
     store_le32(row + ROW_HEADER_BYTES, id);
     store_le32(row + ROW_HEADER_BYTES + 4, k);

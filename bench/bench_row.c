@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "row/program/program.h"
 #include "row/text/collation.h"
-#include "row/program.h"
 #include "tests/base/chunks.h"
 
 #define ROUNDS 3000000u

@@ -6,17 +6,17 @@
  *   - REGISTER is repeated each second until it is answered, and whenever the connection to meta
  *     opens.
  *   - Fibers run between steps; what they send goes into the effects of cluster_bind. Answers that
- *     come in a step are copied and wake them (ask.c).
+ *     come in a step are copied and wake them (rpc.c).
  *   (CLUSTER-1) What changed (configuration, dictionary, a peer) wakes all fibers that wait for a
  *       change.
  */
 #include "cluster/cluster_private.h"
-#include "row/stub.h"
+#include "row/format/stub.h"
 
 #include <inttypes.h>
 
-#include "cluster/ending.h"
-#include "cluster/txn.h"
+#include "cluster/txn/committer.h"
+#include "cluster/txn/txn.h"
 
 #define REGISTER_US 1000000
 
@@ -298,7 +298,7 @@ static void cluster_begin_anew(struct cluster *cluster) {
     cluster_register(cluster);
 }
 
-/* CLUSTER-ASK-3 */
+/* RPC-3 */
 static void cluster_lose_outdated(struct cluster *cluster) {
     uint32_t cursor = 0;
     for (struct rpc *rpc; (rpc = rpc_next_outdated(cluster, &cursor)) != NULL;)

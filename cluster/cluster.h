@@ -16,10 +16,10 @@
 #define CLUSTER_CLUSTER_H
 
 #include "base/wait.h"
-#include "row/partition.h"
-#include "row/program.h"
-#include "row/row.h"
-#include "row/table.h"
+#include "row/format/row.h"
+#include "row/program/program.h"
+#include "row/table/partition.h"
+#include "row/table/table.h"
 #include "wire/configuration.h"
 #include "wire/pack.h"
 #include "wire/step.h"
@@ -34,7 +34,7 @@ struct cluster_options {
     uint64_t registration_nonce;
     struct chunk_source *source;
     uint64_t seed;
-    /* For tests: longer rows become stubs, with parts so long. 0: as row/stub.h has it. */
+    /* For tests: longer rows become stubs, with parts so long. 0: as row/format/stub.h has it. */
     uint32_t row_bytes_max, part_bytes;
     /* For tests: batches of writes, of look-ups and of answered rows hold about this many rows, so
      * that small tables take the code paths of large ones. 0 keeps the usual sizes. */
@@ -441,7 +441,7 @@ struct scan_spec {
     uint32_t position_count;
     const struct partition_set *partitions; /* that may have rows; NULL: all */
     struct slice program,
-        parameters; /* row/program.h; parameters: value_encode one after the other */
+        parameters; /* row/program/program.h; parameters: value_encode one after the other */
     enum lock_mode lock_mode;
     enum wait_policy wait_policy;
     uint8_t flags; /* enum read_flags */
@@ -466,14 +466,15 @@ struct scan_spec {
      * committed version fails the filter, which InnoDB calls a semi-consistent read. */
     uint8_t is_for_update_statement;
     uint8_t needs_entry_only; /* with a lock: see READ_ENTRY_SUFFICES in wire/request.h */
-    uint8_t takes_stubs; /* without a program: keys are all that is wanted of rows (row/stub.h) */
+    /* without a program: keys are all that is wanted of rows (row/format/stub.h) */
+    uint8_t takes_stubs;
 };
 
 struct scan_row {
     uint32_t ordinal; /* of the position that found it, in spec.positions */
     uint32_t part;    /* private to the scan, like lock_hash */
     uint64_t lock_hash;
-    struct slice bytes; /* row/row.h: the program's output layout, else the table's */
+    struct slice bytes; /* row/format/row.h: the program's output layout, else the table's */
 };
 struct scan_batch {
     const struct scan_row *rows;
@@ -663,7 +664,7 @@ MUST_USE enum status cluster_statistics_refresh(struct cluster *cluster, struct 
 /* ---- other SQL daemons ---- */
 
 /* Clients see one server, whichever daemon they are at: what concerns those of others is asked of
- * them. Topics and texts are sql/'s affair (sql/catalog/fellow.h). */
+ * them. Topics and texts are sql/'s affair (sql/catalog/sql_peer.h). */
 struct peer_query_spec {
     uint8_t topic;
     uint16_t node; /* 0: all other daemons that are there */
@@ -694,7 +695,7 @@ MUST_USE enum status cluster_wait_sql_peers(struct cluster *cluster, struct wait
 struct incoming_query {
     uint8_t topic;
     struct slice text;
-    struct list_link link; /* from here on fellow.c's */
+    struct list_link link; /* from here on sql_peer.c's */
     struct call_arena *memory;
     const struct message *message;
 };

@@ -3,16 +3,16 @@
 #define CLUSTER_CLUSTER_PRIVATE_H
 
 #include "base/random.h"
-#include "cluster/ask.h"
 #include "cluster/cluster.h"
 #include "cluster/dictionary/schema.h"
-#include "cluster/mark.h"
-#include "cluster/named_lock.h"
-#include "cluster/route.h"
-#include "cluster/sequence.h"
-#include "cluster/snapshot.h"
-#include "cluster/spread.h"
-#include "cluster/witness.h"
+#include "cluster/rpc/backup_read.h"
+#include "cluster/rpc/leader_check.h"
+#include "cluster/rpc/route.h"
+#include "cluster/rpc/rpc.h"
+#include "cluster/txn/low_watermark.h"
+#include "cluster/txn/named_lock.h"
+#include "cluster/txn/sequence.h"
+#include "cluster/txn/snapshot.h"
 
 #define REQUEST_TIMEOUT_US 10000000 /* a request that finds no primary for so long is UNAVAILABLE */
 
@@ -48,7 +48,7 @@ struct cluster {
     struct map statistics;      /* table id -> struct statistics_entry */
     uint32_t statistics_asked;  /* shards that have not answered yet, of all tables */
     uint64_t statistics_hand;   /* where the next one of a dropped table is looked for */
-    uint64_t local_count;       /* tables of sessions (local.c) */
+    uint64_t local_count;       /* tables of sessions (temp_table.c) */
     uint64_t commit_count, abort_count, request_count;
 };
 

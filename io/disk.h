@@ -11,7 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/status.h"
-#include "io/life.h"
+#include "io/liveness.h"
 #include "io/loop.h"
 #include "io/mailbox.h"
 

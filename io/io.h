@@ -15,7 +15,7 @@
 #include "io/distrust.h"
 #include "io/entropy.h"
 #include "io/file.h"
-#include "io/life.h"
+#include "io/liveness.h"
 #include "io/loop.h"
 #include "io/mailbox.h"
 #include "io/memory.h"

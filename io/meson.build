@@ -6,7 +6,7 @@ io_sources = files(
     'distrust.c',
     'entropy.c',
     'file.c',
-    'life.c',
+    'liveness.c',
     'loop.c',
     'mailbox.c',
     'memory.c',

@@ -223,8 +223,8 @@ void job_work(struct controller *controller);
 /* For rebuild.c. A definition in a job was checked when it came. */
 struct table_definition *job_definition(struct slice bytes, struct arena *arena);
 struct slice job_definition_bytes(const struct table_definition *definition, struct arena *arena);
-/* Foreign keys that name a table whose names change (reference.c): those of one definition, whether
- * there are any; those of all other tables. */
+/* Foreign keys that name a table whose names change (foreign_key.c): those of one definition,
+ * whether there are any; those of all other tables. */
 bool foreign_keys_follow(struct table_definition *child, const struct table_definition *before,
                          const struct table_definition *after, struct arena *arena);
 void foreign_keys_rename(struct decision *decision, const struct table_definition *before,

@@ -22,7 +22,7 @@
 #include <inttypes.h>
 
 #include "meta/controller_private.h"
-#include "row/object_name.h"
+#include "row/table/object_name.h"
 #include "wire/pack.h"
 
 #define LOCKED_QUEUE_US 100000 /* DICTIONARY-8 */

@@ -14,7 +14,7 @@ meta_sources = files(
     'owner.c',
     'placement.c',
     'rebuild.c',
-    'reference.c',
+    'foreign_key.c',
     'schema_run.c',
     'state.c',
     'stored.c',

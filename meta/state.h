@@ -11,7 +11,7 @@
  *   ended               u32 incarnation ..
  *   dictionary          u32 version, u32 next table id
  *   database/NAME       u32 version, bytes
- *   table/0000000017    u32 version, u32 next index id, definition (row/table.h)
+ *   table/0000000017    u32 version, u32 next index id, definition (row/table/table.h)
  *   object/DB\0NAME     u32 version, bytes
  *   owner/KIND KEY      the account that pays for that entry (meta/owner.h)
  *   job                 the schema change under way (meta/job.c)
@@ -31,7 +31,7 @@
 #include "base/slice_map.h"
 #include "meta/meta.h"
 #include "meta/owner.h"
-#include "row/table.h"
+#include "row/table/table.h"
 #include "wire/pack.h"
 
 #define META_NODES_STORED_MAX 512

@@ -1,13 +1,12 @@
-/* stored.c: one definition, some tables in the shards (row/table_stored.c): which of them come,
- * change and go with it?
+/* stored.c: one definition, some tables in the shards (row/table/table_stored.c): which of them
+ * come, change and go with it?
  *
  *   (STORED-1) Each has a number of its own, which is never used again. So what a new definition
  *       does not list any more goes, as a dropped table does, and what is new in it is made:
  *       partitions come and go without a look at the others' rows.
  *   (STORED-2) New ones are made before others change: a shard that is full has changed nothing.
  *   (STORED-3) A change of partitions alone leaves the others' definitions in the shards as they
- *       are: what is asked with a later version than theirs is answered.
- */
+ *       are: what is asked with a later version than theirs is answered. */
 #include <stdlib.h>
 
 #include "meta/controller_private.h"

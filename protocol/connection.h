@@ -4,7 +4,7 @@
  *   handshake.c   greeting and login packets           scramble.c   is the password right?
  *   command.c     what does the client want?           parameter.c  values that come with commands
  *   reply.c       OK, ERR, frames of result sets       reply_row.c  rows
- *   packet.c      stream and packets                   squeeze.c    compressed packets
+ *   packet.c      stream and packets                   compression.c    compressed packets
  */
 #ifndef PROTOCOL_CONNECTION_H
 #define PROTOCOL_CONNECTION_H
@@ -101,7 +101,7 @@ void command_note_dropped(struct protocol *protocol, struct slice beginning);
  * malformed. */
 void parameters_skip(struct reader *reader, uint64_t count);
 
-/* squeeze.c. Unpacks one compressed packet into the input. END: more bytes are needed; CORRUPT,
+/* compression.c. Unpacks one compressed packet into the input. END: more bytes are needed; CORRUPT,
  * TOO_LARGE, WRONG_ORDER. */
 MUST_USE enum status compression_take(struct protocol *protocol);
 /* Compresses the whole packets of the output into compressed_out. */

@@ -8,7 +8,7 @@ protocol_sources = files(
     'reply.c',
     'reply_row.c',
     'scramble.c',
-    'squeeze.c',
+    'compression.c',
 )
 
 protocol_below = [row_dep, base_dep]

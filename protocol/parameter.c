@@ -14,8 +14,8 @@
  *       such a day exists is the binder's question.
  */
 #include "protocol/connection.h"
-#include "row/temporal.h"
 #include "row/text/collation.h"
+#include "row/type/temporal.h"
 
 #define UNSIGNED_BIT     0x8000
 #define TYPE_BOOL        244 /* travels as a TINY */

@@ -25,8 +25,8 @@
 #include "base/limits.h"
 #include "base/status.h"
 #include "row/mysql_error.h"
-#include "row/type.h"
-#include "row/value.h"
+#include "row/type/type.h"
+#include "row/type/value.h"
 
 struct protocol;
 

@@ -15,8 +15,8 @@
  *       So does a single value that is longer than one.
  */
 #include "protocol/connection.h"
-#include "row/json_tags.h"
-#include "row/temporal.h"
+#include "row/json/json_tags.h"
+#include "row/type/temporal.h"
 
 #define NULL_MAP_SIZE(column_count) (((size_t)(column_count) + 9) / 8)
 #define BINARY_TIME_BYTES_MAX       ((size_t)13)

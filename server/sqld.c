@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "server/front/door.h"
 #include "server/front/front.h"
+#include "server/front/shared_listener.h"
 #include "server/machines.h"
 
 static const char usage[] =

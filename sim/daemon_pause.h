@@ -2,7 +2,7 @@
 #ifndef SIM_DAEMON_PAUSE_H
 #define SIM_DAEMON_PAUSE_H
 
-#include "sim/town.h"
+#include "sim/sim_cluster.h"
 
 /* Pauses one of two SQL daemons, lets the other one work for a while after the verdict, and resumes
  * it. All processes must be running. Returns whether the daemon was declared dead. */

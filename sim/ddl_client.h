@@ -17,7 +17,7 @@
 #ifndef SIM_DDL_CLIENT_H
 #define SIM_DDL_CLIENT_H
 
-#include "sim/talker.h"
+#include "sim/sql_client.h"
 
 /* Each SQL daemon has one client of each role. */
 enum ddl_role { DDL_ROLE_RULES, DDL_ROLE_TRANSACTIONS, DDL_ROLE_LOCKS, DDL_ROLE_COUNT };

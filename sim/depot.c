@@ -1,5 +1,5 @@
 /* sim/depot.c: do clients with large rows, many rows and many tables get right answers? The facts
- * are DEPOT-1 to DEPOT-5, TALKER-1 and TALKER-2.
+ * are DEPOT-1 to DEPOT-5, SQL-CLIENT-1 and SQL-CLIENT-2.
  */
 #include "sim/depot.h"
 
@@ -64,7 +64,7 @@ static struct slice parcel_text(struct depot_client *client, uint32_t id, const 
 
 static uint32_t stamp_draw(struct depot_client *client) { return ++client->history->stamp_count; }
 
-/* (TALKER-1) `next` 0: it is to be removed. */
+/* (SQL-CLIENT-1) `next` 0: it is to be removed. */
 static void parcel_try(struct depot_client *client, uint32_t id, uint32_t next) {
     struct depot_parcel *parcel = &client->history->parcels[id];
     parcel->next = next;
@@ -257,7 +257,7 @@ static void prize_try(struct depot_client *client) {
     int prize = (int)random_below(&client->sql_client.random, DEPOT_PRIZES);
     if (history->token_count + 1 == DEPOT_TOKENS_MAX) return;
     uint32_t token = ++history->token_count;
-    history->tokens[token] = FATE_TRYING; /* TALKER-1 */
+    history->tokens[token] = FATE_TRYING; /* SQL-CLIENT-1 */
     struct sql_client_answer answer = answer_to(&client->sql_client);
     (void)say(&answer,
               "UPDATE prize SET version = version + 1, token = %u WHERE id = %d AND version = %ld",

@@ -22,7 +22,7 @@
 #ifndef SIM_DEPOT_H
 #define SIM_DEPOT_H
 
-#include "sim/talker.h"
+#include "sim/sql_client.h"
 
 #define DEPOT_PARCELS_MAX 6000
 #define DEPOT_TOKENS_MAX  6000

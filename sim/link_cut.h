@@ -7,7 +7,7 @@
 #ifndef SIM_LINK_CUT_H
 #define SIM_LINK_CUT_H
 
-#include "sim/town.h"
+#include "sim/sim_cluster.h"
 
 struct link_cuts {
     struct sim_cluster *sim_cluster;

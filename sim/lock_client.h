@@ -13,7 +13,7 @@
 #ifndef SIM_LOCK_CLIENT_H
 #define SIM_LOCK_CLIENT_H
 
-#include "sim/talker.h"
+#include "sim/sql_client.h"
 
 #define LOCK_CLIENT_NAMES 2
 #define LOCK_CLIENT_COUNT 2 /* in each SQL daemon */

@@ -103,8 +103,9 @@ static void append_join(struct buffer *text, struct random *random, struct span 
     buffer_printf(text, ") %s", is_update ? "" : "FOR UPDATE");
 }
 
-/* The forms reach each way to lock in several shards: a scan (cluster/lock_scan.c), a change in the
- * shards (cluster/change.c), a batch of writes (cluster/write.c), an upsert and a join. */
+/* The forms reach each way to lock in several shards: a scan (cluster/scan/lock_scan.c), a change
+ * in the shards (cluster/txn/change.c), a batch of writes (cluster/txn/write.c), an upsert and a
+ * join. */
 static bool lock_span(struct sql_client_answer *answer, struct span span) {
     struct random *random = &answer->sql_client->random;
     struct buffer text = buffer_of(&answer->sql_client->arena);

@@ -14,11 +14,11 @@
 #ifndef SIM_ORDER_CLIENT_H
 #define SIM_ORDER_CLIENT_H
 
-#include "sim/talker.h"
+#include "sim/sql_client.h"
 
 #define ORDER_CLIENT_COUNT 3 /* in each SQL daemon; the first one is the scanner */
 #define ORDER_FRONTS_MAX   2
-/* A SQL daemon has fewer requests under way. The low bits of their ids differ (CLUSTER-ASK-1). */
+/* A SQL daemon has fewer requests under way. The low bits of their ids differ (RPC-1). */
 #define ORDER_REQUESTS_MAX 1024
 
 struct order_history {

@@ -4,7 +4,7 @@
 #ifndef SIM_SHAPE_H
 #define SIM_SHAPE_H
 
-#include "sim/town.h"
+#include "sim/sim_cluster.h"
 
 enum world {
     WORLD_NARROW, /* small rows, memory without an end */

@@ -1,5 +1,5 @@
 /* sim/shop.c: what do clients of a shop do, and is what they are told true? The facts are SHOP-1 to
- * SHOP-9 and TALKER-1.
+ * SHOP-9 and SQL-CLIENT-1.
  */
 #include "sim/shop.h"
 
@@ -31,7 +31,7 @@ static bool code_draw(struct shop_client *client, uint32_t *code_out) {
     struct shop_history *history = client->history;
     if (history->code_count == SHOP_CODES_MAX) return false;
     *code_out = history->code_count++;
-    history->codes[*code_out].fate = FATE_TRYING; /* TALKER-1 */
+    history->codes[*code_out].fate = FATE_TRYING; /* SQL-CLIENT-1 */
     return true;
 }
 
@@ -125,7 +125,7 @@ static void rename_code(struct shop_client *client) {
     if (!code_draw(client, &other)) return;
     struct shop_code *from = code_at(client, code), *to = code_at(client, other);
     struct sql_client_answer answer = answer_to(&client->sql_client);
-    from->fate = FATE_TRYING; /* TALKER-1 */
+    from->fate = FATE_TRYING; /* SQL-CLIENT-1 */
     (void)say(&answer, "UPDATE goods SET code = %u WHERE code = %u", other, code);
     enum fate fate = fate_of(&answer);
     if (fate == FATE_DONE && answer.affected != 1) {
@@ -146,7 +146,7 @@ static void delete_code(struct shop_client *client) {
     if (!code_pick(client, &code) || code_at(client, code)->fate != FATE_DONE) return;
     struct shop_code *gone = code_at(client, code);
     struct sql_client_answer answer = answer_to(&client->sql_client);
-    gone->fate = FATE_TRYING; /* TALKER-1 */
+    gone->fate = FATE_TRYING; /* SQL-CLIENT-1 */
     if (random_chance(&client->sql_client.random, 0.5))
         (void)say(&answer, "DELETE FROM goods WHERE code = %u", code);
     else

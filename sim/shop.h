@@ -23,7 +23,7 @@
 #ifndef SIM_SHOP_H
 #define SIM_SHOP_H
 
-#include "sim/talker.h"
+#include "sim/sql_client.h"
 
 #define SHOP_CODES_MAX 8000
 #define SHOP_OWN_MAX   32

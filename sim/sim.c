@@ -425,7 +425,7 @@ static void node_forget(struct node *node) {
     if (node->machine.forget != NULL) node->machine.forget(node->state);
     node->state = NULL;
     node->generation++;
-    memset(node->published_terms, 0, sizeof node->published_terms); /* PLEDGE-2 */
+    memset(node->published_terms, 0, sizeof node->published_terms); /* PUBLISHED-TERM-2 */
     effects_clear(&node->effects);
     node_memory_forget(&node->memory);
 }

@@ -3,7 +3,7 @@
 #ifndef SIM_TRIAL_H
 #define SIM_TRIAL_H
 
-#include "sim/town.h"
+#include "sim/sim_cluster.h"
 
 struct trial_counts {
     uint64_t alone,

@@ -17,7 +17,7 @@
 #ifndef SIM_XA_CLIENT_H
 #define SIM_XA_CLIENT_H
 
-#include "sim/talker.h"
+#include "sim/sql_client.h"
 
 #define XA_BRANCHES_MAX 2000
 

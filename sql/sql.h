@@ -15,7 +15,7 @@
 #include "base/wait.h"
 #include "cluster/cluster.h"
 #include "row/mysql_error.h"
-#include "row/value.h"
+#include "row/type/value.h"
 #include "sql/common/spill.h"
 
 struct meter;

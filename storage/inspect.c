@@ -8,7 +8,7 @@
 #include "storage/inspect.h"
 
 #include "base/hash.h"
-#include "row/stub.h"
+#include "row/format/stub.h"
 #include "storage/replica/backup.h"
 #include "storage/rows/fragment_private.h"
 #include "storage/store_private.h"

@@ -16,7 +16,7 @@
 #include "storage/txn/backup_read.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/chain.h"
-#include "storage/txn/coordinator.h"
+#include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 #include "storage/txn/wait_list.h"
 #include "storage/txn/wait_report.h"

@@ -8,7 +8,7 @@
 #include "storage/replica/replica.h"
 #include "storage/shard.h"
 #include "storage/system/system_shard.h"
-#include "storage/txn/coordinator.h"
+#include "storage/txn/orphan_resolver.h"
 #include "storage/txn/participant.h"
 
 #define TAIL_BYTES_KEPT   ((size_t)8 << 20)   /* for peers that were away for a moment */

@@ -16,7 +16,7 @@
 #include "storage/replica/replica.h"
 #include "storage/shard.h"
 #include "storage/system/system_shard.h"
-#include "storage/txn/coordinator.h"
+#include "storage/txn/orphan_resolver.h"
 #include "storage/txn/participant.h"
 
 #define FENCE_RETRY_US 20000

@@ -70,7 +70,7 @@ struct store_options {
     uint64_t log_held_bytes; /* of log, kept on disk for peers that catch up, at most; 0: default */
     uint32_t pace_look_us;   /* between two looks at who catches up; 0: default */
     uint64_t log_gap_bytes;  /* who has missed more gets a copy; 0: whatever the log has is read */
-    uint32_t step_work;      /* of a program in one step (base/effort.h); 0: STEP_WORK_MAX */
+    uint32_t step_work;      /* of a program in one step (base/work_budget.h); 0: STEP_WORK_MAX */
     uint32_t step_rows;      /* of work in one step of a shard; 0: STEP_ROWS_MAX */
     uint64_t seed;           /* for hash seeds and jitter; chance is an argument */
     enum planted_fault fault;

@@ -18,11 +18,11 @@
 
 #include "storage/log/recovery.h"
 #include "storage/replica/backup.h"
-#include "storage/replica/proof.h"
+#include "storage/replica/leader_check.h"
 #include "storage/replica/replica.h"
 #include "storage/state/refusal.h"
 #include "storage/txn/backup_read.h"
-#include "storage/txn/coordinator.h"
+#include "storage/txn/orphan_resolver.h"
 #include "storage/txn/participant.h"
 
 #define STEP_FREED          2  /* cells of a row of work that are given back in its step */

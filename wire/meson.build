@@ -2,7 +2,7 @@ wire_sources = files(
     'configuration.c',
     'message.c',
     'pack.c',
-    'pledge.c',
+    'published_term.c',
     'step.c',
 )
 

@@ -11,11 +11,11 @@
 
 #include "base/limits.h"
 #include "base/status.h"
-#include "wire/commit.h"
 #include "wire/member.h"
 #include "wire/meta.h"
 #include "wire/replicate.h"
 #include "wire/request.h"
+#include "wire/shard_to_shard.h"
 
 #define WIRE_VERSION 4
 

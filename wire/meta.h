@@ -35,7 +35,7 @@ enum ddl_kind {
  * full, it fits in one DICTIONARY. */
 #define DEFINITION_BYTES_MAX (MESSAGE_BYTES_MAX / 2)
 
-/* DDL: SQL daemon -> meta. definition: row/table.h for tables, else the object's own bytes.
+/* DDL: SQL daemon -> meta. definition: row/table/table.h for tables, else the object's own bytes.
  * based_on: the schema version that the daemon planned with; OLD_SCHEMA when the object changed
  * since. DDL_DONE with BUSY: new unique indexes take all writes now; the daemon fills their hidden
  * tables and says DDL_FILLED (an older daemon's death ends the change). Answered by DDL_DONE when
@@ -54,8 +54,8 @@ enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TO
     F(u32, based_on)                                                                               \
     F(bytes, database)                                                                             \
     F(bytes, name)                                                                                 \
-    F(bytes, definition) F(u32, wait_s) F(u8, holds_lock) F(bytes, owner) F(u64, owner_bytes_max)  \
-        F(u64, all_bytes_max)
+    F(bytes, definition)                                                                           \
+    F(u32, wait_s) F(u8, holds_lock) F(bytes, owner) F(u64, owner_bytes_max) F(u64, all_bytes_max)
 #define DDL_DONE_FIELDS(F)                                                                         \
     F(u8, status) F(u64, nonce) F(u32, version) F(u32, table_id) F(u64, revision)
 

@@ -25,9 +25,9 @@
  * round. A request of another round, or of none, makes those locks final (X15).
  *
  * Packed lists inside `bytes` fields are read and written by wire/pack.h:
- *   points   per key:   varint size, key bytes (row/key.h: memcmp form of all key parts)
+ *   points   per key:   varint size, key bytes (row/format/key.h: memcmp form of all key parts)
  *   ranges   per range: flags (RANGE_*), varint size + lower bound, varint size + upper bound
- *   rows     per row:   u32 ordinal of its point or range, u32 size, row bytes (row/row.h)
+ *   rows     per row:   u32 ordinal of its point or range, u32 size, row bytes (row/format/row.h)
  *   ops      per op:    kind (enum write_kind), varint size + primary key bytes, varint size + row
  * bytes
  */
@@ -55,8 +55,8 @@ enum read_flags {
     READ_KEYS_ONLY = 2,        /* no rows wanted beyond their count: existence checks */
     READ_ONE_OF_EACH = 4,      /* of each position one row is enough: others may be left out */
     READ_RELEASE_FILTERED = 8, /* READ COMMITTED: locks of rows that the filter drops go at once */
-    /* Of a plain READ alone: the point is the key of a part (row/stub.h) whose stub was read, with
-     * the transaction's own writes below statement_number. */
+    /* Of a plain READ alone: the point is the key of a part (row/format/stub.h) whose stub was
+     * read, with the transaction's own writes below statement_number. */
     READ_PART = 16,
     READ_WITH_KEYS = 32, /* each row is preceded by its key in the index: u16 size, key bytes */
     /* REPEATABLE READ and above: what locking scans pass is closed to new entries (X12) */
@@ -81,9 +81,9 @@ enum read_lock_flags {
 
 /* READ: SQL daemon -> primary. snapshot 0 is a read of the newest committed versions (T8); with a
  * lock mode it is a current read. index_id 0 is the primary key; points on it use the hash index,
- * ranges its ordered index. program (row/program.h) may be empty: all columns of all rows. resume
- * is what the previous ROWS of the same READ gave, else empty. row_limit 0: none. byte_limit bounds
- * one answer, not the scan.
+ * ranges its ordered index. program (row/program/program.h) may be empty: all columns of all rows.
+ * resume is what the previous ROWS of the same READ gave, else empty. row_limit 0: none. byte_limit
+ * bounds one answer, not the scan.
  *
  * resume and until are cursors: | u32 place in positions | index entry |. A cursor lies just after
  * that entry, or before the position if the entry is empty. The scan ends at until, unless that is
@@ -122,7 +122,8 @@ enum rows_more {
 
 /* ROWS: primary -> SQL daemon, the answer to READ. more (enum rows_more): ask again with resume.
  * error_detail: what the status is about (column ordinal for OUT_OF_RANGE, ...). has_stubs: among
- * the rows are stubs (row/stub.h) as they are stored; the program is the asker's to run on them. */
+ * the rows are stubs (row/format/stub.h) as they are stored; the program is the asker's to run on
+ * them. */
 #define ROWS_FIELDS(F)                                                                             \
     F(u8, status)                                                                                  \
     F(u32, error_detail)                                                                           \
@@ -142,8 +143,8 @@ enum commit_mode {
 };
 
 /* WRITE: SQL daemon -> primary. Takes X locks, applies ops in order, all or none of this request.
- * A row may be a stub (row/stub.h); its parts are inserted by later requests. Those of a stub that
- * is replaced or deleted go with it. */
+ * A row may be a stub (row/format/stub.h); its parts are inserted by later requests. Those of a
+ * stub that is replaced or deleted go with it. */
 #define WRITE_FIELDS(F)                                                                            \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \

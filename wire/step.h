@@ -18,7 +18,7 @@
 #define WIRE_STEP_H
 
 #include "wire/message.h"
-#include "wire/pledge.h"
+#include "wire/published_term.h"
 
 /* ---- disk ---- */
 

@@ -10,8 +10,8 @@
  *       that was committed.
  */
 #include "cluster/cluster_private.h"
-#include "cluster/txn.h"
-#include "row/stub.h"
+#include "cluster/txn/txn.h"
+#include "row/format/stub.h"
 
 #define FILL_ROWS 200
 

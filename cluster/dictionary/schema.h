@@ -1,7 +1,7 @@
 /* cluster/dictionary/schema.h: versions of the dictionary, as pushed by meta.
  *
  *   - A version is immutable and counted; what is equal is shared between versions and counted,
- *     too (cluster/dictionary/shelf.h).
+ *     too (cluster/dictionary/cow_map.h).
  *   (DICTIONARY-SCHEMA-1) The newest version is held by the cluster handle itself.
  *   (DICTIONARY-SCHEMA-2) in_use, the oldest version that anybody holds, is reported to meta when
  *       it or the newest one rises (V3).
@@ -17,7 +17,7 @@
 
 #include "base/list.h"
 #include "cluster/cluster.h"
-#include "cluster/dictionary/shelf.h"
+#include "cluster/dictionary/cow_map.h"
 
 /* The hidden table of a unique index, from the base's definition. */
 struct hidden_table {

@@ -21,7 +21,7 @@
  */
 #include "cluster/cluster_private.h"
 #include "cluster/dictionary/schema.h"
-#include "cluster/local.h"
+#include "cluster/temp_table/temp_table.h"
 
 #define REFRESH_US          2000000
 #define REFRESH_INTERVAL_US 10000 /* for each request: of very many partitions less is known */

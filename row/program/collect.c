@@ -17,7 +17,7 @@
 #include <math.h>
 
 #include "base/hash.h"
-#include "base/lengthy.h"
+#include "base/yielding_copy.h"
 #include "row/program/private.h"
 
 #define SLOT_COUNT_FIRST 64

@@ -11,9 +11,9 @@
 #ifndef ROW_PROGRAM_PRIVATE_H
 #define ROW_PROGRAM_PRIVATE_H
 
-#include "base/effort.h"
-#include "row/program.h"
-#include "row/row_parts.h"
+#include "base/work_budget.h"
+#include "row/format/row_parts.h"
+#include "row/program/program.h"
 #include "row/text/collation.h"
 
 #define PROGRAM_VERSION 1

@@ -10,10 +10,10 @@
  *   (PROGRAM-RUN-1) An instruction pays for a text before it reads it: for all of it, or, where it
  *       may need little (comparisons, LIKE, LEFT), piece by piece.
  */
-#include "base/lengthy.h"
+#include "base/yielding_copy.h"
+#include "row/program/bloom_filter.h"
 #include "row/program/private.h"
-#include "row/sieve.h"
-#include "row/temporal.h"
+#include "row/type/temporal.h"
 
 void program_warn(struct program_run *run, enum status status) {
     if (status == STATUS_OK) return;

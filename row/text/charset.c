@@ -10,8 +10,8 @@
  */
 #include <unicode/uchar.h>
 
-#include "base/lengthy.h"
 #include "base/wait.h"
+#include "base/yielding_copy.h"
 #include "row/text/charset_codes.h"
 #include "row/text/collation_private.h"
 

@@ -26,8 +26,8 @@
  */
 #include "row/text/collation.h"
 
-#include "base/effort.h"
 #include "base/hash.h"
+#include "base/work_budget.h"
 #include "row/text/collation_private.h"
 
 #define WEIGHT_END (-1)

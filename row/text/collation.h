@@ -161,7 +161,7 @@ const struct charset *collation_charset(uint16_t id);
 /* --- order; ids must be known ones (collation_find), any bytes do --- */
 
 int collation_compare(uint16_t id, struct slice a, struct slice b);
-#define COLLATION_BYTES_SHORT 256 /* a shorter text is not worth counting (base/effort.h) */
+#define COLLATION_BYTES_SHORT 256 /* a shorter text is not worth counting (base/work_budget.h) */
 struct work_budget;
 struct waiter;
 /* The same for texts of any length, at the cost of what is read of them. The result says nothing
@@ -255,7 +255,7 @@ size_t charset_check(uint8_t charset, struct slice text);
  * ill-formed bytes; those of CHARSET_BINARY stay, for charset_check to find. */
 MUST_USE enum status charset_convert(uint8_t from, uint8_t to, struct slice text,
                                      struct arena *arena, struct slice *out);
-/* Both on a fiber, a piece at a time: others run in between (base/lengthy.h). */
+/* Both on a fiber, a piece at a time: others run in between (base/yielding_copy.h). */
 struct waiter;
 struct charset_work {
     struct arena *arena;

@@ -11,7 +11,7 @@
  * A long segment is found by sums of weights (search.c), so that the time is text and pattern
  * together, not their product; one with _ in it is tried at each place.
  */
-#include "base/effort.h"
+#include "base/work_budget.h"
 #include "row/text/collation.h"
 #include "row/text/collation_private.h"
 

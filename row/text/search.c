@@ -9,7 +9,7 @@
  *   (SEARCH-1) Equal texts have equal sums; the space that PAD SPACE adds at ends counts as
  *       nothing. So sums only leave out what cannot be equal, and what they leave is compared.
  */
-#include "base/effort.h"
+#include "base/work_budget.h"
 #include "row/text/collation_private.h"
 
 /* Odd, so that no weight is ever multiplied away. */

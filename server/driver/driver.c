@@ -3,7 +3,7 @@
  *   event (peer's frame, disk, store, deadline) -> step -> effects -> carried out at once:
  *       SEND to a machine here   -> queue of this turn, by pointer
  *       SEND to another process  -> bytes in that peer's buffer, sent at the end of the turn
- *       VOUCH, and it is pledged -> its answer, in the queue of this turn (wire/pledge.h)
+ *       VOUCH, and it is pledged -> its answer, in the queue of this turn (wire/published_term.h)
  *       PLEDGE                   -> the process's life page
  *       DISK, STORE              -> their threads; the answer is a later event
  *       STOP                     -> the process ends
@@ -32,10 +32,10 @@
 
 #include "base/deadline.h"
 #include "base/list.h"
+#include "server/driver/config_store_jobs.h"
 #include "server/driver/disk_files.h"
-#include "server/driver/lives.h"
+#include "server/driver/liveness_monitor.h"
 #include "server/driver/peers.h"
-#include "server/driver/store_ops.h"
 
 #define TURN_US 2000
 
@@ -117,7 +117,7 @@ static void driver_send(struct driver *driver, const struct message *message) {
         driver_post(driver, message);
     else if (message->header.kind == MESSAGE_CHECK_LEADER &&
              liveness_answer_leader_check(driver->liveness_monitor, message))
-        driver_answer_from_published_terms(driver, message); /* PLEDGE-3 */
+        driver_answer_from_published_terms(driver, message); /* PUBLISHED-TERM-3 */
     else
         peers_send(driver->peers, message);
 }
@@ -148,7 +148,7 @@ void driven_carry_out(struct driven *driven) {
             CHECK(driven->ops != NULL);
             config_store_jobs_submit(driven->ops, &effect->config_store_op);
             continue;
-        case EFFECT_PUBLISH_TERM: /* PLEDGE-1: messages wait in buffers */
+        case EFFECT_PUBLISH_TERM: /* PUBLISHED-TERM-1: messages wait in buffers */
             liveness_post(driven->driver->options.liveness_page, effect->published_term.shard,
                           published_term_word(&effect->published_term));
             continue;

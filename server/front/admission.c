@@ -1,7 +1,7 @@
 /* admission.c: the queues of connections that have not logged in yet. See admission.h. */
 #include "base/hash.h"
 #include "server/front/connection.h"
-#include "server/front/door.h"
+#include "server/front/shared_listener.h"
 
 /* This many logins can be under way even when all connections are taken. */
 #define LOGINS_MIN 256

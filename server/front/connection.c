@@ -23,7 +23,7 @@
 
 #include <stdlib.h>
 
-#include "server/front/door.h"
+#include "server/front/shared_listener.h"
 
 #define WRITE_TIMEOUT_US 60000000 /* net_write_timeout */
 #define FAREWELL_US      1000000  /* for the last bytes to a client that is being closed */

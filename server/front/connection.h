@@ -23,7 +23,7 @@ struct connection {
     struct waiter waiter;
     struct deadline deadline;
     uint64_t active_us;              /* when bytes came last */
-    uint64_t shared_listener_second; /* the door's: door.h */
+    uint64_t shared_listener_second; /* the door's: shared_listener.h */
     uint64_t id;
     struct session *session; /* NULL before the login */
     struct protocol_effect effect;

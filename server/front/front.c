@@ -5,11 +5,10 @@
  *   (FRONT-1) Clients are accepted once a first task found the cluster ready and the accounts in
  *       place; until then they wait in the listening socket's queue.
  *   (FRONT-2) While no account has a password, only clients of this host are served.
- *   (FRONT-3) At a door that is shared (door.c) a client who may be for somebody else is left there
- *       for a moment, and taken if nobody else has.
+ *   (FRONT-3) At a door that is shared (shared_listener.c) a client who may be for somebody else is
+ *       left there for a moment, and taken if nobody else has.
  *   (FRONT-4) Ids of connections are unique in the cluster; one that a long connection still has is
- *       passed over when numbers begin anew.
- */
+ *       passed over when numbers begin anew. */
 #include "server/front/front.h"
 
 #include <stdio.h>
@@ -17,8 +16,8 @@
 #include <unistd.h>
 
 #include "server/front/connection.h"
-#include "server/front/door.h"
 #include "server/front/events.h"
+#include "server/front/shared_listener.h"
 #include "server/front/side.h"
 #include "server/front/spill.h"
 #include "server/front/zone.h"

@@ -3,7 +3,7 @@
 #define SERVER_PROCESS_DAEMON_H
 
 #include "server/driver/driver.h"
-#include "server/driver/lives.h"
+#include "server/driver/liveness_monitor.h"
 #include "server/driver/peers.h"
 #include "server/process/setting.h"
 

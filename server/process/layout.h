@@ -3,7 +3,7 @@
 #ifndef SERVER_PROCESS_LAYOUT_H
 #define SERVER_PROCESS_LAYOUT_H
 
-#include "server/process/plan.h"
+#include "server/process/deployment.h"
 
 enum layout_binding {
     LAYOUT_BIND_WHOLE, /* if no number of daemons is asked for: the machine is this cluster's */

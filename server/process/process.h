@@ -2,7 +2,7 @@
 #ifndef SERVER_PROCESS_PROCESS_H
 #define SERVER_PROCESS_PROCESS_H
 
-#include "server/process/plan.h"
+#include "server/process/deployment.h"
 
 /* Where stdout goes: to the node's log, as stderr does; to ours; nowhere. */
 enum process_output { PROCESS_LOGS, PROCESS_SPEAKS, PROCESS_SILENT };
@@ -19,7 +19,7 @@ struct inherited {
 /* Starts the node's program, whose log is in the node's directory; its process number. */
 int process_start(const struct deployment *deployment, const struct deployment_node *node,
                   const struct inherited_ports *ports);
-/* Starts `tessera keep NODE`, which does that (keep.c). -1, with a message: it cannot be. */
+/* Starts `tessera keep NODE`, which does that (supervisor.c). -1, with a message: it cannot be. */
 int process_start_supervisor(const struct deployment *deployment,
                              const struct deployment_node *node, const struct inherited *inherited);
 /* Sends the signal and waits until the process is gone; false: it is still there. */

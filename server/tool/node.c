@@ -3,7 +3,7 @@
 #include <signal.h>
 #include <stdio.h>
 
-#include "server/tool/keep.h"
+#include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
 
 /* ---- the options ---- */

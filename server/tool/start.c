@@ -4,7 +4,7 @@
  *       it serves (DAEMON-1). So it does no harm when two people start a cluster, or when a keeper
  *       was faster.
  *   (START-2) A node that ends before it serves is a failure only for who started it: its keeper
- *       has words then (KEEP-1).
+ *       has words then (SUPERVISOR-1).
  *   (START-3) With --safe-mode, a SQL daemon that runs normally is restarted, because it may be the
  *       one that the administrator cannot log in to. The mode is only an argument of the keeper and
  *       the daemon, so it ends with them.
@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <sys/wait.h>
 
-#include "server/tool/keep.h"
+#include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
 
 #define TIMEOUT_US 60000000

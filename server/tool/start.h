@@ -2,7 +2,7 @@
 #ifndef SERVER_TOOL_START_H
 #define SERVER_TOOL_START_H
 
-#include "server/process/plan.h"
+#include "server/process/deployment.h"
 #include "server/process/process.h"
 
 struct start {

@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "server/process/secret.h"
-#include "server/tool/keep.h"
 #include "server/tool/start.h"
+#include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
 
 /* Nodes that are to serve; those that failed are taken out. */

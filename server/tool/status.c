@@ -10,9 +10,9 @@
 
 #include "base/hash.h"
 #include "meta/meta.h"
-#include "server/tool/ask.h"
 #include "server/tool/json.h"
-#include "server/tool/keep.h"
+#include "server/tool/status_request.h"
+#include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
 
 enum { STATUS_TIMEOUT_MS = 1000, NOTE_BYTES_MAX = 400 };

@@ -2,8 +2,8 @@
 #ifndef SERVER_TOOL_TOOL_H
 #define SERVER_TOOL_TOOL_H
 
+#include "server/process/deployment.h"
 #include "server/process/layout.h"
-#include "server/process/plan.h"
 #include "server/process/process.h"
 #include "server/process/setting.h"
 

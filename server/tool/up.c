@@ -11,9 +11,8 @@
  *       refused.
  *   (TOOL-UP-4) DIR/up.lock is held until the nodes serve: one `up` at a time.
  *
- * Keepers (keep.c) start again what ends; so without --background nothing is left to do here but to
- * wait for Ctrl-C.
- */
+ * Keepers (supervisor.c) start again what ends; so without --background nothing is left to do here
+ * but to wait for Ctrl-C. */
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -22,8 +21,8 @@
 #include <unistd.h>
 
 #include "server/process/secret.h"
-#include "server/tool/keep.h"
 #include "server/tool/start.h"
+#include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
 
 static const char usage[] =

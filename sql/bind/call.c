@@ -11,7 +11,7 @@
 #include "sql/bind/private.h"
 #include "sql/function/function.h"
 
-#include "row/temporal.h"
+#include "row/type/temporal.h"
 #include "sql/expr/aggregate.h"
 #include "sql/expr/geometry/args.h"
 

@@ -8,7 +8,7 @@
  *   (LITERAL-1) X'..' and B'..' of 1 to 8 bytes are VALUE_BIT. They act as numbers in a numeric
  *       context and as bytes in a string context. Longer ones are binary strings.
  */
-#include "row/temporal.h"
+#include "row/type/temporal.h"
 #include "sql/bind/private.h"
 
 #define HEX_NUMBER_BYTES_MAX 8

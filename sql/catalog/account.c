@@ -19,7 +19,7 @@
 
 #include "base/grow.h"
 #include "base/hash.h"
-#include "row/object_name.h"
+#include "row/table/object_name.h"
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"

@@ -9,8 +9,8 @@
  */
 #include "sql/catalog/event.h"
 
-#include "row/temporal.h"
 #include "row/text/collation.h"
+#include "row/type/temporal.h"
 #include "sql/common/quote.h"
 #include "sql/expr/timezone.h"
 #include "sql/parse/ast_print.h"

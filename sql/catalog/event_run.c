@@ -14,7 +14,7 @@
  * while nothing is due. See NOTES: Events.
  */
 #include "base/grow.h"
-#include "row/temporal.h"
+#include "row/type/temporal.h"
 #include "sql/catalog/event.h"
 #include "sql/catalog/system_table.h"
 

@@ -6,7 +6,7 @@
  */
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
-#include "sql/common/reference.h"
+#include "sql/common/foreign_key.h"
 #include "sql/session/session.h"
 
 #define CATALOG "def"

@@ -7,11 +7,11 @@
  * when the cluster is in trouble.
  */
 #include "row/text/collation.h"
-#include "sql/catalog/fellow.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/quota.h"
 #include "sql/catalog/role.h"
+#include "sql/catalog/sql_peer.h"
 
 struct usage {
     struct account_name name;

@@ -6,8 +6,8 @@
  */
 #include "sql/catalog/info_schema.h"
 
-#include "row/temporal.h"
 #include "row/text/collation.h"
+#include "row/type/temporal.h"
 #include "sql/catalog/catalog.h"
 
 struct info_column {

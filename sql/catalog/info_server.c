@@ -3,9 +3,9 @@
  */
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
-#include "sql/catalog/fellow.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
+#include "sql/catalog/sql_peer.h"
 #include "sql/common/redact.h"
 #include "sql/expr/full_text.h"
 #include "sql/parse/keyword.h"

@@ -2,8 +2,8 @@
  */
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
-#include "sql/catalog/fellow.h"
 #include "sql/catalog/info_schema.h"
+#include "sql/catalog/sql_peer.h"
 #include "sql/session/plan_cache.h"
 
 enum status info_nothing(struct info_row *row) {

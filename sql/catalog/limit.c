@@ -19,7 +19,7 @@
 #include "base/slice_map.h"
 #include "row/mysql_error.h"
 #include "row/text/collation.h"
-#include "sql/catalog/fellow.h"
+#include "sql/catalog/sql_peer.h"
 
 #define HOUR_US      ((uint64_t)3600 * 1000000)
 #define DAY_US       (24 * HOUR_US)

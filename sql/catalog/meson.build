@@ -8,7 +8,7 @@ sources = files(
     'event.c',
     'event_repair.c',
     'event_run.c',
-    'fellow.c',
+    'sql_peer.c',
     'info_accounts.c',
     'info_constraints.c',
     'info_events.c',

@@ -2,7 +2,7 @@
 #ifndef SQL_CATALOG_PARTITION_H
 #define SQL_CATALOG_PARTITION_H
 
-#include "row/table.h"
+#include "row/table/table.h"
 
 /* "RANGE COLUMNS", "LINEAR HASH" .. */
 const char *partition_method_text(const struct partitioning *partitioning);

@@ -3,8 +3,8 @@
 #include "sql/catalog/quota.h"
 
 #include "sql/catalog/account.h"
-#include "sql/catalog/fellow.h"
 #include "sql/catalog/privilege.h"
+#include "sql/catalog/sql_peer.h"
 
 #define LOGIN_TIMEOUT_MS 500
 

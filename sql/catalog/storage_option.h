@@ -8,7 +8,7 @@
 #ifndef SQL_CATALOG_STORAGE_OPTION_H
 #define SQL_CATALOG_STORAGE_OPTION_H
 
-#include "row/table.h"
+#include "row/table/table.h"
 
 /* The order is stored in the dictionary, so new options go at the end. */
 enum storage_option {

@@ -1,7 +1,7 @@
 /* catalog/temporary.c: which tables has this session for itself?
  *
  * Their names are looked up before all others, so a temporary table hides a table or view of its
- * name; the rows are cluster/'s (cluster/local.h).
+ * name; the rows are cluster/'s (cluster/temp_table/temp_table.h).
  *
  *   (TEMPORARY-1) Views mean what they meant to who made them: never a temporary table.
  *   (TEMPORARY-2) A plan that reads one is kept under a key with the session's number and that of

@@ -3,6 +3,6 @@ sources = files(
     'primary_key.c',
     'quote.c',
     'redact.c',
-    'reference.c',
+    'foreign_key.c',
     'stack.c',
 )

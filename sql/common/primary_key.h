@@ -8,7 +8,7 @@
 #ifndef SQL_COMMON_PRIMARY_KEY_H
 #define SQL_COMMON_PRIMARY_KEY_H
 
-#include "row/table.h"
+#include "row/table/table.h"
 
 /* Returns the PRIMARY KEY, or else the unique key that stands for it, or else NULL. */
 const struct index_definition *primary_key_presented(const struct table_definition *table);

@@ -220,7 +220,7 @@ static enum status wish_of(struct session *session, struct slice algorithm, stru
                              "LOCK=NONE", "COPY algorithm requires a lock", "LOCK=SHARED");
 }
 
-/* Children follow the names of columns that keep their places (meta/reference.c). */
+/* Children follow the names of columns that keep their places (meta/foreign_key.c). */
 static enum status check_renames(const struct ddl_alter *alter) {
     if (!alter->renames_referred) return STATUS_OK;
     return diagnostics_unsupported(alter->table.diagnostics,

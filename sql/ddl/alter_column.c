@@ -5,9 +5,9 @@
  * `sources` says from where each column is filled then. Whether stored values read the same under
  * another type is for meta to say.
  */
-#include "row/convert.h"
-#include "row/temporal.h"
 #include "row/text/collation.h"
+#include "row/type/convert.h"
+#include "row/type/temporal.h"
 #include "sql/common/sql_mode.h"
 #include "sql/ddl/ddl.h"
 

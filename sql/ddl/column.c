@@ -4,8 +4,8 @@
  * and never at INSERT; an expression is kept as text and bound by each INSERT.
  */
 #include "base/grow.h"
-#include "row/convert.h"
-#include "row/temporal.h"
+#include "row/type/convert.h"
+#include "row/type/temporal.h"
 #include "sql/ddl/ddl.h"
 #include "sql/parse/ast_print.h"
 

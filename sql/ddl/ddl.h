@@ -5,10 +5,10 @@
  *   alter.c     ALTER TABLE, indexes           place.c     places of columns
  *   drop.c      DROP, RENAME, TRUNCATE         copy.c      rows into a successor
  *   database.c  CREATE, ALTER, DROP DATABASE   expression.c  defaults, generated columns
- *   check.c     conditions (CHECK)             reference.c foreign keys
+ *   check.c     conditions (CHECK)             foreign_key.c foreign keys
  *   full_text.c FULLTEXT keys                  partition.c   PARTITION BY, partition_value.c
  *   alter_column.c, partition_alter.c, partition_exchange.c  actions of ALTER TABLE
- *   proof.c     do the rows that are there meet a new constraint?
+ *   validation.c     do the rows that are there meet a new constraint?
  *
  * A definition is built in the statement's arena and given to meta whole; ids are meta's. See
  * NOTES: Schema changes.
@@ -139,7 +139,7 @@ int32_t ddl_text_names(const struct ddl_table *table, struct slice text, const u
 /* The number in a constraint's name that looks as if we had made it: table, `infix`, number; or 0.
  */
 uint32_t ddl_ordinal_of(const struct ddl_table *table, struct slice infix, struct slice name);
-/* Foreign keys (ddl/reference.c); 1215, 1239, 1553, 1821 to 1833, 3730 to 3780, 6125. */
+/* Foreign keys (sql/ddl/foreign_key.c); 1215, 1239, 1553, 1821 to 1833, 3730 to 3780, 6125. */
 MUST_USE enum status ddl_foreign_key_add(struct ddl_table *table, const struct ast_key *key);
 MUST_USE enum status ddl_foreign_key_drop(struct ddl_table *table, struct slice name);
 int32_t ddl_foreign_key_find(const struct ddl_table *table, struct slice name);
@@ -248,8 +248,8 @@ MUST_USE enum status ddl_copy_rows(const struct ddl_alter *alter, const struct t
 MUST_USE enum status ddl_copy_alike(struct session *session, const struct table *from,
                                     struct slice partition, const struct table *copy,
                                     struct slice shown);
-/* Constraints for rows that stay where they are (ddl/proof.c). The wanted definition, in which new
- * ones are coming; and whether all rows meet those that are unproven: 1452, 3819. */
+/* Constraints for rows that stay where they are (sql/ddl/validation.c). The wanted definition, in
+ * which new ones are coming; and whether all rows meet those that are unproven: 1452, 3819. */
 struct table_definition ddl_needs_validation(const struct ddl_alter *alter,
                                              const struct table_definition *wanted);
 MUST_USE enum status ddl_validation_run(struct session *session, const struct table *table,

@@ -8,8 +8,8 @@
 #include "base/slice_map.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
+#include "sql/common/foreign_key.h"
 #include "sql/common/quote.h"
-#include "sql/common/reference.h"
 #include "sql/ddl/ddl.h"
 #include "sql/query/query.h"
 

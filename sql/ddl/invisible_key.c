@@ -3,8 +3,9 @@
  *
  *   my_row_id BIGINT UNSIGNED NOT NULL AUTO_INCREMENT INVISIBLE PRIMARY KEY, as its first column
  *
- * It is an ordinary column, unlike the hidden key that such a table has otherwise (row/table.h).
- * Nothing marks it: it is known by its name, type and place, so also after a dump is loaded.
+ * It is an ordinary column, unlike the hidden key that such a table has otherwise
+ * (row/table/table.h). Nothing marks it: it is known by its name, type and place, so also after a
+ * dump is loaded.
  *
  *   (INVISIBLE-KEY-1) While the variable is on, ALTER TABLE takes a primary key away only for
  *       another one. On or off, a generated key goes with its column or stays as it is, in front.

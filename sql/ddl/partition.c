@@ -6,13 +6,12 @@
  *                KEY (a, b), KEY ()      columns; the primary key's
  *   SUBPARTITION BY HASH, KEY            the same once more, below RANGE and LIST
  *
- * So a partition is always chosen by columns (row/partition.h), and who writes a row has computed
- * what an expression gives (See NOTES: Partitions).
+ * So a partition is always chosen by columns (row/table/partition.h), and who writes a row has
+ * computed what an expression gives (See NOTES: Partitions).
  *   (DDL-PARTITION-1) Each unique key has all columns that choose the partition: then rows with the
  *       same key are in one partition, and what is unique there is unique.
  *   (DDL-PARTITION-2) KEY by the first columns of the primary key says in which shard a row stands,
- *       too: rows that have them in common stand together.
- */
+ *       too: rows that have them in common stand together. */
 #include "sql/ddl/ddl.h"
 
 #include "sql/parse/ast_print.h"

@@ -6,9 +6,9 @@
  *
  * Numbers are kept as they are, whatever the column can hold; text for a date as it was written,
  * because SHOW CREATE TABLE shows it. Order and equality are those of the keys that rows are placed
- * by (row/partition.c), collations included.
+ * by (row/table/partition.c), collations included.
  */
-#include "row/convert.h"
+#include "row/type/convert.h"
 #include "sql/ddl/ddl.h"
 
 /* One list at work. */

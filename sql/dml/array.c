@@ -8,7 +8,7 @@
  *
  *   (DML-ARRAY-1) An item's number has the sizes of its head and tail, so the step may be repeated.
  */
-#include "row/key_list.h"
+#include "row/format/key_list.h"
 #include "row/text/collation.h"
 #include "sql/dml/private.h"
 

@@ -11,10 +11,10 @@
  * to each other.
  */
 #include "base/grow.h"
-#include "base/lengthy.h"
+#include "base/yielding_copy.h"
 #include "row/text/collation.h"
 #include "sql/dml/copy.h"
-#include "sql/dml/reference.h"
+#include "sql/dml/foreign_key.h"
 
 #define BATCH_ROWS_MAX        1000
 #define BATCH_BYTES_MAX       ((size_t)1 << 20)

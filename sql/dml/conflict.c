@@ -15,7 +15,7 @@
  */
 #include "sql/dml/conflict.h"
 
-#include "base/lengthy.h"
+#include "base/yielding_copy.h"
 #include "row/text/collation.h"
 
 #define LOADED_BYTES_MAX ((size_t)8 * MIB) /* of the stored rows that a batch reads */

@@ -8,7 +8,7 @@
  * one of unknown outcome ends the copy.
  */
 #include "sql/dml/copy.h"
-#include "sql/dml/reference.h"
+#include "sql/dml/foreign_key.h"
 
 #define PIECE_ATTEMPTS_MAX 20
 

@@ -6,12 +6,12 @@
  *       up (2^64 - 1) is 1467.
  *   (DML-COUNTER-2) A generated value that is there already was taken out of this daemon's range by
  *       somebody who named it, through another daemon: the rows at hand get new ones (CORE X11).
- *   (DML-COUNTER-3) Rows that are taken back and settled again (DML-SETTLE-1) get the same values.
- *       The statement keeps its draws for that, and uses them again before it draws anew.
+ *   (DML-COUNTER-3) Rows that are taken back and settled again (ON-DUPLICATE-1) get the same
+ *       values. The statement keeps its draws for that, and uses them again before it draws anew.
  *   (DML-COUNTER-4) A statement that restarts takes the values of its first run from its id_memo.
  */
 #include "base/grow.h"
-#include "row/convert.h"
+#include "row/type/convert.h"
 #include "sql/dml/insert.h"
 
 #define SELECT_DRAW_MAX 65536
@@ -241,7 +241,7 @@ enum status insertion_fill_counter(struct insertion *insertion, const struct val
     return status;
 }
 
-/* ---- rows that meet a duplicate (DML-SETTLE-6) ---- */
+/* ---- rows that meet a duplicate (ON-DUPLICATE-6) ---- */
 
 bool insertion_counter_is_fresh(const struct insertion *insertion) {
     const struct column_type *type =

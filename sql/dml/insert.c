@@ -23,7 +23,7 @@
 #include "sql/dml/insert.h"
 #include "row/text/collation.h"
 #include "sql/bind/bind.h"
-#include "sql/dml/reference.h"
+#include "sql/dml/foreign_key.h"
 
 #define CLIENT_FOUND_ROWS 2
 
@@ -209,7 +209,7 @@ enum status insertion_encode(struct insertion *insertion, struct slice *row_out)
     return status == STATUS_OK ? STATUS_OK : exec_refused(insertion->execution, status);
 }
 
-/* The row gets its value when it is settled (DML-SETTLE-6). */
+/* The row gets its value when it is settled (ON-DUPLICATE-6). */
 static enum status propose_row(struct insertion *insertion, const struct value *counter) {
     struct row_write write = {.kind = ROW_INSERT,
                               .needs_counter = insertion_needs_counter(insertion, counter)};

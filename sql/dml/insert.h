@@ -1,5 +1,5 @@
-/* sql/dml/insert.h: an INSERT under way, shared by dml/insert.c, dml/counter.c and dml/settle.c.
- */
+/* sql/dml/insert.h: an INSERT under way, shared by dml/insert.c, dml/counter.c and
+ * sql/dml/on_duplicate.c. */
 #ifndef SQL_DML_INSERT_H
 #define SQL_DML_INSERT_H
 
@@ -46,9 +46,9 @@ struct insertion {
     bool settles; /* the statement has one of them, so the fields below are in use */
     struct conflict_search search;
     struct counter_state counter_before; /* the row at hand */
-    struct dml_batch piece;              /* the writes of a piece (DML-SETTLE-1) */
+    struct dml_batch piece;              /* the writes of a piece (ON-DUPLICATE-1) */
     uint32_t piece_rows;                 /* of the next piece; 0: not decided yet */
-    struct aside settling;               /* DML-SETTLE-5 */
+    struct aside settling;               /* ON-DUPLICATE-5 */
     struct source_values *source;        /* NULL: no values of the query are saved */
     uint64_t deleted, updated, touched;  /* `touched` includes rows that stayed as they were */
 };
@@ -81,7 +81,7 @@ void insertion_forget_draws(struct insertion *insertion);
 void insertion_note_last_counter(struct insertion *insertion, const struct value *values);
 void insertion_note_updated_counter(struct insertion *insertion, const struct value *values);
 
-/* ---- ON DUPLICATE KEY UPDATE, REPLACE and IGNORE (dml/settle.c) ---- */
+/* ---- ON DUPLICATE KEY UPDATE, REPLACE and IGNORE (sql/dml/on_duplicate.c) ---- */
 
 void insertion_settle_open(struct insertion *insertion);
 /* Takes the place of dml_batch_send for the insertion's batch. */

@@ -9,9 +9,9 @@ sources = files(
     'insert.c',
     'modify.c',
     'partition.c',
-    'reference.c',
+    'foreign_key.c',
     'row.c',
-    'settle.c',
+    'on_duplicate.c',
     'source.c',
     'trigger.c',
 )

@@ -18,14 +18,14 @@
  *   (DML-MODIFY-6) Nothing of a row stays in memory behind its batch. Writes that wait for the end
  *       go to a file, but for those that the statement comes back to (KEEP_IN_MEMORY). When the
  *       keys of a join's only target fill the memory, rows with other keys wait in files, too
- *       (exec/partition.c).
+ *       (sql/exec/hash_spill.c).
  *   (DML-MODIFY-7) An assignment sees those before it to its own table, and of the other tables
  *       what was read: `SET a.x = b.x, b.x = a.x` exchanges them.
  */
-#include "base/lengthy.h"
-#include "row/convert.h"
+#include "base/yielding_copy.h"
 #include "row/text/collation.h"
-#include "sql/dml/reference.h"
+#include "row/type/convert.h"
+#include "sql/dml/foreign_key.h"
 
 #define CLIENT_FOUND_ROWS 2
 

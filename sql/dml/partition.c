@@ -1,7 +1,7 @@
 /* dml/partition.c: has a row that is about to be written a partition, and is it one that the
  * statement names?
  *
- * Asked of the row's bytes, as the cluster does when it writes them (row/partition.h).
+ * Asked of the row's bytes, as the cluster does when it writes them (row/table/partition.h).
  */
 #include "row/text/collation.h"
 #include "sql/dml/private.h"

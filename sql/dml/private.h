@@ -120,7 +120,7 @@ MUST_USE enum status dml_fire_write(struct execution *execution, const struct ta
 
 enum dml_duplicate { DUPLICATE_ERROR, DUPLICATE_IGNORE };
 
-struct dml_relations; /* sql/dml/reference.h */
+struct dml_relations; /* sql/dml/foreign_key.h */
 
 struct dml_batch {
     struct execution *execution;

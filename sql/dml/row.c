@@ -9,9 +9,9 @@
  *
  * TIMESTAMP columns take local times: the session's zone is applied on the way.
  */
-#include "row/json.h"
-#include "row/temporal.h"
+#include "row/json/json.h"
 #include "row/text/collation.h"
+#include "row/type/temporal.h"
 #include "sql/dml/private.h"
 #include "sql/expr/geometry/geometry.h"
 #include "sql/expr/node.h"

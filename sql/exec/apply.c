@@ -1,8 +1,8 @@
 /* exec/apply.c: subqueries in expressions: what is the slot's value for the row at hand?
  *
  * A subquery that reads nothing of the row is run once; of IN, ANY and ALL its rows are kept
- * (exec/members.c). One that does is run again when a slot that it reads has changed since the last
- * row.
+ * (sql/exec/in_subquery.c). One that does is run again when a slot that it reads has changed since
+ * the last row.
  *
  *   (APPLY-1) While a subquery runs, temporaries go to an arena of its own, so that they may be
  *       forgotten although the outer row's must stay.
@@ -13,11 +13,10 @@
  *   scalar, row   the one row's values; none: NULL; two: error 1242
  *   EXISTS        is there a row?
  *   IN, ANY       some row's comparison true: 1; else some unknown: NULL; else 0
- *   ALL           some row's comparison false: 0; else some unknown: NULL; else 1
- */
+ *   ALL           some row's comparison false: 0; else some unknown: NULL; else 1 */
 #include "row/text/collation.h"
 #include "sql/exec/gather.h"
-#include "sql/exec/members.h"
+#include "sql/exec/in_subquery.h"
 
 struct applied {
     struct stage *root;

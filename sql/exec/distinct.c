@@ -1,12 +1,12 @@
 /* exec/distinct.c: DISTINCT: the first of equal rows; equality is that of the columns' collations.
  *
  * Rows are passed on as they come. When those that were seen fill the memory, others go to files,
- * and what of them is new is told when the input is at its end (exec/partition.c).
+ * and what of them is new is told when the input is at its end (sql/exec/hash_spill.c).
  *
  *   row:  | its number in the input | items | hidden items, which only order |
  *
  *   (EXEC-DISTINCT-1) Files are by hash. Where ORDER BY counts on the order of the input, their new
- *       rows are sorted by their numbers; all that were passed on came before them (PARTITION-3).
+ *       rows are sorted by their numbers; all that were passed on came before them (HASH-SPILL-3).
  */
 #include "sql/exec/sorter.h"
 

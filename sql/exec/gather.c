@@ -15,7 +15,7 @@
  */
 #include "sql/exec/gather.h"
 
-#include "sql/exec/asked.h"
+#include "sql/exec/lookup_batch.h"
 
 #define FOUND_BYTES_MAX (2u << 20) /* for a batch, by each scan */
 

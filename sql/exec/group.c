@@ -3,7 +3,7 @@
  * All input is read; each row is added to the aggregates of its group, found by hash of the key
  * values. Then the groups come out in the order in which they were met, keys and results in their
  * slots. When groups fill the memory, rows of other groups go to files and are read again when the
- * groups before have come out (exec/partition.c).
+ * groups before have come out (sql/exec/hash_spill.c).
  *   (EXEC-GROUP-1) Without keys there is one group, also when no row came.
  *   - Keys are equal by their collations; NULL is a key like others.
  *   (EXEC-GROUP-2) WITH ROLLUP: for each prefix of the keys a group with the other keys NULL; rows
@@ -11,9 +11,9 @@
  *       group behind the groups that it sums up. They must all be in memory for that: the
  *       statement's budget is their limit.
  */
-#include "base/paced_sort.h"
+#include "base/yielding_sort.h"
 #include "row/text/collation.h"
-#include "sql/exec/different.h"
+#include "sql/exec/distinct_spill.h"
 
 struct group_stage {
     struct stage stage;

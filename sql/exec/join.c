@@ -9,12 +9,12 @@
  *   (EXEC-JOIN-2) LEFT and ANTI: an outer row without match comes once, inner slots NULL. SEMI and
  *       ANTI: the first match decides about the row.
  *   (EXEC-JOIN-3) Inner rows that do not fit into memory go to a file, all of them, and
- *       exec/block.c joins.
+ *       sql/exec/block_join.c joins.
  *   (EXEC-JOIN-4) Those of an automatic index are read once for all runs of its subquery.
  */
-#include "row/sieve.h"
+#include "row/program/bloom_filter.h"
 #include "row/text/collation.h"
-#include "sql/exec/block.h"
+#include "sql/exec/block_join.h"
 
 /* Of so few inner rows the matches come in the order in which they were read, as people expect of
  * a small result; else the last one comes first. */
@@ -104,7 +104,7 @@ static enum status keep_inner(struct kept_join_stage *self, struct execution *ex
     return is_full ? inner_to_file(self, execution) : STATUS_OK;
 }
 
-/* (plan/sieve.c) Which numbers the key has; an empty one when there are too many. */
+/* (sql/plan/bloom_filter.c) Which numbers the key has; an empty one when there are too many. */
 static struct value bloom_filter_make(const struct kept_join_stage *self, uint32_t key) {
     const struct value_table *rows = &self->rows;
     struct slice bloom_filter = SLICE_EMPTY;

@@ -1,7 +1,7 @@
 /* exec/json_table.c: JSON_TABLE in FROM: the rows of a document, one a step.
  *
  * The document is evaluated when the first row is asked for, after a rewind again: it may read
- * columns of the rows that it is joined with (exec/each.c).
+ * columns of the rows that it is joined with (sql/exec/lateral_join.c).
  */
 #include "sql/exec/execution.h"
 #include "sql/expr/json/args.h"

@@ -1,5 +1,5 @@
 /* exec/lookup.c: a join whose inner rows are looked up by keys that the outer rows give, many outer
- * rows to a request (exec/asked.h).
+ * rows to a request (sql/exec/lookup_batch.h).
  *
  *   outer rows --> positions --> scan
  *                                 |
@@ -15,7 +15,7 @@
  *   (LOOKUP-6) READ COMMITTED releases an inner row that is joined with no outer row of the batch.
  */
 #include "row/text/collation.h"
-#include "sql/exec/asked.h"
+#include "sql/exec/lookup_batch.h"
 
 #define ORDERED_OUTERS_MAX   1024         /* LOOKUP-4 */
 #define ORDERED_BYTES_MAX    (256u << 10) /* of inner rows that are put in order */
@@ -372,6 +372,7 @@ struct stage *exec_lookup_open(struct execution *execution, const struct plan_no
     outer_batch_open(&self->batch.outer_batch, execution, node);
     self->batch.outer_batch.found_bytes_max =
         node->join->keeps_order ? KEPT_ORDER_BYTES_MAX : ORDERED_BYTES_MAX;
-    if (!access_is_batched(node->inner->scan->path)) self->batch.outer_batch.size = 1; /* ASKED-2 */
+    /* LOOKUP-BATCH-2 */
+    if (!access_is_batched(node->inner->scan->path)) self->batch.outer_batch.size = 1;
     return &self->stage;
 }

@@ -13,7 +13,7 @@
  * because a prefix could otherwise be inserted between two seeks.
  */
 #include "base/grow.h"
-#include "row/key.h"
+#include "row/format/key.h"
 #include "sql/exec/execution.h"
 
 #define ROUND_SEEKS_FIRST 8 /* a LIMIT may need no more */

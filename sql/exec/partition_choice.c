@@ -13,8 +13,8 @@
  *
  * Partitions and subpartitions are chosen apart: the same subpartitions are read of each partition.
  */
-#include "row/convert.h"
-#include "row/temporal.h"
+#include "row/type/convert.h"
+#include "row/type/temporal.h"
 #include "sql/exec/execution.h"
 
 #define SECONDS_A_DAY 86400

@@ -8,7 +8,7 @@
  */
 #include "sql/exec/execution.h"
 
-#include "row/stub.h"
+#include "row/format/stub.h"
 #include "row/text/collation.h"
 
 struct scan_stage {

@@ -9,8 +9,8 @@
  *   INTERSECT    min(a, b)      a > 0 and b > 0
  *
  *   (EXEC-SET-1) When the counted rows fill the memory, others go to files with their arm's number
- *       (exec/partition.c). A file has them in the order of the arms, and is counted as these are.
- */
+ *       (sql/exec/hash_spill.c). A file has them in the order of the arms, and is counted as these
+ *       are. */
 #include "sql/exec/spill.h"
 
 struct row_counts { /* the note of a row */

@@ -25,9 +25,9 @@
  */
 #include "sql/exec/sorter.h"
 
-#include "base/effort.h"
 #include "base/grow.h"
 #include "base/head_sort.h"
+#include "base/work_budget.h"
 #include "row/text/collation.h"
 
 #define PIECE_ROWS         4096

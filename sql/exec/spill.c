@@ -15,8 +15,8 @@
  */
 #include "sql/exec/spill.h"
 
-#include "base/effort.h"
-#include "base/lengthy.h"
+#include "base/work_budget.h"
+#include "base/yielding_copy.h"
 
 #include "sql/common/spill.h"
 

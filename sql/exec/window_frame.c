@@ -11,7 +11,7 @@
  */
 #include "sql/exec/window.h"
 
-#include "row/temporal.h"
+#include "row/type/temporal.h"
 
 /* ---- distances ---- */
 

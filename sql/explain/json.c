@@ -6,7 +6,7 @@
  *
  * Costs are the planner's own (plan/cost.h): a unit is a row that is read.
  */
-#include "row/json.h"
+#include "row/json/json.h"
 #include "sql/explain/private.h"
 #include "sql/expr/function.h"
 

@@ -12,9 +12,9 @@
 
 #include <math.h>
 
-#include "base/lengthy.h"
 #include "base/meter.h"
-#include "row/temporal.h"
+#include "base/yielding_copy.h"
+#include "row/type/temporal.h"
 #include "sql/expr/aggregate_private.h"
 #include "sql/expr/bits.h"
 #include "sql/expr/coerce.h"

@@ -1,7 +1,7 @@
 /* sql/expr/aggregate.h: COUNT, SUM and the others: which there are, and computing them row by row.
  *
  * The executor keeps one state for each aggregate and group, adds each row of the group, asks for
- * the result once. Shards compute some of them themselves (row/program.h); those come by
+ * the result once. Shards compute some of them themselves (row/program/program.h); those come by
  * aggregate_merge.
  *   - What a state keeps lives in the arena given to aggregate_open; evaluating an arg uses the
  *     context's.
@@ -98,8 +98,8 @@ MUST_USE enum status aggregate_unknown(const struct bound_aggregate *aggregate,
 /* Such args, which will not come again; they are not remembered. */
 void aggregate_add_unknown(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                            const struct value *args);
-/* A partial result that row/program.h made of some rows: COUNT, SUM, MIN, MAX or the first; `count`
- * of the values for AVG, else NULL. */
+/* A partial result that row/program/program.h made of some rows: COUNT, SUM, MIN, MAX or the first;
+ * `count` of the values for AVG, else NULL. */
 void aggregate_merge(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                      const struct value *partial, const struct value *count);
 /* What comes of the rows of both, `state`'s first. It borrows what `more` keeps; neither may be

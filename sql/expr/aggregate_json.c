@@ -7,8 +7,8 @@
  */
 #include "sql/expr/aggregate_private.h"
 
-#include "base/lengthy.h"
 #include "base/wait.h"
+#include "base/yielding_copy.h"
 #include "sql/expr/json/args.h"
 
 /* The normal text of a document that is put together from others, and its tags. */

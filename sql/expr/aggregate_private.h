@@ -2,7 +2,7 @@
 #ifndef SQL_EXPR_AGGREGATE_PRIVATE_H
 #define SQL_EXPR_AGGREGATE_PRIVATE_H
 
-#include "base/paced_sort.h"
+#include "base/yielding_sort.h"
 #include "sql/expr/aggregate.h"
 
 /* The state's entries, in the order that sort->compare says, or as they came; each item is one's

@@ -2,7 +2,7 @@
 #ifndef SQL_EXPR_BITS_H
 #define SQL_EXPR_BITS_H
 
-#include "row/arithmetic.h"
+#include "row/type/arithmetic.h"
 #include "sql/expr/expr.h"
 
 /* Bytes and no literal like X'41', which is a number here. */

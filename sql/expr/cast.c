@@ -24,9 +24,9 @@
  *   - A comparison takes any date that a column may hold, zero parts included, whatever sql_mode
  *     says.
  */
-#include "base/lengthy.h"
-#include "row/json.h"
-#include "row/temporal.h"
+#include "base/yielding_copy.h"
+#include "row/json/json.h"
+#include "row/type/temporal.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/function_read.h"
 #include "sql/expr/timezone.h"

@@ -1,7 +1,7 @@
 /* coerce.c: which common type, which casts? Rules COERCE-1 to COERCE-3 are in coerce.h. */
 #include "sql/expr/coerce.h"
 
-#include "row/temporal.h"
+#include "row/type/temporal.h"
 #include "sql/expr/node.h"
 
 #define DIGITS_OF_BIGINT 20 /* with its sign */

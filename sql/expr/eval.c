@@ -7,8 +7,8 @@
  *       ERROR_FOR_DIVISION_BY_ZERO is on, and an error when the statement writes in strict mode as
  *       well.
  */
-#include "base/effort.h"
 #include "base/meter.h"
+#include "base/work_budget.h"
 #include "sql/expr/bits.h"
 #include "sql/expr/in_set.h"
 #include "sql/expr/node.h"
@@ -373,7 +373,8 @@ static void fix_places(const struct expr *expr, struct value *result) {
     if (is_real) result->scale = expr->type.scale;
 }
 
-/* div_precision_increment above its usual value wants more digits than row/arithmetic.h gives. */
+/* div_precision_increment above its usual value wants more digits than row/type/arithmetic.h gives.
+ */
 static bool has_long_quotient(const struct expr *expr, const struct eval_context *context) {
     return expr->operation == ARITHMETIC_DIV && expr->type.kind == COLUMN_DECIMAL &&
            context->division_scale_increment > DECIMAL_DIV_INCREMENT;

@@ -17,8 +17,8 @@
 #ifndef SQL_EXPR_EXPR_H
 #define SQL_EXPR_EXPR_H
 
-#include "row/program.h"
-#include "row/value.h"
+#include "row/program/program.h"
+#include "row/type/value.h"
 #include "sql/common/error.h"
 
 struct expr;

@@ -10,7 +10,7 @@
 
 #include <stdlib.h>
 
-#include "row/key.h"
+#include "row/format/key.h"
 #include "row/text/collation.h"
 #include "sql/expr/function_read.h"
 

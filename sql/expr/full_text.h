@@ -1,19 +1,18 @@
 /* sql/expr/full_text.h: which words of a text does a full-text index have, and which rows does a
  * search find?
  *
- * A row has its words in a hidden column, a list of keys (row/key_list.h) that FULL_TEXT_KEYS makes
- * when the row is written: each word's sort key and how often it stands there. MATCH reads that
- * list; the texts themselves only for phrases. See NOTES: Full-text search.
+ * A row has its words in a hidden column, a list of keys (row/format/key_list.h) that
+ * FULL_TEXT_KEYS makes when the row is written: each word's sort key and how often it stands there.
+ * MATCH reads that list; the texts themselves only for phrases. See NOTES: Full-text search.
  *
  *   (FULL-TEXT-1) What an index takes (parser, sizes, stop words) is fixed when it is made and
  *       stands in its definition, so all SQL daemons agree, whatever they are set to.
  *   (FULL-TEXT-2) Searches are parsed once an execution, before it reads any row
- *       (sql/exec/match.c), and found by the number that the binder gave the MATCH.
- */
+ *       (sql/exec/match.c), and found by the number that the binder gave the MATCH. */
 #ifndef SQL_EXPR_FULL_TEXT_H
 #define SQL_EXPR_FULL_TEXT_H
 
-#include "row/key_list.h"
+#include "row/format/key_list.h"
 #include "row/text/words.h"
 #include "sql/expr/function.h"
 #include "sql/expr/value_table.h"

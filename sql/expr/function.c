@@ -2,7 +2,7 @@
  */
 #include "sql/expr/function.h"
 
-#include "row/json_tags.h"
+#include "row/json/json_tags.h"
 
 #include "base/wait.h"
 #include "sql/expr/coerce.h"

@@ -11,7 +11,7 @@
 #include <math.h>
 
 #include "base/grow.h"
-#include "row/key.h"
+#include "row/format/key.h"
 #include "row/text/collation.h"
 #include "sql/expr/match_private.h"
 

@@ -1,13 +1,12 @@
 /* expr/program.c: which part of an expression can be computed where the rows are?
  *
- * A node is pushed when its operation is one of row/program.h's and its leaves are columns of the
- * one table, or anything that is the same for all rows of an execution: such a subtree becomes one
- * parameter, whatever is in it, evaluated here once per execution.
+ * A node is pushed when its operation is one of row/program/program.h's and its leaves are columns
+ * of the one table, or anything that is the same for all rows of an execution: such a subtree
+ * becomes one parameter, whatever is in it, evaluated here once per execution.
  *   - What was emitted before an UNSUPPORTED stays in the builder as dead code: it costs bytes,
  *     never a wrong answer.
  *   (EXPR-PROGRAM-1) AND and OR jump: a side that may fail (overflow) is not computed when the
- *       other decides, as here.
- */
+ *       other decides, as here. */
 #include "sql/expr/node.h"
 
 #include "base/grow.h"

@@ -12,7 +12,7 @@
  */
 #include "sql/expr/timezone.h"
 
-#include "row/temporal.h"
+#include "row/type/temporal.h"
 
 #define TYPES_MAX       256
 #define TRANSITIONS_MAX 4096

@@ -10,7 +10,7 @@
 #ifndef SQL_EXPR_TIMEZONE_H
 #define SQL_EXPR_TIMEZONE_H
 
-#include "row/value.h"
+#include "row/type/value.h"
 
 struct time_zone;
 

@@ -7,7 +7,7 @@
 #ifndef SQL_EXPR_VALUE_TABLE_H
 #define SQL_EXPR_VALUE_TABLE_H
 
-#include "row/value.h"
+#include "row/type/value.h"
 
 #define ROW_NONE UINT32_MAX
 

@@ -7,7 +7,7 @@
  *
  * Members stand in one order in every document, so that two objects merge in one walk.
  */
-#include "base/effort.h"
+#include "base/work_budget.h"
 #include "sql/expr/json/args.h"
 
 static struct json joined(const struct json *left, const struct json *right, struct arena *arena) {

@@ -10,7 +10,7 @@
  */
 #include <math.h>
 
-#include "base/paced_sort.h"
+#include "base/yielding_sort.h"
 #include "sql/expr/json/args.h"
 #include "sql/function/private.h"
 

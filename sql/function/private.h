@@ -5,7 +5,7 @@
 #ifndef SQL_FUNCTION_PRIVATE_H
 #define SQL_FUNCTION_PRIVATE_H
 
-#include "row/temporal.h"
+#include "row/type/temporal.h"
 #include "sql/expr/function_read.h"
 #include "sql/expr/locale.h"
 #include "sql/function/function.h"

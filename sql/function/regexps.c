@@ -20,9 +20,9 @@
  *   - A search has a bounded number of steps and a bounded stack (regexp_time_limit,
  *     regexp_stack_limit of MySQL): errors 3699 and 3698.
  */
-#include "base/lengthy.h"
 #include "base/meter.h"
 #include "base/wait.h"
+#include "base/yielding_copy.h"
 #include "sql/function/private.h"
 
 #include <unicode/uregex.h>

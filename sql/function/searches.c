@@ -6,7 +6,7 @@
  *       the collation: what MySQL does for multi-byte character sets. So a match is as long as what
  *       was searched for.
  */
-#include "base/effort.h"
+#include "base/work_budget.h"
 #include "sql/function/private.h"
 
 /* ---- finding ---- */

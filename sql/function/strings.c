@@ -4,7 +4,7 @@
  * arg into it, so that the code below cuts and joins bytes. A result that is a part of an arg
  * borrows it.
  */
-#include "base/lengthy.h"
+#include "base/yielding_copy.h"
 #include "sql/function/private.h"
 
 /* ---- types ---- */

@@ -7,7 +7,7 @@
  */
 #include "sql/parse/hint.h"
 
-#define HINT_WORK 256 /* of reading and applying a hint or an item (base/effort.h) */
+#define HINT_WORK 256 /* of reading and applying a hint or an item (base/work_budget.h) */
 
 static const struct {
     const char *name;

@@ -15,8 +15,8 @@
  */
 #include "sql/parse/lexer.h"
 
-#include "base/lengthy.h"
 #include "base/wait.h"
+#include "base/yielding_copy.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/keyword.h"
 #include "sql/parse/parse.h"

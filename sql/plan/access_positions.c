@@ -8,8 +8,8 @@
  *       decides whether the bound is open (ACCESS-2).
  */
 #include "base/head_sort.h"
-#include "row/convert.h"
-#include "row/temporal.h"
+#include "row/type/convert.h"
+#include "row/type/temporal.h"
 #include "sql/expr/full_text.h"
 #include "sql/expr/json/array_key.h"
 #include "sql/plan/access.h"

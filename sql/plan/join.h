@@ -75,7 +75,8 @@ MUST_USE enum status join_materialized(struct planner *planner, const struct joi
 MUST_USE enum status join_weigh_probe(struct planner *planner, const struct join_outer_side *side,
                                       const struct plan_query *whole,
                                       struct condition_pending *condition);
-/* Returns the subquery's block if it is plain enough to be joined (EXISTS-1); or NULL. */
+/* Returns the subquery's block if it is plain enough to be joined (EXISTS-TO-SEMIJOIN-1); or NULL.
+ */
 const struct bound_select *join_block_asked(struct planner *planner,
                                             const struct bound_subquery *subquery);
 /* Turns joins that only filter the rows of a DISTINCT into semi-joins (rewrite/distinct_join.c). */
@@ -115,18 +116,20 @@ const struct bound_from *join_from_merged(struct planner *planner, const struct 
                                           struct conditions *conditions);
 MUST_USE enum status join_relation_add(struct planner *planner, struct join_relations *relations,
                                        const struct join_relation *relation);
-/* Conditions `x IN (SELECT ..)` become units (rewrite/member.c). */
+/* Conditions `x IN (SELECT ..)` become units (sql/plan/rewrite/in_to_semijoin.c). */
 MUST_USE enum status join_members(struct planner *planner, struct conditions *where,
                                   const uint64_t *known, struct join_relations *relations);
-/* Conditions EXISTS, NOT EXISTS and IN about each row become units (rewrite/exists.c). */
+/* Conditions EXISTS, NOT EXISTS and IN about each row become units
+ * (sql/plan/rewrite/exists_to_semijoin.c). */
 MUST_USE enum status join_questions(struct planner *planner, struct conditions *where,
                                     const uint64_t *known, struct join_relations *relations);
-/* Adds the equalities that follow from others (rewrite/equal.c). */
+/* Adds the equalities that follow from others (sql/plan/rewrite/equality_propagation.c). */
 void join_equalities(struct planner *planner, struct conditions *where);
-/* Scalar subqueries with an aggregate about each row become units (rewrite/grouped.c). */
+/* Scalar subqueries with an aggregate about each row become units
+ * (sql/plan/rewrite/decorrelate_aggregate.c). */
 MUST_USE enum status join_groups(struct planner *planner, struct conditions *where,
                                  const uint64_t *known, struct join_relations *relations);
-/* Of different values of `inner`, at most one equals the operand (MEMBER-2). */
+/* Of different values of `inner`, at most one equals the operand (IN-TO-SEMIJOIN-2). */
 bool join_equals_one(const struct expr *comparison, const struct expr *inner,
                      const struct expr *operand);
 /* = or <=>: what a hash table can find. */

@@ -28,7 +28,7 @@
  */
 #include <math.h>
 
-#include "base/effort.h"
+#include "base/work_budget.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 

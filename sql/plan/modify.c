@@ -26,7 +26,7 @@ static bool column_is_plain(const struct table_definition *table, uint32_t colum
     return !partitioning_has_column(table->partitioning, column);
 }
 
-/* Foreign keys are the front end's affair (dml/reference.c). A parent's keys are unique
+/* Foreign keys are the front end's affair (sql/dml/foreign_key.c). A parent's keys are unique
  * ones. */
 static bool is_referring(const struct table_definition *table, const struct bound_target *target) {
     for (uint32_t i = 0; i < table->foreign_key_count; i++)

@@ -10,8 +10,8 @@
  */
 #include "sql/plan/private.h"
 
-#include "base/effort.h"
 #include "base/grow.h"
+#include "base/work_budget.h"
 #include "sql/common/stack.h"
 
 #define PLAN_DEPTH_MAX 4000 /* of operators in each other (STACK-2) */

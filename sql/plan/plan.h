@@ -113,7 +113,8 @@ struct plan_scan {
     /* (rewrite/first_rows.c) Its slot says how many rows are to be given, NULL: all. A scan that
      * has fewer leaves NULL there. NULL: it has no such slot. */
     const struct bound_column *trial;
-    struct plan_bloom_filter *bloom_filters; /* (plan/sieve.c) tried by the program, too */
+    /* (sql/plan/bloom_filter.c) tried by the program, too */
+    struct plan_bloom_filter *bloom_filters;
     uint32_t bloom_filter_count;
     const struct plan_loose_scan *loose; /* or NULL */
     /* The conditions for which the path was chosen, so that the planner can choose again when it

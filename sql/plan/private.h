@@ -26,7 +26,7 @@ struct planner {
     uint32_t slot_words;
     uint32_t node_count, scan_count;
     const struct plan_scan *last_scan; /* NULL: there is none yet */
-    uint64_t work_budget;              /* since the last plan_yield (base/effort.h) */
+    uint64_t work_budget;              /* since the last plan_yield (base/work_budget.h) */
     /* For the current query: its longest chain of operators, and the depth of the deepest plan of a
      * query inside it. */
     uint32_t chain_depth, inner_depth;
@@ -199,7 +199,8 @@ bool plan_merged_calls_routine(const struct planner *planner, const struct bound
 /* What must be there before a subquery runs. */
 uint64_t *plan_subquery_reads(struct planner *planner, const struct bound_subquery *subquery);
 
-/* Adds what WHERE's ORs say about single tables, and what all their arms say (rewrite/imply.c). */
+/* Adds what WHERE's ORs say about single tables, and what all their arms say
+ * (sql/plan/rewrite/or_factoring.c). */
 void plan_imply(struct planner *planner, const struct bound_select *select,
                 struct conditions *conditions);
 
@@ -256,7 +257,8 @@ MUST_USE enum status plan_derived(struct planner *planner, struct bound_table *t
                                   struct conditions *conditions, const uint64_t *known,
                                   struct plan_node **out);
 
-/* Conditions about a derived table that are tried where its rows are made (rewrite/inside.c). */
+/* Conditions about a derived table that are tried where its rows are made
+ * (sql/plan/rewrite/derived_pushdown.c). */
 struct inside {
     struct expr **conditions;
     uint32_t count;
@@ -372,7 +374,7 @@ bool plan_path_is_gathered(const struct access_path *path);
 /* The scan is one of those, if it can be. */
 void plan_gather(struct planner *planner, struct plan_node *node);
 
-/* No two rows of the block are equal, DISTINCT or not (rewrite/needless.c). */
+/* No two rows of the block are equal, DISTINCT or not (sql/plan/rewrite/redundant_sort.c). */
 bool plan_distinct_is_needless(struct planner *planner, const struct bound_select *select);
 /* The query for who does not mind in which order its rows come. */
 const struct bound_query *plan_without_order(struct planner *planner,
@@ -441,7 +443,7 @@ MUST_USE enum status plan_scan_push(struct planner *planner, struct plan_scan *s
                                     const struct scan_push *push);
 
 /* MIN and MAX over a scan alone: rows from the ends of indexes instead, if there are any
- * (rewrite/ends.c). */
+ * (sql/plan/rewrite/min_max.c). */
 bool plan_read_ends(struct planner *planner, struct plan_node *grouped);
 
 /* Makes the scan below a GROUP or DISTINCT a loose index scan if that costs less
@@ -494,7 +496,7 @@ struct plan_scan *plan_ordering_scan(struct plan_node *root, const struct bound_
 enum path_order { PATH_UNORDERED, PATH_RISES, PATH_FALLS };
 enum path_order plan_path_order(const struct access_path *path, uint32_t column, uint32_t *part);
 
-/* A hash join tells the scans of its outer side which keys it has (plan/sieve.c). */
+/* A hash join tells the scans of its outer side which keys it has (sql/plan/bloom_filter.c). */
 void plan_push_bloom_filters(struct planner *planner, struct plan_node *join);
 
 /* ---- plan/push.c ---- */

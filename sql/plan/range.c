@@ -47,7 +47,8 @@ static bool has_values(const struct access_path *path, const struct access_input
 }
 
 /* A unique index has no entries for NULL, so its sampled keys lack the byte that tells NULL from a
- * value (row/key.h). Without that of the first part, a range is near enough for an estimate. */
+ * value (row/format/key.h). Without that of the first part, a range is near enough for an estimate.
+ */
 static bool lacks_null_mark(const struct access_path *path) {
     const struct index_definition *index = &path->table->definition->indexes[path->index];
     return index->kind == INDEX_UNIQUE && !index_has_key_list(index) &&

@@ -23,7 +23,7 @@
 #include "sql/query/table_lock_private.h"
 
 #include "sql/catalog/catalog.h"
-#include "sql/catalog/fellow.h"
+#include "sql/catalog/sql_peer.h"
 
 #define SEAL_US            50000u
 #define SEAL_SHORT_COUNT   4u /* attempts before the time doubles */

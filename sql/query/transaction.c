@@ -19,7 +19,7 @@
  */
 #include "sql/query/transaction.h"
 
-#include "sql/catalog/fellow.h"
+#include "sql/catalog/sql_peer.h"
 #include "sql/exec/exec.h"
 #include "sql/query/query.h"
 #include "sql/query/table_lock.h"

@@ -4,8 +4,8 @@
  * is the text, with the modes and character sets that it was written under. Names of tables and
  * columns in it are looked up when it runs, as MySQL does.
  */
-#include "row/temporal.h"
 #include "row/text/collation.h"
+#include "row/type/temporal.h"
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/ddl.h"
 #include "sql/routine/private.h"

@@ -5,7 +5,7 @@
  * (sql/statement/event_plan.c), which learn of it from the dictionary.
  */
 #include "sql/catalog/event.h"
-#include "row/temporal.h"
+#include "row/type/temporal.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/system_table.h"
 #include "sql/ddl/ddl.h"

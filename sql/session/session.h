@@ -82,8 +82,9 @@ struct session {
     struct frame lowest; /* the client's own statement */
     struct frame_arena *free_arenas;
 
-    struct principal client;               /* statement/life.c: the principal of the lowest frame */
-    const struct identity *identity;       /* statement/life.c */
+    /* sql/statement/session_lifecycle.c: the principal of the lowest frame */
+    struct principal client;
+    const struct identity *identity;       /* sql/statement/session_lifecycle.c */
     const struct command *command;         /* statement/statement.c */
     const struct diagnostics *previous;    /* statement/statement.c: what SHOW WARNINGS shows */
     const struct settings *settings;       /* settings.c */

@@ -10,8 +10,8 @@
  */
 #include "sql/session/settings.h"
 
-#include "row/temporal.h"
 #include "row/text/collation.h"
+#include "row/type/temporal.h"
 #include "sql/expr/expr.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/rule.h"

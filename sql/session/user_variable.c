@@ -10,7 +10,7 @@
 #include "sql/session/user_variable.h"
 
 #include "base/slice_map.h"
-#include "row/json_tags.h"
+#include "row/json/json_tags.h"
 #include "row/text/collation.h"
 #include "sql/expr/coerce.h"
 #include "sql/session/session.h"

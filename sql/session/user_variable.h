@@ -4,7 +4,7 @@
 #ifndef SQL_SESSION_USER_VARIABLE_H
 #define SQL_SESSION_USER_VARIABLE_H
 
-#include "row/value.h"
+#include "row/type/value.h"
 
 struct session;
 

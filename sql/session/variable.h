@@ -11,7 +11,7 @@
 #ifndef SQL_SESSION_VARIABLE_H
 #define SQL_SESSION_VARIABLE_H
 
-#include "row/value.h"
+#include "row/type/value.h"
 #include "sql/common/error.h"
 
 #define VARIABLE_SET_BYTES_MAX (64 * KIB) /* of a text; longer ones are 1231 */

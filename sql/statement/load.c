@@ -16,8 +16,8 @@
  *       as a whole.
  *   - Files of this host are not read (1290), as where secure_file_priv is NULL.
  */
-#include "row/temporal.h"
 #include "row/text/collation.h"
+#include "row/type/temporal.h"
 #include "sql/catalog/catalog.h"
 #include "sql/expr/coerce.h"
 #include "sql/parse/ast_make.h"

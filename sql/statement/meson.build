@@ -7,7 +7,7 @@ sources = files(
     'event_plan.c',
     'explain.c',
     'handler.c',
-    'life.c',
+    'session_lifecycle.c',
     'load.c',
     'load_reader.c',
     'prepared.c',

@@ -6,10 +6,10 @@
  */
 #include "sql/statement/statement.h"
 
-#include "sql/catalog/fellow.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/role.h"
+#include "sql/catalog/sql_peer.h"
 #include "sql/ddl/ddl.h"
 #include "sql/query/transaction.h"
 #include "sql/session/user_variable.h"

@@ -3,7 +3,7 @@
 #ifndef SQL_STATEMENT_SHOW_H
 #define SQL_STATEMENT_SHOW_H
 
-#include "row/table.h"
+#include "row/table/table.h"
 
 struct session;
 struct table;

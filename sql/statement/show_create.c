@@ -11,13 +11,13 @@
  * The rules of what is left out: a collation equal to the table's; a character set equal to the
  * table's; DEFAULT NULL of TEXT, BLOB and JSON; USING BTREE, always.
  */
-#include "row/temporal.h"
 #include "row/text/collation.h"
+#include "row/type/temporal.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/partition.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/storage_option.h"
-#include "sql/common/reference.h"
+#include "sql/common/foreign_key.h"
 #include "sql/expr/full_text.h"
 #include "sql/parse/ast_print.h"
 #include "sql/statement/show.h"

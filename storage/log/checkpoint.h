@@ -34,7 +34,7 @@
     F(u16, shard) F(u32, term) F(u64, position) F(u64, decided) F(u64, history) F(u8, durability)
 /* SHARD_END: position: of the last record applied when the scan ended; no item is newer. */
 #define ITEM_SHARD_END_FIELDS(F) F(u16, shard) F(u64, position)
-/* TABLE: definition: row/table.h. */
+/* TABLE: definition: row/table/table.h. */
 #define ITEM_TABLE_FIELDS(F) F(u32, table_id) F(u32, version) F(bytes, definition)
 /* ROW: the newest confirmed version, written by the record (term, position). Applied where newer
  * (D4). */

@@ -51,7 +51,7 @@
 #define RECORD_COMPLETE_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u64, timestamp)
 /* TOMBSTONE: aborted where no prepare was; one that comes later is refused for ever (X4). */
 #define RECORD_ABORT_MARKER_FIELDS(F) F(u32, incarnation) F(u64, txn_number)
-/* SCHEMA: enum schema_change of wire/meta.h; definition: row/table.h. */
+/* SCHEMA: enum schema_change of wire/meta.h; definition: row/table/table.h. */
 #define RECORD_SCHEMA_FIELDS(F)                                                                    \
     F(u8, schema_change) F(u32, table_id) F(u32, version) F(u16, index_id) F(bytes, definition)
 /* MARK: X5; exceptions: packed u64, rising. ENDED: meta has ended that incarnation. */
@@ -204,7 +204,7 @@ enum record_op_kind {
 struct record_op {
     uint32_t table_id;
     uint8_t kind;          /* enum record_op_kind */
-    struct slice key, row; /* row/key.h, row/row.h */
+    struct slice key, row; /* row/format/key.h, row/format/row.h */
 };
 
 /* It changes no row. */

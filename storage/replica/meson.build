@@ -3,6 +3,6 @@ sources = files(
     'gap.c',
     'join.c',
     'pace.c',
-    'proof.c',
+    'leader_check.c',
     'replica.c',
 )

@@ -7,8 +7,8 @@
 #include "storage/replica/replica.h"
 
 #include "base/deadline.h"
+#include "storage/replica/leader_check.h"
 #include "storage/replica/private.h"
-#include "storage/replica/proof.h"
 #include "storage/state/message.h"
 
 static const struct machine_state states[] = {

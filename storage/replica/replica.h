@@ -124,7 +124,8 @@ void replica_on_nodes(struct shard *shard, const struct cluster_configuration *c
 void replica_on_log_read(struct shard *shard, struct effects *out);
 void replica_on_peer(struct shard *shard, const struct peer *peer, struct effects *out);
 /* Own disk keeps more, a peer confirmed, or the required set shrank: what is confirmed now? The
- * shard's machine acts on it (log.is_apply_due, proof.h) when the call that led here is over. */
+ * shard's machine acts on it (log.is_apply_due, leader_check.h) when the call that led here is
+ * over. */
 void replica_advance(struct shard *shard);
 /* The copy after `copy` (NULL: the first) whose learner can take another part; NULL: none. The part
  * is read by who asks, given to replica_copy_give, and leaves with replica_turn_end. */

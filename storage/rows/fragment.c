@@ -12,7 +12,7 @@
  * is changed, in this order: row, version, garbage entry, index entries, writer's note; a refusal
  * gives it back in reverse.
  */
-#include "row/stub.h"
+#include "row/format/stub.h"
 #include "storage/rows/fragment_private.h"
 
 /* ---- the fragments of a shard ---- */

@@ -22,8 +22,8 @@
 #ifndef STORAGE_ROWS_FRAGMENT_H
 #define STORAGE_ROWS_FRAGMENT_H
 
-#include "row/key.h"
-#include "row/key_list.h"
+#include "row/format/key.h"
+#include "row/format/key_list.h"
 #include "storage/rows/ordered_index.h"
 #include "storage/rows/version.h"
 #include "wire/pack.h"    /* struct pack_range */

@@ -1,7 +1,7 @@
 /* fragment_inverted.c: the entries of an inverted index: one for each key that a row has.
  *
- *   row    | .. | list: cat, dog | ..            row/key_list.h; whoever writes the row makes it
- *   index  | 01 cat | primary key | --> row
+ *   row    | .. | list: cat, dog | ..            row/format/key_list.h; whoever writes the row
+ *   makes it index  | 01 cat | primary key | --> row
  *          | 01 dog | primary key | --> row      a row without keys: | 00 | primary key |
  *
  * Nothing here knows what the keys are. The rules are those of the other indexes (FRAGMENT-1):
@@ -10,9 +10,8 @@
  *   (FRAGMENT-INVERTED-1) Two versions are compared by walking both lists once, never key by key,
  *       so a change of a long text costs its length, and the tree only what has changed.
  *   (FRAGMENT-INVERTED-2) A scan meets a row once for each of its keys in the scan's ranges. It
- *       takes the last: what comes behind is still in the request, what was before may not be.
- */
-#include "row/key_list.h"
+ *       takes the last: what comes behind is still in the request, what was before may not be. */
+#include "row/format/key_list.h"
 #include "storage/rows/fragment_private.h"
 
 static struct inverted_keys keys_of(const struct fragment *fragment, uint32_t index,

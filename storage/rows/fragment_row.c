@@ -8,14 +8,13 @@
  *
  *   (FRAGMENT-ROW-1) A row is in the hash index and in the primary ordered index exactly as long as
  *       it exists.
- *   (FRAGMENT-ROW-2) A part of a long value (row/stub.h) has versions as a row has. But it is in no
- *       other index, is not counted, and only who copies the fragment meets it in a scan.
+ *   (FRAGMENT-ROW-2) A part of a long value (row/format/stub.h) has versions as a row has. But it
+ *       is in no other index, is not counted, and only who copies the fragment meets it in a scan.
  *   - A row without versions exists only inside one call.
  *   - What goes away is retired, not given: slices of it hold until the end of the step. The room
- *     inside a cell may be used again at once.
- */
+ *     inside a cell may be used again at once. */
 #include "base/hash.h"
-#include "row/stub.h"
+#include "row/format/stub.h"
 #include "storage/rows/fragment_private.h"
 
 #define HASH_PAGES_FIRST 3 /* for its root, a directory and a segment */

@@ -1,9 +1,8 @@
 /* storage/rows/ordered_index.h: a B+tree from entry keys to row handles, in memcmp order.
  *
- * An entry key is the index's key parts and then the primary key (row/key.h, KEY_WITH_PRIMARY), so
- * entries are unique and one leads to one row for ever. A cursor is good until the tree changes;
- * from step to step one goes on by key.
- */
+ * An entry key is the index's key parts and then the primary key (row/format/key.h,
+ * KEY_WITH_PRIMARY), so entries are unique and one leads to one row for ever. A cursor is good
+ * until the tree changes; from step to step one goes on by key. */
 #ifndef STORAGE_ROWS_ORDERED_INDEX_H
 #define STORAGE_ROWS_ORDERED_INDEX_H
 

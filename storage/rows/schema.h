@@ -22,7 +22,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
-#include "row/program.h"
+#include "row/program/program.h"
 #include "storage/log/record.h"
 #include "storage/rows/fragment.h"
 

@@ -24,7 +24,7 @@
  */
 #include "storage/rows/version.h"
 
-#include "row/stub.h"
+#include "row/format/stub.h"
 #include "storage/rows/version_private.h"
 
 enum {

@@ -59,7 +59,7 @@ struct shard {
     struct machine role; /* enum shard_role */
     uint16_t id;
     uint32_t term, version;  /* of the configuration in force; refuses older ones (R2) */
-    uint32_t published_term; /* as it was said last (wire/pledge.h) */
+    uint32_t published_term; /* as it was said last (wire/published_term.h) */
     struct configuration_shard configured; /* a copy of it */
     struct shard_times times;
     struct shard_log log;

@@ -5,7 +5,7 @@
 #include "base/deadline.h"
 #include "base/map.h"
 #include "storage/log/checkpoint.h"
-#include "storage/replica/proof.h"
+#include "storage/replica/leader_check.h"
 #include "storage/replica/replica.h"
 #include "storage/state/message.h"
 #include "storage/system/system_shard.h"

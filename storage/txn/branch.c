@@ -8,7 +8,7 @@
 #include "storage/txn/branch.h"
 
 #include "base/hash.h"
-#include "storage/txn/coordinator.h"
+#include "storage/txn/orphan_resolver.h"
 #include "wire/pack.h"
 
 #define BRANCH_TABLE UINT32_MAX /* of the locks on names */

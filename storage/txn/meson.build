@@ -2,7 +2,7 @@ sources = files(
     'backup_read.c',
     'branch.c',
     'chain.c',
-    'coordinator.c',
+    'orphan_resolver.c',
     'participant.c',
     'participant_commit.c',
     'participant_end.c',

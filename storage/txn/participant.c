@@ -8,7 +8,7 @@
  * What ends a transaction is in participant_commit.c and participant_end.c.
  */
 #include "storage/txn/branch.h"
-#include "storage/txn/coordinator.h"
+#include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 #include "storage/txn/wait_report.h"
 

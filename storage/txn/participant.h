@@ -30,7 +30,7 @@
 #include "base/deadline.h"
 #include "base/map.h"
 #include "storage/log/record.h"
-#include "storage/replica/proof.h"
+#include "storage/replica/leader_check.h"
 #include "storage/rows/request_queue.h"
 #include "storage/state/state.h"
 #include "wire/step.h"

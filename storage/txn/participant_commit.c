@@ -26,7 +26,7 @@
 #include "storage/system/system_shard.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/chain.h"
-#include "storage/txn/coordinator.h"
+#include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 
 #define LOCKS_LOOKED_MAX (16 * STEP_ROWS_MAX) /* a turn */

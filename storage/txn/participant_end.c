@@ -12,7 +12,7 @@
  *       like requests: a share at once, which is all of a small transaction, the rest in later
  *       steps, beside those who wait.
  */
-#include "storage/txn/coordinator.h"
+#include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 
 /* The answer that a transaction owes (reply). */

@@ -1,4 +1,4 @@
-/* participant_parts.c: how do the parts of long values (row/stub.h) stay with their row?
+/* participant_parts.c: how do the parts of long values (row/format/stub.h) stay with their row?
  *
  * They lie in the row's fragment, and the log, replicas and versions take them for rows. So all
  * that happens to a table, or to a transaction, happens to them. What is left is here.
@@ -12,7 +12,7 @@
  */
 #include "storage/txn/participant_parts.h"
 
-#include "row/stub.h"
+#include "row/format/stub.h"
 
 static_assert(STUB_ROW_BYTES_MAX + KEY_ENCODED_BYTES_MAX + 8 * KIB <= RECORD_BYTES_MAX,
               "a row that stays whole fits into a record");

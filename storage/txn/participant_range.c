@@ -9,7 +9,7 @@
  * decided about it. A scan that reports a locked row closes the gap before that row, as a waiting
  * next-key lock does in InnoDB.
  */
-#include "row/stub.h"
+#include "row/format/stub.h"
 #include "storage/rows/range_lock.h"
 #include "storage/txn/participant_scan.h"
 

@@ -17,7 +17,7 @@
  *       nothing behind, so it needs no transaction, no request number and no proof.
  */
 #include "base/hash.h"
-#include "row/stub.h"
+#include "row/format/stub.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/participant_parts.h"
 #include "storage/txn/participant_scan.h"

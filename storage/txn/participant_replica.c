@@ -19,7 +19,7 @@
 #include "storage/rows/range_lock.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/chain.h"
-#include "storage/txn/coordinator.h"
+#include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 
 #define FLOOR_RETRY_US    20000

@@ -16,8 +16,8 @@
  */
 #include "storage/txn/participant_scan.h"
 
-#include "base/effort.h"
-#include "row/stub.h"
+#include "base/work_budget.h"
+#include "row/format/stub.h"
 #include "storage/rows/range_lock.h"
 
 #define SCAN_BATCH_ROWS  64

@@ -21,7 +21,7 @@
  *       that are cut, and on any row as long as a step's effort suffices. Else it is refused, and
  *       the SQL daemon reads and writes the rows.
  */
-#include "row/stub.h"
+#include "row/format/stub.h"
 #include "storage/rows/range_lock.h"
 #include "storage/txn/participant_parts.h"
 #include "storage/txn/participant_scan.h"

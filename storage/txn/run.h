@@ -3,7 +3,7 @@
 #define STORAGE_TXN_RUN_H
 
 #include "storage/log/redo.h"
-#include "storage/replica/proof.h"
+#include "storage/replica/leader_check.h"
 #include "storage/replica/replica.h"
 #include "storage/state/message.h"
 #include "storage/txn/participant.h"

@@ -10,7 +10,7 @@
  * participant_commit.c and participant_end.c.
  */
 #include "storage/txn/chain.h"
-#include "storage/txn/coordinator.h"
+#include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 #include "storage/txn/wait_report.h"
 

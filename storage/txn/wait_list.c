@@ -1,9 +1,8 @@
 /* wait_list.c: a shard's list of the requests that wait for a lock.
  *
- * SHOW PROCESSLIST asks for the list (cluster/lock_wait.c). The shard builds it on demand from its
- * open transactions, so a lock wait costs nothing extra until an administrator looks. The answer
- * needs no leadership check, because no decision depends on it.
- */
+ * SHOW PROCESSLIST asks for the list (cluster/txn/lock_wait.c). The shard builds it on demand from
+ * its open transactions, so a lock wait costs nothing extra until an administrator looks. The
+ * answer needs no leadership check, because no decision depends on it. */
 #include "storage/txn/wait_list.h"
 
 #include "storage/txn/branch.h"

@@ -1,32 +1,33 @@
 # Each name is a file test_<name>.c here and the tests of cluster/<name>.c, in a pool of real machines.
 cluster_tests = [
-    'absent',
-    'change',
+    'txn/absent',
+    'txn/change',
     'cluster',
-    'constraint',
-    'ddl',
-    'dictionary',
-    'exchange',
-    'fellow',
-    'local',
-    'named_lock',
+    'dictionary/constraint',
+    'dictionary/ddl',
+    'dictionary/dictionary',
+    'dictionary/exchange',
+    'rpc/sql_peer',
+    'temp_table/temp_table',
+    'txn/named_lock',
     'number_limits',
-    'overflow',
-    'refusal',
+    'scan/overflow',
+    'rpc/refusal',
     'restart',
-    'schema',
-    'sequence',
-    'snapshot',
-    'spread',
-    'txn',
+    'dictionary/schema',
+    'txn/sequence',
+    'txn/snapshot',
+    'rpc/backup_read',
+    'txn/txn',
 ]
 
-realm_lib = static_library('realm', 'realm.c', 'realm_tables.c', '../meta/fake_store.c',
+fixture_lib = static_library('cluster_fixture', 'fixture.c', 'fixture_tables.c', '../meta/fake_store.c',
     '../storage/fake_disk.c', dependencies: [cluster_dep, storage_dep, meta_dep])
 
 foreach name : cluster_tests
     test(name,
-        executable('test_' + name, 'test_' + name + '.c', link_with: realm_lib,
+        executable('test_' + fs.name(name), fs.parent(name) / 'test_' + fs.name(name) + '.c',
+            link_with: fixture_lib,
             dependencies: [cluster_dep, storage_dep, meta_dep, criterion_dep]),
         suite: 'cluster', timeout: 300)
 endforeach

@@ -1,7 +1,7 @@
 /* Facts of the cluster handle in a pool of one storage node: what embedded does. */
 #include <criterion/criterion.h>
 
-#include "tests/cluster/realm_tables.h"
+#include "tests/cluster/fixture_tables.h"
 
 static const struct test_cluster_options single = {
     .storage_nodes = 1, .replicas = 1, .shards_per_node = 1, .sql_nodes = 1};

@@ -3,8 +3,8 @@
 #include <criterion/criterion.h>
 
 #include "cluster/cluster_private.h"
-#include "cluster/txn.h"
-#include "tests/cluster/realm_tables.h"
+#include "cluster/txn/txn.h"
+#include "tests/cluster/fixture_tables.h"
 
 #define NUMBERS_LEFT 20
 

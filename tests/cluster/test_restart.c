@@ -1,7 +1,7 @@
 /* Facts of a pool whose processes die, all or some, and come back. */
 #include <criterion/criterion.h>
 
-#include "tests/cluster/realm_tables.h"
+#include "tests/cluster/fixture_tables.h"
 
 static const struct test_cluster_options twin = {
     .storage_nodes = 2, .replicas = 2, .shards_per_node = 1, .sql_nodes = 2};

@@ -1,5 +1,5 @@
 /* Do any bytes crash json_parse, or pass and then print to a text that reads differently? */
-#include "row/json.h"
+#include "row/json/json.h"
 #include "tests/base/chunks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

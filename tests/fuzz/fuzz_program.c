@@ -1,5 +1,5 @@
 /* Does any program that opens crash or run for ever, or make rows that are none? */
-#include "row/program.h"
+#include "row/program/program.h"
 #include "tests/base/chunks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,6 +1,6 @@
 /* Do any bytes crash row_verify, table_decode or value_decode, or pass and then read or encode
  * differently? The first byte chooses which reader gets the rest. */
-#include "row/key.h"
+#include "row/format/key.h"
 #include "tests/base/chunks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

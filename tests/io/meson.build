@@ -26,7 +26,7 @@ endforeach
 # nothing there.
 io_thread_tests = [
     'channel',
-    'life',
+    'liveness',
     'mailbox',
 ]
 

@@ -45,8 +45,8 @@ OTHERS = {
         "sql/statement/statement.c:run_in_routine",
     "side work calls a library and runs no SQL": "base/wait.c:waiter_work_aside",
     "a JSON value leads to its scalars, and documents have JSON_DEPTH_MAX levels":
-        "row/json_order.c:compare_values row/json_order.c:json_text_truth row/json_order.c:json_text_hash",
-    "the scan of a unique index starts no further scan": "cluster/absent.c:absent_lock cluster/scan.c:unique_key_try",
+        "row/json/json_order.c:compare_values row/json/json_order.c:json_text_truth row/json/json_order.c:json_text_hash",
+    "the scan of a unique index starts no further scan": "cluster/txn/absent.c:absent_lock cluster/scan/scan.c:unique_key_try",
     "a search has MATCH_DEPTH_MAX levels":
         "sql/expr/match.c:cover_node sql/expr/match.c:node_count sql/expr/match.c:parse_list "
         "sql/expr/match_rank.c:add_ranks sql/expr/match_rank.c:match_node",
@@ -54,7 +54,7 @@ OTHERS = {
     "the arms of a path follow the ORs of an expression": "sql/plan/access_positions.c:make_path sql/plan/access.c:path_of_arms",
     "a join has JOIN_RELATIONS_MAX units": "sql/plan/join_order.c:steps_fill",
     "the path is one of a plan's access paths": "sql/plan/rewrite/prune.c:note_path",
-    "a cascade of foreign keys has 15 levels": "sql/dml/reference.c:children_change",
+    "a cascade of foreign keys has 15 levels": "sql/dml/foreign_key.c:children_change",
     "it calls itself once, for the change of state": "sql/session/frame.c:answer_track_state",
     "a sink passes the call to the next sink, and each statement adds at most two":
         "sql/query/charset_sink.c:sink_columns sql/query/charset_sink.c:sink_row sql/query/charset_sink.c:sink_error "

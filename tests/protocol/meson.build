@@ -8,7 +8,7 @@ protocol_tests = [
     'reply',
     'reply_row',
     'scramble',
-    'squeeze',
+    'compression',
 ]
 
 foreach name : protocol_tests

@@ -1,6 +1,6 @@
 /* Values of all types as clients send them, and what is refused. */
-#include "row/temporal.h"
 #include "row/text/collation.h"
+#include "row/type/temporal.h"
 #include "tests/protocol/peer.h"
 
 struct bench {

@@ -1,6 +1,6 @@
 /* Values of every kind, in both formats, to the byte. */
-#include "row/temporal.h"
 #include "row/text/collation.h"
+#include "row/type/temporal.h"
 #include "tests/protocol/peer.h"
 
 static void expect_row(enum row_format format, const struct column_type *types,

@@ -6,9 +6,9 @@
 #include <stdio.h>
 
 #include "base/random.h"
-#include "row/row.h"
-#include "row/temporal.h"
+#include "row/format/row.h"
 #include "row/text/collation.h"
+#include "row/type/temporal.h"
 #include "tests/base/chunks.h"
 
 struct fixture {

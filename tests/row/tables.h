@@ -4,8 +4,8 @@
 #ifndef TESTS_ROW_TABLES_H
 #define TESTS_ROW_TABLES_H
 
-#include "row/convert.h"
-#include "row/table.h"
+#include "row/table/table.h"
+#include "row/type/convert.h"
 #include "tests/row/fixture.h"
 
 static inline struct column_definition column_named(const char *name, struct column_type type) {

@@ -41,7 +41,7 @@ shard_tests = {
     'system/system_shard': 'system/test_system_shard.c',
     'txn/branch': 'txn/test_branch.c',
     'txn/chain': 'txn/test_chain.c',
-    'txn/coordinator': 'txn/test_coordinator.c',
+    'txn/orphan_resolver': 'txn/test_orphan_resolver.c',
     'txn/participant': 'txn/test_participant.c',
     'txn/participant_range': 'txn/test_participant_range.c',
 }

@@ -2,7 +2,7 @@
 #ifndef SQL_EXPR_GEOMETRY_GEOJSON_H
 #define SQL_EXPR_GEOMETRY_GEOJSON_H
 
-#include "row/json.h"
+#include "row/json/json.h"
 #include "sql/expr/geometry/args.h"
 
 /* The bits of the third argument of ST_AsGeoJSON. */

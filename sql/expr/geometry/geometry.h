@@ -13,7 +13,7 @@
 #ifndef SQL_EXPR_GEOMETRY_GEOMETRY_H
 #define SQL_EXPR_GEOMETRY_GEOMETRY_H
 
-#include "row/type.h"
+#include "row/type/type.h"
 #include "sql/common/error.h"
 
 #define GEOMETRY_DEPTH_MAX       64

@@ -1,9 +1,8 @@
 /* sql/expr/json/args.h: args and results of JSON functions.
  *
  * An arg that is a document is JSON or the text of one; an arg that is a value becomes one: a text
- * a string, a number a number, TRUE true. Results are JSON in normal text (row/json.h), so that
- * what is stored, shown and compared is the same.
- */
+ * a string, a number a number, TRUE true. Results are JSON in normal text (row/json/json.h), so
+ * that what is stored, shown and compared is the same. */
 #ifndef SQL_EXPR_JSON_ARGS_H
 #define SQL_EXPR_JSON_ARGS_H
 

@@ -13,9 +13,9 @@
 
 #include <stdlib.h>
 
-#include "row/convert.h"
-#include "row/key_list.h"
-#include "row/temporal.h"
+#include "row/format/key_list.h"
+#include "row/type/convert.h"
+#include "row/type/temporal.h"
 #include "sql/expr/json/args.h"
 #include "sql/expr/json/column.h"
 #include "sql/expr/value_table.h"

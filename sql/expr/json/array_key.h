@@ -9,13 +9,13 @@
 #ifndef SQL_EXPR_JSON_ARRAY_KEY_H
 #define SQL_EXPR_JSON_ARRAY_KEY_H
 
-#include "row/json.h"
+#include "row/json/json.h"
 #include "sql/expr/function.h"
 
 #define ARRAY_KEY_BYTES_MAX                                                                        \
     65221 /* of the different elements of one row, as MySQL's manual has it */
 
-/* CAST(document AS type ARRAY): the list of the elements' keys (row/key_list.h). The node's
+/* CAST(document AS type ARRAY): the list of the elements' keys (row/format/key_list.h). The node's
  * json_column has the type, and the index's name. */
 extern const struct function json_array_cast;
 

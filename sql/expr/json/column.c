@@ -9,7 +9,7 @@
  */
 #include "sql/expr/json/column.h"
 
-#include "row/convert.h"
+#include "row/type/convert.h"
 #include "sql/expr/json/args.h"
 
 static enum status value_of_place(const struct column_type *type, const struct json *place,

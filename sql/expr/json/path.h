@@ -1,12 +1,12 @@
 /* sql/expr/json/path.h: JSON paths, '$.a[0]', and what of a document they name.
  *
  * A path is a list of legs behind $. With *, ** or a range it may name any number of places. The
- * documents are the trees of row/json.h; a place is a pointer into one.
+ * documents are the trees of row/json/json.h; a place is a pointer into one.
  */
 #ifndef SQL_EXPR_JSON_PATH_H
 #define SQL_EXPR_JSON_PATH_H
 
-#include "row/json.h"
+#include "row/json/json.h"
 
 #define JSON_LEGS_MAX       100
 #define JSON_DEPTH_LEGS_MAX 2 /* each ** more multiplies the ways by the depth of the document */

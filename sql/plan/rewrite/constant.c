@@ -7,11 +7,10 @@
  *
  *   (CONSTANT-1) A column gives way to a constant only where `=` means that both are the very same
  *       value: whole numbers of one signedness, dates. 'a' = 'A', and 1.0 = 1.00.
- *   (CONSTANT-2) Columns that are compared with each other stay: rewrite/equal.c adds what follows,
- *       and the join order wants to know what connects two tables. So do ORs, which are keys as
- *       they are (access_interval.c).
- *   (CONSTANT-3) Computed here is only what no setting of the session changes: not 1 / 3.
- */
+ *   (CONSTANT-2) Columns that are compared with each other stay:
+ *       sql/plan/rewrite/equality_propagation.c adds what follows, and the join order wants to know
+ *       what connects two tables. So do ORs, which are keys as they are (access_interval.c).
+ *   (CONSTANT-3) Computed here is only what no setting of the session changes: not 1 / 3. */
 #include "sql/expr/node.h"
 #include "sql/plan/private.h"
 

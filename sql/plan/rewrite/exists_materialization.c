@@ -60,7 +60,7 @@ static const struct bound_select *block_joined(struct planner *planner,
             if (block->row_subqueries[i] != nested)
                 both->row_subqueries[both->row_subquery_count++] = block->row_subqueries[i];
     }
-    if (nested->query->limit != NULL) /* EXISTS-4 */
+    if (nested->query->limit != NULL) /* EXISTS-TO-SEMIJOIN-4 */
         both->where[both->where_count++] = nested->query->limit;
     return both;
 }
@@ -118,7 +118,7 @@ static bool conditions_divide(struct planner *planner, const uint64_t *known,
         else
             return false;
     }
-    if (subquery->query->limit != NULL) /* EXISTS-4 */
+    if (subquery->query->limit != NULL) /* EXISTS-TO-SEMIJOIN-4 */
         block->where[block->where_count++] = subquery->query->limit;
     for (uint32_t i = 0; subquery->kind == SUBQUERY_IN && i < subquery->column_count; i++) {
         if ((written->items[i].expr->flags & (EXPR_HAS_SUBQUERY | EXPR_NOT_DETERMINISTIC)) != 0 ||

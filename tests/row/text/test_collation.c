@@ -1,6 +1,6 @@
 #include <unicode/ucol.h>
 
-#include "base/effort.h"
+#include "base/work_budget.h"
 #include "tests/row/fixture.h"
 
 /* One of each order; then languages, and weights of bytes. */

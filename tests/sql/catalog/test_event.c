@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "row/temporal.h"
+#include "row/type/temporal.h"
 #include "sql/catalog/event.h"
 #include "sql/expr/timezone.h"
 #include "tests/base/chunks.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "row/temporal.h"
+#include "row/type/temporal.h"
 #include "sql/expr/timezone.h"
 #include "tests/base/chunks.h"
 

@@ -386,7 +386,8 @@ Test(replica, a_newest_read_is_not_answered_without_proof) {
     world_close(world);
 }
 
-/* (PROOF-3) No memory grows as long as a backup is silent, and nobody waits for a time-out. */
+/* (LEADER-CHECK-3) No memory grows as long as a backup is silent, and nobody waits for a time-out.
+ */
 Test(replica, who_finds_the_queue_of_proofs_full_is_told) {
     enum { READS = 70, POINTS = 52 }; /* of a megabyte */
     struct world *world = world_with_table(2);

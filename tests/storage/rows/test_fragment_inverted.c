@@ -7,7 +7,7 @@
 #include <criterion/criterion.h>
 
 #include "base/random.h"
-#include "row/key_list.h"
+#include "row/format/key_list.h"
 #include "tests/storage/test_table.h"
 
 enum { WORDS = 12, ROWS = 24 };

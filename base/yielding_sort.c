@@ -1,0 +1,54 @@
+/* yielding_sort.c: how is a long list sorted without keeping others waiting?
+ *
+ * By merging: runs of 1, 2, 4, .. items are merged from one array into another until there is one
+ * run. Any moment between two items is good for a pause.
+ */
+#include "base/yielding_sort.h"
+
+#define YIELD_ITEMS 4096
+
+struct merger {
+    struct yielding_sort *sort;
+    const void **to;
+    uint32_t since_yield;
+};
+
+static enum status yield_sometimes(struct merger *merger) {
+    struct waiter *waiter = merger->sort->waiter;
+    if (++merger->since_yield < YIELD_ITEMS || waiter == NULL) return STATUS_OK;
+    merger->since_yield = 0;
+    return waiter_wait(waiter, WAIT_YIELD) == WAIT_WOKEN ? STATUS_OK : STATUS_CANCELLED;
+}
+
+/* Runs [start, middle) and [middle, end) of the items become one of `to`. */
+static enum status merge(struct merger *merger, uint32_t start, uint32_t middle, uint32_t end) {
+    const struct yielding_sort *sort = merger->sort;
+    uint32_t left = start, right = middle;
+    for (uint32_t at = start; at < end; at++) {
+        bool is_left = right == end;
+        if (left < middle && right < end)
+            is_left = sort->compare(sort->items[left], sort->items[right], sort->of) <= 0;
+        merger->to[at] = sort->items[is_left ? left++ : right++];
+        enum status status = yield_sometimes(merger);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}
+
+enum status yielding_sort(struct yielding_sort *sort) {
+    if (sort->count < 2) return STATUS_OK;
+    struct merger merger = {.sort = sort};
+    merger.to = arena_array(sort->arena, const void *, sort->count);
+    for (uint64_t run = 1; run < sort->count; run *= 2) {
+        for (uint64_t start = 0; start < sort->count; start += 2 * run) {
+            uint64_t middle = MIN(start + run, (uint64_t)sort->count);
+            uint64_t end = MIN(middle + run, (uint64_t)sort->count);
+            enum status status = merge(&merger, (uint32_t)start, (uint32_t)middle, (uint32_t)end);
+            if (status != STATUS_OK) return status;
+        }
+        const void **merged = merger.to;
+        merger.to = sort->items;
+        sort->items = merged;
+    }
+    return STATUS_OK;
+}

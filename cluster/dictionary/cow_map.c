@@ -1,0 +1,220 @@
+/* cow_map.c: sorted blocks of entries, copied when they are written to and shared with another
+ * version. See cow_map.h.
+ *
+ *   (COW-MAP-1) No block is empty; entries rise strictly over all blocks.
+ *   (COW-MAP-2) A block that one shelf alone has may be written to.
+ */
+#include "cluster/dictionary/cow_map.h"
+
+#include "cluster/dictionary/schema.h"
+
+#define BLOCK_ENTRIES 128
+
+struct cow_map_block {
+    uint32_t foreign_key_count;
+    uint32_t count;
+    struct schema_entry *entries[BLOCK_ENTRIES];
+};
+
+/* ---- entries ---- */
+
+static size_t entry_bytes(const struct schema_entry *entry) {
+    return sizeof *entry + entry->database.size + entry->name.size + entry->bytes.size;
+}
+
+static struct slice entry_keep(uint8_t **to, struct slice bytes) {
+    struct slice kept = slice_of(*to, bytes.size);
+    if (bytes.size > 0) memcpy(*to, bytes.data, bytes.size);
+    *to += bytes.size;
+    return kept;
+}
+
+struct schema_entry *schema_entry_make(struct chunk_source *source,
+                                       const struct schema_entry *entry) {
+    struct schema_entry *made = source->take(source, entry_bytes(entry));
+    uint8_t *to = made->kept;
+    *made = (struct schema_entry){.foreign_key_count = 1, .table_id = entry->table_id};
+    made->database = entry_keep(&to, entry->database);
+    made->name = entry_keep(&to, entry->name);
+    made->bytes = entry_keep(&to, entry->bytes);
+    return made;
+}
+
+void schema_entry_release(struct chunk_source *source, struct schema_entry *entry) {
+    CHECK(entry->foreign_key_count > 0);
+    if (--entry->foreign_key_count > 0) return;
+    if (entry->table != NULL) schema_table_close(entry->table);
+    source->give(source, entry, entry_bytes(entry));
+}
+
+/* ---- blocks ---- */
+
+static struct cow_map_block *block_make(struct cow_map *cow_map) {
+    struct cow_map_block *block = cow_map->source->take(cow_map->source, sizeof *block);
+    block->foreign_key_count = 1;
+    block->count = 0;
+    return block;
+}
+
+static void block_release(struct cow_map *cow_map, struct cow_map_block *block) {
+    CHECK(block->foreign_key_count > 0);
+    if (--block->foreign_key_count > 0) return;
+    for (uint32_t i = 0; i < block->count; i++)
+        schema_entry_release(cow_map->source, block->entries[i]);
+    cow_map->source->give(cow_map->source, block, sizeof *block);
+}
+
+/* (COW-MAP-2) */
+static struct cow_map_block *block_own(struct cow_map *cow_map, uint32_t number) {
+    struct cow_map_block *block = cow_map->blocks[number];
+    if (block->foreign_key_count == 1) return block;
+    struct cow_map_block *own = block_make(cow_map);
+    own->count = block->count;
+    for (uint32_t i = 0; i < block->count; i++) {
+        own->entries[i] = block->entries[i];
+        own->entries[i]->foreign_key_count++;
+    }
+    block_release(cow_map, block);
+    cow_map->blocks[number] = own;
+    return own;
+}
+
+static void blocks_insert(struct cow_map *cow_map, uint32_t number, struct cow_map_block *block) {
+    if (cow_map->block_count == cow_map->block_room) {
+        struct cow_map old = *cow_map;
+        cow_map->block_room = MAX(2 * old.block_room, 8u);
+        cow_map->blocks =
+            cow_map->source->take(cow_map->source, cow_map->block_room * sizeof *cow_map->blocks);
+        if (old.block_count > 0)
+            memcpy(cow_map->blocks, old.blocks, old.block_count * sizeof *old.blocks);
+        if (old.block_room > 0)
+            old.source->give(old.source, old.blocks, old.block_room * sizeof *old.blocks);
+    }
+    memmove(&cow_map->blocks[number + 1], &cow_map->blocks[number],
+            (cow_map->block_count - number) * sizeof *cow_map->blocks);
+    cow_map->blocks[number] = block;
+    cow_map->block_count++;
+}
+
+/* The upper half goes to a block of its own; from the last block of all only the last entry, since
+ * ids rise. */
+static void block_split(struct cow_map *cow_map, uint32_t number) {
+    struct cow_map_block *block = cow_map->blocks[number], *upper = block_make(cow_map);
+    uint32_t kept = number + 1 == cow_map->block_count ? block->count - 1 : block->count / 2;
+    upper->count = block->count - kept;
+    memcpy(upper->entries, &block->entries[kept], upper->count * sizeof *upper->entries);
+    block->count = kept;
+    blocks_insert(cow_map, number + 1, upper);
+}
+
+/* ---- shelves ---- */
+
+void cow_map_open(struct cow_map *cow_map, struct chunk_source *source, enum cow_map_order order) {
+    *cow_map = (struct cow_map){.source = source, .order = order};
+}
+
+void cow_map_copy(struct cow_map *cow_map, const struct cow_map *from) {
+    *cow_map = *from;
+    cow_map->block_room = from->block_count;
+    if (from->block_count == 0) return;
+    size_t size = from->block_count * sizeof *from->blocks;
+    cow_map->blocks = cow_map->source->take(cow_map->source, size);
+    memcpy(cow_map->blocks, from->blocks, size);
+    for (uint32_t i = 0; i < cow_map->block_count; i++) cow_map->blocks[i]->foreign_key_count++;
+}
+
+void cow_map_close(struct cow_map *cow_map) {
+    for (uint32_t i = 0; i < cow_map->block_count; i++) block_release(cow_map, cow_map->blocks[i]);
+    if (cow_map->block_room > 0)
+        cow_map->source->give(cow_map->source, cow_map->blocks,
+                              cow_map->block_room * sizeof *cow_map->blocks);
+    cow_map_open(cow_map, cow_map->source, cow_map->order);
+}
+
+static int entry_compare(const struct cow_map *cow_map, const struct schema_entry *a,
+                         const struct schema_entry *b) {
+    if (cow_map->order == COW_MAP_BY_ID)
+        return (a->table_id > b->table_id) - (a->table_id < b->table_id);
+    int order = slice_compare(a->database, b->database);
+    return order != 0 ? order : slice_compare(a->name, b->name);
+}
+
+/* The last block whose first entry is not above the key; 0 when there is none. */
+static uint32_t block_search(const struct cow_map *cow_map, const struct schema_entry *key) {
+    uint32_t low = 0, high = cow_map->block_count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (entry_compare(cow_map, cow_map->blocks[middle]->entries[0], key) <= 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low == 0 ? 0 : low - 1;
+}
+
+struct cow_map_place cow_map_seek(const struct cow_map *cow_map, const struct schema_entry *key) {
+    struct cow_map_place place = {.block = block_search(cow_map, key)};
+    if (place.block == cow_map->block_count) return place;
+    const struct cow_map_block *block = cow_map->blocks[place.block];
+    uint32_t high = block->count;
+    while (place.at < high) {
+        uint32_t middle = place.at + (high - place.at) / 2;
+        if (entry_compare(cow_map, block->entries[middle], key) < 0)
+            place.at = middle + 1;
+        else
+            high = middle;
+    }
+    return place;
+}
+
+struct schema_entry *cow_map_next(const struct cow_map *cow_map, struct cow_map_place *place) {
+    while (place->block < cow_map->block_count) {
+        const struct cow_map_block *block = cow_map->blocks[place->block];
+        if (place->at < block->count) return block->entries[place->at++];
+        *place = (struct cow_map_place){.block = place->block + 1};
+    }
+    return NULL;
+}
+
+struct schema_entry *cow_map_find(const struct cow_map *cow_map, const struct schema_entry *key) {
+    struct cow_map_place place = cow_map_seek(cow_map, key);
+    struct schema_entry *entry = cow_map_next(cow_map, &place);
+    return entry != NULL && entry_compare(cow_map, entry, key) == 0 ? entry : NULL;
+}
+
+void cow_map_remove(struct cow_map *cow_map, const struct schema_entry *key) {
+    if (cow_map_find(cow_map, key) == NULL) return;
+    struct cow_map_place place = cow_map_seek(cow_map, key);
+    struct cow_map_block *block = block_own(cow_map, place.block);
+    schema_entry_release(cow_map->source, block->entries[place.at]);
+    block->count--;
+    memmove(&block->entries[place.at], &block->entries[place.at + 1],
+            (block->count - place.at) * sizeof *block->entries);
+    if (block->count > 0) return;
+    block_release(cow_map, block); /* (COW-MAP-1) */
+    cow_map->block_count--;
+    memmove(&cow_map->blocks[place.block], &cow_map->blocks[place.block + 1],
+            (cow_map->block_count - place.block) * sizeof *cow_map->blocks);
+}
+
+void cow_map_put(struct cow_map *cow_map, struct schema_entry *entry) {
+    entry->foreign_key_count++; /* before the old one goes: it may be the same */
+    cow_map_remove(cow_map, entry);
+    if (cow_map->block_count == 0) { /* (COW-MAP-1) */
+        struct cow_map_block *first = block_make(cow_map);
+        first->entries[first->count++] = entry;
+        blocks_insert(cow_map, 0, first);
+        return;
+    }
+    struct cow_map_place place = cow_map_seek(cow_map, entry);
+    struct cow_map_block *block = block_own(cow_map, place.block);
+    if (block->count == BLOCK_ENTRIES) {
+        block_split(cow_map, place.block);
+        place = cow_map_seek(cow_map, entry);
+        block = cow_map->blocks[place.block];
+    }
+    memmove(&block->entries[place.at + 1], &block->entries[place.at],
+            (block->count - place.at) * sizeof *block->entries);
+    block->entries[place.at] = entry;
+    block->count++;
+}

@@ -1,0 +1,37 @@
+/* refusal.c: the table. A new status is a compile error here until it has its place. */
+#include "cluster/rpc/refusal.h"
+
+enum refusal refusal_of(enum status status) {
+    switch (status) {
+    case STATUS_BUSY: return REFUSAL_RETRY;
+    case STATUS_WRONG_PRIMARY:
+    case STATUS_OLD_TERM:
+    case STATUS_OLD_MAP:
+    case STATUS_UNAVAILABLE: return REFUSAL_ROUTE_ANEW;
+    case STATUS_OLD_SCHEMA: return REFUSAL_PLAN_AGAIN;
+    case STATUS_DEADLOCK:
+    case STATUS_ABORTED:
+    case STATUS_WRONG_ORDER: return REFUSAL_OF_TXN;
+    case STATUS_OK:
+    case STATUS_CORRUPT:
+    case STATUS_FULL:
+    case STATUS_NOT_FOUND:
+    case STATUS_DUPLICATE:
+    case STATUS_TOO_LARGE:
+    case STATUS_OUT_OF_RANGE:
+    case STATUS_INVALID:
+    case STATUS_LOCK_TIMEOUT:
+    case STATUS_LOCK_NOWAIT:
+    case STATUS_UNKNOWN_OUTCOME:
+    case STATUS_OLD_SNAPSHOT:
+    case STATUS_CANCELLED:
+    case STATUS_TIMEOUT:
+    case STATUS_UNSUPPORTED:
+    case STATUS_DENIED:
+    case STATUS_DIVISION_BY_ZERO:
+    case STATUS_TRUNCATED:
+    case STATUS_END:
+    case STATUS_SNAPSHOT_ENDED: return REFUSAL_OF_REQUEST;
+    }
+    return REFUSAL_OF_REQUEST; /* a number of a later release */
+}

@@ -1,0 +1,311 @@
+/* rpc.c: which request does an answer belong to?
+ *
+ *   request id: | count, 44 bits | slot, 20 bits |
+ *
+ * Slots are an array of pointers to asks that live with who asks: in a scan's part, in an ending,
+ * on a fiber's stack. A look-up is two loads and a comparison (RPC-1).
+ */
+#include "cluster/rpc/rpc.h"
+
+#include "cluster/cluster_private.h"
+
+#define SLOT_BITS      20
+#define SLOT_COUNT_MAX (1u << SLOT_BITS)
+
+void rpc_table_open(struct rpc_table *rpcs, struct chunk_source *source) {
+    *rpcs = (struct rpc_table){.source = source};
+}
+
+static size_t slots_bytes(uint32_t count) {
+    return count * (sizeof(struct rpc *) + sizeof(uint32_t));
+}
+
+void rpc_table_close(struct rpc_table *rpcs) {
+    if (rpcs->slot_count > 0)
+        rpcs->source->give(rpcs->source, rpcs->slots, slots_bytes(rpcs->slot_count));
+    *rpcs = (struct rpc_table){.source = rpcs->source};
+}
+
+static void rpc_table_grow(struct rpc_table *rpcs) {
+    uint32_t count = MAX(64u, 2 * rpcs->slot_count);
+    CHECK(count <= SLOT_COUNT_MAX);
+    struct rpc **slots = rpcs->source->take(rpcs->source, slots_bytes(count));
+    uint32_t *free_slots = (uint32_t *)(slots + count);
+    memset(slots, 0, count * sizeof *slots);
+    if (rpcs->slot_count > 0) {
+        memcpy(slots, rpcs->slots, rpcs->slot_count * sizeof *slots);
+        rpcs->source->give(rpcs->source, rpcs->slots, slots_bytes(rpcs->slot_count));
+    }
+    CHECK(rpcs->free_count == 0);
+    for (uint32_t i = count; i > rpcs->slot_count; i--) free_slots[rpcs->free_count++] = i - 1;
+    rpcs->slots = slots;
+    rpcs->free_slots = free_slots;
+    rpcs->slot_count = count;
+}
+
+static void rpc_take_slot(struct rpc_table *rpcs, struct rpc *rpc) {
+    CHECK(rpc->state != RPC_SENT);
+    if (rpcs->free_count == 0) rpc_table_grow(rpcs);
+    uint32_t slot = rpcs->free_slots[--rpcs->free_count];
+    CHECK(rpcs->slots[slot] == NULL);
+    rpcs->slots[slot] = rpc;
+    /* The count wraps around. It skips 0, because id 0 means that no answer is wanted. */
+    if (++rpcs->sequence << SLOT_BITS == 0) rpcs->sequence = 1;
+    rpc->id = rpcs->sequence << SLOT_BITS | slot;
+    rpc->leader_check_link = (struct list_link){0};
+    rpc->answer.header.kind = 0;
+}
+
+static void rpc_give_slot(struct rpc_table *rpcs, struct rpc *rpc) {
+    uint32_t slot = (uint32_t)rpc->id & (SLOT_COUNT_MAX - 1);
+    CHECK(slot < rpcs->slot_count && rpcs->slots[slot] == rpc);
+    if (list_holds(&rpc->leader_check_link)) list_remove(&rpc->leader_check_link);
+    rpcs->slots[slot] = NULL;
+    rpcs->free_slots[rpcs->free_count++] = slot;
+}
+
+/* Very many requests wait: the next ones are lost, as if their nodes were gone. */
+static bool rpc_table_is_full(const struct rpc_table *rpcs) {
+    return rpcs->free_count == 0 && rpcs->slot_count == SLOT_COUNT_MAX;
+}
+
+static enum message_kind answer_of(enum message_kind kind) {
+    switch ((int)kind) {
+    case MESSAGE_READ: return MESSAGE_ROWS;
+    case MESSAGE_WRITE:
+    case MESSAGE_CHANGE: return MESSAGE_WRITTEN;
+    case MESSAGE_PREPARE: return MESSAGE_PREPARED;
+    case MESSAGE_QUERY_OUTCOME: return MESSAGE_OUTCOME;
+    case MESSAGE_SNAPSHOT: return MESSAGE_GIVEN;
+    case MESSAGE_SEQUENCE: return MESSAGE_DRAWN;
+    case MESSAGE_BRANCH_TABLES:
+    case MESSAGE_BRANCHES: return MESSAGE_BRANCH_LIST;
+    case MESSAGE_STATISTICS: return MESSAGE_COUNTED;
+    case MESSAGE_LOCK_WAITS: return MESSAGE_LOCK_WAIT_LIST;
+    case MESSAGE_DDL: return MESSAGE_DDL_DONE;
+    case MESSAGE_DICTIONARY_USE: return MESSAGE_DICTIONARY_USED;
+    case MESSAGE_PEER_QUERY: return MESSAGE_PEER_ANSWER;
+    }
+    return MESSAGE_DONE;
+}
+
+static struct message *rpc_to_replica(struct cluster *cluster, struct rpc *rpc,
+                                      enum message_kind kind, uint16_t shard,
+                                      const struct route_shard *route) {
+    rpc->answer_kind = (uint8_t)answer_of(kind);
+    rpc->shard = shard;
+    if (route == NULL || !route->is_reachable || cluster->incarnation == 0 ||
+        rpc_table_is_full(&cluster->rpcs)) {
+        CHECK(rpc->state != RPC_SENT);
+        rpc->state = RPC_LOST;
+        rpc->node = 0;
+        rpc->term = route == NULL ? 0 : route->term;
+        return arena_new(cluster->out->arena, struct message);
+    }
+    rpc_take_slot(&cluster->rpcs, rpc);
+    rpc->state = RPC_SENT;
+    rpc->node = route->node;
+    rpc->term = route->term;
+    rpc->version = route->version;
+    struct message *message = cluster_message_to_shard(cluster, kind, route);
+    message->header.request_id = rpc->id;
+    return message;
+}
+
+struct message *rpc_to_shard(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
+                             uint16_t shard) {
+    return rpc_to_replica(cluster, rpc, kind, shard, route_shard_find(&cluster->route, shard));
+}
+
+struct message *rpc_to_backup(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
+                              const struct route_shard *backup) {
+    return rpc_to_replica(cluster, rpc, kind, backup->shard, backup);
+}
+
+/* To a node itself, not to one of its shards. */
+static struct message *rpc_to_node(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
+                                   uint16_t node) {
+    rpc->answer_kind = (uint8_t)answer_of(kind);
+    rpc->shard = 0;
+    rpc->node = node;
+    if (!route_is_open(&cluster->route, node) || cluster->incarnation == 0 ||
+        rpc_table_is_full(&cluster->rpcs)) {
+        CHECK(rpc->state != RPC_SENT);
+        rpc->state = RPC_LOST;
+        return arena_new(cluster->out->arena, struct message);
+    }
+    rpc_take_slot(&cluster->rpcs, rpc);
+    rpc->state = RPC_SENT;
+    struct message *message = cluster_message(cluster, kind, node);
+    message->header.request_id = rpc->id;
+    return message;
+}
+
+struct message *rpc_to_meta(struct cluster *cluster, struct rpc *rpc, enum message_kind kind) {
+    return rpc_to_node(cluster, rpc, kind, cluster->options.meta_node);
+}
+
+struct message *rpc_to_sql_peer(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
+                                const struct configuration_node *node) {
+    struct message *message = rpc_to_node(cluster, rpc, kind, node->node);
+    message->header.to_incarnation = node->incarnation;
+    return message;
+}
+
+void rpc_forget(struct cluster *cluster, struct rpc *rpc) {
+    if (rpc->state == RPC_SENT) rpc_give_slot(&cluster->rpcs, rpc);
+    rpc->state = RPC_IDLE;
+}
+
+/* RPC-2 */
+static void rpc_keep(struct rpc *rpc, const struct message *message) {
+    rpc->answer = *message;
+    struct arena *arena = rpc->arena;
+    struct slice none = SLICE_EMPTY;
+    switch (message->header.kind) {
+    case MESSAGE_ROWS:
+        rpc->answer.rows.rows = arena == NULL ? none : arena_copy(arena, message->rows.rows);
+        rpc->answer.rows.resume = arena == NULL ? none : arena_copy(arena, message->rows.resume);
+        return;
+    case MESSAGE_WRITTEN:
+        rpc->answer.written.resume =
+            arena == NULL ? none : arena_copy(arena, message->written.resume);
+        return;
+    case MESSAGE_COUNTED:
+        rpc->answer.counted.distinct =
+            arena == NULL ? none : arena_copy(arena, message->counted.distinct);
+        rpc->answer.counted.samples =
+            arena == NULL ? none : arena_copy(arena, message->counted.samples);
+        rpc->answer.counted.sample_rows =
+            arena == NULL ? none : arena_copy(arena, message->counted.sample_rows);
+        return;
+    case MESSAGE_BRANCH_LIST:
+        rpc->answer.branch_list.list =
+            arena == NULL ? none : arena_copy(arena, message->branch_list.list);
+        return;
+    case MESSAGE_LOCK_WAIT_LIST:
+        rpc->answer.lock_wait_list.list =
+            arena == NULL ? none : arena_copy(arena, message->lock_wait_list.list);
+        return;
+    case MESSAGE_DICTIONARY_USED:
+        rpc->answer.dictionary_used.list =
+            arena == NULL ? none : arena_copy(arena, message->dictionary_used.list);
+        return;
+    case MESSAGE_PEER_ANSWER:
+        rpc->answer.peer_answer.text =
+            arena == NULL ? none : arena_copy(arena, message->peer_answer.text);
+        return;
+    case MESSAGE_OUTCOME: rpc->answer.outcome.participants = none; return;
+    }
+}
+
+/* RPC-4 */
+static bool rpc_settle(struct rpc_table *rpcs, struct rpc *rpc) {
+    if (rpc->answer.header.kind == 0 || list_holds(&rpc->leader_check_link)) return false;
+    rpc_give_slot(rpcs, rpc);
+    rpc->state = RPC_ANSWERED;
+    return true;
+}
+
+struct rpc *rpc_find(const struct rpc_table *rpcs, uint64_t id) {
+    uint32_t slot = (uint32_t)id & (SLOT_COUNT_MAX - 1);
+    struct rpc *rpc = slot < rpcs->slot_count ? rpcs->slots[slot] : NULL;
+    return rpc != NULL && rpc->id == id ? rpc : NULL;
+}
+
+struct rpc *rpc_on_answer(struct cluster *cluster, const struct message *message) {
+    struct rpc_table *rpcs = &cluster->rpcs;
+    struct rpc *rpc = rpc_find(rpcs, message->header.request_id);
+    if (rpc == NULL) return NULL;
+    uint8_t kind = message->header.kind;
+    if (kind != rpc->answer_kind && kind != MESSAGE_DONE) return NULL;
+    rpc_keep(rpc, message);
+    return rpc_settle(rpcs, rpc) ? rpc : NULL;
+}
+
+bool rpc_on_leader_confirmed(struct rpc_table *rpcs, struct rpc *rpc) {
+    list_remove(&rpc->leader_check_link);
+    return rpc_settle(rpcs, rpc);
+}
+
+struct rpc *rpc_lose(struct rpc_table *rpcs, struct rpc *rpc) {
+    rpc_give_slot(rpcs, rpc);
+    rpc->state = RPC_LOST;
+    return rpc;
+}
+
+struct rpc *rpc_next_lost(struct cluster *cluster, uint16_t node, uint32_t *cursor) {
+    struct rpc_table *rpcs = &cluster->rpcs;
+    while (*cursor < rpcs->slot_count) {
+        struct rpc *rpc = rpcs->slots[(*cursor)++];
+        if (rpc != NULL && rpc->node == node) return rpc_lose(rpcs, rpc);
+    }
+    return NULL;
+}
+
+struct rpc *rpc_next_outdated(struct cluster *cluster, uint32_t *cursor) {
+    struct rpc_table *rpcs = &cluster->rpcs;
+    while (*cursor < rpcs->slot_count) {
+        struct rpc *rpc = rpcs->slots[(*cursor)++];
+        if (rpc == NULL || rpc->shard == 0) continue; /* meta has no term */
+        const struct route_shard *route = route_shard_find(&cluster->route, rpc->shard);
+        if (route == NULL || route->term != rpc->term) return rpc_lose(rpcs, rpc);
+        if (route->node != rpc->node && route->version != rpc->version) return rpc_lose(rpcs, rpc);
+    }
+    return NULL;
+}
+
+enum status rpc_wait(struct cluster *cluster, struct rpc *rpc) {
+    while (rpc->state == RPC_SENT) {
+        if (waiter_wait(rpc->waiter, WAIT_CLUSTER) == WAIT_CANCELLED) {
+            rpc_forget(cluster, rpc);
+            return STATUS_CANCELLED;
+        }
+    }
+    return rpc->state == RPC_ANSWERED ? STATUS_OK : STATUS_UNAVAILABLE;
+}
+
+enum status rpc_wait_all(const struct rpc *rpcs, uint32_t count, struct waiter *waiter,
+                         uint32_t timeout_ms) {
+    uint64_t deadline_before = waiter->deadline_us;
+    uint64_t until_us = waiter->now_us + (uint64_t)timeout_ms * 1000;
+    enum wait_result result = WAIT_WOKEN;
+    waiter->deadline_us = MIN(deadline_before, until_us);
+    for (uint32_t i = 0; i < count; i++)
+        while (rpcs[i].state == RPC_SENT && result == WAIT_WOKEN && waiter->now_us < until_us)
+            result = waiter_wait(waiter, WAIT_CLUSTER);
+    waiter->deadline_us = deadline_before;
+    return result == WAIT_CANCELLED ? STATUS_CANCELLED : STATUS_OK;
+}
+
+enum status rpc_wait_until(struct cluster *cluster, struct rpc *rpc, uint64_t until_us) {
+    struct waiter *waiter = rpc->waiter;
+    uint64_t deadline_before = waiter->deadline_us;
+    enum wait_result result = WAIT_WOKEN;
+    waiter->deadline_us = MIN(deadline_before, until_us);
+    while (rpc->state == RPC_SENT && result == WAIT_WOKEN && cluster->now_us < until_us)
+        result = waiter_wait(waiter, WAIT_CLUSTER);
+    waiter->deadline_us = deadline_before;
+    if (rpc->state == RPC_ANSWERED) return STATUS_OK;
+    rpc_forget(cluster, rpc);
+    return result == WAIT_CANCELLED ? STATUS_CANCELLED : STATUS_UNAVAILABLE;
+}
+
+enum status rpc_status(const struct rpc *rpc) {
+    CHECK(rpc->state == RPC_ANSWERED);
+    const struct message *answer = &rpc->answer;
+    switch (answer->header.kind) {
+    case MESSAGE_ROWS: return (enum status)answer->rows.status;
+    case MESSAGE_WRITTEN: return (enum status)answer->written.status;
+    case MESSAGE_PREPARED: return (enum status)answer->prepared.status;
+    case MESSAGE_DONE: return (enum status)answer->done.status;
+    case MESSAGE_GIVEN: return (enum status)answer->given.status;
+    case MESSAGE_DRAWN: return (enum status)answer->drawn.status;
+    case MESSAGE_BRANCH_LIST: return (enum status)answer->branch_list.status;
+    case MESSAGE_COUNTED: return (enum status)answer->counted.status;
+    case MESSAGE_DDL_DONE: return (enum status)answer->ddl_done.status;
+    case MESSAGE_DICTIONARY_USED: return (enum status)answer->dictionary_used.status;
+    case MESSAGE_PEER_ANSWER: return (enum status)answer->peer_answer.status;
+    }
+    return STATUS_OK;
+}

@@ -1,0 +1,255 @@
+/* lock_scan.c: a locking scan that takes its locks in index order across shards (X15).
+ *
+ * InnoDB locks the rows of a scan one after the other, so transactions that lock in key order never
+ * deadlock, and a LIMIT locks nothing after its last row. Rows are spread over the shards by hash,
+ * so asking for one row after the other would cost a round trip for each. Instead the scan goes in
+ * rounds, and in each round all shards lock the same interval of the index at once:
+ *
+ *        from                        K (locked by another transaction)
+ *   a      |---x------x---------x----|
+ *   b      |------x-------x----------|------x-----x---->   went too far
+ *
+ *   (LOCK-SCAN-1) A round never waits for a running transaction. Each shard stops at the first
+ *       locked row, at the row limit or when its answer is full, and reports how far it came.
+ *   (LOCK-SCAN-2) A round counts only if no shard went further than the one that stopped first, or
+ *       than the last row that is wanted. Otherwise its locks are taken back, and it is repeated up
+ *       to that place. So between rounds the scan holds exactly the locks before `from`.
+ *   (LOCK-SCAN-3) The scan waits for one row at a time, after its caller has taken all earlier
+ *       rows. That lock is final, so two scans that stop each other both make progress.
+ *   (LOCK-SCAN-4) If a round is likely to stop early, a probe finds the place first. A scan with a
+ *       LIMIT therefore does not lock later rows even briefly, where SKIP LOCKED would miss them.
+ *
+ * Without a limit or a conflict, a scan that fits into one answer of each shard is one round trip.
+ */
+#include "cluster/cluster_private.h"
+#include "cluster/scan/scan.h"
+
+/* A caller that asks for few rows at a time gets exactly those for so many batches. Later batches
+ * may grow to a share of the rows before them, so that a selective filter does not cost a round
+ * trip for each row of a large table. */
+#define EXACT_BATCHES 64
+#define GROWTH_SHARE  8
+
+/* ---- cursors ---- */
+
+#define CURSOR_END ((struct scan_cursor){UINT32_MAX, SLICE_EMPTY})
+
+static int cursor_compare(const struct scan *scan, struct scan_cursor a, struct scan_cursor b) {
+    if (a.position != b.position) return a.position < b.position ? -1 : 1;
+    if (a.entry.size == 0 || b.entry.size == 0) return (a.entry.size > 0) - (b.entry.size > 0);
+    bool is_descending = (scan->spec.flags & READ_DESCENDING) != 0;
+    return is_descending ? slice_compare(b.entry, a.entry) : slice_compare(a.entry, b.entry);
+}
+
+/* Copies the cursor into `bytes`, because the answer that it points into does not last. */
+static struct scan_cursor cursor_keep(struct scan_cursor cursor, struct buffer *bytes) {
+    if (cursor.entry.size > 0 && cursor.entry.data == bytes->data) return cursor;
+    bytes->size = 0;
+    if (cursor.entry.size > 0) buffer_append(bytes, cursor.entry);
+    return (struct scan_cursor){cursor.position, buffer_slice(bytes)};
+}
+
+/* How many of the part's positions come before this position of the scan. */
+static uint32_t part_positions_before(const struct scan_part *part, uint32_t position) {
+    if (part->ordinals == NULL) return MIN(position, part->position_count);
+    uint32_t low = 0, high = part->position_count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (part->ordinals[middle] < position)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* The cursor just after the first `count` positions of the part. */
+static struct scan_cursor part_cursor_after(const struct scan_part *part, uint32_t count) {
+    count = MIN(count, part->position_count);
+    if (part->ordinals == NULL || count == 0) return (struct scan_cursor){count, SLICE_EMPTY};
+    return (struct scan_cursor){part->ordinals[count - 1] + 1, SLICE_EMPTY};
+}
+
+/* The cursor as the part's shard counts positions (wire/request.h). */
+static struct slice part_pack_cursor(const struct scan_part *part, struct scan_cursor cursor) {
+    struct buffer packed = buffer_of(part->scan->txn->cluster->out->arena);
+    pack_u32(&packed, part_positions_before(part, cursor.position));
+    if (cursor.entry.size > 0) buffer_append(&packed, cursor.entry);
+    return buffer_slice(&packed);
+}
+
+/* ---- one round ---- */
+
+void lock_scan_fill_read(const struct scan_part *part, struct read *read) {
+    const struct lock_scan *locking = &part->scan->locking;
+    read->resume = part_pack_cursor(part, locking->from);
+    read->until = part_pack_cursor(part, locking->until);
+    read->row_limit = locking->row_limit;
+    if (locking->round == ROUND_PROBE) read->lock_flags |= READ_PROBE;
+    if (locking->round == ROUND_WAIT) read->lock_flags |= READ_ONLY_LAST;
+    if (locking->round != ROUND_TENTATIVE) return;
+    if (read->wait_policy == WAIT_TIMEOUT) read->wait_policy = WAIT_NOWAIT; /* LOCK-SCAN-1 */
+    /* A probe only estimates the bytes, and the round should reach the place that it found. */
+    if (locking->is_long) read->byte_limit *= 2;
+}
+
+/* Whether the part has a position between `from` and `until`. */
+static bool part_is_in_round(const struct scan_part *part) {
+    const struct lock_scan *locking = &part->scan->locking;
+    if (locking->round == ROUND_WAIT) return part == locking->blocked;
+    uint32_t end = part_positions_before(part, locking->until.position);
+    return part_positions_before(part, locking->from.position) <
+           end + (locking->until.entry.size > 0);
+}
+
+static uint32_t round_count_parts(const struct scan *scan) {
+    uint32_t count = 0;
+    for (uint32_t i = scan->part_first; i < scan->part_end; i++)
+        count += part_is_in_round(scan->parts[i]);
+    return count;
+}
+
+static enum status round_run(struct scan *scan, enum lock_round_kind kind) {
+    scan->locking.round = kind;
+    scan->locking.lock_round = kind == ROUND_TENTATIVE ? txn_next_lock_round(scan->txn) : 0;
+    for (uint32_t i = scan->part_first; i < scan->part_end; i++)
+        scan->parts[i]->state = part_is_in_round(scan->parts[i]) ? PART_IDLE : PART_DONE;
+    scan->turn = scan->part_first;
+    return scan_await_parts(scan);
+}
+
+/* ---- how far a round came ---- */
+
+static bool part_has_stopped(const struct scan_part *part) {
+    return part->rpc.answer.rows.more != ROWS_MORE_NONE && part->resume.size >= sizeof(uint32_t);
+}
+
+/* The cursor after all that the part has visited in the round. */
+static struct scan_cursor part_reached(const struct scan_part *part) {
+    const struct scan_cursor until = part->scan->locking.until;
+    if (!part_has_stopped(part))
+        return until.entry.size > 0
+                   ? until
+                   : part_cursor_after(part, part_positions_before(part, until.position));
+    const uint32_t position = load_le32(part->resume.data);
+    if (part->resume.size == sizeof position) return part_cursor_after(part, position);
+    return (struct scan_cursor){position,
+                                slice_part(part->resume, sizeof position, part->resume.size)};
+}
+
+/* The cursor up to which the round's answers are complete and wanted. */
+static struct scan_cursor round_frontier(struct scan *scan) {
+    struct scan_cursor frontier = scan->locking.until, last_row;
+    for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
+        const struct scan_part *part = scan->parts[i];
+        if (!part_is_in_round(part) || !part_has_stopped(part)) continue;
+        const struct scan_cursor reached = part_reached(part);
+        if (cursor_compare(scan, reached, frontier) < 0) frontier = reached;
+    }
+    bool has_enough = scan->locking.row_limit != 0 &&
+                      scan_merge_find_row(scan, scan->locking.row_limit, &last_row);
+    return has_enough && cursor_compare(scan, last_row, frontier) < 0 ? last_row : frontier;
+}
+
+/* LOCK-SCAN-2 */
+static bool round_went_too_far(const struct scan *scan, struct scan_cursor frontier) {
+    for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
+        const struct scan_part *part = scan->parts[i];
+        if (part_is_in_round(part) && cursor_compare(scan, part_reached(part), frontier) > 0)
+            return true;
+    }
+    return false;
+}
+
+/* The round counts: its rows are given, and the next round begins at its frontier. */
+static void round_accept(struct scan *scan, struct scan_cursor frontier) {
+    struct lock_scan *locking = &scan->locking;
+    for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
+        struct scan_part *part = scan->parts[i];
+        if (!part_is_in_round(part) || !part_has_stopped(part)) continue;
+        uint8_t more = part->rpc.answer.rows.more;
+        if (more != ROWS_MORE_LOCKED && more != ROWS_MORE_LOCKED_ROW) continue;
+        locking->blocked = part;
+        locking->has_preview = more == ROWS_MORE_LOCKED_ROW;
+    }
+    if (locking->blocked == NULL) locking->is_long = frontier.position != UINT32_MAX;
+    locking->from = cursor_keep(frontier, &locking->from_entry);
+    locking->batch_count++;
+}
+
+/* ---- the scan ---- */
+
+void lock_scan_open(struct scan *scan) {
+    scan->locking = (struct lock_scan){.round = ROUND_TENTATIVE,
+                                       .demand = 1,
+                                       .from_entry = buffer_of(&scan->scan_arena),
+                                       .until_entry = buffer_of(&scan->scan_arena)};
+    for (uint32_t i = 0; i < scan->part_count; i++) scan->parts[i]->state = PART_DONE;
+}
+
+/* How many rows the next round may lock; 0: any number. */
+static uint32_t scan_rows_wanted(const struct scan *scan) {
+    const struct lock_scan *locking = &scan->locking;
+    if (scan->spec.is_collected) return 0;
+    uint32_t left = scan->spec.row_limit == 0 ? 0 : scan->spec.row_limit - scan->rows_given;
+    if (txn_is_row_by_row(scan->txn)) return 1;
+    if (!scan->spec.locks_on_demand) return left;
+    uint32_t wanted = locking->demand;
+    if (locking->batch_count >= EXACT_BATCHES)
+        wanted = MAX(wanted, scan->rows_given / GROWTH_SHARE);
+    return left == 0 ? wanted : MIN(left, wanted);
+}
+
+/* LOCK-SCAN-3. The locked row lies just before `from`. */
+static enum status scan_wait_for_row(struct scan *scan) {
+    struct lock_scan *locking = &scan->locking;
+    const struct scan_cursor after = locking->from;
+    enum status status = txn_admit_wait(scan->txn);
+    if (status != STATUS_OK) return status;
+    locking->has_preview = false;
+    locking->row_limit = 0;
+    locking->until = after;
+    locking->from = (struct scan_cursor){after.position - (after.entry.size == 0), SLICE_EMPTY};
+    status = round_run(scan, ROUND_WAIT);
+    locking->from = after;
+    locking->blocked = NULL;
+    return status;
+}
+
+/* Repeats tentative rounds until one counts. Each ends earlier than the one before it. */
+static enum status scan_lock_rows(struct scan *scan) {
+    struct lock_scan *locking = &scan->locking;
+    for (;;) {
+        enum status status = round_run(scan, ROUND_TENTATIVE);
+        if (status != STATUS_OK) return status;
+        const struct scan_cursor frontier = round_frontier(scan);
+        if (!round_went_too_far(scan, frontier)) {
+            round_accept(scan, frontier);
+            return STATUS_OK;
+        }
+        txn_retract_locks(scan->txn, locking->lock_round);
+        locking->until = cursor_keep(frontier, &locking->until_entry);
+    }
+}
+
+enum status lock_scan_next(struct scan *scan) {
+    struct lock_scan *locking = &scan->locking;
+    if (locking->blocked != NULL) return scan_wait_for_row(scan);
+    if (locking->from.position == UINT32_MAX) {
+        if (!scan_merge_advance(scan)) return STATUS_END;
+        locking->from = (struct scan_cursor){0, SLICE_EMPTY};
+    }
+    locking->round = ROUND_TENTATIVE;
+    locking->has_preview = false;
+    locking->until = CURSOR_END;
+    locking->row_limit = scan_rows_wanted(scan);
+    /* A row that was locked twice would stay locked after its rejection (LOCK-ORDER-2). */
+    bool must_fit = (scan->lock_flags & READ_WITH_LOCK_HASH) != 0 && txn_is_optimistic(scan->txn);
+    bool stops_early = locking->row_limit != 0 || locking->is_long || must_fit;
+    if (stops_early && round_count_parts(scan) > 1) { /* LOCK-SCAN-4 */
+        enum status status = round_run(scan, ROUND_PROBE);
+        if (status != STATUS_OK) return status;
+        locking->until = cursor_keep(round_frontier(scan), &locking->until_entry);
+    }
+    return scan_lock_rows(scan);
+}

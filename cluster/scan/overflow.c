@@ -1,0 +1,157 @@
+/* overflow.c: what does a scan make of a stub (row/format/stub.h) on which a shard could not run
+ * its program, or would have taken too long to?
+ *
+ *   stub --> a row with holes --a READ a part--> whole --filter--> output, or a group of one row
+ *
+ *   (OVERFLOW-1) Parts are read as their stub was: at its snapshot or under its lock, and without
+ *       what the transaction has written since it was asked for.
+ *   (OVERFLOW-2) One part is under way, and one row in memory. Only values that the program reads
+ *       are fetched.
+ *   (OVERFLOW-3) Parameters that are too long for a message keep the program here: then all rows
+ *       come as they are stored.
+ *
+ * See NOTES: Long values. */
+#include "cluster/scan/overflow.h"
+
+#include "base/work_budget.h"
+#include "cluster/cluster_private.h"
+#include "row/format/stub.h"
+
+/* One row on its way. */
+struct overflow {
+    struct scan_part *part;
+    struct txn *txn;
+    struct arena *arena; /* dies with the row */
+    struct stub stub;
+    struct slice key, row;
+};
+
+/* ---- parts ---- */
+
+static void part_request(const struct overflow *overflow, struct slice points, struct rpc *rpc) {
+    const struct scan_part *part = overflow->part;
+    const struct scan_spec *spec = &part->scan->spec;
+    struct txn *txn = overflow->txn;
+    const struct txn_shard *entry = txn_shard_find(txn, part->shard);
+    struct message *message = rpc_to_shard(txn->cluster, rpc, MESSAGE_READ, part->shard);
+    message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
+    message->header.fence = txn->fence;
+    message->read = (struct read){
+        .incarnation = txn->incarnation,
+        .txn_number = entry == NULL ? 0 : txn->watermark_entry.number,
+        .request_number = entry == NULL ? 0 : entry->request_count,
+        .statement_number = part->statement_below, /* OVERFLOW-1 */
+        .snapshot = spec->lock_mode == LOCK_NONE ? txn->snapshot : 0,
+        .table_id = scan_table_id(spec->table, part->partition),
+        .lock_wait_ms = txn->options.lock_wait_ms,
+        .flags = READ_PART,
+        .position_kind = POSITION_POINTS,
+        .positions = arena_copy(txn->cluster->out->arena, points),
+    };
+    txn->read_count++;
+}
+
+/* Until a primary has answered. */
+static enum status part_await(const struct overflow *overflow, struct slice points,
+                              struct rpc *rpc) {
+    uint64_t since_us = 0;
+    for (;;) {
+        part_request(overflow, points, rpc);
+        enum status status = rpc_wait(overflow->txn->cluster, rpc);
+        if (status == STATUS_OK) status = rpc_status(rpc);
+        if (status == STATUS_OK) return STATUS_OK;
+        const struct txn_refusal refusal = {rpc, status, false};
+        status = txn_on_refusal(overflow->txn, &refusal, &since_us);
+        if (status != STATUS_OK) return status;
+    }
+}
+
+/* Into its hole. */
+static enum status part_fetch(const struct overflow *overflow, const struct stub_part *wanted,
+                              struct slice hole) {
+    struct buffer key = buffer_of(overflow->arena), points = key;
+    struct rpc rpc = {
+        .owner = RPC_OF_FIBER, .waiter = overflow->txn->waiter, .arena = overflow->arena};
+    stub_part_key(&overflow->stub, overflow->key, wanted, &key);
+    pack_point(&points, buffer_slice(&key));
+    enum status status = part_await(overflow, buffer_slice(&points), &rpc);
+    if (status != STATUS_OK) return status;
+    if (rpc.answer.header.kind != MESSAGE_ROWS) return STATUS_CORRUPT;
+    struct reader rows = reader_of(rpc.answer.rows.rows);
+    struct pack_row found;
+    if (!unpack_row(&rows, &found) ||
+        !stub_has_part(&overflow->stub, buffer_slice(&key), found.bytes))
+        return STATUS_CORRUPT;
+    memcpy((uint8_t *)(uintptr_t)hole.data, stub_part_bytes(found.bytes).data, hole.size);
+    overflow->txn->read_bytes += hole.size;
+    return STATUS_OK;
+}
+
+/* The row and what the program makes of it. */
+static enum status overflow_check_room(const struct overflow *overflow) {
+    const struct scan *scan = overflow->part->scan;
+    size_t size = stub_whole_bytes(&overflow->stub, scan->home.program);
+    if (size > ROW_BYTES_MAX + overflow->stub.row.size) return STATUS_CORRUPT;
+    return arena_has_room(scan->arena, 2 * size) ? STATUS_OK : STATUS_FULL;
+}
+
+static enum status overflow_fetch(struct overflow *overflow) {
+    const struct scan *scan = overflow->part->scan;
+    const struct table *table = scan->spec.table;
+    struct buffer key = buffer_of(overflow->arena);
+    overflow->stub = stub_open(overflow->row);
+    enum status status = overflow_check_room(overflow);
+    if (status != STATUS_OK) return status;
+    key_of_row(table->index_keys[0], overflow->row, &key);
+    overflow->key = buffer_slice(&key);
+    overflow->row =
+        stub_make_room(&overflow->stub, table->layout, scan->home.program, overflow->arena);
+    struct stub_part part = {0};
+    while (status == STATUS_OK && stub_next_part(&overflow->stub, &part)) {
+        const struct slice hole = stub_part_place(table->layout, overflow->row, &part);
+        const struct arena_mark mark = arena_mark(overflow->arena);
+        if (hole.size > 0) status = part_fetch(overflow, &part, hole);
+        arena_release(overflow->arena, &mark);
+    }
+    return status;
+}
+
+/* ---- the program ---- */
+
+/* As a request that had found this row alone: the first of any order. END: it gives nothing. */
+static enum status overflow_run(struct overflow *overflow) {
+    const struct scan *scan = overflow->part->scan;
+    const struct scan_program *home = &scan->home;
+    struct buffer output = buffer_of(overflow->arena);
+    struct program_run *run;
+    bool accepts;
+    enum status status =
+        program_start(home->program, home->values, home->value_count, overflow->arena, &run);
+    if (status != STATUS_OK) return status;
+    program_work(run)->waiter = overflow->txn->waiter;
+    status = program_accepts(run, overflow->row, &accepts);
+    if (status != STATUS_OK || !accepts) return status == STATUS_OK ? STATUS_END : status;
+    if (program_has_groups(home->program)) {
+        status = program_collect_alone(run, overflow->row);
+        if (status == STATUS_OK) status = program_finish(run, FINISH_PARTIAL);
+        return status == STATUS_OK ? program_next(run, &overflow->row) : status;
+    }
+    if (program_output_layout(home->program) == scan->spec.table->layout) return STATUS_OK;
+    return program_output(run, overflow->row, &output, &overflow->row);
+}
+
+enum status overflow_finish(struct scan_part *part, struct scan_row *row_io) {
+    struct scan *scan = part->scan;
+    bool is_stub = row_is_stub(row_io->bytes);
+    if (scan->spec.takes_stubs || !(is_stub || scan->keeps_program)) return STATUS_OK;
+    struct overflow overflow = {
+        .part = part, .txn = scan->txn, .arena = &scan->row_arena, .row = row_io->bytes};
+    arena_reset(overflow.arena);
+    /* The arena is closed with each scan, so it can draw from the source of the statement. */
+    if (scan->row_arena.used_bytes == 0) scan->row_arena.source = scan->arena->source;
+    enum status status = scan_program_open(scan);
+    if (status == STATUS_OK && is_stub) status = overflow_fetch(&overflow);
+    if (status == STATUS_OK && scan->home.program != NULL) status = overflow_run(&overflow);
+    row_io->bytes = overflow.row;
+    return status;
+}

@@ -1,0 +1,778 @@
+/* scan.c: the requests of a scan, and the stream of rows that their answers become.
+ *
+ *   spec --split--> parts, one a shard:  idle -> asked -> full -> idle ... -> done
+ *
+ *   - All parts are asked at once, at scan_open; each again when its rows are taken and it has
+ *     more.
+ *   - Rows given out live in their part's arena until the next call.
+ *   (SCAN-1) A read of the newest versions is one request to one shard (T8). When it does not fit a
+ *       step, it is repeated at a snapshot; nothing was given out yet.
+ *   (SCAN-2) A batch of an ordered scan ends where a part runs dry that has more: what comes next
+ *       may be its row.
+ *   (SCAN-3) A request that is refused is repeated from where its part stood: what was given out is
+ *       not given again.
+ *   (SCAN-4) A plain read takes shared locks where InnoDB's does: under SERIALIZABLE in a
+ *       transaction of several statements, and in a statement that writes (txn_set_reads).
+ *   (SCAN-5) SQL promises no order without ORDER BY, but applications rely on InnoDB's: that of the
+ *       index, one partition after the other. Only a caller that needs no order, such as an
+ *       aggregate, saves the merge once an answer is full. Even then the order does not depend on
+ *       which shard answers first.
+ *   (SCAN-6) What a locking scan has looked through stays without new rows, from REPEATABLE READ on
+ *       (X12): the shards lock ranges. A key of a unique index has its own way, absent.h.
+ *   (SCAN-7) A locking scan over several parts, or one whose caller may stop at any row, goes in
+ *       rounds that take its locks in index order (lock_scan.c).
+ *   (SCAN-8) A table with many partitions has many parts: where no order needs all of them, some
+ *       are asked at a time.
+ *   (SCAN-9) A backup may be asked where the transaction has nothing in the shard (T11), for any
+ *       request of a part. Only its rows count: whatever else it says, the primary is asked.
+ *   (SCAN-10) Rows of an answer that has stubs are given one at a time, each finished in its turn
+ *       (overflow.c): it may be as long as memory allows, or be dropped by the filter.
+ *   (SCAN-11) With reads_ahead a part is asked again as soon as its answer has come. Its two arenas
+ *       take turns: it holds two answers at most.
+ *   (SCAN-12) A scan of one unique key waits for a row only while it holds no other lock of that
+ *       key. The key may move between rows, and a writer locks the row before the key's entry, so
+ *       waiting with the entry or with the key's former row in hand would deadlock.
+ */
+#include "cluster/scan/scan.h"
+
+#include "base/meter.h"
+#include "cluster/cluster_private.h"
+#include "cluster/rpc/refusal.h"
+#include "cluster/scan/overflow.h"
+#include "cluster/temp_table/temp_table.h"
+#include "cluster/txn/absent.h"
+
+#define ANSWER_BYTES_MAX 65536
+#define SHORT_ROW_BYTES  16 /* converts a batch size in rows to the size of an answer */
+
+/* ---- life ---- */
+
+static struct scan *scan_take(struct cluster *cluster) {
+    struct list_link *link = list_pop_first(&cluster->free_scans);
+    struct scan *scan;
+    if (link != NULL) {
+        scan = CONTAINER_OF(link, struct scan, link);
+    } else {
+        scan = arena_new(&cluster->cluster_arena, struct scan);
+        arena_open(&scan->scan_arena, cluster->options.source, 0);
+        arena_open(&scan->row_arena, cluster->options.source, 0);
+    }
+    scan->home.program = NULL;
+    return scan;
+}
+
+enum status scan_program_open(struct scan *scan) {
+    const struct scan_spec *spec = &scan->spec;
+    struct scan_program *home = &scan->home;
+    struct program *program;
+    if (spec->program.size == 0 || home->program != NULL) return STATUS_OK;
+    enum status status = program_open(spec->program, spec->table->layout, scan->arena, &program);
+    if (status != STATUS_OK) return status;
+    uint32_t count = program_param_count(program);
+    struct reader reader = reader_of(spec->parameters);
+    *home = (struct scan_program){program, arena_array(scan->arena, struct value, count + 1), 0};
+    while (home->value_count < count && reader_left(&reader) > 0 && !reader.failed)
+        home->values[home->value_count++] = value_decode(&reader, scan->arena);
+    return reader.failed ? STATUS_CORRUPT : STATUS_OK;
+}
+
+static struct scan_part *part_take(struct scan *scan, const struct scan_split *split) {
+    struct cluster *cluster = scan->txn->cluster;
+    struct list_link *link = list_pop_first(&cluster->free_parts);
+    struct scan_part *part;
+    if (link != NULL) {
+        part = CONTAINER_OF(link, struct scan_part, link);
+    } else {
+        part = arena_new(&cluster->cluster_arena, struct scan_part);
+        arena_open(&part->part_arena, cluster->options.source, 0);
+        arena_open(&part->given_arena, cluster->options.source, 0);
+    }
+    part->scan = scan;
+    part->state = PART_IDLE;
+    part->shard = split->shard;
+    part->partition = split->partition;
+    part->positions = split->positions;
+    part->position_count = split->position_count;
+    part->ordinals = split->ordinals;
+    part->has_more = part->has_head = part->is_asked_ahead = false;
+    part->rejected = buffer_of(&scan->scan_arena);
+    part->resume = SLICE_EMPTY;
+    part->since_us = 0;
+    part->rpc.state = RPC_IDLE;
+    part->rpc.owner = RPC_OF_FIBER;
+    part->rpc.waiter = scan->txn->waiter;
+    part->rpc.arena = &part->part_arena;
+    return part;
+}
+
+void scans_close(struct cluster *cluster) {
+    LIST_EACH(link, &cluster->free_parts)
+    arena_close(&CONTAINER_OF(link, struct scan_part, link)->part_arena);
+    LIST_EACH(link, &cluster->free_scans)
+    arena_close(&CONTAINER_OF(link, struct scan, link)->scan_arena);
+    LIST_EACH(link, &cluster->open_scans) {
+        struct scan *scan = CONTAINER_OF(link, struct scan, link);
+        scan->row_arena.source = cluster->options.source; /* The statement's meter is gone. */
+        for (uint32_t i = 0; i < scan->part_count; i++) {
+            scan->parts[i]->part_arena.source = cluster->options.source;
+            scan->parts[i]->given_arena.source = cluster->options.source;
+            arena_close(&scan->parts[i]->part_arena);
+            arena_close(&scan->parts[i]->given_arena);
+        }
+        arena_close(&scan->scan_arena);
+        arena_close(&scan->row_arena);
+    }
+}
+
+static bool scan_is_locking(const struct scan *scan) { return scan->spec.lock_mode != LOCK_NONE; }
+
+/* Whether the shards count its requests (X2). */
+static bool scan_is_counted(const struct scan *scan) {
+    return scan_is_locking(scan) && scan->locking.round != ROUND_PROBE;
+}
+
+/* Whether the scan's next counted request may wait for a lock. */
+static bool scan_may_wait(const struct scan *scan) {
+    return scan->spec.wait_policy == WAIT_TIMEOUT && scan->locking.round != ROUND_TENTATIVE &&
+           txn_lock_round(scan->txn) == 0;
+}
+
+static enum status scan_fail(struct scan *scan, enum status status) {
+    CHECK(status != STATUS_OK);
+    scan->failed = status;
+    struct txn_error error = {
+        .status = status, .table = scan->spec.table, .index = scan->spec.index};
+    txn_set_error(scan->txn, &error);
+    return status;
+}
+
+enum status scan_plan_status(const struct cluster *cluster, const struct table *table,
+                             enum status status) {
+    bool is_of_plan = status == STATUS_INVALID || status == STATUS_CORRUPT;
+    if (is_of_plan && cluster->schemas.newest->version > table->definition->schema_version) {
+        const struct table *newest =
+            schema_table_by_id(cluster->schemas.newest, table->definition->id);
+        if (newest != table) return STATUS_OLD_SCHEMA;
+    }
+    return status;
+}
+
+/* ---- asking ---- */
+
+/* LOCK-ORDER-1 */
+static uint32_t part_lock_round(const struct scan_part *part) {
+    const struct scan *scan = part->scan;
+    return scan->locking.lock_round != 0 ? scan->locking.lock_round : txn_lock_round(scan->txn);
+}
+
+static void part_fill_lock(const struct scan_part *part, struct read *read) {
+    read->lock_round = part_lock_round(part);
+    if (read->wait_policy == WAIT_TIMEOUT && txn_lock_round(part->scan->txn) != 0)
+        read->wait_policy = WAIT_NOWAIT;
+    if (part->scan->locking.round != ROUND_NONE) lock_scan_fill_read(part, read);
+}
+
+static void part_fill_read(const struct scan_part *part, const struct txn_shard *entry,
+                           struct message *message) {
+    const struct scan *scan = part->scan;
+    const struct scan_spec *spec = &scan->spec;
+    const struct txn *txn = scan->txn;
+    struct arena *arena = txn->cluster->out->arena;
+    struct read *read = &message->read;
+    message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
+    message->header.fence = txn->fence;
+    read->incarnation = txn->incarnation;
+    read->txn_number = entry == NULL ? 0 : txn->watermark_entry.number;
+    read->request_number = entry == NULL ? 0 : entry->request_count;
+    read->statement_number = scan->statement;
+    read->snapshot = scan_is_locking(scan) || scan->is_newest ? 0 : txn->snapshot;
+    read->weight = entry == NULL ? 0 : txn_weight(txn);
+    read->is_dirty = txn_reads_dirty(txn);
+    read->table_id = scan_table_id(spec->table, part->partition);
+    read->index_id = scan_index_id(spec->table, spec->index);
+    read->lock_mode = (uint8_t)spec->lock_mode;
+    read->wait_policy = (uint8_t)spec->wait_policy;
+    read->lock_wait_ms = txn->options.lock_wait_ms;
+    read->flags =
+        (uint8_t)(spec->flags | part->replica_flag | (part->asks_keys ? READ_WITH_KEYS : 0));
+    read->lock_flags = scan->lock_flags;
+    read->position_kind = (uint8_t)spec->position_kind;
+    read->byte_limit =
+        SHORT_ROW_BYTES * cluster_batch_rows(txn->cluster, ANSWER_BYTES_MAX / SHORT_ROW_BYTES);
+    read->positions = arena_copy(arena, part->positions);
+    read->resume = arena_copy(arena, part->resume);
+    if (scan->keeps_program) {
+        read->flags &= (uint8_t) ~(READ_KEYS_ONLY | READ_ONE_OF_EACH);
+        return;
+    }
+    read->row_limit = spec->row_limit == 0 ? 0 : spec->row_limit - scan->rows_given;
+    read->program = arena_copy(arena, spec->program);
+    read->parameters = arena_copy(arena, spec->parameters);
+}
+
+static void part_forget_rpc(struct scan_part *part) {
+    struct txn *txn = part->scan->txn;
+    if (scan_is_counted(part->scan))
+        txn_forget_rpc(txn, &part->rpc);
+    else
+        rpc_forget(txn->cluster, &part->rpc);
+}
+
+/* SCAN-9 */
+static struct message *part_address(struct scan_part *part, const struct txn_shard *entry) {
+    struct cluster *cluster = part->scan->txn->cluster;
+    struct route_shard backup;
+    bool is_spread = entry == NULL && !scan_is_locking(part->scan) &&
+                     !txn_reads_dirty(part->scan->txn) &&
+                     spread_choose(cluster, part->shard, &backup);
+    part->replica_flag = is_spread ? READ_AT_BACKUP : 0;
+    if (is_spread) return rpc_to_backup(cluster, &part->rpc, MESSAGE_READ, &backup);
+    struct message *message = rpc_to_shard(cluster, &part->rpc, MESSAGE_READ, part->shard);
+    if (part->scan->is_newest) leader_checks_begin(cluster, &part->rpc, message);
+    return message;
+}
+
+static enum status part_request(struct scan_part *part) {
+    struct scan *scan = part->scan;
+    struct txn *txn = scan->txn;
+    struct txn_shard *entry;
+    if (scan_is_counted(scan)) {
+        enum status status = STATUS_OK;
+        if (txn->has_unlocked && scan_may_wait(scan))
+            status = txn_confirm_unlocks(txn, part->shard);
+        if (status == STATUS_OK) status = txn_shard_touch(txn, part->shard, &entry);
+        if (status != STATUS_OK) return scan_fail(scan, status);
+        entry->lock_round = part_lock_round(part);
+    } else {
+        entry = txn_shard_find(txn, part->shard);
+    }
+    struct message *message = part_address(part, entry);
+    part->asks_keys = scan->merge == MERGE_BY_KEY || scan->merge == MERGE_UNDECIDED;
+    bool is_ranged = scan->spec.position_kind == POSITION_RANGES;
+    part->statement_below = is_ranged ? scan->statement : txn_coming_batch(txn);
+    part_fill_read(part, entry, message);
+    if (scan_is_locking(scan)) part_fill_lock(part, &message->read);
+    txn->read_count++;
+    arena_reset(&part->part_arena);
+    part->resume = arena_copy(&part->part_arena, message->read.resume); /* SCAN-3 */
+    part->state = PART_ASKED;
+    return STATUS_OK;
+}
+
+/* SCAN-8 */
+static enum status scan_ask_idle(struct scan *scan) {
+    uint32_t end = scan->part_end;
+    if (!scan_is_locking(scan)) /* the next partitions' first answers are on their way meanwhile */
+        end = MAX(end, MIN(scan->part_count, scan->part_first + SCAN_PARTS_AT_ONCE));
+    for (uint32_t i = scan->part_first; i < end; i++) {
+        if (scan->parts[i]->state != PART_IDLE) continue;
+        enum status status = part_request(scan->parts[i]);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}
+
+/* Whether one request may read the newest versions (SCAN-1). */
+static bool scan_may_be_newest(const struct scan *scan) {
+    const struct txn *txn = scan->txn;
+    return scan->spec.extent == SCAN_WHOLE_STATEMENT && scan->part_count == 1 &&
+           txn->snapshot == 0 && txn->shard_count == 0 &&
+           (txn_is_autocommit(txn) || txn->options.isolation <= ISOLATION_READ_COMMITTED);
+}
+
+/* SCAN-4 */
+static enum lock_mode scan_lock_mode(const struct txn *txn, const struct scan_spec *spec) {
+    return spec->lock_mode == LOCK_NONE && txn_reads_lock(txn) ? LOCK_SHARED : spec->lock_mode;
+}
+
+static struct absent_key scan_absent_key(const struct scan_spec *spec) {
+    return (struct absent_key){spec->table,     spec->index,          spec->position_kind,
+                               spec->positions, spec->position_count, spec->wait_policy};
+}
+
+static enum scan_merge scan_merge_of(const struct scan *scan) {
+    const struct scan_spec *spec = &scan->spec;
+    if (scan->part_count == 1 || spec->is_collected) return MERGE_NOT;
+    if (index_has_key_list(&spec->table->definition->indexes[spec->index])) return MERGE_NOT;
+    bool is_locking = scan_is_locking(scan); /* a limit needs to know which rows are the first */
+    if (spec->order == SCAN_ANY_ORDER && !is_locking) return MERGE_NOT;
+    if (spec->position_kind == POSITION_POINTS && spec->index == 0) return MERGE_BY_ORDINAL;
+    if (spec->order != SCAN_USUAL_ORDER_IF_SMALL || is_locking) return MERGE_BY_KEY;
+    return scan->part_count <= SCAN_PARTS_AT_ONCE ? MERGE_UNDECIDED : MERGE_NOT;
+}
+
+static void scan_choose_order(struct scan *scan) {
+    scan->locking.round = ROUND_NONE;
+    scan->locking.lock_round = 0;
+    scan->lock_flags = 0;
+    scan->locks_absent_key = scan->locks_unique_key = false;
+    scan->merge = scan_merge_of(scan);
+    scan->part_first = scan->turn = 0;
+    scan_merge_begin_group(scan);
+}
+
+/* READ COMMITTED keeps no lock on a row that a filter rejects. */
+static void scan_choose_release(struct scan *scan) {
+    struct scan_spec *spec = &scan->spec;
+    spec->flags |= READ_RELEASE_FILTERED;
+    if (spec->is_for_update_statement) scan->lock_flags |= READ_SEMI_CONSISTENT;
+    if (spec->rejects_rows && !spec->is_collected) scan->lock_flags |= READ_WITH_LOCK_HASH;
+}
+
+/* SCAN-6, SCAN-7 */
+static void scan_choose_locks(struct scan *scan) {
+    struct txn *txn = scan->txn;
+    struct scan_spec *spec = &scan->spec;
+    const struct absent_key key = scan_absent_key(spec);
+    if (spec->position_kind != POSITION_POINTS || spec->position_count > 1) txn_begin_optimism(txn);
+    if (spec->needs_entry_only) scan->lock_flags |= READ_ENTRY_SUFFICES;
+    if (spec->locks_ranges && txn->options.isolation <= ISOLATION_READ_COMMITTED)
+        scan_choose_release(scan);
+    if (spec->locks_ranges && txn_locks_ranges(txn, spec->wait_policy)) {
+        if (spec->is_collected || !absent_is_lockable(txn, &key))
+            spec->flags |= READ_LOCK_RANGES;
+        else /* an autocommit statement may go on to write because the key is absent */
+            scan->locks_absent_key = !txn_is_autocommit(txn) || spec->lock_mode == LOCK_SHARED;
+    }
+    const uint8_t previews = READ_SEMI_CONSISTENT | READ_WITH_LOCK_HASH;
+    /* A shard that waits resumes after its last row. Without a range lock, new rows may have come
+     * between that one and the locked one, and they must not be locked after it. */
+    bool has_open_gaps =
+        (spec->flags & READ_RELEASE_FILTERED) != 0 && spec->position_kind == POSITION_RANGES;
+    bool has_rounds = scan->part_count > 1 || has_open_gaps || spec->locks_on_demand ||
+                      (scan->lock_flags & previews) == previews ||
+                      txn->lock_order == LOCK_ORDER_ROW_BY_ROW;
+    scan->locking.lock_round = txn->attempt_round;
+    if (txn_is_in_attempt(txn)) return; /* The whole attempt is one round. */
+    scan->locks_unique_key = spec->index != 0 && absent_is_one_key(&key) && !spec->is_collected &&
+                             spec->wait_policy == WAIT_TIMEOUT &&
+                             scan->part_end == scan->part_count;
+    if (has_rounds && scan->part_count > 0 && !absent_is_one_key(&key)) lock_scan_open(scan);
+}
+
+/* A snapshot that is older than the table's rows would see none of them. */
+static enum status scan_need_snapshot(const struct scan *scan) {
+    enum status status = txn_need_snapshot(scan->txn);
+    if (status != STATUS_OK) return status;
+    bool is_older = scan->txn->snapshot_schema < scan->spec.table->definition->born_version;
+    return is_older ? STATUS_OLD_SNAPSHOT : STATUS_OK;
+}
+
+/* Of a table that the session has for itself: no parts, nobody to ask. */
+static enum status scan_open_local(struct txn *txn, const struct scan_spec *spec,
+                                   struct arena *arena, struct scan **scan_out) {
+    struct scan *scan = scan_take(txn->cluster);
+    scan->txn = txn;
+    scan->spec = *spec;
+    scan->arena = arena;
+    scan->part_count = scan->rows_given = 0;
+    scan->lock_flags = 0;
+    list_push_last(&txn->cluster->open_scans, &scan->link);
+    enum status status = local_scan_open(scan);
+    if (status != STATUS_OK) scan_close(scan);
+    *scan_out = scan;
+    return status;
+}
+
+enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct arena *arena,
+                      struct scan **scan_out) {
+    struct cluster *cluster = txn->cluster;
+    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
+    if (table_is_local(spec->table)) return scan_open_local(txn, spec, arena, scan_out);
+    if (cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
+    if (spec->lock_mode != LOCK_NONE) {
+        enum status writable = txn_check_writable(spec->table);
+        if (writable != STATUS_OK) return writable;
+    }
+    struct split_spec split_spec = {spec->table,     spec->index,          spec->position_kind,
+                                    spec->positions, spec->position_count, spec->partitions};
+    struct scan_split one;
+    uint32_t split_count;
+    const struct scan_split *splits = scan_split(cluster, &split_spec, arena, &one, &split_count);
+    struct scan *scan = scan_take(cluster);
+    scan->local = NULL;
+    scan->txn = txn;
+    scan->spec = *spec;
+    scan->spec.lock_mode = scan_lock_mode(txn, spec);
+    scan->arena = arena;
+    scan->part_count = split_count;
+    scan->rows_given = scan->rows_in_use = 0;
+    scan->statement = spec->sees_statement ? txn_next_batch(txn) : txn->statement_first;
+    scan->keeps_program = spec->parameters.size > cluster->options.row_bytes_max;
+    scan->failed = STATUS_OK;
+    scan->rows = NULL;
+    scan->heap = NULL;
+    scan->row_capacity = 0;
+    scan->parts = split_count <= ARRAY_COUNT(scan->parts_inline)
+                      ? scan->parts_inline
+                      : arena_array(&scan->scan_arena, struct scan_part *, split_count);
+    for (uint32_t i = 0; i < split_count; i++) scan->parts[i] = part_take(scan, &splits[i]);
+    scan_choose_order(scan);
+    if (scan_is_locking(scan)) scan_choose_locks(scan);
+    scan->is_newest = !scan_is_locking(scan) && scan_may_be_newest(scan);
+    list_push_last(&cluster->open_scans, &scan->link);
+    enum status status = STATUS_OK;
+    if (!scan_is_locking(scan) && !scan->is_newest) status = scan_need_snapshot(scan);
+    bool asks_at_once = scan->locking.round == ROUND_NONE && !scan->locks_unique_key;
+    if (status == STATUS_OK && asks_at_once) status = scan_ask_idle(scan);
+    if (status != STATUS_OK) {
+        scan_close(scan);
+        return status;
+    }
+    *scan_out = scan;
+    return STATUS_OK;
+}
+
+/* Sends the locks that scan_reject has collected back to their shards. */
+static void scan_unlock_rejected(struct scan *scan) {
+    if ((scan->lock_flags & READ_WITH_LOCK_HASH) == 0) return;
+    for (uint32_t i = 0; i < scan->part_count; i++) {
+        struct scan_part *part = scan->parts[i];
+        if (part->rejected.size == 0) continue;
+        txn_unlock_rows(scan->txn, part->shard, scan_table_id(scan->spec.table, part->partition),
+                        buffer_slice(&part->rejected));
+        part->rejected.size = 0;
+    }
+}
+
+static void part_move_arenas(struct scan_part *part, struct chunk_source *to) {
+    meter_move_arena(&part->part_arena, to);
+    meter_move_arena(&part->given_arena, to);
+    part->is_charged = to != part->scan->txn->cluster->options.source;
+}
+
+/* Charges a part's answers to the meter of its statement, until the scan is closed. Parts are
+ * pooled, so only those with long answers are worth the move. */
+static void part_charge(struct scan_part *part) {
+    struct meter *meter = meter_of(part->scan->arena->source);
+    if (meter != NULL && meter->parent == part->scan->txn->cluster->options.source)
+        part_move_arenas(part, &meter->source);
+}
+
+void scan_close(struct scan *scan) {
+    struct cluster *cluster = scan->txn->cluster;
+    scan_unlock_rejected(scan);
+    for (uint32_t i = 0; i < scan->part_count; i++) {
+        struct scan_part *part = scan->parts[i];
+        part_forget_rpc(part);
+        arena_reset(&part->part_arena);
+        if (part->given_arena.used_bytes > 0) arena_close(&part->given_arena);
+        if (part->is_charged) part_move_arenas(part, cluster->options.source);
+        list_push_first(&cluster->free_parts, &part->link);
+    }
+    arena_reset(&scan->scan_arena);
+    if (scan->row_arena.used_bytes > 0) arena_close(&scan->row_arena);
+    list_remove(&scan->link);
+    list_push_first(&cluster->free_scans, &scan->link);
+}
+
+/* ---- answers ---- */
+
+/* SCAN-1 */
+static enum status scan_repeat_at_snapshot(struct scan *scan) {
+    scan->is_newest = false;
+    struct scan_part *part = scan->parts[0];
+    part->resume = SLICE_EMPTY;
+    part->state = PART_IDLE;
+    CHECK(scan->part_count == 1 && scan->rows_given == 0);
+    enum status status = txn_need_snapshot(scan->txn);
+    return status == STATUS_OK ? STATUS_OK : scan_fail(scan, status);
+}
+
+static enum status part_refused(struct scan_part *part, enum status status) {
+    struct scan *scan = part->scan;
+    if (part->replica_flag == READ_AT_BACKUP) { /* SCAN-9 */
+        spread_on_refusal(scan->txn->cluster, part->shard);
+        part->state = PART_IDLE;
+        return STATUS_OK;
+    }
+    struct txn_refusal refusal = {&part->rpc, status, scan_is_counted(scan)};
+    struct txn_shard *entry = txn_shard_find(scan->txn, part->shard);
+    if (refusal.is_counted && entry != NULL && refusal_is_taken(status)) entry->is_answered = true;
+    status = scan_plan_status(scan->txn->cluster, scan->spec.table, status);
+    refusal.status = status;
+    status = txn_on_refusal(scan->txn, &refusal, &part->since_us);
+    if (status != STATUS_OK) return scan_fail(scan, status);
+    part->state = PART_IDLE;
+    return STATUS_OK;
+}
+
+/* SCAN-5 */
+static void part_decide_merge(const struct scan_part *part, uint8_t more) {
+    struct scan *scan = part->scan;
+    bool is_enough = scan->spec.row_limit != 0 && part->row_count >= scan->spec.row_limit;
+    bool is_long = more == ROWS_MORE_FULL && !is_enough;
+    if (scan->merge == MERGE_UNDECIDED && is_long) scan->merge = MERGE_NOT;
+}
+
+/* SCAN-11 */
+static enum status part_prefetch(struct scan_part *part) {
+    const struct scan *scan = part->scan;
+    if (!part->has_more || !scan->spec.reads_ahead || scan_is_locking(scan)) return STATUS_OK;
+    if (scan->spec.row_limit != 0 || part->row_count == 0 || part->is_unfinished) return STATUS_OK;
+    const struct arena answered = part->part_arena;
+    part->part_arena = part->given_arena;
+    part->given_arena = answered;
+    enum status status = part_request(part);
+    part->state = PART_FULL;
+    part->is_asked_ahead = status == STATUS_OK;
+    return status;
+}
+
+/* A request that was not to wait has met a lock. If only the statement's optimism kept it from
+ * waiting, and that has ended meanwhile, the request is sent again. */
+static enum status part_meet_lock(struct scan_part *part) {
+    struct scan *scan = part->scan;
+    enum status status =
+        scan->spec.wait_policy == WAIT_TIMEOUT ? txn_admit_wait(scan->txn) : STATUS_LOCK_NOWAIT;
+    if (status != STATUS_OK) return scan_fail(scan, status);
+    part->state = PART_IDLE;
+    return STATUS_OK;
+}
+
+/* The part's ask is not under way any more: its rows, or what is to be done instead. */
+static enum status part_absorb(struct scan_part *part) {
+    struct scan *scan = part->scan;
+    CHECK(part->state == PART_ASKED && part->rpc.state != RPC_SENT);
+    bool is_rows = part->rpc.state == RPC_ANSWERED && part->rpc.answer.header.kind == MESSAGE_ROWS;
+    enum status status =
+        part->rpc.state == RPC_ANSWERED ? rpc_status(&part->rpc) : STATUS_UNAVAILABLE;
+    if (scan->is_newest && status == STATUS_TOO_LARGE) return scan_repeat_at_snapshot(scan);
+    if (status != STATUS_OK) return part_refused(part, status);
+    if (!is_rows) return scan_fail(scan, STATUS_CORRUPT);
+    const struct rows *rows = &part->rpc.answer.rows;
+    if (scan->is_newest && rows->more) return scan_repeat_at_snapshot(scan);
+    if (scan_is_counted(scan)) {
+        struct txn_shard *entry = txn_shard_find(scan->txn, part->shard);
+        if (entry != NULL) entry->is_answered = true;
+    }
+    bool is_blocked = rows->more == ROWS_MORE_LOCKED && scan->locking.round == ROUND_NONE;
+    if (is_blocked && !scan->locks_unique_key) return part_meet_lock(part);
+    if (is_blocked) scan->locking.blocked = part; /* SCAN-12 */
+    if (rows->rows.size > ARENA_CHUNK_BYTES) part_charge(part);
+    part->rows = reader_of(rows->rows);
+    part->row_count = rows->row_count;
+    scan->txn->read_bytes += rows->rows.size;
+    part->has_more =
+        rows->more != ROWS_MORE_NONE && scan->locking.round == ROUND_NONE && !is_blocked;
+    part->has_keys = part->asks_keys;
+    part->is_unfinished = rows->has_stubs || scan->keeps_program;
+    part->resume = rows->resume;
+    part->has_head = false;
+    part->state = PART_FULL;
+    part->since_us = 0;
+    part_decide_merge(part, rows->more);
+    return part_prefetch(part);
+}
+
+/* ---- taking ---- */
+
+/* The parts are done, and there was no row with a key of a unique index. Returns END if there is
+ * none still, and OK if there may be one now: the shards are asked again. */
+static enum status scan_lock_absent_key(struct scan *scan) {
+    if (scan->rows_given > 0 || !scan->locks_absent_key) return STATUS_END;
+    scan->locks_absent_key = false;
+    bool is_there;
+    const struct absent_key key = scan_absent_key(&scan->spec);
+    enum status status = absent_lock(scan->txn, &key, scan->arena, &is_there);
+    if (status != STATUS_OK) return scan_fail(scan, status);
+    if (!is_there) return STATUS_END;
+    for (uint32_t i = 0; i < scan->part_count; i++) {
+        scan->parts[i]->resume = SLICE_EMPTY;
+        scan->parts[i]->state = PART_IDLE;
+    }
+    scan->part_first = scan->turn = 0;
+    scan_merge_begin_group(scan);
+    return STATUS_OK;
+}
+
+/* Absorbs the answers that have come. *is_pending_out: a part has yet to answer. */
+static enum status scan_absorb(struct scan *scan, bool *is_pending_out) {
+    *is_pending_out = false;
+    for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
+        struct scan_part *part = scan->parts[i];
+        if (part->state == PART_ASKED && part->rpc.state != RPC_SENT) {
+            enum status status = part_absorb(part);
+            if (status != STATUS_OK) return status;
+        }
+        if (part->state == PART_FULL && part->row_count == 0) scan_part_drained(part);
+        *is_pending_out |= part->state == PART_ASKED || part->state == PART_IDLE;
+    }
+    return STATUS_OK;
+}
+
+/* Waits for an answer, unless one has come or a part is to be asked again. */
+static enum status scan_await(struct scan *scan) {
+    for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
+        const struct scan_part *part = scan->parts[i];
+        bool is_answered = part->state == PART_ASKED && part->rpc.state != RPC_SENT;
+        if (is_answered || part->state == PART_IDLE) return STATUS_OK;
+    }
+    if (waiter_wait(scan->txn->waiter, WAIT_CLUSTER) == WAIT_WOKEN) return STATUS_OK;
+    for (uint32_t i = 0; i < scan->part_count; i++) part_forget_rpc(scan->parts[i]);
+    return scan_fail(scan, STATUS_CANCELLED);
+}
+
+enum status scan_await_parts(struct scan *scan) {
+    for (;;) {
+        bool is_pending;
+        enum status status = scan_ask_idle(scan);
+        if (status == STATUS_OK) status = scan_absorb(scan, &is_pending);
+        if (status != STATUS_OK || !is_pending) return status;
+        status = scan_await(scan);
+        if (status != STATUS_OK) return status;
+    }
+}
+
+/* Whether the row is the last committed version of the one that blocks the scan. */
+static bool scan_row_is_preview(const struct scan *scan, const struct scan_row *row) {
+    const struct scan_part *blocked = scan->locking.blocked;
+    return scan->locking.round != ROUND_NONE && scan->locking.has_preview &&
+           blocked == scan->parts[row->part] && reader_left(&blocked->rows) == 0 &&
+           !blocked->has_head && row->lock_hash == blocked->head.lock_hash;
+}
+
+void scan_reject(struct scan *scan, const struct scan_row *row) {
+    if ((scan->lock_flags & READ_WITH_LOCK_HASH) == 0) return;
+    if (scan_row_is_preview(scan, row))
+        scan->locking.blocked = NULL;
+    else
+        pack_u64(&scan->parts[row->part]->rejected, row->lock_hash);
+}
+
+void scan_set_demand(struct scan *scan, uint32_t row_count) {
+    scan->locking.demand = MAX(row_count, 1u);
+}
+
+/* END: there is no row after all. */
+static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_out) {
+    const struct scan_spec *spec = &scan->spec;
+    scan->unfinished = NULL;
+    uint32_t count = scan_merge_rows(scan);
+    if (scan->unfinished != NULL) {
+        enum status status = overflow_finish(scan->unfinished, &scan->rows[0]);
+        if (status == STATUS_END) scan_reject(scan, &scan->rows[0]);
+        if (status != STATUS_OK) return status == STATUS_END ? status : scan_fail(scan, status);
+    }
+    if (spec->row_limit != 0) count = MIN(count, spec->row_limit - scan->rows_given);
+    if (count == 0) return STATUS_END;
+    scan->rows_given += count;
+    scan->rows_in_use = count;
+    *batch_out =
+        (struct scan_batch){scan->rows, count, scan_row_is_preview(scan, &scan->rows[count - 1])};
+    return STATUS_OK;
+}
+
+/* ---- one unique key (SCAN-12) ---- */
+
+/* Asks all parts without waiting, or only `waited` with a wait. NOT_FOUND means no row came. */
+static enum status unique_key_ask(struct scan *scan, const struct scan_part *waited) {
+    scan->spec.wait_policy = waited == NULL ? WAIT_NOWAIT : WAIT_TIMEOUT;
+    scan->locking.lock_round = scan->txn->attempt_round;
+    scan->locking.blocked = NULL;
+    for (uint32_t i = 0; i < scan->part_count; i++) {
+        scan->parts[i]->resume = SLICE_EMPTY;
+        scan->parts[i]->state = waited == NULL || waited == scan->parts[i] ? PART_IDLE : PART_DONE;
+    }
+    enum status status = scan_await_parts(scan);
+    scan->spec.wait_policy = WAIT_TIMEOUT;
+    for (uint32_t i = 0; i < scan->part_count && status == STATUS_OK; i++)
+        if (scan->parts[i]->state == PART_FULL) return STATUS_OK;
+    return status == STATUS_OK ? STATUS_NOT_FOUND : status;
+}
+
+/* Waits for the key's entry at most. Returns NOT_FOUND with `blocked` set if a row is locked. */
+static enum status unique_key_try(struct scan *scan) {
+    enum status status = unique_key_ask(scan, NULL);
+    if (status != STATUS_NOT_FOUND || scan->locking.blocked != NULL || !scan->locks_absent_key)
+        return status;
+    bool is_there;
+    const struct absent_key key = scan_absent_key(&scan->spec);
+    status = absent_lock(scan->txn, &key, scan->arena, &is_there);
+    if (status != STATUS_OK) return scan_fail(scan, status);
+    return is_there ? unique_key_ask(scan, NULL) : STATUS_NOT_FOUND;
+}
+
+static enum status scan_lock_unique_key(struct scan *scan) {
+    struct txn *txn = scan->txn;
+    uint64_t until_us = txn->cluster->now_us + (uint64_t)txn->options.lock_wait_ms * 1000;
+    txn_begin_attempt(txn);
+    enum status status = unique_key_try(scan);
+    const struct scan_part *waited = NULL;
+    while (status == STATUS_NOT_FOUND && scan->locking.blocked != NULL) {
+        status = txn_admit_wait(txn);
+        if (status != STATUS_OK) break;
+        bool is_same_part = waited == scan->locking.blocked;
+        waited = scan->locking.blocked;
+        txn_restart_attempt(txn);
+        status = unique_key_ask(scan, waited);
+        /* The row is gone, or the filter has rejected it. The lock of a row that is gone must not
+         * stay. Scans whose filters reject a row would pass its lock around for ever, though. */
+        if (status == STATUS_NOT_FOUND && !is_same_part) txn_restart_attempt(txn);
+        if (status == STATUS_NOT_FOUND) status = unique_key_try(scan);
+        bool is_late = txn->options.lock_wait_ms != 0 && txn->cluster->now_us > until_us;
+        if (status == STATUS_NOT_FOUND && scan->locking.blocked != NULL && is_late)
+            status = scan_fail(scan, STATUS_LOCK_TIMEOUT);
+    }
+    txn_end_attempt(txn);
+    scan->locking.lock_round = 0;
+    scan->locks_unique_key = scan->locks_absent_key = false;
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+/* scan_await_batch for the most common scan: it reads one shard and locks nothing. */
+static enum status scan_await_only_part(struct scan *scan) {
+    struct scan_part *part = scan->parts[0];
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK) {
+        switch (part->state) {
+        case PART_IDLE: status = part_request(part); break;
+        case PART_ASKED:
+            status = part->rpc.state == RPC_SENT ? scan_await(scan) : part_absorb(part);
+            break;
+        case PART_FULL:
+            if (part->row_count > 0) return STATUS_OK;
+            scan_part_drained(part);
+            break;
+        case PART_DONE: return STATUS_END;
+        }
+    }
+    return status;
+}
+
+/* Waits until a batch can be given. Returns END when the scan has no more rows. */
+static enum status scan_await_batch(struct scan *scan) {
+    if (scan->part_count == 1 && !scan_is_locking(scan)) return scan_await_only_part(scan);
+    for (;;) {
+        bool is_pending;
+        enum status status = scan_ask_idle(scan);
+        if (status == STATUS_OK) status = scan_absorb(scan, &is_pending);
+        if (status != STATUS_OK || scan_merge_is_ready(scan)) return status;
+        if (is_pending)
+            status = scan_await(scan);
+        else if (scan->locking.round != ROUND_NONE)
+            status = lock_scan_next(scan);
+        else if (!scan_merge_advance(scan))
+            status = scan_lock_absent_key(scan);
+        if (status != STATUS_OK) return status;
+    }
+}
+
+enum status scan_next(struct scan *scan, struct scan_batch *batch_out) {
+    const struct scan_spec *spec = &scan->spec;
+    if (scan->local != NULL) return local_scan_next(scan, batch_out);
+    if (scan_is_locking(scan)) txn_count_lock_steps(scan->txn, scan->rows_in_use);
+    if (scan->locks_unique_key) {
+        enum status status = scan_lock_unique_key(scan);
+        if (status != STATUS_OK) return status;
+    }
+    while (scan->failed == STATUS_OK) {
+        scan_unlock_rejected(scan);
+        if (spec->row_limit != 0 && scan->rows_given >= spec->row_limit) return STATUS_END;
+        enum status status = scan_await_batch(scan);
+        if (status != STATUS_OK) return status;
+        status = scan_give_batch(scan, batch_out);
+        if (status != STATUS_END) return status;
+    }
+    return scan->failed;
+}

@@ -1,0 +1,346 @@
+/* temp_table.c: how are rows of a session's own tables written, and undone? The rules are
+ * TEMP-TABLE-1 to 3.
+ *
+ * All tables of a session share a budget, and their source may have a limit, too. A batch that
+ * needs more fails with FULL (ER_RECORD_FILE_FULL) and is undone. A batch that only deletes is
+ * exempt, because it makes room. */
+#include "cluster/temp_table/temp_table.h"
+
+#include "base/meter.h"
+#include "cluster/cluster_private.h"
+
+#define LOCAL_ID_FIRST  ((uint64_t)1 << 40) /* no table of the dictionary has such an id */
+#define ROWS_A_TURN     1024
+#define LOCAL_BYTES_MAX (256 * MIB)
+
+/* ---- tables ---- */
+
+struct locals *locals_open(struct cluster *cluster, struct chunk_source *source) {
+    struct locals *locals = source->take(source, sizeof *locals);
+    *locals = (struct locals){.cluster = cluster, .source = source};
+    slice_map_open(&locals->tables, source, random_u64(&cluster->random));
+    list_open(&locals->changed);
+    return locals;
+}
+
+static void table_close(struct local_table *table) {
+    struct locals *locals = table->locals;
+    locals->bytes -= table->counted_bytes;
+    if (list_holds(&table->link)) list_remove(&table->link);
+    local_heap_close(&table->heap);
+    struct arena arena = table->table_arena; /* it lives in it */
+    arena_close(&arena);
+}
+
+void locals_close(struct locals *locals) {
+    struct chunk_source *source = locals->source;
+    uint32_t cursor = 0;
+    for (struct local_table *table;
+         (table = slice_map_next(&locals->tables, &cursor, NULL)) != NULL;)
+        table_close(table);
+    slice_map_close(&locals->tables);
+    source->give(source, locals, sizeof *locals);
+}
+
+static struct slice name_of(struct arena *arena, struct slice database, struct slice name) {
+    struct buffer whole = buffer_of(arena);
+    buffer_reserve(&whole, database.size + name.size + 1);
+    buffer_append(&whole, database);
+    buffer_append_byte(&whole, 0);
+    buffer_append(&whole, name);
+    return buffer_slice(&whole);
+}
+
+/* A copy whose indexes are numbered and public. */
+static struct table_definition *definition_copy(struct cluster *cluster, struct arena *arena,
+                                                const struct table_definition *from) {
+    struct buffer bytes = buffer_of(arena);
+    struct table_definition *definition;
+    table_encode(from, &bytes);
+    enum status status = table_decode(buffer_slice(&bytes), arena, &definition);
+    CHECK(status == STATUS_OK); /* who made it has checked it */
+    struct index_definition *indexes =
+        arena_array(arena, struct index_definition, definition->index_count);
+    for (uint32_t i = 0; i < definition->index_count; i++) {
+        indexes[i] = definition->indexes[i];
+        indexes[i].id = i;
+        indexes[i].state = INDEX_PUBLIC;
+    }
+    definition->indexes = indexes;
+    definition->id = LOCAL_ID_FIRST + ++cluster->local_count;
+    definition->options |= TABLE_TEMPORARY;
+    return definition;
+}
+
+static void table_open_indexes(struct local_table *table) {
+    const struct table_definition *definition = table->table.definition;
+    struct arena *arena = &table->table_arena;
+    uint32_t count = definition->index_count;
+    const struct key_layout **keys = arena_array(arena, const struct key_layout *, count);
+    table->entry_keys = arena_array(arena, const struct key_layout *, count);
+    table->indexes = arena_array(arena, struct local_index, count);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct row_layout *layout = table->table.layout;
+        keys[i] = key_layout_of_index(definition, i, layout, KEY_INDEX_PARTS, arena);
+        table->entry_keys[i] =
+            i == 0 ? keys[i] : key_layout_of_index(definition, i, layout, KEY_WITH_PRIMARY, arena);
+        local_index_open(&table->indexes[i], &table->heap, &table->random);
+    }
+    table->table.index_keys = keys;
+}
+
+/* Counts the table's memory, which never shrinks. Returns FULL if the table has grown beyond a
+ * budget. A refused batch leaves free pieces behind, so growth is also measured in live bytes:
+ * otherwise each refused batch would succeed when it is repeated. */
+static enum status count_bytes(struct local_table *table) {
+    struct locals *locals = table->locals;
+    uint64_t bytes = table->heap.arena.used_bytes + table->table_arena.used_bytes;
+    uint64_t more = bytes - table->counted_bytes;
+    table->counted_bytes = table->statistics.bytes = bytes;
+    locals->bytes += more;
+    if (more == 0 && table->heap.live_bytes <= table->allowed_bytes) return STATUS_OK;
+    if (locals->bytes > LOCAL_BYTES_MAX || !meter_has_room(locals->source, 0)) return STATUS_FULL;
+    table->allowed_bytes = MAX(table->allowed_bytes, table->heap.live_bytes);
+    return STATUS_OK;
+}
+
+const struct table *local_table_create(struct locals *locals,
+                                       const struct table_definition *definition) {
+    struct cluster *cluster = locals->cluster;
+    struct arena arena;
+    arena_open(&arena, locals->source, 0);
+    struct local_table *table = arena_new(&arena, struct local_table);
+    table->locals = locals;
+    table->table_arena = arena;
+    struct arena *own = &table->table_arena;
+    struct table_definition *copy = definition_copy(cluster, own, definition);
+    struct row_layout *layout = row_layout_of_table(copy, own);
+    table->name = name_of(own, copy->database, copy->name);
+    table->table = (struct table){.definition = copy,
+                                  .layout = layout,
+                                  .partition_key = key_layout_of_partition(copy, layout, own)};
+    table->key = buffer_of(own);
+    table->next_value = MAX(copy->auto_increment, (uint64_t)1);
+    table->next_row_id = 1;
+    random_open(&table->random, copy->id);
+    local_heap_open(&table->heap, locals->source);
+    table_open_indexes(table);
+    if (count_bytes(table) != STATUS_OK) {
+        table_close(table);
+        return NULL;
+    }
+    void *before = slice_map_put(&locals->tables, table->name, table);
+    CHECK(before == NULL);
+    return &table->table;
+}
+
+void local_table_drop(struct locals *locals, const struct table *table) {
+    struct local_table *own = local_table_of(table);
+    void *removed = slice_map_remove(&locals->tables, own->name);
+    CHECK(removed == own);
+    table_close(own);
+}
+
+void local_table_rename(struct locals *locals, const struct table *table, struct slice database,
+                        struct slice name) {
+    struct local_table *own = local_table_of(table);
+    struct table_definition *definition =
+        (struct table_definition *)(uintptr_t)table->definition; /* its own copy */
+    slice_map_remove(&locals->tables, own->name);
+    definition->database = arena_copy(&own->table_arena, database);
+    definition->name = arena_copy(&own->table_arena, name);
+    own->name = name_of(&own->table_arena, database, name);
+    void *before = slice_map_put(&locals->tables, own->name, own);
+    CHECK(before == NULL);
+}
+
+const struct table *local_table_find(const struct locals *locals, struct slice database,
+                                     struct slice name) {
+    uint8_t memory[2 * IDENTIFIER_BYTES_MAX + 1];
+    if (locals->tables.count == 0 || database.size + name.size >= sizeof memory) return NULL;
+    struct writer writer = writer_of(memory, sizeof memory);
+    writer_bytes(&writer, database);
+    writer_u8(&writer, 0);
+    writer_bytes(&writer, name);
+    const struct local_table *table = slice_map_find(&locals->tables, writer_written(&writer));
+    return table == NULL ? NULL : &table->table;
+}
+
+/* ---- rows ---- */
+
+static struct slice key_of(struct local_table *table, const struct key_layout *layout,
+                           const struct local_row *row) {
+    table->key.size = 0;
+    key_of_row(layout, local_row_bytes(row), &table->key);
+    return buffer_slice(&table->key);
+}
+
+static void row_put(struct local_table *table, struct local_row *row) {
+    for (uint32_t i = 0; i < table->table.definition->index_count; i++)
+        local_index_put(&table->indexes[i], key_of(table, table->entry_keys[i], row), row);
+    table->statistics.rows++;
+}
+
+/* Out of all indexes; its memory stays. */
+static void row_take(struct local_table *table, struct local_row *row) {
+    for (uint32_t i = 0; i < table->table.definition->index_count; i++) {
+        struct local_row *taken =
+            local_index_take(&table->indexes[i], key_of(table, table->entry_keys[i], row));
+        CHECK(taken == row);
+    }
+    table->statistics.rows--;
+}
+
+static void row_free(struct local_table *table, struct local_row *row) {
+    if (row != NULL) local_heap_give(&table->heap, row, sizeof *row + row->size);
+}
+
+static struct local_row *row_new(struct local_table *table, struct slice bytes) {
+    struct local_row *row = local_heap_take(&table->heap, sizeof *row + bytes.size);
+    row->size = (uint32_t)bytes.size;
+    memcpy(row->bytes, bytes.data, bytes.size);
+    return row;
+}
+
+static struct local_row *row_find(struct local_table *table, struct slice bytes) {
+    table->key.size = 0;
+    key_of_row(table->entry_keys[0], bytes, &table->key);
+    struct slice key = buffer_slice(&table->key);
+    struct local_entry *entry = local_index_seek(&table->indexes[0], key, LOCAL_BEFORE)->next[0];
+    return entry != NULL && slice_equal(local_entry_key(entry), key) ? entry->row : NULL;
+}
+
+/* The first unique index that has the row's key already; -1: none. */
+static int32_t find_duplicate(struct local_table *table, const struct local_row *row) {
+    const struct table_definition *definition = table->table.definition;
+    for (uint32_t i = 0; i < definition->index_count; i++) {
+        const struct key_layout *layout = table->table.index_keys[i];
+        if (definition->indexes[i].kind == INDEX_ORDERED) continue;
+        if (key_row_has_null(layout, local_row_bytes(row))) continue;
+        struct slice key = key_of(table, layout, row);
+        struct local_entry *next = local_index_seek(&table->indexes[i], key, LOCAL_BEFORE)->next[0];
+        if (next != NULL && slice_equal(slice_part(local_entry_key(next), 0, key.size), key))
+            return (int32_t)i;
+    }
+    return -1;
+}
+
+/* ---- writing ---- */
+
+static void note(struct local_table *table, struct local_row *taken, struct local_row *put,
+                 uint32_t statement) {
+    struct local_undo *undo = local_heap_take(&table->heap, sizeof *undo);
+    *undo = (struct local_undo){table->undo, taken, put, statement};
+    table->undo = undo;
+    if (!list_holds(&table->link)) list_push_last(&table->locals->changed, &table->link);
+}
+
+/* *index_out: which one a DUPLICATE is in. */
+static enum status write_one(struct local_table *table, const struct row_write *write,
+                             uint32_t statement, uint32_t *index_out) {
+    struct local_row *old = NULL, *made = NULL;
+    if (write->kind != ROW_INSERT) {
+        old = row_find(table, write->old_row);
+        if (old == NULL) return STATUS_OK; /* the statement has deleted it already */
+        row_take(table, old);
+    }
+    if (write->kind != ROW_DELETE) {
+        made = row_new(table, write->row);
+        int32_t duplicate = find_duplicate(table, made);
+        if (duplicate >= 0) {
+            row_free(table, made);
+            if (old != NULL) row_put(table, old);
+            *index_out = (uint32_t)duplicate;
+            return STATUS_DUPLICATE;
+        }
+        row_put(table, made);
+    }
+    note(table, old, made, statement);
+    return STATUS_OK;
+}
+
+enum status local_write(struct txn *txn, const struct write_spec *spec) {
+    struct local_table *table = local_table_of(spec->table);
+    struct locals *locals = table->locals;
+    uint32_t statement = txn_next_batch(txn), at = 0, index = 0;
+    enum status status = STATUS_OK;
+    bool only_deletes = true;
+    txn->locals = locals;
+    for (; at < spec->count; at++) {
+        only_deletes &= spec->writes[at].kind == ROW_DELETE;
+        status = write_one(table, &spec->writes[at], statement, &index);
+        if (status != STATUS_OK) break;
+    }
+    enum status room = count_bytes(table);
+    if (status == STATUS_OK && !only_deletes) status = room;
+    if (status == STATUS_OK) return STATUS_OK;
+    struct txn_error error = {.status = status, .table = spec->table, .index = index, .op = at};
+    if (status == STATUS_DUPLICATE) error.row = spec->writes[at].row;
+    txn_set_error(txn, &error);
+    txn_undo_from(txn, statement);
+    return status;
+}
+
+/* Now and then others run, though nobody can stop this. */
+static void maybe_yield(struct waiter *waiter, uint32_t *count) {
+    if (++*count % ROWS_A_TURN == 0) waiter_yield(waiter);
+}
+
+void local_undo_from(struct locals *locals, uint32_t statement, struct waiter *waiter) {
+    uint32_t count = 0;
+    LIST_EACH(link, &locals->changed) {
+        struct local_table *table = CONTAINER_OF(link, struct local_table, link);
+        while (table->undo != NULL && table->undo->statement >= statement) {
+            struct local_undo *undo = table->undo;
+            if (undo->put != NULL) row_take(table, undo->put);
+            if (undo->taken != NULL) row_put(table, undo->taken);
+            row_free(table, undo->put);
+            table->undo = undo->older;
+            local_heap_give(&table->heap, undo, sizeof *undo);
+            maybe_yield(waiter, &count);
+        }
+        if (table->undo == NULL) list_remove(link);
+    }
+}
+
+void local_keep(struct locals *locals, struct waiter *waiter) {
+    uint32_t count = 0;
+    LIST_EACH(link, &locals->changed) {
+        struct local_table *table = CONTAINER_OF(link, struct local_table, link);
+        while (table->undo != NULL) {
+            struct local_undo *undo = table->undo;
+            row_free(table, undo->taken);
+            table->undo = undo->older;
+            local_heap_give(&table->heap, undo, sizeof *undo);
+            maybe_yield(waiter, &count);
+        }
+        list_remove(link);
+    }
+}
+
+/* ---- counters ---- */
+
+enum status local_sequence_next(const struct sequence_draw *draw, uint64_t *first_out) {
+    struct local_table *table = local_table_of(draw->table);
+    uint64_t *next = draw->kind == SEQUENCE_ROW_ID ? &table->next_row_id : &table->next_value;
+    if (UINT64_MAX - *next < draw->count) return STATUS_OUT_OF_RANGE;
+    *first_out = *next;
+    *next += draw->count;
+    return STATUS_OK;
+}
+
+void local_sequence_raise(const struct table *table, uint64_t used) {
+    struct local_table *own = local_table_of(table);
+    if (used >= own->next_value) own->next_value = used == UINT64_MAX ? used : used + 1;
+}
+
+/* Different keys are not counted: what is not unique is taken for one in ten. */
+const struct table_statistics *local_statistics(const struct table *table) {
+    struct local_table *own = local_table_of(table);
+    struct table_statistics *statistics = &own->statistics;
+    for (uint32_t i = 0; i < table->definition->index_count; i++) {
+        bool is_unique = table->definition->indexes[i].kind != INDEX_ORDERED;
+        statistics->distinct[i] = is_unique ? statistics->rows : statistics->rows / 10 + 1;
+    }
+    return statistics;
+}

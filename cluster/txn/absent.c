@@ -1,0 +1,43 @@
+/* absent.c: see absent.h. */
+#include "cluster/txn/absent.h"
+
+#include "cluster/dictionary/schema.h"
+
+bool absent_is_lockable(const struct txn *txn, const struct absent_key *key) {
+    return key->table->partitions == NULL && key->index != 0 &&
+           key->position_kind == POSITION_POINTS && key->position_count == 1 &&
+           key_marks_are_found(key->table->index_keys[key->index]) &&
+           txn_locks_ranges(txn, key->wait_policy);
+}
+
+/* The entry's key, as the only point of a list. */
+static struct slice entry_point(const struct absent_key *key, struct arena *arena) {
+    struct buffer entry = buffer_of(arena), points = buffer_of(arena);
+    struct reader reader = reader_of(key->positions);
+    struct slice point = SLICE_EMPTY;
+    CHECK(unpack_point(&reader, &point));
+    key_drop_marks(key->table->index_keys[key->index], point, &entry);
+    pack_point(&points, buffer_slice(&entry));
+    return buffer_slice(&points);
+}
+
+enum status absent_lock(struct txn *txn, const struct absent_key *key, struct arena *arena,
+                        bool *is_there_out) {
+    struct entry_table entry;
+    entry_table_open(&entry, key->table, key->index);
+    const struct scan_spec spec = {.table = &entry.schema_table.table,
+                                   .position_kind = POSITION_POINTS,
+                                   .positions = entry_point(key, arena),
+                                   .position_count = 1,
+                                   .lock_mode = LOCK_SHARED,
+                                   .wait_policy = key->wait_policy,
+                                   .flags = READ_KEYS_ONLY};
+    struct scan *scan;
+    struct scan_batch batch;
+    enum status status = scan_open(txn, &spec, arena, &scan);
+    if (status != STATUS_OK) return status;
+    status = scan_next(scan, &batch);
+    scan_close(scan);
+    *is_there_out = status == STATUS_OK;
+    return status == STATUS_END ? STATUS_OK : status;
+}

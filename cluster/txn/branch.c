@@ -1,0 +1,286 @@
+/* branch.c: how does a transaction become somebody else's to decide (X13), and who tells shards?
+ *
+ *   txn_enter_branch: BRANCH --> (its work) --> txn_prepare: PREPARE to all (committer.c) --> freed
+ *   cluster_branches: BRANCHES to all shards --> cluster_branch_decide: DECIDE to the first one,
+ *                                                then COMPLETE to the others
+ *
+ * The name chooses the shard that decides: so two who take the same name meet, and who looks for
+ * one asks there first. Whoever decides needs no daemon that has ever heard of the transaction.
+ */
+#include "base/hash.h"
+#include "cluster/cluster_private.h"
+#include "cluster/rpc/refusal.h"
+#include "cluster/txn/committer.h"
+
+#define RETRY_US        20000
+#define TABLES_WAIT_MS  1000
+#define AT_ONCE_WAIT_MS 1000
+
+/* Its place in the configuration. */
+static uint32_t place_of_name(const struct cluster *cluster, struct slice name) {
+    return (uint32_t)(hash_bytes(name) % cluster->route.configuration->shard_count);
+}
+
+static enum status enter_once(struct txn *txn, struct rpc *rpc, struct slice name) {
+    struct cluster *cluster = txn->cluster;
+    struct txn_shard *entry;
+    if (cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
+    txn->branch_shard = cluster->route.shards[place_of_name(cluster, name)].shard;
+    enum status status = txn_shard_touch(txn, txn->branch_shard, &entry);
+    if (status != STATUS_OK) return status;
+    struct message *message = rpc_to_shard(cluster, rpc, MESSAGE_BRANCH, txn->branch_shard);
+    message->branch = (struct branch){.incarnation = txn->incarnation,
+                                      .txn_number = txn->watermark_entry.number,
+                                      .request_number = entry->request_count,
+                                      .statement_number = txn->statement_first,
+                                      .name = arena_copy(cluster->out->arena, name)};
+    status = rpc_wait(cluster, rpc);
+    if (status == STATUS_OK) status = rpc_status(rpc);
+    entry = txn_shard_find(txn, txn->branch_shard);
+    if (entry != NULL && (status == STATUS_OK || refusal_is_taken(status)))
+        entry->is_answered = true;
+    return status;
+}
+
+enum status txn_enter_branch(struct txn *txn, struct slice name) {
+    CHECK(txn->shard_count == 0 && name.size > 0 && name.size <= BRANCH_NAME_BYTES_MAX);
+    uint64_t since_us = 0;
+    txn_begin_statement(txn);
+    for (;;) {
+        struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = txn->waiter, .shard = 0};
+        enum status status = enter_once(txn, &rpc, name);
+        if (status == STATUS_OK) break;
+        if (rpc.shard == 0) return status; /* nothing was asked */
+        const struct txn_refusal refusal = {&rpc, status, true};
+        status = txn_on_refusal(txn, &refusal, &since_us);
+        if (status != STATUS_OK) return status;
+    }
+    txn->branch = arena_copy(&txn->txn_arena, name);
+    return STATUS_OK;
+}
+
+/* ---- those that are prepared ---- */
+
+struct branch_question {
+    struct cluster *cluster;
+    struct waiter *waiter;
+    struct slice name;
+    struct arena *arena; /* of the answers */
+};
+
+/* Asks until a primary answers, for a while. */
+static enum status list_of_shard(const struct branch_question *question, uint16_t shard,
+                                 struct slice *list_out) {
+    struct cluster *cluster = question->cluster;
+    uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
+    for (;;) {
+        struct rpc rpc = {
+            .owner = RPC_OF_FIBER, .waiter = question->waiter, .arena = question->arena};
+        struct message *message = rpc_to_shard(cluster, &rpc, MESSAGE_BRANCHES, shard);
+        message->branches = (struct branches){arena_copy(cluster->out->arena, question->name)};
+        enum status status = rpc_wait(cluster, &rpc);
+        if (status == STATUS_OK) status = rpc_status(&rpc);
+        if (status == STATUS_OK) *list_out = rpc.answer.branch_list.list;
+        if (status == STATUS_OK || status == STATUS_CANCELLED) return status;
+        if (cluster->now_us >= until_us) return STATUS_UNAVAILABLE;
+        status = cluster_wait_change(cluster, question->waiter, cluster->now_us + RETRY_US);
+        if (status != STATUS_OK) return status;
+    }
+}
+
+/* Appends what the shard has told. */
+static void branches_add(struct buffer *branches, uint16_t shard, struct slice list) {
+    struct reader reader = reader_of(list);
+    while (reader_left(&reader) > 0) {
+        struct prepared_branch branch = {
+            .incarnation = reader_u32(&reader), .txn_number = reader_u64(&reader), .shard = shard};
+        uint8_t size = reader_u8(&reader);
+        branch.name = reader_take(&reader, size);
+        uint16_t participants_size = reader_u16(&reader);
+        branch.participants = reader_take(&reader, participants_size);
+        uint16_t owner_size = reader_u16(&reader);
+        branch.owner = reader_take(&reader, owner_size);
+        if (reader.failed) return;
+        buffer_append(branches, slice_of(&branch, sizeof branch));
+    }
+}
+
+static struct prepared_branches branches_of(const struct buffer *branches) {
+    return (struct prepared_branches){(struct prepared_branch *)branches->data,
+                                      (uint32_t)(branches->size / sizeof(struct prepared_branch))};
+}
+
+enum status cluster_branches(struct cluster *cluster, struct waiter *waiter, struct slice name,
+                             struct arena *arena, struct prepared_branches *list_out) {
+    const struct branch_question question = {cluster, waiter, name, arena};
+    struct buffer branches = buffer_of(arena);
+    *list_out = (struct prepared_branches){0};
+    if (cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
+    uint32_t count = cluster->route.configuration->shard_count;
+    uint32_t first = name.size > 0 ? place_of_name(cluster, name) : 0;
+    bool is_found = false;
+    for (uint32_t i = 0; i < count && !is_found; i++) {
+        if (cluster->route.configuration->shard_count != count) return STATUS_UNAVAILABLE;
+        struct slice list;
+        uint16_t shard = cluster->route.shards[(first + i) % count].shard;
+        enum status status = list_of_shard(&question, shard, &list);
+        if (status != STATUS_OK) return status;
+        branches_add(&branches, shard, list);
+        is_found = name.size > 0 && branches.size > 0;
+    }
+    *list_out = branches_of(&branches);
+    return STATUS_OK;
+}
+
+enum status cluster_branches_at_once(struct cluster *cluster, struct waiter *waiter,
+                                     struct arena *arena, struct prepared_branches *list_out) {
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    uint32_t count = configuration == NULL ? 0 : configuration->shard_count;
+    struct rpc *rpcs = arena_array(arena, struct rpc, count);
+    for (uint32_t i = 0; i < count; i++) {
+        rpcs[i] = (struct rpc){.owner = RPC_OF_FIBER, .waiter = waiter, .arena = arena};
+        rpc_to_shard(cluster, &rpcs[i], MESSAGE_BRANCHES, cluster->route.shards[i].shard)
+            ->branches = (struct branches){SLICE_EMPTY};
+    }
+    struct buffer branches = buffer_of(arena);
+    enum status status = rpc_wait_all(rpcs, count, waiter, AT_ONCE_WAIT_MS);
+    for (uint32_t i = 0; i < count; i++) {
+        if (rpcs[i].state == RPC_ANSWERED && rpc_status(&rpcs[i]) == STATUS_OK)
+            branches_add(&branches, rpcs[i].shard, rpcs[i].answer.branch_list.list);
+        rpc_forget(cluster, &rpcs[i]);
+    }
+    *list_out = branches_of(&branches);
+    return status;
+}
+
+/* ---- the tables that they hold ---- */
+
+static void tables_add(struct buffer *tables, struct slice list) {
+    struct reader reader = reader_of(list);
+    while (reader_left(&reader) > 0) {
+        struct branch_table table;
+        table.incarnation = reader_u32(&reader);
+        table.txn_number = reader_u64(&reader);
+        table.table_id = reader_u32(&reader);
+        if (reader.failed) return;
+        buffer_append(tables, slice_of(&table, sizeof table));
+    }
+}
+
+enum status cluster_branch_tables(struct cluster *cluster, struct waiter *waiter,
+                                  struct arena *arena, struct branch_table_list *list_out) {
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    uint32_t count = configuration->shard_count;
+    struct rpc *rpcs = arena_array(arena, struct rpc, count);
+    for (uint32_t i = 0; i < count; i++) {
+        rpcs[i] = (struct rpc){.owner = RPC_OF_FIBER, .waiter = waiter, .arena = arena};
+        struct message *message =
+            rpc_to_shard(cluster, &rpcs[i], MESSAGE_BRANCH_TABLES, cluster->route.shards[i].shard);
+        message->branch_tables.revision = configuration->revision;
+    }
+    struct buffer tables = buffer_of(arena);
+    enum status status = rpc_wait_all(rpcs, count, waiter, TABLES_WAIT_MS);
+    for (uint32_t i = 0; i < count; i++) {
+        if (rpcs[i].state == RPC_ANSWERED && rpc_status(&rpcs[i]) == STATUS_OK)
+            tables_add(&tables, rpcs[i].answer.branch_list.list);
+        else if (status == STATUS_OK)
+            status = STATUS_BUSY;
+        rpc_forget(cluster, &rpcs[i]);
+    }
+    *list_out = (struct branch_table_list){(struct branch_table *)tables.data,
+                                           (uint32_t)(tables.size / sizeof(struct branch_table))};
+    return status;
+}
+
+/* ---- the manager's word ---- */
+
+static enum status decided_status(const struct rpc *rpc, enum branch_decision decision) {
+    bool is_committed = rpc->answer.done.timestamp != 0;
+    if (decision == BRANCH_COMMIT) return is_committed ? STATUS_OK : STATUS_ABORTED;
+    return is_committed ? STATUS_NOT_FOUND : STATUS_OK;
+}
+
+/* A branch commits above every snapshot that was given before XA COMMIT arrived (T4). Taking a
+ * snapshot now raises `shown` above them, and DECIDE carries `shown` in its header. */
+static enum status branch_raise_floor(struct cluster *cluster, struct waiter *waiter) {
+    const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ};
+    struct txn *txn = txn_open(cluster, waiter, &options);
+    enum status status = txn_take_snapshot(txn);
+    uint64_t floor;
+    txn_rollback(txn, &floor);
+    return status;
+}
+
+/* Repeats the DECIDE until the first shard answers it. After one DECIDE has gone unanswered, only
+ * an outcome is certain: the shard may have carried it out and then forgotten the branch. */
+static enum status decide_in_first(struct cluster *cluster, struct rpc *rpc, uint16_t shard,
+                                   const struct decide *decide) {
+    uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
+    bool is_in_doubt = false;
+    for (;;) {
+        rpc_to_shard(cluster, rpc, MESSAGE_DECIDE, shard)->decide = *decide;
+        bool is_sent = rpc->state == RPC_SENT;
+        enum status status = rpc_wait(cluster, rpc);
+        if (status == STATUS_OK) status = rpc_status(rpc);
+        if (status == STATUS_OK) return status;
+        if (status == STATUS_NOT_FOUND) return is_in_doubt ? STATUS_UNKNOWN_OUTCOME : status;
+        is_in_doubt |= is_sent;
+        if (status != STATUS_CANCELLED)
+            status = cluster->now_us >= until_us
+                         ? STATUS_UNAVAILABLE
+                         : cluster_wait_change(cluster, rpc->waiter, cluster->now_us + RETRY_US);
+        if (status != STATUS_OK) return is_in_doubt ? STATUS_UNKNOWN_OUTCOME : status;
+    }
+}
+
+/* WRONG_ORDER means that the participant is releasing the locks already, or was never prepared. */
+static bool complete_is_acknowledged(const struct rpc *rpc) {
+    if (rpc->state != RPC_ANSWERED) return false;
+    return rpc_status(rpc) == STATUS_OK || rpc_status(rpc) == STATUS_WRONG_ORDER;
+}
+
+/* Tells the other participants the outcome and waits for them, so that the client finds the rows
+ * unlocked even if the first shard cannot reach them. A participant that this daemon does not reach
+ * either keeps asking the first shard. */
+static void complete_in_others(struct cluster *cluster, struct waiter *waiter,
+                               const struct prepared_branch *branch, uint64_t timestamp) {
+    uint64_t until_us = cluster->now_us + BRANCH_COMPLETE_TIMEOUT_US;
+    uint32_t count = (uint32_t)(branch->participants.size / sizeof(uint16_t));
+    struct call_arena *call = call_arena_take(cluster);
+    struct rpc *rpcs = arena_array(&call->arena, struct rpc, count + 1);
+    uint32_t left = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        uint16_t shard = load_le16(branch->participants.data + i * sizeof(uint16_t));
+        if (shard != branch->shard)
+            rpcs[left++] = (struct rpc){.owner = RPC_OF_FIBER, .waiter = waiter, .shard = shard};
+    }
+    while (left > 0 && cluster->now_us < until_us) {
+        for (uint32_t i = 0; i < left; i++)
+            rpc_to_shard(cluster, &rpcs[i], MESSAGE_COMPLETE, rpcs[i].shard)->complete =
+                (struct complete){branch->incarnation, branch->txn_number, timestamp};
+        count = left;
+        left = 0;
+        for (uint32_t i = 0; i < count; i++) {
+            bool is_answered = rpc_wait_until(cluster, &rpcs[i], until_us) == STATUS_OK;
+            if (!is_answered || !complete_is_acknowledged(&rpcs[i])) rpcs[left++] = rpcs[i];
+        }
+        if (left > 0 &&
+            cluster_wait_change(cluster, waiter, cluster->now_us + RETRY_US) != STATUS_OK)
+            break;
+    }
+    call_arena_give(cluster, call);
+}
+
+enum status cluster_branch_decide(struct cluster *cluster, struct waiter *waiter,
+                                  const struct prepared_branch *branch,
+                                  enum branch_decision decision) {
+    struct decide decide = {branch->incarnation, branch->txn_number, decision == BRANCH_COMMIT};
+    struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = waiter};
+    enum status status = decide.is_commit ? branch_raise_floor(cluster, waiter) : STATUS_OK;
+    if (status == STATUS_OK) status = decide_in_first(cluster, &rpc, branch->shard, &decide);
+    if (status != STATUS_OK) return status;
+    cluster->shown = MAX(cluster->shown, rpc.answer.done.timestamp);
+    complete_in_others(cluster, waiter, branch, rpc.answer.done.timestamp);
+    committers_on_decided(cluster, branch->incarnation, branch->txn_number);
+    return decided_status(&rpc, decision);
+}

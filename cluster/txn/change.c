@@ -1,0 +1,285 @@
+/* change.c: UPDATE and DELETE by program, where the rows are.
+ *
+ * The positions are split as a scan's are; every shard changes its part, all at once, each until it
+ * has no more. A change that concerns one shard and is an autocommit statement carries the commit
+ * with its last request.
+ *
+ * Several shards that work at once take their locks in no order, so none of them waits for a lock
+ * (X15). If one meets a lock, the whole change is undone and its locks are taken back. The caller
+ * then reads the rows in index order (lock_scan.c). It does so from the start if there is a row
+ * limit, because only that order tells which rows are the first.
+ */
+#include "cluster/cluster_private.h"
+#include "cluster/rpc/refusal.h"
+#include "cluster/scan/scan.h"
+#include "cluster/temp_table/temp_table.h"
+#include "cluster/txn/absent.h"
+
+#define PARTS_AT_ONCE 256u /* of many partitions */
+
+struct change_part {
+    uint16_t shard, partition;
+    struct slice positions, resume;
+    bool is_done;
+    struct rpc rpc;
+    uint64_t since_us;
+};
+
+struct table_change {
+    struct txn *txn;
+    const struct change_spec *spec;
+    struct arena *arena;
+    struct change_part *parts;
+    uint32_t part_count;
+    uint32_t statement;
+    uint8_t lock_flags;  /* enum read_flags */
+    uint32_t lock_round; /* 0: the shards wait for locks */
+    bool is_commit;
+    struct change_result result;
+};
+
+static bool is_column_of(const struct index_definition *index, uint16_t column) {
+    for (uint32_t i = 0; i < index->part_count; i++)
+        if (index->parts[i].column == column) return true;
+    return false;
+}
+
+/* Unique indexes have entries elsewhere: txn_write keeps those. */
+static enum status change_check(const struct change_spec *spec, struct arena *arena) {
+    const struct schema_table *entry = schema_table_of(spec->table);
+    if (!entry->has_unique) return STATUS_OK;
+    if (spec->kind == CHANGE_DELETE) return STATUS_UNSUPPORTED;
+    struct program *program;
+    enum status status = program_open(spec->program, spec->table->layout, arena, &program);
+    if (status != STATUS_OK) return status;
+    uint32_t count;
+    const uint16_t *columns = program_assigned_columns(program, &count);
+    const struct table_definition *definition = spec->table->definition;
+    for (uint32_t i = 0; i < count; i++)
+        for (uint32_t j = 0; j < definition->index_count; j++)
+            if (definition->indexes[j].kind != INDEX_ORDERED &&
+                is_column_of(&definition->indexes[j], columns[i]))
+                return STATUS_UNSUPPORTED;
+    return STATUS_OK;
+}
+
+static enum status part_send(struct table_change *change, struct change_part *part) {
+    const struct change_spec *spec = change->spec;
+    struct txn *txn = change->txn;
+    struct txn_shard *entry;
+    enum status status = STATUS_OK;
+    if (txn->has_unlocked && change->lock_round == 0)
+        status = txn_confirm_unlocks(txn, part->shard);
+    if (status == STATUS_OK) status = txn_shard_write(txn, part->shard, change->statement, &entry);
+    if (status != STATUS_OK) return status;
+    entry->lock_round = change->lock_round;
+    struct arena *out = txn->cluster->out->arena;
+    struct message *message = rpc_to_shard(txn->cluster, &part->rpc, MESSAGE_CHANGE, part->shard);
+    message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
+    message->change = (struct change){
+        .incarnation = txn->incarnation,
+        .txn_number = txn->watermark_entry.number,
+        .request_number = entry->request_count,
+        .statement_number = change->statement,
+        .weight = txn_weight(txn),
+        .table_id = scan_table_id(spec->table, part->partition),
+        .index_id = scan_index_id(spec->table, spec->index),
+        .change_kind = (uint8_t)spec->kind,
+        .wait_policy = (uint8_t)(change->lock_round != 0 ? WAIT_NOWAIT : spec->wait_policy),
+        .lock_wait_ms = txn->options.lock_wait_ms,
+        .flags = (uint8_t)(spec->flags | change->lock_flags),
+        .commit_mode = change->is_commit ? COMMIT_AFTER : COMMIT_NO,
+        .position_kind = (uint8_t)spec->position_kind,
+        .row_limit = spec->row_limit == 0 ? 0 : spec->row_limit - (uint32_t)change->result.matched,
+        .lock_round = change->lock_round,
+        .program = arena_copy(out, spec->program),
+        .parameters = arena_copy(out, spec->parameters),
+        .positions = arena_copy(out, part->positions),
+        .resume = arena_copy(out, part->resume),
+    };
+    return STATUS_OK;
+}
+
+static enum status change_fail(struct table_change *change, const struct change_part *part,
+                               enum status status) {
+    struct txn_error error = {
+        .status = status, .table = change->spec->table, .index = change->spec->index};
+    bool is_written =
+        part->rpc.state == RPC_ANSWERED && part->rpc.answer.header.kind == MESSAGE_WRITTEN;
+    if (is_written) error.column = part->rpc.answer.written.error_detail;
+    txn_set_error(change->txn, &error);
+    txn_undo_from(change->txn, change->statement);
+    return scan_plan_status(change->txn->cluster, change->spec->table, status);
+}
+
+static void change_count_rows(struct table_change *change, struct change_result rows) {
+    change->result.matched += rows.matched;
+    change->result.changed += rows.changed;
+    change->txn->rows_written += rows.changed;
+}
+
+/* OK: go on (it may have to be sent again). END: the commit is certain. */
+static enum status part_refused(struct table_change *change, struct change_part *part,
+                                enum status status) {
+    struct txn *txn = change->txn;
+    struct change_result rows = {0};
+    if (change->is_commit && part->rpc.node != 0 && refusal_leaves_doubt(status)) {
+        status = txn_resolve_autocommit(txn, part->shard, &rows);
+        change_count_rows(change, rows);
+        if (status == STATUS_OK) return STATUS_END;
+        if (status != STATUS_ABORTED) return change_fail(change, part, status);
+        txn->watermark_entry.number = 0; /* X8: from the start, under a new number */
+        part->resume = SLICE_EMPTY;
+        change->result = (struct change_result){0};
+        return STATUS_OK;
+    }
+    if (change->is_commit && status == STATUS_CANCELLED) {
+        status = txn_cancel_autocommit(txn, part->shard, &rows);
+        change_count_rows(change, rows);
+        return status == STATUS_OK ? STATUS_END : status;
+    }
+    struct txn_refusal refusal = {&part->rpc, status, true};
+    status = txn_on_refusal(txn, &refusal, &part->since_us);
+    return status == STATUS_OK ? STATUS_OK : change_fail(change, part, status);
+}
+
+static enum status part_absorb(struct table_change *change, struct change_part *part) {
+    enum status status = rpc_wait(change->txn->cluster, &part->rpc);
+    if (status == STATUS_OK) status = rpc_status(&part->rpc);
+    if (status != STATUS_OK) return part_refused(change, part, status);
+    const struct written *written = &part->rpc.answer.written;
+    if (part->rpc.answer.header.kind != MESSAGE_WRITTEN)
+        return change_fail(change, part, STATUS_CORRUPT);
+    struct txn_shard *entry = txn_shard_find(change->txn, part->shard);
+    if (entry != NULL) entry->is_answered = true;
+    change_count_rows(change, (struct change_result){written->matched, written->changed});
+    part->resume = written->resume;
+    uint32_t limit = change->spec->row_limit;
+    bool is_full = limit != 0 && change->result.matched >= limit;
+    part->is_done = !written->more || (is_full && !change->is_commit);
+    if (part->is_done && change->is_commit) return STATUS_END;
+    return STATUS_OK;
+}
+
+/* The parts that are not done, at most PARTS_AT_ONCE of them. */
+static uint32_t change_count(const struct table_change *change, uint32_t *first_out) {
+    uint32_t first = 0;
+    while (first < change->part_count && change->parts[first].is_done) first++;
+    *first_out = first;
+    return MIN(change->part_count - first, PARTS_AT_ONCE);
+}
+
+/* One request to each of them. */
+static enum status change_round(struct table_change *change, uint32_t first, uint32_t count) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = first; i < first + count && status == STATUS_OK; i++)
+        if (!change->parts[i].is_done) status = part_send(change, &change->parts[i]);
+    for (uint32_t i = first; i < first + count && status == STATUS_OK; i++)
+        if (!change->parts[i].is_done) status = part_absorb(change, &change->parts[i]);
+    return status;
+}
+
+static void change_forget(struct table_change *change) {
+    for (uint32_t i = 0; i < change->part_count; i++)
+        txn_forget_rpc(change->txn, &change->parts[i].rpc);
+}
+
+static struct absent_key change_absent_key(const struct change_spec *spec) {
+    return (struct absent_key){.table = spec->table,
+                               .index = spec->index,
+                               .position_kind = spec->position_kind,
+                               .positions = spec->positions,
+                               .position_count = spec->position_count,
+                               .wait_policy = spec->wait_policy};
+}
+
+/* READ COMMITTED keeps locks of what it changes alone; above it, nothing new comes into what was
+ * looked through (X12). */
+static uint8_t change_lock_flags(const struct table_change *change) {
+    const struct txn *txn = change->txn;
+    const struct change_spec *spec = change->spec;
+    if (txn->options.isolation <= ISOLATION_READ_COMMITTED) return READ_RELEASE_FILTERED;
+    const struct absent_key key = change_absent_key(spec);
+    bool is_ranged = txn_locks_ranges(txn, spec->wait_policy) && !absent_is_lockable(txn, &key);
+    return is_ranged ? READ_LOCK_RANGES : 0;
+}
+
+static enum status change_run(struct table_change *change) {
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK) {
+        uint32_t first, count = change_count(change, &first);
+        uint32_t limit = change->spec->row_limit;
+        if (count == 0 || (limit != 0 && change->result.matched >= limit)) return STATUS_OK;
+        status = change_round(change, first, count);
+    }
+    if (status == STATUS_END) {
+        if (change->txn->phase == TXN_PHASE_OPEN) txn_committed_with_write(change->txn);
+        return STATUS_OK;
+    }
+    change_forget(change);
+    if (status != STATUS_LOCK_NOWAIT || change->lock_round == 0) return status;
+    txn_retract_locks(change->txn, change->lock_round);
+    return STATUS_UNSUPPORTED;
+}
+
+/* There was no row, and none may come. END: there may be one by now, so try again. */
+static enum status change_settle(struct table_change *change) {
+    const struct txn *txn = change->txn;
+    const struct absent_key key = change_absent_key(change->spec);
+    bool is_there = true;
+    if (txn_is_autocommit(txn) || !absent_is_lockable(txn, &key)) return STATUS_OK;
+    enum status status = absent_lock(change->txn, &key, change->arena, &is_there);
+    if (status != STATUS_OK) return status;
+    for (uint32_t i = 0; i < change->part_count; i++) {
+        change->parts[i].resume = SLICE_EMPTY;
+        change->parts[i].is_done = false;
+    }
+    return is_there ? STATUS_END : STATUS_OK;
+}
+
+enum status txn_change(struct txn *txn, const struct change_spec *spec, struct arena *arena,
+                       struct change_result *result_out) {
+    *result_out = (struct change_result){0};
+    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
+    if (table_is_local(spec->table)) return STATUS_UNSUPPORTED; /* nothing is saved by it */
+    if (spec->parameters.size > txn->cluster->options.row_bytes_max) return STATUS_UNSUPPORTED;
+    if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
+    enum status status = txn_check_writable(spec->table);
+    if (status == STATUS_OK) status = change_check(spec, arena);
+    if (status != STATUS_OK) return status;
+    struct split_spec split_spec = {spec->table,     spec->index,          spec->position_kind,
+                                    spec->positions, spec->position_count, spec->partitions};
+    struct scan_split one;
+    struct table_change change = {.txn = txn, .spec = spec, .arena = arena};
+    const struct scan_split *splits =
+        scan_split(txn->cluster, &split_spec, arena, &one, &change.part_count);
+    const struct absent_key key = change_absent_key(spec);
+    bool needs_order = change.part_count > 1 && !absent_is_one_key(&key);
+    if (needs_order && spec->row_limit != 0) return STATUS_UNSUPPORTED;
+    change.lock_round = needs_order ? txn_next_lock_round(txn) : txn_lock_round(txn);
+    change.parts = arena_array(arena, struct change_part, change.part_count);
+    for (uint32_t i = 0; i < change.part_count; i++) {
+        change.parts[i] = (struct change_part){.shard = splits[i].shard,
+                                               .partition = splits[i].partition,
+                                               .positions = splits[i].positions};
+        change.parts[i].rpc.waiter = txn->waiter;
+        change.parts[i].rpc.arena = arena;
+    }
+    change.statement = txn_next_batch(txn);
+    change.is_commit = spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
+                       change.part_count == 1 && txn->shard_count == 0;
+    change.lock_flags = change_lock_flags(&change);
+    /* A change by a unique key leaves waiting to the caller's read, which keeps to SCAN-12. */
+    if (spec->index != 0 && absent_is_one_key(&key) && !change.is_commit) {
+        txn_begin_attempt(txn);
+        change.lock_round = txn->attempt_round;
+    }
+    status = change_run(&change);
+    if (status == STATUS_OK && change.result.matched == 0) {
+        status = change_settle(&change);
+        if (status == STATUS_END) status = change_run(&change);
+    }
+    txn_end_attempt(txn);
+    *result_out = change.result;
+    return status;
+}

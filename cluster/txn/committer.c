@@ -1,0 +1,489 @@
+/* committer.c: from the last statement to the moment when nobody needs to remember the transaction.
+ *
+ * The picture is in committer.h. Each participant is asked one thing at a time; what it is asked
+ * next follows from the ending's state and from what is known of the participant:
+ *
+ *   committing   COMMIT
+ *   preparing    PREPARE; one that is refused or lost moves the ending to resolving
+ *   resolving    QUERY_OUTCOME, with leave to place a tombstone, of those not known to be prepared
+ *   held         QUERY_OUTCOME of the first, without that leave, now and then: whoever decides for
+ *   a
+ *                branch may do so through another daemon
+ *   completing   COMPLETE with the timestamp
+ *   aborting     ABORT where no PREPARE was sent, else COMPLETE with timestamp 0; refused: the
+ *                other one
+ *
+ * A refusal of COMMIT or PREPARE is no abort (X7): the shard may have appended the record before it
+ * lost its term. Only an outcome on record, or that of a transaction that wrote nowhere, is
+ * certain. */
+#include "cluster/txn/committer.h"
+
+#include "cluster/cluster_private.h"
+
+#define RETRY_US    20000
+#define HELD_US     500000
+#define HELD_US_MAX 10000000
+
+enum committer_state {
+    COMMITTER_COMMITTING,
+    COMMITTER_PREPARING,
+    COMMITTER_RESOLVING,
+    COMMITTER_HELD,
+    COMMITTER_COMPLETING,
+    COMMITTER_ABORTING,
+};
+static const struct machine_state states[] = {
+    [COMMITTER_COMMITTING] = {"committing", TO(COMMITTER_RESOLVING) | TO(COMMITTER_ABORTING)},
+    [COMMITTER_PREPARING] = {"preparing", TO(COMMITTER_RESOLVING) | TO(COMMITTER_COMPLETING) |
+                                              TO(COMMITTER_HELD)},
+    [COMMITTER_RESOLVING] = {"resolving", TO(COMMITTER_COMPLETING) | TO(COMMITTER_ABORTING) |
+                                              TO(COMMITTER_HELD)},
+    [COMMITTER_HELD] = {"held", TO(COMMITTER_COMPLETING) | TO(COMMITTER_ABORTING)},
+    [COMMITTER_COMPLETING] = {"completing", 0},
+    [COMMITTER_ABORTING] = {"aborting", 0},
+};
+
+/* ---- life ---- */
+
+static struct committer *committer_open(struct txn *txn, enum committer_state first,
+                                        struct committer_result *result) {
+    struct cluster *cluster = txn->cluster;
+    struct list_link *link = list_pop_first(&cluster->free_committers);
+    struct committer *committer;
+    if (link != NULL) {
+        committer = CONTAINER_OF(link, struct committer, link);
+    } else {
+        committer = arena_new(&cluster->cluster_arena, struct committer);
+        arena_open(&committer->committer_arena, cluster->options.source, 0);
+    }
+    struct arena arena = committer->committer_arena;
+    *committer = (struct committer){.cluster = cluster,
+                                    .incarnation = txn->incarnation,
+                                    .shard_count = txn->shard_count,
+                                    .result = result,
+                                    .committer_arena = arena};
+    machine_open(&committer->machine, states, (uint8_t)first);
+    committer->shards =
+        arena_array(&committer->committer_arena, struct committer_shard, txn->shard_count);
+    memset(committer->shards, 0, txn->shard_count * sizeof *committer->shards);
+    for (uint32_t i = 0; i < txn->shard_count; i++) {
+        struct committer_shard *shard = &committer->shards[i];
+        shard->committer = committer;
+        shard->shard = txn->shards[i].shard;
+        shard->request_count = txn->shards[i].request_count;
+        shard->rpc.owner = RPC_OF_COMMITTER;
+        if (!txn->shards[i].has_written) continue;
+        if (!committer->has_written) committer->first_shard = shard->shard;
+        committer->has_written = true;
+    }
+    low_watermark_move(&txn->watermark_entry, &committer->watermark_entry);
+    txn->shard_count = 0;
+    list_push_last(&cluster->committers, &committer->link);
+    return committer;
+}
+
+/* What the waiting fiber sees moves here; it is woken, since each state has a patience of its
+ * own. */
+static void result_move(struct committer_result *result, enum result_state to) {
+    CHECK(result->state < RESULT_CERTAIN && result->state < to);
+    result->state = to;
+    waiter_wake(result->waiter);
+}
+
+static void committer_tell(struct committer *committer, uint64_t timestamp) {
+    struct cluster *cluster = committer->cluster;
+    if (timestamp != 0) {
+        cluster->commit_count++;
+        cluster->shown = MAX(cluster->shown, timestamp);
+    }
+    struct committer_result *result = committer->result;
+    committer->result = NULL;
+    if (result == NULL) return;
+    result->timestamp = timestamp;
+    result_move(result, RESULT_CERTAIN);
+}
+
+static void committer_free(struct committer *committer) {
+    struct cluster *cluster = committer->cluster;
+    CHECK(committer->result == NULL);
+    for (uint32_t i = 0; i < committer->shard_count; i++)
+        rpc_forget(cluster, &committer->shards[i].rpc);
+    low_watermark_remove(cluster, &committer->watermark_entry);
+    list_remove(&committer->link);
+    arena_reset(&committer->committer_arena);
+    list_push_first(&cluster->free_committers, &committer->link);
+}
+
+void committers_close(struct cluster *cluster) {
+    list_append(&cluster->free_committers, &cluster->committers);
+    LIST_EACH(link, &cluster->free_committers)
+    arena_close(&CONTAINER_OF(link, struct committer, link)->committer_arena);
+}
+
+void committers_leave(struct cluster *cluster, struct committer_result *result) {
+    LIST_EACH(link, &cluster->committers) {
+        struct committer *committer = CONTAINER_OF(link, struct committer, link);
+        if (committer->result != result) continue;
+        committer->result = NULL;
+        committer->left_by = result->waiter;
+    }
+}
+
+bool committers_have_left_commit(const struct cluster *cluster, const struct waiter *waiter) {
+    LIST_EACH(link, &cluster->committers) {
+        const struct committer *committer = CONTAINER_OF(link, struct committer, link);
+        if (committer->left_by == waiter && committer->machine.state <= COMMITTER_RESOLVING)
+            return true;
+    }
+    return false;
+}
+
+/* ---- asking ---- */
+
+/* u16 shard numbers, rising; for the first shard only (X3). */
+static struct slice committer_participants(const struct committer *committer) {
+    struct buffer packed = buffer_of(committer->cluster->out->arena);
+    uint32_t last = 0;
+    for (uint32_t i = 0; i < committer->shard_count; i++) {
+        uint32_t next = UINT32_MAX;
+        for (uint32_t j = 0; j < committer->shard_count; j++)
+            if (committer->shards[j].shard > last) next = MIN(next, committer->shards[j].shard);
+        pack_u16(&packed, (uint16_t)next);
+        last = next;
+    }
+    return buffer_slice(&packed);
+}
+
+static void shard_send_prepare(struct committer_shard *shard) {
+    struct committer *committer = shard->committer;
+    struct message *message =
+        rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_PREPARE, shard->shard);
+    bool is_first = shard->shard == committer->first_shard;
+    message->prepare = (struct prepare){
+        .incarnation = committer->incarnation,
+        .txn_number = committer->watermark_entry.number,
+        .request_count = shard->request_count,
+        .first_shard = committer->first_shard,
+        .participants = is_first ? committer_participants(committer) : SLICE_EMPTY,
+        .branch = arena_copy(committer->cluster->out->arena, committer->branch),
+    };
+    if (committer->branch.size > 0)
+        message->prepare.branch_owner =
+            arena_copy(committer->cluster->out->arena, committer->branch_owner);
+    shard->was_prepare_sent = true;
+}
+
+static void shard_send_end(struct committer_shard *shard, uint64_t timestamp) {
+    struct committer *committer = shard->committer;
+    bool is_prepared = shard->was_prepare_sent != (shard->refusal_count % 2 == 1);
+    if (timestamp != 0 || is_prepared) {
+        struct message *message =
+            rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_COMPLETE, shard->shard);
+        message->complete =
+            (struct complete){committer->incarnation, committer->watermark_entry.number, timestamp};
+    } else {
+        struct message *message =
+            rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_ABORT, shard->shard);
+        message->abort = (struct abort){committer->incarnation, committer->watermark_entry.number};
+    }
+}
+
+static void shard_send_commit(struct committer_shard *shard) {
+    struct committer *committer = shard->committer;
+    struct message *message =
+        rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_COMMIT, shard->shard);
+    message->commit = (struct commit){committer->incarnation, committer->watermark_entry.number,
+                                      shard->request_count};
+}
+
+static void shard_query_outcome(struct committer_shard *shard) {
+    struct committer *committer = shard->committer;
+    struct message *message =
+        rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_QUERY_OUTCOME, shard->shard);
+    uint8_t may_bury = committer->machine.state != COMMITTER_HELD;
+    message->query_outcome =
+        (struct query_outcome){committer->incarnation, committer->watermark_entry.number,
+                               committer->first_shard, may_bury};
+}
+
+static void shard_send_held(struct committer_shard *shard) {
+    struct committer *committer = shard->committer;
+    if (shard->shard != committer->first_shard) return;
+    if (committer->cluster->now_us >= committer->retry_at_us)
+        shard_query_outcome(shard);
+    else
+        cluster_retry_by(committer->cluster, committer->retry_at_us);
+}
+
+/* What this participant is to be asked in this state; nothing while it owes an answer or none is
+ * needed. */
+static void shard_send(struct committer_shard *shard) {
+    struct committer *committer = shard->committer;
+    if (shard->rpc.state == RPC_SENT || shard->is_acknowledged) return;
+    switch ((enum committer_state)committer->machine.state) {
+    case COMMITTER_COMMITTING: shard_send_commit(shard); break;
+    case COMMITTER_PREPARING:
+        if (shard->is_prepared) return;
+        shard_send_prepare(shard);
+        break;
+    case COMMITTER_RESOLVING:
+        if (committer->branch.size > 0 && shard->is_prepared) return;
+        shard_query_outcome(shard);
+        break;
+    case COMMITTER_HELD: shard_send_held(shard); break;
+    case COMMITTER_COMPLETING: shard_send_end(shard, committer->timestamp); break;
+    case COMMITTER_ABORTING: shard_send_end(shard, 0); break;
+    }
+    if (shard->rpc.state == RPC_LOST)
+        cluster_retry_by(committer->cluster, committer->cluster->now_us + RETRY_US);
+}
+
+static void committer_send_all(struct committer *committer) {
+    for (uint32_t i = 0; i < committer->shard_count; i++) shard_send(&committer->shards[i]);
+}
+
+static void committer_doubt(struct committer *committer) {
+    struct committer_result *result = committer->result;
+    if (result == NULL || result->state == RESULT_IN_DOUBT) return;
+    result->doubt_since_us = committer->cluster->now_us;
+    result_move(result, RESULT_IN_DOUBT);
+}
+
+/* A question of the state before is not waited for. */
+static void committer_move(struct committer *committer, enum committer_state to) {
+    machine_move(&committer->machine, (uint8_t)to);
+    if (to == COMMITTER_RESOLVING) committer_doubt(committer);
+    for (uint32_t i = 0; i < committer->shard_count; i++)
+        rpc_forget(committer->cluster, &committer->shards[i].rpc);
+    committer_send_all(committer);
+}
+
+/* Nobody was told anything yet: lost at the first try. */
+static void committer_check_lost(struct committer *committer) {
+    bool is_commit = committer->machine.state == COMMITTER_COMMITTING;
+    if (!is_commit && committer->machine.state != COMMITTER_PREPARING) return;
+    for (uint32_t i = 0; i < committer->shard_count; i++) {
+        if (committer->shards[i].rpc.state != RPC_LOST) continue;
+        if (is_commit && !committer->has_written) {
+            committer_tell(committer, 0);
+            committer_move(committer, COMMITTER_ABORTING);
+        } else {
+            committer_move(committer, COMMITTER_RESOLVING);
+        }
+        return;
+    }
+}
+
+/* ---- answers ---- */
+
+static bool committer_all(const struct committer *committer, size_t flag_offset) {
+    for (uint32_t i = 0; i < committer->shard_count; i++)
+        if (!*((const bool *)&committer->shards[i] + flag_offset)) return false;
+    return true;
+}
+#define COMMITTER_ALL(committer, flag)                                                             \
+    committer_all(committer, offsetof(struct committer_shard, flag))
+
+static void committer_committed(struct committer *committer, uint64_t timestamp) {
+    CHECK(timestamp != 0);
+    committer->timestamp = timestamp;
+    committer_tell(committer, timestamp);
+    committer_move(committer, COMMITTER_COMPLETING);
+    if (COMMITTER_ALL(committer, is_acknowledged)) committer_free(committer);
+}
+
+static void committer_aborted(struct committer *committer) {
+    committer_tell(committer, 0);
+    committer->cluster->abort_count++;
+    committer_move(committer, COMMITTER_ABORTING);
+    if (COMMITTER_ALL(committer, is_acknowledged)) committer_free(committer);
+}
+
+/* The maximum over the participants (T3). */
+static uint64_t committer_maximum(const struct committer *committer) {
+    uint64_t maximum = 0;
+    for (uint32_t i = 0; i < committer->shard_count; i++)
+        maximum = MAX(maximum, committer->shards[i].timestamp);
+    return maximum;
+}
+
+static bool shard_said_ok(const struct committer_shard *shard) {
+    const struct rpc *rpc = &shard->rpc;
+    return rpc->state == RPC_ANSWERED && rpc->answer.header.kind == rpc->answer_kind &&
+           rpc_status(rpc) == STATUS_OK;
+}
+
+/* A transaction that is too large for its log stays so. */
+static void committer_note_reason(struct committer *committer,
+                                  const struct committer_shard *shard) {
+    bool is_answered = shard->rpc.state == RPC_ANSWERED;
+    if (committer->result == NULL || !is_answered || rpc_status(&shard->rpc) != STATUS_TOO_LARGE)
+        return;
+    committer->result->reason = STATUS_TOO_LARGE;
+}
+
+static void on_commit_answer(struct committer *committer, struct committer_shard *shard) {
+    if (!shard_said_ok(shard)) {
+        committer_note_reason(committer, shard);
+        if (committer->has_written)
+            committer_move(committer, COMMITTER_RESOLVING);
+        else
+            committer_aborted(committer); /* X6: nothing was written, locks are not certain */
+        return;
+    }
+    shard->is_acknowledged = true;
+    shard->timestamp = shard->rpc.answer.done.timestamp;
+    if (!COMMITTER_ALL(committer, is_acknowledged)) return;
+    committer_tell(committer, MAX(committer_maximum(committer), (uint64_t)1));
+    committer_free(committer);
+}
+
+/* The fiber's part is done; what follows is the manager's word. */
+static void committer_held(struct committer *committer) {
+    struct committer_result *result = committer->result;
+    committer->result = NULL;
+    committer->rpc_retry_delay_us = HELD_US;
+    committer->retry_at_us = committer->cluster->now_us + HELD_US;
+    committer_move(committer, COMMITTER_HELD);
+    if (result == NULL) return;
+    result->timestamp = 1;
+    result_move(result, RESULT_CERTAIN);
+}
+
+static void committer_all_prepared(struct committer *committer) {
+    if (committer->branch.size > 0)
+        committer_held(committer);
+    else
+        committer_committed(committer, committer_maximum(committer));
+}
+
+static void on_prepared(struct committer *committer, struct committer_shard *shard) {
+    if (!shard_said_ok(shard)) {
+        committer_note_reason(committer, shard);
+        committer_move(committer, COMMITTER_RESOLVING);
+        return;
+    }
+    shard->is_prepared = true;
+    shard->timestamp = shard->rpc.answer.prepared.timestamp;
+    if (COMMITTER_ALL(committer, is_prepared)) committer_all_prepared(committer);
+}
+
+/* Nothing is certain yet. */
+static void committer_retry_later(struct committer *committer) {
+    struct cluster *cluster = committer->cluster;
+    if (committer->machine.state != COMMITTER_HELD) {
+        cluster_retry_by(cluster, cluster->now_us + RETRY_US);
+        return;
+    }
+    committer->rpc_retry_delay_us = MIN(2 * committer->rpc_retry_delay_us, (uint64_t)HELD_US_MAX);
+    committer->retry_at_us = cluster->now_us + committer->rpc_retry_delay_us;
+    cluster_retry_by(cluster, committer->retry_at_us);
+}
+
+static void on_outcome(struct committer *committer, struct committer_shard *shard) {
+    const struct outcome *outcome = &shard->rpc.answer.outcome;
+    bool is_outcome =
+        shard->rpc.state == RPC_ANSWERED && shard->rpc.answer.header.kind == MESSAGE_OUTCOME;
+    if (is_outcome && outcome->state == OUTCOME_COMMITTED) {
+        shard->is_acknowledged = true;
+        if (committer->result != NULL)
+            committer->result->rows = (struct change_result){outcome->matched, outcome->changed};
+        committer_committed(committer, MAX(outcome->timestamp, (uint64_t)1));
+    } else if (is_outcome && outcome->state == OUTCOME_ABORTED) {
+        shard->is_acknowledged = true;
+        committer_aborted(committer);
+    } else if (is_outcome && outcome->state == OUTCOME_PREPARED && committer->branch.size > 0 &&
+               committer->machine.state == COMMITTER_RESOLVING) {
+        shard->is_prepared = true;
+        if (COMMITTER_ALL(committer, is_prepared)) committer_held(committer);
+    } else {
+        committer_retry_later(committer);
+    }
+}
+
+static void on_end_answer(struct committer *committer, struct committer_shard *shard) {
+    if (shard_said_ok(shard)) {
+        shard->is_acknowledged = true;
+        if (COMMITTER_ALL(committer, is_acknowledged)) committer_free(committer);
+        return;
+    }
+    if (shard->rpc.state == RPC_ANSWERED && rpc_status(&shard->rpc) == STATUS_WRONG_ORDER)
+        shard->refusal_count++;
+    cluster_retry_by(committer->cluster, committer->cluster->now_us + RETRY_US);
+}
+
+void committer_on_answer(struct rpc *rpc) {
+    struct committer_shard *shard = CONTAINER_OF(rpc, struct committer_shard, rpc);
+    struct committer *committer = shard->committer;
+    switch ((enum committer_state)committer->machine.state) {
+    case COMMITTER_COMMITTING: on_commit_answer(committer, shard); return;
+    case COMMITTER_PREPARING: on_prepared(committer, shard); return;
+    case COMMITTER_RESOLVING:
+    case COMMITTER_HELD: on_outcome(committer, shard); return;
+    case COMMITTER_COMPLETING:
+    case COMMITTER_ABORTING: on_end_answer(committer, shard); return;
+    }
+    UNREACHABLE();
+}
+
+void committers_on_deadline(struct cluster *cluster) {
+    LIST_EACH(link, &cluster->committers)
+    committer_send_all(CONTAINER_OF(link, struct committer, link));
+}
+
+void committers_on_decided(struct cluster *cluster, uint32_t incarnation, uint64_t txn_number) {
+    LIST_EACH(link, &cluster->committers) {
+        struct committer *committer = CONTAINER_OF(link, struct committer, link);
+        bool is_it = committer->machine.state == COMMITTER_HELD &&
+                     committer->incarnation == incarnation &&
+                     committer->watermark_entry.number == txn_number;
+        if (!is_it) continue;
+        committer->retry_at_us = 0;
+        committer_send_all(committer);
+        return;
+    }
+}
+
+void committers_forget(struct cluster *cluster) {
+    LIST_EACH(link, &cluster->committers) {
+        struct committer *committer = CONTAINER_OF(link, struct committer, link);
+        struct committer_result *result = committer->result;
+        committer->result = NULL;
+        if (result != NULL) result_move(result, RESULT_LOST);
+        committer_free(committer);
+    }
+}
+
+/* ---- beginnings ---- */
+
+void committer_commit(struct txn *txn, struct committer_result *result) {
+    bool has_written = txn_has_written(txn);
+    bool is_one = txn->shard_count == 1 || !has_written;
+    struct committer *committer =
+        committer_open(txn, is_one ? COMMITTER_COMMITTING : COMMITTER_PREPARING, result);
+    committer_send_all(committer);
+    committer_check_lost(committer);
+}
+
+void committer_hold(struct txn *txn, struct committer_result *result) {
+    struct committer *committer = committer_open(txn, COMMITTER_PREPARING, result);
+    committer->branch = arena_copy(&committer->committer_arena, txn->branch);
+    committer->branch_owner = arena_copy(&committer->committer_arena, txn->branch_owner);
+    committer->first_shard = txn->branch_shard;
+    committer->has_written = true;
+    committer_send_all(committer);
+    committer_check_lost(committer);
+}
+
+void committer_resolve(struct txn *txn, struct committer_result *result) {
+    struct committer *committer = committer_open(txn, COMMITTER_RESOLVING, result);
+    committer->has_written = true;
+    committer->first_shard = committer->shards[0].shard;
+    committer_doubt(committer);
+    committer_send_all(committer);
+}
+
+void committer_abort(struct txn *txn) {
+    struct committer *committer = committer_open(txn, COMMITTER_ABORTING, NULL);
+    committer_send_all(committer);
+}

@@ -1,0 +1,353 @@
+/* sequence.c: AUTO_INCREMENT values and hidden row ids, drawn from the system shard.
+ *
+ * The system shard owns each counter (storage/system/sequence.c). By default a daemon draws exactly
+ * the values that its waiting statements need. Values therefore rise across connections and
+ * daemons: a statement that starts after another has ended gets larger values.
+ *
+ *   claim: waiting --> asked --> granted      One request carries all claims that wait.
+ *             ^----------'                    A lost or refused request returns its claims.
+ *
+ *   (SEQUENCE-1) A counter has one request in flight. A claim joins that request only in the turn
+ *       that sends it, because the answer to an earlier request may be older than the statement.
+ *   (SEQUENCE-2) An explicit value raises the counter above itself (X11). The last value of all,
+ *       2^64 - 1, is never granted: a counter that has reached it is exhausted.
+ *   (SEQUENCE-3) A counter's name is the table's id, with SEQUENCE_ROW_ID_BIT for row ids. A
+ *       partition that is filled as a table of its own draws from its table's counters.
+ *   (SEQUENCE-4) The rest of a cached range stays when the next range follows it directly, so the
+ *       values of a single daemon have no gaps.
+ *   (SEQUENCE-5) A daemon caches ranges in two cases. The table may ask for it with AUTO_ID_CACHE,
+ *       which gives up the order between daemons. Or the daemon is the cluster's only one, so a
+ *       cache cannot disturb the order. It drops its ranges when a second daemon appears. The
+ *       newcomer may learn the configuration first, so it announces itself before its first draw.
+ *       Only the order depends on the announcement, never uniqueness, so a daemon that does not
+ *       answer is waited for no longer than ANNOUNCE_TIMEOUT_MS.
+ */
+#include "cluster/txn/sequence.h"
+
+#include "cluster/cluster_private.h"
+#include "cluster/rpc/refusal.h"
+#include "cluster/temp_table/temp_table.h"
+
+#define RANGE_MIN           16
+#define RANGE_MAX           4096
+#define RETRY_US            20000
+#define ANNOUNCE_TIMEOUT_MS 1000
+#define SWEEP_COUNT         4 /* counters that are examined before a new one is allocated */
+#define SEQUENCE_LAST       UINT64_MAX
+
+struct counter {
+    uint32_t name;
+    uint32_t user_count;    /* Fibers that wait for the counter. */
+    uint32_t auto_id_cache; /* The table option under which the range was drawn. */
+    /* The values from next to end - 1 are cached. The system shard's counter is at least `end`. */
+    uint64_t next, end;
+    uint64_t range_size; /* The only daemon caches this many values next. */
+    struct list waiting, asked;
+    struct rpc rpc;
+    bool is_range_asked;     /* The values that the claims leave over may be cached. */
+    struct message *request; /* Valid during request_turn only. */
+    uint64_t request_turn;
+    uint64_t claimed_count; /* The sum of the claims in `asked`. */
+};
+
+enum claim_state { CLAIM_IDLE, CLAIM_QUEUED, CLAIM_GRANTED, CLAIM_REFUSED };
+
+/* A statement's wish for `count` consecutive values, of which none is below `at_least`. */
+struct claim {
+    struct list_link link;
+    struct waiter *waiter;
+    enum claim_state state;
+    bool is_suspended; /* Waking a fiber that runs would cut its next wait short. */
+    uint64_t count, at_least;
+    uint64_t first;      /* CLAIM_GRANTED */
+    enum status refusal; /* CLAIM_REFUSED */
+};
+
+/* ---- counters ---- */
+
+static uint32_t sequence_name(const struct table *table, enum sequence_kind kind) {
+    const struct table_definition *own = table->definition;
+    uint32_t id = (uint32_t)(own->base_table_id != 0 ? own->base_table_id : own->id);
+    CHECK((id & SEQUENCE_ROW_ID_BIT) == 0);
+    return kind == SEQUENCE_ROW_ID ? id | SEQUENCE_ROW_ID_BIT : id; /* SEQUENCE-3 */
+}
+
+static void counter_drop_range(struct counter *counter) {
+    counter->next = counter->end;
+    counter->is_range_asked = false;
+}
+
+/* Reuses the counter of a dropped table, so that tables that come and go take no memory. */
+static struct counter *counter_allocate(struct cluster *cluster) {
+    struct sequences *sequences = &cluster->sequences;
+    for (uint32_t i = 0; i < SWEEP_COUNT; i++) {
+        struct counter *counter = map_next(&sequences->counters, &sequences->sweep_cursor, NULL);
+        if (counter == NULL) {
+            sequences->sweep_cursor = 0;
+            continue;
+        }
+        if (counter->user_count > 0 || counter->rpc.state == RPC_SENT) continue;
+        uint32_t table_id = counter->name & ~SEQUENCE_ROW_ID_BIT;
+        if (schema_table_by_id(cluster->schemas.newest, table_id) == NULL)
+            return map_remove(&sequences->counters, counter->name);
+    }
+    return arena_new(&cluster->cluster_arena, struct counter);
+}
+
+static struct counter *counter_of(struct cluster *cluster, const struct table *table,
+                                  enum sequence_kind kind) {
+    uint32_t name = sequence_name(table, kind);
+    struct counter *counter = map_find(&cluster->sequences.counters, name);
+    if (counter == NULL) {
+        counter = counter_allocate(cluster);
+        *counter =
+            (struct counter){.name = name, .range_size = RANGE_MIN, .rpc.owner = RPC_OF_SEQUENCE};
+        list_open(&counter->waiting);
+        list_open(&counter->asked);
+        map_put(&cluster->sequences.counters, name, counter);
+    }
+    if (counter->auto_id_cache != table->definition->auto_id_cache) {
+        counter->auto_id_cache = table->definition->auto_id_cache;
+        counter_drop_range(counter);
+    }
+    return counter;
+}
+
+/* Returns how many values a request should fetch at least, or 0 for no cache (SEQUENCE-5). */
+static uint64_t counter_cache_size(const struct cluster *cluster, const struct counter *counter) {
+    if (counter->auto_id_cache != 0) return counter->auto_id_cache > 1 ? counter->auto_id_cache : 0;
+    return cluster->sequences.is_only_daemon ? counter->range_size : 0;
+}
+
+/* Grants the claim from the values at hand. Returns false if they do not suffice. */
+static bool counter_grant(struct counter *counter, struct claim *claim) {
+    uint64_t first = MAX(counter->next, claim->at_least);
+    if (first > counter->end || counter->end - first < claim->count) return false;
+    claim->first = first;
+    claim->state = CLAIM_GRANTED;
+    counter->next = first + claim->count;
+    return true;
+}
+
+/* ---- requests ---- */
+
+static void request_add(const struct cluster *cluster, struct counter *counter,
+                        struct claim *claim) {
+    struct sequence *request = &counter->request->sequence;
+    counter->claimed_count += claim->count;
+    request->count = counter->claimed_count;
+    request->at_least = MAX(request->at_least, claim->at_least);
+    if (counter->is_range_asked && request->count > 0)
+        request->count = MAX(request->count, counter_cache_size(cluster, counter));
+    list_push_last(&counter->asked, &claim->link);
+}
+
+static void claim_end(struct claim *claim, enum claim_state state) {
+    list_remove(&claim->link);
+    claim->state = state;
+    if (claim->is_suspended) waiter_wake(claim->waiter);
+}
+
+/* Each fiber queues its claim again after a delay. */
+static void claims_return(struct list *claims) {
+    LIST_EACH(link, claims) claim_end(CONTAINER_OF(link, struct claim, link), CLAIM_IDLE);
+}
+
+static void request_send(struct cluster *cluster, struct counter *counter) {
+    if (list_is_empty(&counter->waiting)) return;
+    counter->request = rpc_to_shard(cluster, &counter->rpc, MESSAGE_SEQUENCE, SHARD_SYSTEM);
+    counter->request->sequence = (struct sequence){.table_id = counter->name};
+    counter->request_turn = cluster->sequences.turn;
+    counter->claimed_count = 0;
+    counter->is_range_asked = counter_cache_size(cluster, counter) > 0;
+    leader_checks_begin(cluster, &counter->rpc, counter->request);
+    for (struct list_link *link; (link = list_pop_first(&counter->waiting)) != NULL;)
+        request_add(cluster, counter, CONTAINER_OF(link, struct claim, link));
+    if (counter->rpc.state == RPC_LOST) claims_return(&counter->asked);
+}
+
+static void claims_refuse(struct list *claims, enum status refusal) {
+    LIST_EACH(link, claims) {
+        struct claim *claim = CONTAINER_OF(link, struct claim, link);
+        claim->refusal = refusal;
+        claim_end(claim, CLAIM_REFUSED);
+    }
+}
+
+static void claims_grant(struct counter *counter, struct list *claims) {
+    LIST_EACH(link, claims) {
+        struct claim *claim = CONTAINER_OF(link, struct claim, link);
+        if (counter_grant(counter, claim)) claim_end(claim, CLAIM_GRANTED);
+    }
+}
+
+static void counter_on_drawn(struct counter *counter, const struct drawn *drawn) {
+    if (drawn->first != counter->end) counter->next = drawn->first; /* SEQUENCE-4 */
+    counter->end = drawn->first + MIN(drawn->count, SEQUENCE_LAST - drawn->first);
+    claims_grant(counter, &counter->asked);
+    if (counter->end == SEQUENCE_LAST) claims_refuse(&counter->asked, STATUS_OUT_OF_RANGE);
+    /* An explicit value may have skipped a part of the kept range that a later claim needed. */
+    list_append(&counter->waiting, &counter->asked);
+    if (!counter->is_range_asked) {
+        counter_drop_range(counter);
+    } else if (drawn->count > 0) {
+        counter->range_size = MIN(2 * counter->range_size, (uint64_t)RANGE_MAX);
+        claims_grant(counter, &counter->waiting);
+    }
+}
+
+void sequences_on_answer(struct cluster *cluster, struct rpc *rpc) {
+    struct counter *counter = CONTAINER_OF(rpc, struct counter, rpc);
+    enum status status = rpc->state == RPC_ANSWERED ? rpc_status(rpc) : STATUS_UNAVAILABLE;
+    if (status == STATUS_OK && rpc->answer.header.kind == MESSAGE_DRAWN) {
+        counter_on_drawn(counter, &rpc->answer.drawn);
+    } else if (status != STATUS_OK && refusal_is_taken(status)) {
+        claims_refuse(&counter->asked, status);
+    } else {
+        claims_return(&counter->asked);
+        claims_return(&counter->waiting);
+    }
+    request_send(cluster, counter);
+}
+
+/* ---- other SQL daemons (SEQUENCE-5) ---- */
+
+static bool is_listed(const struct cluster *cluster) {
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    const struct configuration_node *own =
+        configuration == NULL ? NULL
+                              : configuration_node_find(configuration, cluster->options.node);
+    return own != NULL && own->is_live;
+}
+
+void sequences_on_configuration(struct cluster *cluster) {
+    struct sequences *sequences = &cluster->sequences;
+    bool was_only_daemon = sequences->is_only_daemon;
+    sequences->is_only_daemon =
+        is_listed(cluster) && !sql_peer_is_any(cluster) &&
+        cluster->route.configuration->revision >= sequences->shared_revision;
+    if (!was_only_daemon || sequences->is_only_daemon) return;
+    uint64_t cursor = 0;
+    for (struct counter *counter;
+         (counter = map_next(&sequences->counters, &cursor, NULL)) != NULL;)
+        if (counter->auto_id_cache == 0) counter_drop_range(counter);
+}
+
+void sequences_on_announcement(struct cluster *cluster, struct slice text) {
+    struct reader reader = reader_of(text);
+    uint64_t revision = reader_u64(&reader);
+    cluster->sequences.shared_revision = MAX(cluster->sequences.shared_revision, revision);
+    sequences_on_configuration(cluster);
+}
+
+static enum status announce(struct cluster *cluster, struct waiter *waiter) {
+    if (cluster->sequences.has_announced || !is_listed(cluster)) return STATUS_OK;
+    uint32_t incarnation = cluster->incarnation;
+    uint8_t revision[sizeof(uint64_t)];
+    store_le64(revision, cluster->route.configuration->revision);
+    const struct peer_query_spec spec = {.topic = SEQUENCE_TOPIC,
+                                         .text = slice_of(revision, sizeof revision),
+                                         .timeout_ms = ANNOUNCE_TIMEOUT_MS};
+    struct peer_query_answers answers;
+    struct call_arena *call = call_arena_take(cluster);
+    enum status status = cluster_wait_sql_peers(cluster, waiter, ANNOUNCE_TIMEOUT_MS);
+    if (status == STATUS_OK)
+        status = cluster_query_peers(cluster, waiter, &spec, &call->arena, &answers);
+    call_arena_give(cluster, call);
+    if (status == STATUS_OK && cluster->incarnation == incarnation)
+        cluster->sequences.has_announced = true;
+    return status;
+}
+
+void sequences_forget(struct cluster *cluster) {
+    struct sequences *sequences = &cluster->sequences;
+    sequences->has_announced = sequences->is_only_daemon = false;
+    uint64_t cursor = 0;
+    struct counter *counter;
+    while ((counter = map_next(&sequences->counters, &cursor, NULL)) != NULL) {
+        counter_drop_range(counter);
+        rpc_forget(cluster, &counter->rpc);
+        claims_return(&counter->asked);
+        claims_return(&counter->waiting);
+    }
+}
+
+/* ---- claims ---- */
+
+static void claim_queue(struct cluster *cluster, struct counter *counter, struct claim *claim) {
+    claim->state = CLAIM_QUEUED;
+    bool is_in_flight = counter->rpc.state == RPC_SENT;
+    if (is_in_flight && counter->request_turn == cluster->sequences.turn) { /* SEQUENCE-1 */
+        request_add(cluster, counter, claim);
+        return;
+    }
+    list_push_last(&counter->waiting, &claim->link);
+    if (!is_in_flight) request_send(cluster, counter);
+}
+
+/* Suspends the fiber until the system shard has answered the claim. */
+static enum status claim_ask(struct cluster *cluster, struct counter *counter,
+                             struct claim *claim) {
+    counter->user_count++;
+    enum status status = announce(cluster, claim->waiter);
+    uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
+    while (status == STATUS_OK && claim->state != CLAIM_GRANTED) {
+        claim_queue(cluster, counter, claim);
+        claim->is_suspended = true;
+        while (claim->state == CLAIM_QUEUED && status == STATUS_OK)
+            if (waiter_wait(claim->waiter, WAIT_CLUSTER) == WAIT_CANCELLED)
+                status = STATUS_CANCELLED;
+        claim->is_suspended = false;
+        if (claim->state == CLAIM_REFUSED) status = claim->refusal;
+        if (claim->state != CLAIM_IDLE || status != STATUS_OK) break;
+        status = cluster->now_us >= until_us
+                     ? STATUS_UNAVAILABLE
+                     : cluster_wait_change(cluster, claim->waiter, cluster->now_us + RETRY_US);
+    }
+    if (list_holds(&claim->link)) list_remove(&claim->link);
+    counter->user_count--;
+    return status;
+}
+
+enum status cluster_sequence_next(struct cluster *cluster, struct waiter *waiter,
+                                  const struct sequence_draw *draw, uint64_t *first_out) {
+    if (table_is_local(draw->table)) return local_sequence_next(draw, first_out);
+    struct counter *counter = counter_of(cluster, draw->table, draw->kind);
+    uint64_t at_least = draw->kind == SEQUENCE_ROW_ID ? 1 : draw->table->definition->auto_increment;
+    struct claim claim = {.waiter = waiter, .count = draw->count, .at_least = at_least};
+    enum status status =
+        counter_grant(counter, &claim) ? STATUS_OK : claim_ask(cluster, counter, &claim);
+    *first_out = claim.first;
+    return status;
+}
+
+enum status cluster_sequence_raise(struct cluster *cluster, struct waiter *waiter,
+                                   const struct table *table, uint64_t used) {
+    if (table_is_local(table)) {
+        local_sequence_raise(table, used);
+        return STATUS_OK;
+    }
+    struct counter *counter = counter_of(cluster, table, SEQUENCE_AUTO_INCREMENT);
+    struct claim claim = {.waiter = waiter, .at_least = used == SEQUENCE_LAST ? used : used + 1};
+    if (counter_grant(counter, &claim)) return STATUS_OK;
+    counter->next = counter->end; /* SEQUENCE-2 */
+    return claim_ask(cluster, counter, &claim);
+}
+
+void cluster_sequence_forget(struct cluster *cluster, const struct table *table) {
+    counter_drop_range(counter_of(cluster, table, SEQUENCE_AUTO_INCREMENT));
+}
+
+enum status cluster_sequence_peek(struct cluster *cluster, struct waiter *waiter,
+                                  const struct table *table, uint64_t *next_out) {
+    if (table_is_local(table)) {
+        *next_out = local_table_of(table)->next_value;
+        return STATUS_OK;
+    }
+    struct counter *counter = counter_of(cluster, table, SEQUENCE_AUTO_INCREMENT);
+    struct claim claim = {.waiter = waiter, .first = counter->next};
+    enum status status =
+        counter->next < counter->end ? STATUS_OK : claim_ask(cluster, counter, &claim);
+    *next_out = MAX(claim.first, MAX(table->definition->auto_increment, 1u));
+    return status;
+}

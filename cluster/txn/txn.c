@@ -1,0 +1,568 @@
+/* txn.c: what does a transaction do between its statements, and what when a request of it is
+ * refused?
+ *
+ *   open --commit--> (committer.c: COMMIT, or PREPARE and COMPLETE) --> freed
+ *     |--only request carried the commit--> committed | unknown
+ *     '--refused for good, deadlock, cancelled in a request that left something behind--> gone
+ *
+ * What is done when nobody took a request (refusal.h, txn_on_refusal):
+ *
+ *   plain read, nothing held in that shard   ask the new primary
+ *   first request to that shard              nothing is held there: ask the new primary; if it is
+ *                                            the transaction's only shard, under a new number (X8)
+ *   anything else                            the locks are gone with the term: ABORTED (X1)
+ */
+#include "cluster/txn/txn.h"
+
+#include "cluster/cluster_private.h"
+#include "cluster/rpc/refusal.h"
+#include "cluster/temp_table/temp_table.h"
+#include "cluster/txn/committer.h"
+
+#define REPEAT_US        20000
+#define DOUBT_TIMEOUT_US 10000000 /* then the connection is closed (X7) */
+#define TXN_NAME_US      1000000  /* a new incarnation is there after some milliseconds */
+#define CONFIRMS_AT_ONCE 16
+
+/* Statements and requests have 32-bit numbers. A transaction that gets this far, for instance in a
+ * stored procedure's endless loop, is rolled back. The numbers above it have special meanings. */
+#define TXN_NUMBER_END (UINT32_MAX - 2)
+
+/* ---- opening and freeing ---- */
+
+static struct txn *txn_new(struct cluster *cluster) {
+    struct list_link *link = list_pop_first(&cluster->free_txns);
+    if (link != NULL) return CONTAINER_OF(link, struct txn, link);
+    struct txn *txn = arena_new(&cluster->cluster_arena, struct txn);
+    arena_open(&txn->txn_arena, cluster->options.source, 0);
+    return txn;
+}
+
+struct txn *txn_open(struct cluster *cluster, struct waiter *waiter,
+                     const struct txn_options *options) {
+    struct txn *txn = txn_new(cluster);
+    struct arena arena = txn->txn_arena;
+    *txn = (struct txn){.cluster = cluster,
+                        .waiter = waiter,
+                        .options = *options,
+                        .incarnation = cluster->incarnation,
+                        .shard_capacity = ARRAY_COUNT(txn->shards_inline),
+                        .txn_arena = arena};
+    txn->shards = txn->shards_inline;
+    txn->ticket.txn = txn;
+    cluster->shown = MAX(cluster->shown, options->session_floor);
+    list_push_last(&cluster->txns, &txn->link);
+    return txn;
+}
+
+static void txn_free(struct txn *txn, uint64_t *session_floor_out) {
+    struct cluster *cluster = txn->cluster;
+    CHECK(!list_holds(&txn->watermark_entry.link));
+    snapshot_cancel(&txn->ticket);
+    snapshot_drop(cluster, txn);
+    *session_floor_out = cluster->shown;
+    list_remove(&txn->link);
+    if (txn->shards != txn->shards_inline || txn->branch.size > 0) arena_reset(&txn->txn_arena);
+    list_push_first(&cluster->free_txns, &txn->link);
+}
+
+void txns_close(struct cluster *cluster) {
+    list_append(&cluster->free_txns, &cluster->txns);
+    LIST_EACH(link, &cluster->free_txns)
+    arena_close(&CONTAINER_OF(link, struct txn, link)->txn_arena);
+}
+
+/* ---- shards ---- */
+
+struct txn_shard *txn_shard_find(struct txn *txn, uint16_t shard) {
+    for (uint32_t i = 0; i < txn->shard_count; i++)
+        if (txn->shards[i].shard == shard) return &txn->shards[i];
+    return NULL;
+}
+
+static struct txn_shard *txn_shard_add(struct txn *txn, uint16_t shard, uint32_t term) {
+    if (txn->shard_count == txn->shard_capacity) {
+        uint32_t capacity = 4 * txn->shard_capacity;
+        struct txn_shard *shards = arena_array(&txn->txn_arena, struct txn_shard, capacity);
+        memcpy(shards, txn->shards, txn->shard_count * sizeof *shards);
+        txn->shards = shards;
+        txn->shard_capacity = capacity;
+    }
+    struct txn_shard *entry = &txn->shards[txn->shard_count++];
+    *entry = (struct txn_shard){.shard = shard, .term = term};
+    return entry;
+}
+
+static void txn_shard_remove(struct txn *txn, struct txn_shard *entry) {
+    *entry = txn->shards[--txn->shard_count];
+}
+
+/* Between two incarnations there is no name for a transaction: one that has asked for nothing yet
+ * waits for the next. */
+static enum status txn_await_name(struct txn *txn) {
+    struct cluster *cluster = txn->cluster;
+    uint64_t deadline_us = txn->waiter->now_us + TXN_NAME_US;
+    while (cluster->incarnation == 0 && txn->shard_count == 0) {
+        if (txn->waiter->now_us >= deadline_us) return STATUS_UNAVAILABLE;
+        enum status status = cluster_wait_change(cluster, txn->waiter, deadline_us);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}
+
+enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **out) {
+    struct cluster *cluster = txn->cluster;
+    enum status status = txn_await_name(txn);
+    if (status != STATUS_OK) return status;
+    const struct route_shard *route = route_shard_find(&cluster->route, shard);
+    if (route == NULL) return STATUS_UNAVAILABLE;
+    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
+    if (txn->lock_order == LOCK_ORDER_CONFLICTED) return STATUS_LOCK_TIMEOUT; /* LOCK-ORDER-3 */
+    struct txn_shard *entry = txn_shard_find(txn, shard);
+    /* (V5) Meta does not wait for a dead daemon before it changes a table, so the plans of a
+     * transaction are valid only in the incarnation in which it began. */
+    if (txn->shard_count == 0 && (txn->incarnation == 0 || cluster->options.keeps_old_plans))
+        txn->incarnation = cluster->incarnation;
+    bool is_lost = entry != NULL && entry->term != route->term; /* X1 */
+    bool is_too_long = entry != NULL && entry->request_count >= TXN_NUMBER_END;
+    if (is_lost || is_too_long || txn->incarnation != cluster->incarnation) {
+        txn_abandon(txn);
+        return STATUS_ABORTED;
+    }
+    if (entry == NULL) entry = txn_shard_add(txn, shard, route->term);
+    if (txn->watermark_entry.number == 0) low_watermark_add(cluster, &txn->watermark_entry);
+    entry->request_count++;
+    entry->has_unconfirmed_unlock = false; /* the shard runs this request after it */
+    *out = entry;
+    return STATUS_OK;
+}
+
+enum status txn_shard_write(struct txn *txn, uint16_t shard, uint32_t statement,
+                            struct txn_shard **out) {
+    enum status status = txn_shard_touch(txn, shard, out);
+    if (status != STATUS_OK) return status;
+    (*out)->has_written = true;
+    (*out)->write_statement = statement;
+    return STATUS_OK;
+}
+
+void txn_set_error(struct txn *txn, const struct txn_error *error) { txn->error = *error; }
+const struct txn_error *txn_error(const struct txn *txn) { return &txn->error; }
+
+uint64_t txn_read_count(const struct txn *txn) { return txn->read_count; }
+uint64_t txn_read_bytes(const struct txn *txn) { return txn->read_bytes; }
+
+/* ---- snapshots ---- */
+
+enum status txn_need_snapshot(struct txn *txn) {
+    struct cluster *cluster = txn->cluster;
+    if (txn->snapshot != 0) return STATUS_OK;
+    txn->snapshot_schema = cluster->schemas.newest == NULL ? 0 : cluster->schemas.newest->version;
+    snapshot_request(cluster, &txn->ticket);
+    uint64_t deadline_before = txn->waiter->deadline_us;
+    uint64_t deadline_us = cluster->now_us + REQUEST_TIMEOUT_US;
+    txn->waiter->deadline_us = MIN(deadline_before, deadline_us);
+    enum status status = STATUS_OK;
+    while (txn->snapshot == 0 && status == STATUS_OK) {
+        if (cluster->now_us >= deadline_us)
+            status = STATUS_UNAVAILABLE;
+        else if (waiter_wait(txn->waiter, WAIT_CLUSTER) == WAIT_CANCELLED)
+            status = STATUS_CANCELLED;
+    }
+    txn->waiter->deadline_us = deadline_before;
+    if (status != STATUS_OK) snapshot_cancel(&txn->ticket);
+    return txn->snapshot != 0 ? STATUS_OK : status;
+}
+
+enum status txn_take_snapshot(struct txn *txn) { return txn_need_snapshot(txn); }
+
+/* ---- statements ---- */
+
+static uint32_t txn_next_number(struct txn *txn) {
+    if (txn->statement < TXN_NUMBER_END) return ++txn->statement;
+    txn_abandon(txn);
+    return txn->statement;
+}
+
+void txn_begin_statement(struct txn *txn) {
+    if (txn->incarnation == 0) txn->incarnation = txn->cluster->incarnation;
+    txn->statement_first = txn_next_number(txn);
+    txn->has_batch = txn->reads_lock = false;
+    txn->error = (struct txn_error){0};
+    txn_end_statement(txn);
+}
+
+void txn_end_statement(struct txn *txn) {
+    txn->lock_order = LOCK_ORDER_BATCHED;
+    if (txn->options.isolation <= ISOLATION_READ_COMMITTED) snapshot_drop(txn->cluster, txn);
+}
+
+struct txn_outer txn_enter_statement(struct txn *txn) {
+    const struct txn_outer outer = {txn->statement_first, txn->reads_lock};
+    txn_count_lock_steps(txn, 1);
+    txn->statement_first = txn_next_number(txn);
+    txn->has_batch = txn->reads_lock = false;
+    txn->error = (struct txn_error){0};
+    return outer;
+}
+
+/* The outer one's next batch comes behind all that was written inside it. */
+void txn_leave_statement(struct txn *txn, const struct txn_outer *outer) {
+    txn->statement_first = outer->statement_first;
+    txn->reads_lock = outer->reads_lock;
+    txn->has_batch = true;
+}
+
+void txn_set_reads(struct txn *txn, enum statement_reads reads) {
+    bool is_repeatable = txn->options.isolation >= ISOLATION_REPEATABLE_READ;
+    txn->reads_lock =
+        reads == READS_LOCKED || (reads == READS_LOCKED_IF_REPEATABLE && is_repeatable);
+}
+
+bool txn_reads_lock(const struct txn *txn) {
+    return txn->reads_lock ||
+           (txn->options.isolation == ISOLATION_SERIALIZABLE && !txn_is_autocommit(txn));
+}
+
+bool txn_releases_rejected(const struct txn *txn) {
+    return txn->options.isolation <= ISOLATION_READ_COMMITTED;
+}
+
+void txn_set_lock_wait(struct txn *txn, uint32_t lock_wait_ms) {
+    txn->options.lock_wait_ms = lock_wait_ms;
+}
+
+uint32_t txn_next_batch(struct txn *txn) {
+    bool is_first = !txn->has_batch;
+    txn->has_batch = true;
+    return is_first ? txn->statement_first : txn_next_number(txn);
+}
+
+/* Counts a request whose answer is not waited for, and returns its message; NULL if the shard's
+ * primary is gone, or if the transaction has run out of numbers and is rolled back. The next
+ * request to the shard comes after it, and a lost one shows in the count that COMMIT and PREPARE
+ * carry (X2). */
+static struct message *txn_tell_shard(struct txn *txn, struct txn_shard *entry,
+                                      enum message_kind kind) {
+    if (entry->request_count >= TXN_NUMBER_END) {
+        txn_abandon(txn);
+        return NULL;
+    }
+    entry->request_count++;
+    const struct route_shard *route = route_shard_find(&txn->cluster->route, entry->shard);
+    if (route == NULL || !route->is_reachable || route->term != entry->term) return NULL;
+    return cluster_message_to_shard(txn->cluster, kind, route);
+}
+
+static void txn_send_unlock(struct txn *txn, struct txn_shard *entry, struct unlock unlock) {
+    /* Also if the UNLOCK cannot be sent, because the locks may still be there. */
+    entry->has_unconfirmed_unlock = txn->has_unlocked = true;
+    struct message *message = txn_tell_shard(txn, entry, MESSAGE_UNLOCK);
+    if (message == NULL) return;
+    unlock.incarnation = txn->incarnation;
+    unlock.txn_number = txn->watermark_entry.number;
+    unlock.request_number = entry->request_count;
+    unlock.key_hashes = arena_copy(txn->cluster->out->arena, unlock.key_hashes);
+    message->unlock = unlock;
+}
+
+void txn_retract_locks(struct txn *txn, uint32_t lock_round) {
+    if (txn->phase != TXN_PHASE_OPEN || lock_round == 0) return;
+    if (lock_round == txn->optimistic_round) return; /* LOCK-ORDER-2 */
+    for (uint32_t i = 0; i < txn->shard_count; i++)
+        if (txn->shards[i].lock_round == lock_round)
+            txn_send_unlock(txn, &txn->shards[i], (struct unlock){.lock_round = lock_round});
+}
+
+void txn_unlock_rows(struct txn *txn, uint16_t shard, uint32_t table_id, struct slice key_hashes) {
+    struct txn_shard *entry = txn_shard_find(txn, shard);
+    if (txn->phase != TXN_PHASE_OPEN || entry == NULL) return;
+    const struct unlock unlock = {
+        .lock_round = txn_lock_round(txn), .table_id = table_id, .key_hashes = key_hashes};
+    txn_send_unlock(txn, entry, unlock);
+}
+
+/* Asks up to CONFIRMS_AT_ONCE shards other than `shard`, and returns how many it has asked. */
+static uint32_t txn_ask_confirms(struct txn *txn, uint16_t shard, struct rpc *rpcs) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < txn->shard_count && count < CONFIRMS_AT_ONCE; i++) {
+        struct txn_shard *entry = &txn->shards[i];
+        if (!entry->has_unconfirmed_unlock || entry->shard == shard) continue;
+        entry->has_unconfirmed_unlock = false;
+        rpcs[count] = (struct rpc){.waiter = txn->waiter};
+        rpc_to_shard(txn->cluster, &rpcs[count++], MESSAGE_UNLOCK, entry->shard)->unlock =
+            (struct unlock){.incarnation = txn->incarnation,
+                            .txn_number = txn->watermark_entry.number,
+                            .request_number = entry->request_count};
+    }
+    return count;
+}
+
+enum status txn_confirm_unlocks(struct txn *txn, uint16_t shard) {
+    struct rpc rpcs[CONFIRMS_AT_ONCE];
+    enum status status = STATUS_OK;
+    for (uint32_t count; status == STATUS_OK && (count = txn_ask_confirms(txn, shard, rpcs)) > 0;) {
+        for (uint32_t i = 0; i < count; i++) {
+            if (status == STATUS_OK) status = rpc_wait(txn->cluster, &rpcs[i]);
+            if (status == STATUS_OK) status = rpc_status(&rpcs[i]);
+            rpc_forget(txn->cluster, &rpcs[i]);
+        }
+    }
+    txn->has_unlocked = false;
+    if (status == STATUS_OK || status == STATUS_CANCELLED) return status;
+    txn_abandon(txn); /* a shard has lost the transaction (X1) or one of its requests (X2) */
+    return STATUS_ABORTED;
+}
+
+void txn_undo_from(struct txn *txn, uint32_t statement) {
+    if (txn->locals != NULL) local_undo_from(txn->locals, statement, txn->waiter);
+    if (txn->phase != TXN_PHASE_OPEN) return;
+    for (uint32_t i = 0; i < txn->shard_count; i++) {
+        struct txn_shard *entry = &txn->shards[i];
+        bool has_to = entry->has_written && entry->write_statement >= statement;
+        if (!has_to && !entry->is_waiting) continue;
+        entry->is_waiting = false;
+        struct message *message = txn_tell_shard(txn, entry, MESSAGE_ROLL_BACK);
+        if (message == NULL) continue;
+        message->roll_back = (struct roll_back){txn->incarnation, txn->watermark_entry.number,
+                                                entry->request_count, statement};
+    }
+}
+
+enum status txn_fail_statement(struct txn *txn) {
+    txn_undo_from(txn, txn->statement_first);
+    return txn->phase == TXN_PHASE_GONE ? STATUS_ABORTED : STATUS_OK;
+}
+
+bool txn_is_over(const struct txn *txn) {
+    return txn->phase == TXN_PHASE_GONE || txn->phase == TXN_PHASE_UNKNOWN;
+}
+
+bool txn_has_written(const struct txn *txn) {
+    if (txn->phase == TXN_PHASE_COMMITTED) return true;
+    for (uint32_t i = 0; i < txn->shard_count; i++)
+        if (txn->shards[i].has_written) return true;
+    return false;
+}
+
+bool txn_has_locks(const struct txn *txn) { return txn->shard_count > 0; }
+
+bool txn_may_have_committed(const struct txn *txn) {
+    return txn->phase == TXN_PHASE_COMMITTED || txn->phase == TXN_PHASE_UNKNOWN;
+}
+
+uint32_t txn_savepoint(struct txn *txn) { return txn->statement + 1; }
+
+enum status txn_rollback_to(struct txn *txn, uint32_t savepoint) {
+    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
+    CHECK(savepoint >= 1 && savepoint <= txn->statement + 1);
+    txn_undo_from(txn, savepoint);
+    return STATUS_OK;
+}
+
+bool txn_is_untouched(const struct txn *txn) { return txn->snapshot == 0 && !txn_has_locks(txn); }
+
+enum status txn_restart(struct txn *txn, uint32_t savepoint) {
+    if (txn->phase == TXN_PHASE_OPEN && txn->shard_count > 0) {
+        committer_abort(txn);
+        txn->watermark_entry.number = 0; /* the shards refuse the old number from now on */
+    }
+    snapshot_drop(txn->cluster, txn);
+    return txn_rollback_to(txn, savepoint); /* temporary tables */
+}
+
+/* ---- lock attempts ---- */
+
+bool txn_is_in_attempt(const struct txn *txn) { return txn->attempt_round != 0; }
+
+void txn_begin_attempt(struct txn *txn) {
+    CHECK(!txn_is_in_attempt(txn));
+    txn->attempt_round = txn_next_lock_round(txn);
+    txn->has_batch = true; /* The attempt's writes get numbers of their own. */
+    txn->attempt_savepoint = txn_savepoint(txn);
+}
+
+void txn_end_attempt(struct txn *txn) { txn->attempt_round = 0; }
+
+void txn_undo_attempt(struct txn *txn) {
+    if (!txn_is_in_attempt(txn)) return;
+    txn_undo_from(txn, txn->attempt_savepoint);
+    txn_retract_locks(txn, txn->attempt_round);
+    txn_end_attempt(txn);
+}
+
+void txn_restart_attempt(struct txn *txn) {
+    txn_undo_attempt(txn);
+    txn_begin_attempt(txn);
+}
+
+/* ---- refusals ---- */
+
+void txn_abandon(struct txn *txn) {
+    if (txn->phase != TXN_PHASE_OPEN) return;
+    if (txn->shard_count > 0) committer_abort(txn);
+    CHECK(!list_holds(&txn->watermark_entry.link) && txn->shard_count == 0);
+    txn->phase = TXN_PHASE_GONE;
+    txn->cluster->abort_count++;
+}
+
+/* The request found no primary that would take it: wait for news, for a while. */
+static enum status txn_repeat_later(struct txn *txn, uint64_t *since_us) {
+    struct cluster *cluster = txn->cluster;
+    if (*since_us == 0) *since_us = cluster->now_us;
+    if (cluster->now_us >= *since_us + REQUEST_TIMEOUT_US) return STATUS_UNAVAILABLE;
+    return cluster_wait_change(cluster, txn->waiter, cluster->now_us + REPEAT_US);
+}
+
+static enum status txn_repeat_counted(struct txn *txn, uint16_t shard, uint64_t *since_us) {
+    struct txn_shard *entry = txn_shard_find(txn, shard);
+    if (entry != NULL && (entry->is_answered || entry->request_count > 1)) {
+        txn_abandon(txn);
+        return STATUS_ABORTED;
+    }
+    if (txn->shard_count == 1) { /* X8: under a new number, whatever became of the old one */
+        committer_abort(txn);
+        txn->watermark_entry.number = 0;
+    } else if (entry != NULL) {
+        txn_shard_remove(txn, entry);
+    }
+    enum status status = txn_repeat_later(txn, since_us);
+    if (status == STATUS_UNAVAILABLE && txn->shard_count > 0) {
+        txn_abandon(txn);
+        return STATUS_ABORTED;
+    }
+    return status;
+}
+
+enum status txn_on_refusal(struct txn *txn, const struct txn_refusal *refusal, uint64_t *since_us) {
+    uint16_t shard = refusal->rpc->shard;
+    switch (refusal_of(refusal->status)) {
+    case REFUSAL_OF_REQUEST:
+        if (refusal->status == STATUS_CANCELLED && refusal->is_counted)
+            txn_note_waiting(txn, shard);
+        return refusal->status;
+    case REFUSAL_PLAN_AGAIN: return refusal->status;
+    case REFUSAL_OF_TXN:
+        txn_abandon(txn);
+        return refusal->status == STATUS_DEADLOCK ? STATUS_DEADLOCK : STATUS_ABORTED;
+    case REFUSAL_RETRY:
+    case REFUSAL_ROUTE_ANEW: break;
+    }
+    if (refusal->is_counted) return txn_repeat_counted(txn, shard, since_us);
+    if (txn_shard_find(txn, shard) == NULL) return txn_repeat_later(txn, since_us);
+    txn_abandon(txn);
+    return STATUS_ABORTED;
+}
+
+void txn_note_waiting(struct txn *txn, uint16_t shard) {
+    struct txn_shard *entry = txn_shard_find(txn, shard);
+    if (entry != NULL) entry->is_waiting = true;
+}
+
+void txn_forget_rpc(struct txn *txn, struct rpc *rpc) {
+    if (rpc->state == RPC_SENT) txn_note_waiting(txn, rpc->shard);
+    rpc_forget(txn->cluster, rpc);
+}
+
+/* ---- the end ---- */
+
+static uint64_t doubt_deadline_us(const struct committer_result *result) {
+    if (result->state != RESULT_IN_DOUBT) return UINT64_MAX;
+    return result->doubt_since_us + DOUBT_TIMEOUT_US;
+}
+
+/* Neither KILL nor a closed connection interrupts a commit, because the session must keep its
+ * tables (V4) until the outcome is known. A shutdown leaves the commit to committer.c. */
+static enum status txn_await(struct txn *txn, struct committer_result *result) {
+    struct waiter *waiter = txn->waiter;
+    struct cluster *cluster = txn->cluster;
+    enum cancel_cause cause = waiter->cancel;
+    if (cause != CANCEL_SHUTDOWN) waiter_clear_cancel(waiter);
+    uint64_t deadline_before = waiter->deadline_us;
+    while (result->state < RESULT_CERTAIN) {
+        waiter->deadline_us = doubt_deadline_us(result);
+        if (cluster->now_us >= waiter->deadline_us) break;
+        if (waiter_wait(waiter, WAIT_CLUSTER) == WAIT_WOKEN) continue;
+        cause = MAX(cause, waiter->cancel);
+        if (cause == CANCEL_SHUTDOWN) break;
+        waiter_clear_cancel(waiter);
+    }
+    waiter->deadline_us = deadline_before;
+    if (cause != CANCEL_NOT && waiter->cancel == CANCEL_NOT) waiter_cancel(waiter, cause);
+    if (result->state != RESULT_CERTAIN) {
+        committers_leave(cluster, result);
+        return STATUS_UNKNOWN_OUTCOME;
+    }
+    if (result->timestamp != 0) return STATUS_OK;
+    return result->reason != STATUS_OK ? result->reason : STATUS_ABORTED;
+}
+
+enum status txn_resolve_autocommit(struct txn *txn, uint16_t shard,
+                                   struct change_result *rows_out) {
+    struct committer_result result = {.waiter = txn->waiter};
+    CHECK(txn->shard_count == 1 && txn->shards[0].shard == shard);
+    committer_resolve(txn, &result);
+    enum status status = txn_await(txn, &result);
+    *rows_out = result.rows;
+    if (status == STATUS_OK) txn->phase = TXN_PHASE_COMMITTED;
+    if (status == STATUS_UNKNOWN_OUTCOME) txn->phase = TXN_PHASE_UNKNOWN;
+    return status;
+}
+
+enum status txn_cancel_autocommit(struct txn *txn, uint16_t shard, struct change_result *rows_out) {
+    const struct route_shard *route = route_shard_find(&txn->cluster->route, shard);
+    if (route != NULL && route->is_reachable) {
+        struct message *message = cluster_message_to_shard(txn->cluster, MESSAGE_ABORT, route);
+        message->abort = (struct abort){txn->incarnation, txn->watermark_entry.number};
+    }
+    enum status status = txn_resolve_autocommit(txn, shard, rows_out);
+    if (status != STATUS_ABORTED) return status;
+    txn->phase = TXN_PHASE_GONE;
+    return STATUS_CANCELLED;
+}
+
+void txn_committed_with_write(struct txn *txn) {
+    CHECK(txn->shard_count == 1 && txn->phase == TXN_PHASE_OPEN);
+    low_watermark_remove(txn->cluster, &txn->watermark_entry);
+    txn->shard_count = 0;
+    txn->phase = TXN_PHASE_COMMITTED;
+    txn->cluster->commit_count++;
+}
+
+enum txn_finish { FINISH_COMMIT, FINISH_PREPARE };
+static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *session_floor_out) {
+    enum status status = STATUS_OK;
+    bool is_outdated = txn->incarnation != 0 && txn->incarnation != txn->cluster->incarnation;
+    if (is_outdated && txn->shard_count + txn->read_count > 0) txn_abandon(txn); /* V5 */
+    if (txn->phase == TXN_PHASE_GONE) status = STATUS_ABORTED;
+    if (txn->phase == TXN_PHASE_UNKNOWN) status = STATUS_UNKNOWN_OUTCOME;
+    if (txn->phase == TXN_PHASE_OPEN && txn->shard_count > 0) {
+        struct committer_result result = {.waiter = txn->waiter};
+        if (how == FINISH_PREPARE)
+            committer_hold(txn, &result);
+        else
+            committer_commit(txn, &result);
+        status = txn_await(txn, &result);
+    }
+    if (txn->locals != NULL && status == STATUS_OK) local_keep(txn->locals, txn->waiter);
+    if (txn->locals != NULL && status != STATUS_OK) local_undo_from(txn->locals, 0, txn->waiter);
+    txn_free(txn, session_floor_out);
+    return status;
+}
+
+enum status txn_commit(struct txn *txn, uint64_t *session_floor_out) {
+    return txn_finish(txn, FINISH_COMMIT, session_floor_out);
+}
+
+enum status txn_prepare(struct txn *txn, struct slice owner, uint64_t *session_floor_out) {
+    CHECK(txn->branch.size > 0);
+    CHECK(owner.size <= BRANCH_OWNER_BYTES_MAX);
+    txn->branch_owner = arena_copy(&txn->txn_arena, owner);
+    return txn_finish(txn, FINISH_PREPARE, session_floor_out);
+}
+
+void txn_rollback(struct txn *txn, uint64_t *session_floor_out) {
+    txn_abandon(txn);
+    if (txn->locals != NULL) local_undo_from(txn->locals, 0, txn->waiter);
+    txn_free(txn, session_floor_out);
+}

@@ -1,0 +1,105 @@
+/* unique_entry.c: finds rows by their unique keys through the hidden tables of the indexes.
+ *
+ * A read through a unique index asks every shard, because the index entries lie with their rows.
+ * The index's hidden table is sharded by the key instead, and its entry holds the row's primary
+ * key. A statement that must know whether keys are taken therefore asks one shard for each key.
+ */
+#include "cluster/cluster_private.h"
+#include "cluster/temp_table/temp_table.h"
+#include "row/format/stub.h"
+
+bool table_has_entries(const struct table *table, uint32_t index) {
+    const struct index_definition *definition = &table->definition->indexes[index];
+    return definition->kind == INDEX_UNIQUE && !index_is_multi_valued(definition) &&
+           !table_is_local(table);
+}
+
+/* The keys that one partition's hidden table is asked for. */
+struct entry_points {
+    struct buffer positions;
+    uint32_t *rows; /* the place in the spec of each position */
+    uint32_t count;
+};
+
+static struct slice entry_key(const struct entry_spec *spec, struct slice row,
+                              struct arena *arena) {
+    const struct hidden_table *hidden = &schema_table_of(spec->table)->hidden[spec->index];
+    struct buffer entry = buffer_of(arena), key = buffer_of(arena);
+    stub_project(spec->table->layout, row, hidden->base_columns, hidden->layout, &entry);
+    key_of_row(hidden->key, buffer_slice(&entry), &key);
+    return buffer_slice(&key);
+}
+
+static enum status entry_primary_key(const struct entry_spec *spec, struct slice entry,
+                                     struct arena *arena, struct slice *key_out) {
+    const struct hidden_table *hidden = &schema_table_of(spec->table)->hidden[spec->index];
+    const struct index_definition *primary = table_primary(spec->table->definition);
+    struct value values[INDEX_PART_COUNT_MAX];
+    for (uint32_t i = 0; i < primary->part_count; i++) {
+        uint32_t column = 0;
+        while (hidden->base_columns[column] != primary->parts[i].column) column++;
+        values[i] = row_value(hidden->layout, entry, column, arena);
+    }
+    struct buffer key = buffer_of(arena);
+    enum status status =
+        key_of_values(spec->table->index_keys[0], values, primary->part_count, &key);
+    *key_out = buffer_slice(&key);
+    return status;
+}
+
+static enum status partition_read(struct txn *txn, const struct entry_spec *spec,
+                                  uint32_t partition, const struct entry_points *points,
+                                  struct arena *arena) {
+    struct entry_table entries;
+    entry_table_open(&entries, spec->table, spec->index);
+    struct table_definition definition = *entries.schema_table.table.definition;
+    const struct partitioning *partitioning = spec->table->definition->partitioning;
+    if (partitioning != NULL)
+        definition.id = partitioning->items[partition].hidden_table_ids[spec->index];
+    definition.options |= spec->table->definition->options & TABLE_FROZEN;
+    entries.schema_table.table.definition = &definition;
+    const struct scan_spec scan_spec = {.table = &entries.schema_table.table,
+                                        .position_kind = POSITION_POINTS,
+                                        .positions = buffer_slice(&points->positions),
+                                        .position_count = points->count,
+                                        .lock_mode = spec->lock_mode,
+                                        .wait_policy = spec->wait_policy,
+                                        .flags = spec->flags};
+    struct scan *scan;
+    struct scan_batch batch;
+    enum status status = scan_open(txn, &scan_spec, arena, &scan);
+    if (status != STATUS_OK) return status;
+    while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK) {
+        for (uint32_t i = 0; i < batch.count && status == STATUS_OK; i++) {
+            struct slice *key = &spec->primary_keys_out[points->rows[batch.rows[i].ordinal]];
+            status = entry_primary_key(spec, batch.rows[i].bytes, arena, key);
+        }
+    }
+    scan_close(scan);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+enum status txn_lock_entries(struct txn *txn, const struct entry_spec *spec, struct arena *arena) {
+    const struct partition_rule *rule = spec->table->partitions;
+    int32_t *partitions = arena_array(arena, int32_t, spec->count);
+    for (uint32_t i = 0; i < spec->count; i++) {
+        partitions[i] = rule == NULL ? 0 : partition_of_row(rule, spec->rows[i], arena);
+        spec->primary_keys_out[i] = SLICE_EMPTY;
+    }
+    struct entry_points points = {.rows = arena_array(arena, uint32_t, spec->count)};
+    for (uint32_t first = 0; first < spec->count; first++) {
+        int32_t partition = partitions[first];
+        if (partition == PARTITION_NONE) continue; /* It has no partition, or was read already. */
+        points.positions = buffer_of(arena);
+        points.count = 0;
+        for (uint32_t i = first; i < spec->count; i++) {
+            if (partitions[i] != partition) continue;
+            scan_add_point(&points.positions, entry_key(spec, spec->rows[i], arena));
+            points.rows[points.count++] = i;
+            partitions[i] = PARTITION_NONE;
+        }
+        enum status status = partition_read(txn, spec, (uint32_t)partition, &points, arena);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}

@@ -1,0 +1,643 @@
+/* write.c: rows and the entries of their unique indexes, one request a table and shard.
+ *
+ *   writes -> ops, each for a target (the table, or the hidden table of a unique index) and a
+ *             shard; each partition has targets of its own
+ *          -> groups: | target, shard | ops | where each came from |
+ *   Groups are sent together and answered in any order.
+ *
+ *   (WRITE-1) A batch has a statement number of its own: when one group is refused, the others are
+ *       undone with it, and nothing else of the statement (X9).
+ *   (WRITE-2) The refusal that is reported is the one of the earliest write, of the earliest index:
+ *       as if rows had been written one after the other.
+ *   (WRITE-3) A batch that is one group, in the only shard of an autocommit transaction, carries
+ *       the commit with it. When its answer is lost, the outcome is asked for (X7). If it is
+ *       certainly aborted and was the transaction's first request, it is sent again under a new
+ *       number (X8).
+ *   (WRITE-4) An index that is not public yet may lack the entry of an old row: a delete is a put
+ *       and a delete, so that it succeeds either way (V3).
+ *   (WRITE-5) An update that brings a row into another partition deletes it in the one and inserts
+ *       it in the other, with its entries.
+ *   (WRITE-6) A row that is too long for a record goes as a stub. When all groups are accepted, its
+ *       parts follow under the batch's number, one under way at a time (NOTES: Long values).
+ *   (WRITE-7) Locks are taken in the order of the writes, a row before its unique entries, as in
+ *       InnoDB (X15). Several groups are therefore sent with tentative locks and do not wait. If
+ *       one meets a lock, all are undone and the batch is written in pieces: the writes before the
+ *       locked one, that write with one waiting group at a time, and then the rest. In a lock
+ *       attempt the batch fails instead, and the caller chooses the order.
+ *   (WRITE-8) InnoDB finds a duplicate of a unique key before it waits for a range of a secondary
+ *       index. So a write whose row has met a range first tries its entries alone, and undoes them.
+ */
+#include "base/grow.h"
+#include "cluster/cluster_private.h"
+#include "cluster/rpc/refusal.h"
+#include "cluster/temp_table/temp_table.h"
+#include "cluster/txn/txn.h"
+#include "row/format/key_list.h"
+#include "row/format/stub.h"
+#include "row/text/collation.h"
+
+#define GROUP_BYTES_MAX MIB
+#define GROUP_OPS_MAX   1000
+#define OP_HEAD_BYTES   16 /* its kind and two sizes */
+/* The piece after a lock wait is small and the next ones double, so that a batch with many locked
+ * rows is not sent again and again as a whole. */
+#define PIECE_WRITES_FIRST 16
+
+struct write_origin {
+    uint32_t write, index;
+};
+
+/* Where ops go: the table itself (index 0) or the hidden table of a unique index. */
+struct write_target {
+    uint32_t table_id;
+    uint32_t index;
+};
+/* All targets of the table, or of one of its partitions. */
+struct write_targets {
+    struct write_target *targets; /* by index; [0] has the rows */
+    struct write_group **open;    /* by target and place: takes more ops */
+};
+
+struct write_group {
+    const struct write_target *target;
+    uint16_t shard;
+    uint32_t op_count;
+    struct buffer ops, origins;
+    struct rpc rpc;
+    enum status status;
+};
+
+/* WRITE-6 */
+struct long_row {
+    const struct write_target *target;
+    uint16_t shard;
+    uint32_t write;
+    struct slice key, row;
+    struct stub stub;
+};
+
+struct write_batch {
+    struct txn *txn;
+    const struct write_spec *spec;
+    const struct schema_table *entry;
+    struct arena *arena;
+    const struct route_map *map;
+    struct write_targets **partitions; /* by place; NULL: no row was for it yet */
+    const struct write_targets *at;    /* those of the row at hand */
+    struct write_group **groups;
+    uint32_t group_count, group_capacity;
+    struct long_row *long_rows;
+    uint32_t long_count, long_capacity;
+    uint32_t write_first, write_end; /* the piece that is being written (WRITE-7) */
+    uint32_t write_at;
+    uint32_t lock_round;      /* of its groups; 0: they wait for locks */
+    uint32_t locked_at;       /* the earliest write that has met a lock; UINT32_MAX: none */
+    size_t group_bytes;       /* about what a group of the table's own ops will hold */
+    uint32_t statement;       /* WRITE-1 */
+    uint32_t statement_first; /* of its first piece */
+    bool checks_entries;      /* WRITE-8: of the write at locked_at, before it waits */
+    bool is_commit;           /* WRITE-3 */
+    bool is_first_request;    /* of its transaction */
+    bool is_too_large;        /* even a stub is: lists of keys are not cut */
+};
+
+/* ---- building ---- */
+
+static struct write_group *group_add(struct write_batch *batch, const struct write_target *target,
+                                     uint16_t shard) {
+    batch->groups = array_grow(batch->arena, batch->groups, batch->group_count,
+                               &batch->group_capacity, sizeof *batch->groups);
+    struct write_group *group = arena_new(batch->arena, struct write_group);
+    group->target = target;
+    group->shard = shard;
+    group->ops = buffer_of(batch->arena);
+    group->origins = buffer_of(batch->arena);
+    buffer_reserve(&group->ops, batch->group_bytes);
+    group->rpc.waiter = batch->txn->waiter;
+    batch->groups[batch->group_count++] = group;
+    return group;
+}
+
+/* An op, for the shard of the row that it writes (deletes: wrote). */
+struct batch_op {
+    enum write_kind kind;
+    struct slice key, row, partition;
+};
+
+static void group_put(struct write_group *group, const struct pack_op *op, uint32_t write) {
+    const struct write_origin origin = {write, group->target->index};
+    pack_op(&group->ops, op);
+    buffer_append(&group->origins, slice_of(&origin, sizeof origin));
+    group->op_count++;
+}
+
+/* What the group's shard gets of a long row. Lives of a daemon may share a seed, but no nonce. */
+static struct slice batch_add_long(struct write_batch *batch, const struct write_group *group,
+                                   const struct batch_op *op) {
+    struct cluster *cluster = batch->txn->cluster;
+    const struct table *table = batch->spec->table;
+    const struct stub_recipe recipe = {table->definition, table->layout,
+                                       random_u64(&cluster->random) ^ cluster->nonce,
+                                       cluster->options.part_bytes};
+    const struct slice stub = stub_of_row(&recipe, op->row, batch->arena);
+    batch->is_too_large |= stub.size > STUB_ROW_BYTES_MAX;
+    if (batch->is_too_large) return SLICE_EMPTY;
+    if (!row_is_stub(stub)) return stub;
+    batch->long_rows = array_grow(batch->arena, batch->long_rows, batch->long_count,
+                                  &batch->long_capacity, sizeof *batch->long_rows);
+    batch->long_rows[batch->long_count++] = (struct long_row){
+        group->target, group->shard, batch->write_at, op->key, op->row, stub_open(stub)};
+    return stub;
+}
+
+static void batch_add(struct write_batch *batch, uint32_t index, const struct batch_op *op) {
+    uint32_t place = route_place(batch->map, op->partition);
+    struct write_group **open = &batch->at->open[index * batch->map->shard_count + place];
+    if (*open == NULL || (*open)->op_count == GROUP_OPS_MAX || (*open)->ops.size > GROUP_BYTES_MAX)
+        *open = group_add(batch, &batch->at->targets[index], batch->map->shards[place]);
+    struct pack_op packed = {op->kind, op->key, op->kind == WRITE_DELETE ? SLICE_EMPTY : op->row};
+    if (index == 0 && packed.row.size > batch->txn->cluster->options.row_bytes_max)
+        packed.row = batch_add_long(batch, *open, op);
+    group_put(*open, &packed, batch->write_at);
+}
+
+static struct slice key_bytes(const struct key_layout *layout, struct slice row,
+                              struct arena *arena) {
+    struct buffer key = buffer_of(arena);
+    key_of_row(layout, row, &key);
+    return buffer_slice(&key);
+}
+
+/* The op on the table's own row. */
+static struct batch_op base_op(const struct write_batch *batch, enum write_kind kind,
+                               struct slice row) {
+    const struct table *table = batch->spec->table;
+    struct slice key = key_bytes(table->index_keys[0], row, batch->arena);
+    const struct table_definition *definition = table->definition;
+    bool is_whole = definition->partition_part_count == definition->indexes[0].part_count;
+    bool needs_place = batch->map->shard_count > 1 && !is_whole;
+    struct slice partition = needs_place ? key_bytes(table->partition_key, row, batch->arena) : key;
+    return (struct batch_op){kind, key, row, partition};
+}
+
+/* The entry of a row in a unique index; false: it has none. */
+static bool hidden_op(const struct write_batch *batch, uint32_t index, struct slice row,
+                      struct batch_op *op_out) {
+    const struct table *table = batch->spec->table;
+    const struct hidden_table *hidden = &batch->entry->hidden[index];
+    if (key_row_has_null(table->index_keys[index], row)) return false;
+    struct buffer entry = buffer_of(batch->arena);
+    stub_project(table->layout, row, hidden->base_columns, hidden->layout, &entry);
+    op_out->row = buffer_slice(&entry);
+    op_out->key = key_bytes(hidden->key, op_out->row, batch->arena);
+    op_out->partition = op_out->key; /* the whole key */
+    return true;
+}
+
+static void hidden_delete(struct write_batch *batch, uint32_t index, struct batch_op *op) {
+    if (batch->spec->table->definition->indexes[index].state != INDEX_PUBLIC) {
+        op->kind = WRITE_PUT; /* WRITE-4 */
+        batch_add(batch, index, op);
+    }
+    op->kind = WRITE_DELETE;
+    batch_add(batch, index, op);
+}
+
+static void batch_add_hidden(struct write_batch *batch, uint32_t index,
+                             const struct row_write *write) {
+    uint8_t state = batch->spec->table->definition->indexes[index].state;
+    struct batch_op old_op, new_op;
+    bool has_old = write->kind != ROW_INSERT && hidden_op(batch, index, write->old_row, &old_op);
+    bool has_new = write->kind != ROW_DELETE && hidden_op(batch, index, write->row, &new_op);
+    if (has_old && has_new && slice_equal(old_op.key, new_op.key)) {
+        if (slice_equal(old_op.row, new_op.row) && state == INDEX_PUBLIC) return;
+        new_op.kind = state == INDEX_PUBLIC ? WRITE_UPDATE : WRITE_PUT;
+        if (state != INDEX_DELETE_ONLY) batch_add(batch, index, &new_op);
+        return;
+    }
+    if (has_old) hidden_delete(batch, index, &old_op);
+    if (!has_new || state == INDEX_DELETE_ONLY) return;
+    new_op.kind = WRITE_INSERT;
+    batch_add(batch, index, &new_op);
+}
+
+static void batch_add_key(struct write_batch *batch, uint32_t index, enum write_kind kind,
+                          struct slice key) {
+    const struct hidden_table *hidden = &batch->entry->hidden[index];
+    const struct value value = value_of_string(key, COLLATION_BINARY);
+    struct buffer entry = buffer_of(batch->arena);
+    struct batch_op op = {.kind = kind};
+    enum status status = row_encode(hidden->layout, &value, &entry, &op.row);
+    CHECK(status == STATUS_OK); /* KEY-LIST-1 bounds the key */
+    op.key = op.partition = key_bytes(hidden->key, op.row, batch->arena);
+    batch_add(batch, index, &op);
+}
+
+/* Of a multi-valued index: the keys that only the old row has go, those of only the new one come.
+ * Such an index is made with its table, so it is always public. */
+static void batch_add_keys(struct write_batch *batch, uint32_t index,
+                           const struct row_write *write) {
+    const struct index_definition *definition = &batch->spec->table->definition->indexes[index];
+    const struct key_layout *layout = batch->spec->table->index_keys[index];
+    struct key_list_reader before = key_list_of(SLICE_EMPTY), after = before;
+    if (write->kind != ROW_INSERT)
+        before = key_list_of_unique(definition, layout, write->old_row, batch->arena);
+    if (write->kind != ROW_DELETE)
+        after = key_list_of_unique(definition, layout, write->row, batch->arena);
+    struct key_list_item gone, come;
+    bool has_gone = key_list_next(&before, &gone), has_come = key_list_next(&after, &come);
+    while (has_gone || has_come) {
+        int order = has_gone && has_come ? slice_compare(gone.key, come.key) : has_come - has_gone;
+        if (order < 0) batch_add_key(batch, index, WRITE_DELETE, gone.key);
+        if (order > 0) batch_add_key(batch, index, WRITE_INSERT, come.key);
+        if (order <= 0) has_gone = key_list_next(&before, &gone);
+        if (order >= 0) has_come = key_list_next(&after, &come);
+    }
+}
+
+/* A row's ops, all for the partition at hand. */
+static void batch_add_row(struct write_batch *batch, const struct row_write *write) {
+    struct batch_op op;
+    switch (write->kind) {
+    case ROW_INSERT:
+        op = base_op(batch, WRITE_INSERT, write->row);
+        batch_add(batch, 0, &op);
+        break;
+    case ROW_DELETE:
+        op = base_op(batch, WRITE_DELETE, write->old_row);
+        batch_add(batch, 0, &op);
+        break;
+    case ROW_UPDATE: {
+        op = base_op(batch, WRITE_UPDATE, write->row);
+        struct batch_op old = base_op(batch, WRITE_DELETE, write->old_row);
+        if (!slice_equal(op.key, old.key)) {
+            batch_add(batch, 0, &old);
+            op.kind = WRITE_INSERT;
+        }
+        batch_add(batch, 0, &op);
+        break;
+    }
+    }
+    if (!batch->entry->has_unique) return;
+    const struct table_definition *definition = batch->spec->table->definition;
+    for (uint32_t i = 1; i < definition->index_count; i++) {
+        if (definition->indexes[i].kind != INDEX_UNIQUE) continue;
+        if (index_is_multi_valued(&definition->indexes[i]))
+            batch_add_keys(batch, i, write);
+        else
+            batch_add_hidden(batch, i, write);
+    }
+}
+
+/* ---- partitions ---- */
+
+static struct write_targets *targets_open(const struct write_batch *batch, uint32_t partition) {
+    const struct table_definition *definition = batch->spec->table->definition;
+    const struct partition_definition *own =
+        definition->partitioning == NULL ? NULL : &definition->partitioning->items[partition];
+    uint32_t index_count = definition->index_count;
+    struct write_targets *targets = arena_new(batch->arena, struct write_targets);
+    targets->targets = arena_array(batch->arena, struct write_target, index_count);
+    for (uint32_t i = 0; i < index_count; i++) {
+        uint64_t hidden =
+            own == NULL ? definition->indexes[i].hidden_table_id : own->hidden_table_ids[i];
+        uint64_t rows = own == NULL ? definition->id : own->table_id;
+        targets->targets[i] =
+            (struct write_target){.table_id = (uint32_t)(i == 0 ? rows : hidden), .index = i};
+    }
+    size_t open_count = (size_t)index_count * batch->map->shard_count;
+    targets->open = arena_array(batch->arena, struct write_group *, open_count);
+    memset(targets->open, 0, open_count * sizeof(struct write_group *));
+    return targets;
+}
+
+/* The row's partition is at hand. */
+static enum status batch_turn_to(struct write_batch *batch, struct slice row) {
+    const struct partition_rule *rule = batch->spec->table->partitions;
+    int32_t place = rule == NULL ? 0 : partition_of_row(rule, row, batch->arena);
+    if (place == PARTITION_NONE) return STATUS_OUT_OF_RANGE;
+    if (batch->partitions[place] == NULL)
+        batch->partitions[place] = targets_open(batch, (uint32_t)place);
+    batch->at = batch->partitions[place];
+    return STATUS_OK;
+}
+
+static enum status batch_place_row(struct write_batch *batch, const struct row_write *write) {
+    enum status status =
+        batch_turn_to(batch, write->kind == ROW_DELETE ? write->old_row : write->row);
+    bool is_partitioned = batch->spec->table->partitions != NULL;
+    if (status == STATUS_OK && is_partitioned && write->kind == ROW_UPDATE) {
+        const struct write_targets *to = batch->at;
+        status = batch_turn_to(batch, write->old_row);
+        if (status == STATUS_OK && batch->at != to) { /* WRITE-5 */
+            const struct row_write gone = {.kind = ROW_DELETE, .old_row = write->old_row};
+            const struct row_write come = {.kind = ROW_INSERT, .row = write->row};
+            batch_add_row(batch, &gone);
+            batch->at = to;
+            batch_add_row(batch, &come);
+            return STATUS_OK;
+        }
+    }
+    if (status == STATUS_OK) batch_add_row(batch, write);
+    return status;
+}
+
+static enum status batch_build(struct write_batch *batch) {
+    const struct table *table = batch->spec->table;
+    const struct partitioning *partitioning = table->definition->partitioning;
+    uint32_t partition_count = partitioning == NULL ? 1 : partitioning->count;
+    batch->map = route_map_of(&batch->txn->cluster->route, table);
+    batch->partitions = arena_array(batch->arena, struct write_targets *, partition_count);
+    memset(batch->partitions, 0, partition_count * sizeof(struct write_targets *));
+    batch->group_count = batch->group_capacity = batch->long_count = batch->long_capacity = 0;
+    const struct row_write *first = &batch->spec->writes[batch->write_first];
+    size_t op_bytes =
+        2 * MAX(first->row.size, first->old_row.size); /* the key is part of the row */
+    batch->group_bytes = MIN((batch->write_end - batch->write_first) * op_bytes /
+                                 ((size_t)batch->map->shard_count * partition_count),
+                             (size_t)GROUP_BYTES_MAX);
+    enum status status = STATUS_OK;
+    batch->write_at = batch->write_first;
+    for (; batch->write_at < batch->write_end && status == STATUS_OK; batch->write_at++)
+        status = batch_place_row(batch, &batch->spec->writes[batch->write_at]);
+    return status == STATUS_OK && batch->is_too_large ? STATUS_TOO_LARGE : status;
+}
+
+/* ---- sending ---- */
+
+static enum status group_send(struct write_batch *batch, struct write_group *group) {
+    struct txn *txn = batch->txn;
+    struct txn_shard *entry;
+    enum status status = STATUS_OK;
+    if (txn->has_unlocked && batch->lock_round == 0)
+        status = txn_confirm_unlocks(txn, group->shard);
+    if (status == STATUS_OK) status = txn_shard_write(txn, group->shard, batch->statement, &entry);
+    if (status != STATUS_OK) return status;
+    entry->lock_round = batch->lock_round;
+    struct message *message = rpc_to_shard(txn->cluster, &group->rpc, MESSAGE_WRITE, group->shard);
+    message->header.schema_version = (uint32_t)batch->spec->table->definition->schema_version;
+    message->write = (struct write){
+        .incarnation = txn->incarnation,
+        .txn_number = txn->watermark_entry.number,
+        .request_number = entry->request_count,
+        .statement_number = batch->statement,
+        .weight = txn_weight(txn),
+        .table_id = group->target->table_id,
+        .wait_policy = batch->lock_round != 0 ? WAIT_NOWAIT : WAIT_TIMEOUT,
+        .lock_wait_ms = txn->options.lock_wait_ms,
+        .lock_round = batch->lock_round,
+        .commit_mode = batch->is_commit ? COMMIT_AFTER : COMMIT_NO,
+        .op_count = group->op_count,
+        .ops = arena_copy(txn->cluster->out->arena, buffer_slice(&group->ops)),
+    };
+    return STATUS_OK;
+}
+
+static void batch_forget(struct write_batch *batch) {
+    for (uint32_t i = 0; i < batch->group_count; i++)
+        txn_forget_rpc(batch->txn, &batch->groups[i]->rpc);
+}
+
+/* Sets the group's status. Returns CANCELLED when the fiber is. */
+static enum status group_await(struct write_batch *batch, struct write_group *group) {
+    group->status = rpc_wait(batch->txn->cluster, &group->rpc);
+    if (group->status == STATUS_CANCELLED) {
+        txn_note_waiting(batch->txn, group->shard);
+        return STATUS_CANCELLED;
+    }
+    if (group->status == STATUS_OK) group->status = rpc_status(&group->rpc);
+    struct txn_shard *entry = txn_shard_find(batch->txn, group->shard);
+    if (entry != NULL && group->status == STATUS_OK) entry->is_answered = true;
+    return STATUS_OK;
+}
+
+static enum status batch_send_at_once(struct write_batch *batch) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < batch->group_count && status == STATUS_OK; i++)
+        status = group_send(batch, batch->groups[i]);
+    for (uint32_t i = 0; i < batch->group_count && status == STATUS_OK; i++)
+        status = group_await(batch, batch->groups[i]);
+    return status;
+}
+
+/* WRITE-8 */
+static bool batch_is_check(const struct write_batch *batch) {
+    return batch->checks_entries && batch->write_first == batch->locked_at;
+}
+
+/* The groups after a refused one are not sent, and keep the status OK. */
+static enum status batch_send_in_order(struct write_batch *batch) {
+    for (uint32_t i = 0; i < batch->group_count; i++) {
+        if (batch_is_check(batch) && batch->groups[i]->target->index == 0) continue;
+        enum status status = group_send(batch, batch->groups[i]);
+        if (status == STATUS_OK) status = group_await(batch, batch->groups[i]);
+        if (status != STATUS_OK || batch->groups[i]->status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}
+
+/* ---- what came back ---- */
+
+static struct write_origin group_origin(const struct write_group *group) {
+    struct write_origin origin = {0, group->target->index};
+    if (group->rpc.state != RPC_ANSWERED) return origin;
+    uint32_t op = group->rpc.answer.written.error_detail;
+    if (op < group->op_count)
+        memcpy(&origin, group->origins.data + op * sizeof origin, sizeof origin);
+    return origin;
+}
+
+/* A group that has met a lock has not tried its earlier ops, so no other refusal counts yet. */
+static bool group_precedes(const struct write_group *group, const struct write_group *other) {
+    bool is_locked = group->status == STATUS_LOCK_NOWAIT;
+    if (is_locked != (other->status == STATUS_LOCK_NOWAIT)) return is_locked;
+    const struct write_origin own = group_origin(group), others = group_origin(other);
+    return own.write < others.write || (own.write == others.write && own.index < others.index);
+}
+
+/* NULL: all went well. What ends the transaction comes first, then (WRITE-2). */
+static struct write_group *batch_refused(const struct write_batch *batch) {
+    struct write_group *worst = NULL;
+    for (uint32_t i = 0; i < batch->group_count; i++) {
+        struct write_group *group = batch->groups[i];
+        if (group->status == STATUS_OK) continue;
+        if (refusal_is_beyond_statement(group->status)) return group;
+        if (worst == NULL || group_precedes(group, worst)) worst = group;
+    }
+    return worst;
+}
+
+static enum status batch_fail(struct write_batch *batch, const struct write_group *group,
+                              enum status status) {
+    struct write_origin origin = group_origin(group);
+    const struct write_spec *spec = batch->spec;
+    struct txn_error error = {
+        .status = status, .table = spec->table, .index = origin.index, .op = origin.write};
+    error.is_at_range = status == STATUS_LOCK_NOWAIT && group->rpc.answer.written.is_at_range;
+    if (status == STATUS_DUPLICATE) error.row = spec->writes[origin.write].row;
+    txn_set_error(batch->txn, &error);
+    txn_undo_from(batch->txn, batch->statement_first); /* WRITE-1 */
+    return status;
+}
+
+/* Undoes the piece, so that it can be sent again. Returns END. */
+static enum status batch_take_back(struct write_batch *batch) {
+    txn_undo_from(batch->txn, batch->statement);
+    if (!txn_is_in_attempt(batch->txn)) txn_retract_locks(batch->txn, batch->lock_round);
+    batch->statement = txn_next_batch(batch->txn);
+    return STATUS_END;
+}
+
+/* WRITE-7: the next try ends before the locked write, or is that write alone. */
+static enum status batch_meet_lock(struct write_batch *batch, const struct write_group *group) {
+    enum status status = txn_admit_wait(batch->txn);
+    if (status != STATUS_OK) return batch_fail(batch, group, status);
+    batch->locked_at = MAX(group_origin(group).write, batch->write_first);
+    batch->write_end = MAX(batch->locked_at, batch->write_first + 1);
+    batch->checks_entries = group->target->index == 0 && group->rpc.answer.written.is_at_range;
+    return batch_take_back(batch);
+}
+
+/* WRITE-3: OK: committed after all. END: send it again. */
+static enum status batch_resolve(struct write_batch *batch, const struct write_group *group) {
+    struct txn *txn = batch->txn;
+    struct change_result rows; /* a write knows them */
+    enum status status = txn_resolve_autocommit(txn, group->shard, &rows);
+    if (status != STATUS_ABORTED) return status;
+    if (!batch->is_first_request) { /* The locks under which the rows were read are gone. */
+        txn_abandon(txn);
+        return STATUS_ABORTED;
+    }
+    txn->watermark_entry.number = 0;
+    return STATUS_END;
+}
+
+/* ---- parts (WRITE-6) ---- */
+
+/* A batch of one group, in the place of those before. */
+static enum status part_send(struct write_batch *batch, const struct long_row *row,
+                             const struct stub_part *part) {
+    struct buffer key = buffer_of(batch->arena), bytes = key;
+    stub_part_key(&row->stub, row->key, part, &key);
+    stub_part_encode(stub_part_place(batch->spec->table->layout, row->row, part), &bytes);
+    const struct pack_op op = {WRITE_INSERT, buffer_slice(&key), buffer_slice(&bytes)};
+    batch->group_count = 0;
+    batch->group_bytes = key.size + bytes.size + OP_HEAD_BYTES;
+    group_put(group_add(batch, row->target, row->shard), &op, row->write);
+    batch->lock_round = txn_lock_round(batch->txn);
+    return batch_send_at_once(batch);
+}
+
+/* Until one is refused: then that is the batch's only group. */
+static enum status batch_send_parts(struct write_batch *batch) {
+    for (uint32_t i = 0; i < batch->long_count; i++) {
+        struct stub_part part = {0};
+        while (stub_next_part(&batch->long_rows[i].stub, &part)) {
+            const struct arena_mark watermark_entry = arena_mark(batch->arena);
+            enum status status = part_send(batch, &batch->long_rows[i], &part);
+            if (status != STATUS_OK || batch_refused(batch) != NULL) return status;
+            batch->group_count = 0;
+            arena_release(batch->arena, &watermark_entry);
+        }
+    }
+    return STATUS_OK;
+}
+
+/* ---- the whole ---- */
+
+static bool is_only_shard(const struct txn *txn, uint16_t shard) {
+    return txn->shard_count == 0 || (txn->shard_count == 1 && txn->shards[0].shard == shard);
+}
+
+/* WRITE-7. Returns 0 if the piece may wait for its locks. */
+static uint32_t batch_lock_round(const struct write_batch *batch) {
+    if (txn_is_in_attempt(batch->txn)) return batch->txn->attempt_round;
+    bool is_tentative = batch->group_count > 1 && batch->write_first != batch->locked_at;
+    return is_tentative ? txn_next_lock_round(batch->txn) : txn_lock_round(batch->txn);
+}
+
+/* One try. END: to be repeated. */
+static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
+    struct txn *txn = batch->txn;
+    enum status status = batch_build(batch);
+    if (status != STATUS_OK) return status;
+    bool is_whole = batch->write_end - batch->write_first == batch->spec->count;
+    batch->is_commit = batch->spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
+                       is_whole && !batch->checks_entries && batch->group_count == 1 &&
+                       batch->long_count == 0 && is_only_shard(txn, batch->groups[0]->shard);
+    batch->is_first_request = txn->shard_count == 0;
+    batch->lock_round = batch_lock_round(batch);
+    status = batch->lock_round != 0 ? batch_send_at_once(batch) : batch_send_in_order(batch);
+    if (status == STATUS_OK && batch_is_check(batch) && batch_refused(batch) == NULL) {
+        batch->checks_entries = false;
+        return batch_take_back(batch);
+    }
+    if (status == STATUS_OK && batch->long_count > 0 && batch_refused(batch) == NULL)
+        status = batch_send_parts(batch);
+    if (status != STATUS_OK) {
+        bool is_killed_commit = status == STATUS_CANCELLED && batch->is_commit;
+        batch_forget(batch);
+        if (batch->long_count > 0) txn_undo_from(txn, batch->statement); /* no stub lacks parts */
+        struct change_result rows;
+        if (is_killed_commit) return txn_cancel_autocommit(txn, batch->groups[0]->shard, &rows);
+        return status;
+    }
+    struct write_group *group = batch_refused(batch);
+    if (group == NULL) {
+        if (batch->is_commit) txn_committed_with_write(txn);
+        return STATUS_OK;
+    }
+    bool may_be_committed =
+        batch->is_commit && group->rpc.node != 0 && refusal_leaves_doubt(group->status);
+    if (may_be_committed) return batch_resolve(batch, group);
+    if (group->status == STATUS_LOCK_NOWAIT && !txn_is_in_attempt(txn))
+        return batch_meet_lock(batch, group);
+    if (!refusal_is_beyond_statement(group->status)) return batch_fail(batch, group, group->status);
+    struct txn_refusal refusal = {&group->rpc, group->status, true};
+    status = txn_on_refusal(txn, &refusal, since_us);
+    if (status != STATUS_OK) return batch_fail(batch, group, status);
+    return batch_take_back(batch); /* (WRITE-1) what other shards took would meet itself */
+}
+
+/* Chooses the piece after the one that was written (WRITE-7). */
+static void batch_next_piece(struct write_batch *batch) {
+    uint32_t written = batch->write_end - batch->write_first;
+    uint32_t count = MAX(2 * written, (uint32_t)PIECE_WRITES_FIRST);
+    batch->write_first = batch->write_end;
+    if (batch->locked_at >= batch->write_first)
+        count = MAX(1u, MIN(count, batch->locked_at - batch->write_first));
+    batch->write_end += MIN(count, batch->spec->count - batch->write_first);
+    batch->statement = txn_next_batch(batch->txn);
+}
+
+static enum status batch_write(struct write_batch *batch) {
+    const struct arena_mark watermark_entry = arena_mark(batch->arena);
+    uint64_t since_us = 0;
+    for (;;) {
+        enum status status = batch_try(batch, &since_us);
+        if (status == STATUS_OK && batch->write_end == batch->spec->count) return STATUS_OK;
+        if (status != STATUS_OK && status != STATUS_END) return status;
+        if (status == STATUS_OK) batch_next_piece(batch);
+        arena_release(batch->arena, &watermark_entry);
+    }
+}
+
+enum status txn_write(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
+    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
+    if (table_is_local(spec->table)) return local_write(txn, spec);
+    if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
+    if (spec->count == 0) return STATUS_OK;
+    enum status status = txn_check_writable(spec->table);
+    if (status != STATUS_OK) return status;
+    struct write_batch batch = {.txn = txn,
+                                .spec = spec,
+                                .entry = schema_table_of(spec->table),
+                                .arena = arena,
+                                .write_end = spec->count,
+                                .locked_at = UINT32_MAX,
+                                .statement = txn_next_batch(txn)};
+    batch.statement_first = batch.statement;
+    status = batch_write(&batch);
+    if (status == STATUS_OK) txn->rows_written += spec->count;
+    return status;
+}

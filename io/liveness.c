@@ -1,0 +1,216 @@
+/* liveness.c: who waits for a mutex that is never unlocked learns when its owner dies.
+ *
+ *     page: | magic | count | mutex of thread 0 | of thread 1 | ... | poster's mutex | notices |
+ *
+ *   (LIVENESS-1) A holder never unlocks. So whoever gets a mutex, with EOWNERDEAD or, after another
+ *       watcher had it, without, knows that its thread is gone.
+ *   (LIVENESS-2) A process is dead when all its mutexes were got: a thread that still lives may
+ *       still send or write.
+ *   (LIVENESS-3) A restarted process makes a new file. Watches of the old one keep the old page
+ *       mapped.
+ *   (LIVENESS-4) Nobody waits for the poster's mutex, so its word names a thread exactly as long as
+ *       the poster lives (futex(2), robust lists). A notice is read before that word.
+ *   (LIVENESS-5) The kernel marks nothing in a copy of the file, nor in one that has outlasted the
+ *       system. So the poster locks the file, and nobody begins to read one that is not locked. */
+#include "io/liveness.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/futex.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "io/file.h"
+#include "io/mailbox.h"
+#include "io/ownership.h"
+
+enum { LIVENESS_THREADS_MAX = 32, WATCH_STACK_BYTES = 65536 };
+#define LIVENESS_MAGIC UINT64_C(0x7465737365726131)
+
+struct liveness_page {
+    uint64_t magic;
+    _Atomic uint32_t count; /* mutexes that are held */
+    pthread_mutex_t mutexes[LIVENESS_THREADS_MAX];
+    pthread_mutex_t poster; /* LIVENESS-4 */
+    _Atomic uint64_t notices[LIVENESS_NOTICES_MAX];
+};
+
+struct liveness_watcher {
+    struct mailbox box;
+    struct loop_watch watch;
+    void *context;
+    void (*on_dead)(void *context, uint64_t tag);
+    uint32_t waiting;
+};
+
+struct watch {
+    struct mail mail;
+    struct liveness_watcher *watcher;
+    struct liveness_page *liveness_page;
+    uint64_t tag;
+    bool is_dead; /* it was got, not an error */
+};
+
+static void liveness_make_mutexes(struct liveness_page *liveness_page) {
+    pthread_mutexattr_t attributes;
+    bool is_made = pthread_mutexattr_init(&attributes) == 0 &&
+                   pthread_mutexattr_setpshared(&attributes, PTHREAD_PROCESS_SHARED) == 0 &&
+                   pthread_mutexattr_setrobust(&attributes, PTHREAD_MUTEX_ROBUST) == 0;
+    for (uint32_t i = 0; i < LIVENESS_THREADS_MAX && is_made; i++)
+        is_made = pthread_mutex_init(&liveness_page->mutexes[i], &attributes) == 0;
+    if (!is_made || pthread_mutex_init(&liveness_page->poster, &attributes) != 0)
+        die("cannot make robust mutexes");
+    pthread_mutexattr_destroy(&attributes);
+}
+
+struct liveness_page *liveness_hold(const char *path) {
+    if (!ownership_check_entry(path)) die("cannot make %s", path);
+    (void)unlink(path); /* LIVENESS-3 */
+    int fd = ownership_open(path, O_RDWR | O_CREAT | O_EXCL);
+    /* Without holes: a store into one would end the process when the disk is full. */
+    if (fd < 0 || posix_fallocate(fd, 0, sizeof(struct liveness_page)) != 0)
+        die("cannot make %s", path);
+    struct liveness_page *liveness_page =
+        mmap(NULL, sizeof *liveness_page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    if (liveness_page == MAP_FAILED) die("cannot map %s", path);
+    struct flock all = {.l_type = F_WRLCK};
+    (void)fcntl(fd, F_OFD_SETLK, &all); /* LIVENESS-5; `fd` stays open for it */
+    liveness_make_mutexes(liveness_page);
+    liveness_join(liveness_page);
+    if (pthread_mutex_lock(&liveness_page->poster) != 0) die("cannot hold a robust mutex");
+    liveness_page->magic = LIVENESS_MAGIC;
+    return liveness_page;
+}
+
+void liveness_join(struct liveness_page *liveness_page) {
+    if (liveness_page == NULL) return;
+    uint32_t index = atomic_fetch_add(&liveness_page->count, 1);
+    CHECK(index < LIVENESS_THREADS_MAX);
+    if (pthread_mutex_lock(&liveness_page->mutexes[index]) != 0) die("cannot hold a robust mutex");
+}
+
+void liveness_post(struct liveness_page *liveness_page, uint32_t notice, uint64_t word) {
+    if (liveness_page != NULL && notice < LIVENESS_NOTICES_MAX)
+        atomic_store(&liveness_page->notices[notice], word);
+}
+
+/* ---- reading ---- */
+
+static bool file_is_locked(int fd) {
+    struct flock all = {.l_type = F_RDLCK};
+    return fcntl(fd, F_OFD_GETLK, &all) == 0 && all.l_type != F_UNLCK;
+}
+
+enum page_use { PAGE_TO_READ, PAGE_TO_WATCH };
+
+/* NULL: there is no such page. */
+static struct liveness_page *page_map(const char *path, enum page_use use) {
+    int protection = use == PAGE_TO_READ ? PROT_READ : PROT_READ | PROT_WRITE;
+    struct stat stat_buffer;
+    int fd = ownership_open(path, O_RDWR);
+    if (fd < 0) return NULL;
+    struct liveness_page *liveness_page = MAP_FAILED;
+    bool is_whole =
+        fstat(fd, &stat_buffer) == 0 && stat_buffer.st_size >= (off_t)sizeof *liveness_page;
+    if (is_whole && (use == PAGE_TO_WATCH || file_is_locked(fd))) /* LIVENESS-5 */
+        liveness_page = mmap(NULL, sizeof *liveness_page, protection, MAP_SHARED, fd, 0);
+    close(fd);
+    if (liveness_page == MAP_FAILED) return NULL;
+    if (liveness_page->magic == LIVENESS_MAGIC) return liveness_page;
+    liveness_unmap(liveness_page);
+    return NULL;
+}
+
+const struct liveness_page *liveness_map(const char *path) { return page_map(path, PAGE_TO_READ); }
+
+void liveness_unmap(const struct liveness_page *liveness_page) {
+    if (liveness_page != NULL) munmap((void *)(uintptr_t)liveness_page, sizeof *liveness_page);
+}
+
+/* LIVENESS-4 */
+uint64_t liveness_notice(const struct liveness_page *liveness_page, uint32_t notice) {
+    if (notice >= LIVENESS_NOTICES_MAX) return 0;
+    uint64_t word = atomic_load(&liveness_page->notices[notice]);
+    int owner = __atomic_load_n(&liveness_page->poster.__data.__lock, __ATOMIC_SEQ_CST);
+    return (owner & FUTEX_TID_MASK) != 0 ? word : 0;
+}
+
+/* ---- watching ---- */
+
+/* True: its thread is gone (LIVENESS-1). */
+static bool mutex_await(pthread_mutex_t *mutex) {
+    int outcome = pthread_mutex_lock(mutex);
+    if (outcome == EOWNERDEAD) (void)pthread_mutex_consistent(mutex);
+    if (outcome != 0 && outcome != EOWNERDEAD) return outcome == ENOTRECOVERABLE;
+    (void)pthread_mutex_unlock(mutex); /* for the next watcher */
+    return true;
+}
+
+/* Shape fixed by pthread. */
+static void *watch_main(void *argument) {
+    struct watch *watch = argument;
+    watch->is_dead = true;
+    for (uint32_t i = 0; watch->is_dead && i < MIN(atomic_load(&watch->liveness_page->count),
+                                                   (uint32_t)LIVENESS_THREADS_MAX);
+         i++) /* LIVENESS-2 */
+        watch->is_dead = mutex_await(&watch->liveness_page->mutexes[i]);
+    mailbox_post(&watch->watcher->box, &watch->mail);
+    return NULL;
+}
+
+static void watcher_on_mail(struct loop_watch *loop_watch, enum loop_interest what) {
+    (void)what;
+    struct liveness_watcher *watcher = CONTAINER_OF(loop_watch, struct liveness_watcher, watch);
+    struct mail *mail = mailbox_take(&watcher->box);
+    while (mail != NULL) {
+        struct watch *watch = CONTAINER_OF(mail, struct watch, mail);
+        mail = mail->next;
+        watcher->waiting--;
+        if (watch->is_dead) watcher->on_dead(watcher->context, watch->tag);
+        liveness_unmap(watch->liveness_page);
+        free(watch);
+    }
+}
+
+struct liveness_watcher *liveness_watcher_open(struct loop *loop, void *context,
+                                               void (*on_dead)(void *context, uint64_t tag)) {
+    struct liveness_watcher *watcher = calloc(1, sizeof *watcher);
+    if (watcher == NULL) die("no memory for a watcher");
+    watcher->context = context;
+    watcher->on_dead = on_dead;
+    mailbox_open(&watcher->box);
+    loop_watch_open(&watcher->watch, loop, mailbox_fd(&watcher->box), watcher_on_mail);
+    loop_watch_want(&watcher->watch, LOOP_READ);
+    return watcher;
+}
+
+void liveness_watcher_close(struct liveness_watcher *watcher) {
+    loop_watch_close(&watcher->watch);
+    if (watcher->waiting > 0) return; /* their threads still know the box */
+    mailbox_close(&watcher->box);
+    free(watcher);
+}
+
+void liveness_watch(struct liveness_watcher *watcher, const char *path, uint64_t tag) {
+    pthread_attr_t attributes;
+    pthread_t thread;
+    struct liveness_page *liveness_page = page_map(path, PAGE_TO_WATCH);
+    if (liveness_page == NULL) return;
+    struct watch *watch = calloc(1, sizeof *watch);
+    if (watch == NULL) die("no memory for a watch");
+    *watch = (struct watch){.watcher = watcher, .liveness_page = liveness_page, .tag = tag};
+    bool is_started = pthread_attr_init(&attributes) == 0 &&
+                      pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED) == 0 &&
+                      pthread_attr_setstacksize(&attributes, WATCH_STACK_BYTES) == 0 &&
+                      pthread_create(&thread, &attributes, watch_main, watch) == 0;
+    if (!is_started) die("cannot start a watching thread");
+    pthread_attr_destroy(&attributes);
+    watcher->waiting++;
+}

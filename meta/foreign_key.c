@@ -1,0 +1,114 @@
+/* foreign_key.c: a table, or columns of it, get other names: what do foreign keys say then?
+ *
+ * They name their parent in the child's definition, so the children change with it, in the same
+ * decision: there is no version of the dictionary in which one does not find the other. Shards know
+ * nothing of foreign keys and keep their definitions.
+ *
+ * Whether a parent may go, be emptied or changed is the requester's to say, who looks at its
+ * children. It looks again when one of them is newer than what it saw.
+ */
+#include "meta/controller_private.h"
+
+static bool foreign_key_names(const struct foreign_key_definition *foreign_key,
+                              struct slice database, struct slice name) {
+    return slice_equal(foreign_key->database, database) && slice_equal(foreign_key->table, name);
+}
+
+/* `after` has the columns of `before` at their places. */
+static bool foreign_key_follow(struct foreign_key_definition *foreign_key,
+                               const struct table_definition *before,
+                               const struct table_definition *after, struct arena *arena) {
+    if (!foreign_key_names(foreign_key, before->database, before->name)) return false;
+    struct slice *columns = arena_array(arena, struct slice, foreign_key->part_count);
+    for (uint16_t i = 0; i < foreign_key->part_count; i++) {
+        int32_t place = table_find_column(before, foreign_key->parent_columns[i]);
+        bool is_there = place >= 0 && place < after->column_count;
+        columns[i] = is_there ? after->columns[place].name : foreign_key->parent_columns[i];
+    }
+    foreign_key->database = after->database;
+    foreign_key->table = after->name;
+    foreign_key->parent_columns = columns;
+    return true;
+}
+
+static bool has_other_names(const struct table_definition *before,
+                            const struct table_definition *after) {
+    if (!slice_equal(before->database, after->database) || !slice_equal(before->name, after->name))
+        return true;
+    for (uint32_t i = 0; i < MIN(before->column_count, after->column_count); i++)
+        if (!slice_equal(before->columns[i].name, after->columns[i].name)) return true;
+    return false;
+}
+
+bool foreign_keys_follow(struct table_definition *child, const struct table_definition *before,
+                         const struct table_definition *after, struct arena *arena) {
+    struct foreign_key_definition *foreign_keys =
+        arena_array(arena, struct foreign_key_definition, child->foreign_key_count);
+    bool is_changed = false;
+    for (uint32_t i = 0; i < child->foreign_key_count; i++) {
+        foreign_keys[i] = child->foreign_keys[i];
+        is_changed |= foreign_key_follow(&foreign_keys[i], before, after, arena);
+    }
+    child->foreign_keys = foreign_keys;
+    return is_changed;
+}
+
+/* The definition of `table` with the new names; NULL if it does not refer to `before`. */
+static struct table_definition *child_after(const struct meta_table *table,
+                                            const struct table_definition *before,
+                                            const struct table_definition *after,
+                                            struct arena *arena) {
+    struct table_head head;
+    bool may_refer = table->id != before->id &&
+                     table_read_head(table->definition_bytes, &head) == STATUS_OK &&
+                     head.foreign_key_count > 0;
+    if (!may_refer) return NULL;
+    struct table_definition *child = meta_table_definition(table, arena);
+    return foreign_keys_follow(child, before, after, arena) ? child : NULL;
+}
+
+void foreign_keys_rename(struct decision *decision, const struct table_definition *before,
+                         const struct table_definition *after) {
+    uint64_t cursor = 0;
+    if (!has_other_names(before, after)) return;
+    for (const struct meta_table *table;
+         (table = map_next(&decision->state->dictionary.tables, &cursor, NULL)) != NULL;) {
+        const struct table_definition *child = child_after(table, before, after, decision->arena);
+        if (child == NULL) continue;
+        decision_put_table(decision, table->id, table->next_index_id,
+                           job_definition_bytes(child, decision->arena));
+    }
+}
+
+uint64_t foreign_keys_rename_bytes(const struct decision *decision,
+                                   const struct table_definition *before,
+                                   const struct table_definition *after) {
+    uint64_t cursor = 0, bytes = 0;
+    struct arena scratch;
+    if (!has_other_names(before, after)) return 0;
+    arena_open(&scratch, decision->state->source, 0);
+    for (const struct meta_table *table;
+         (table = map_next(&decision->state->dictionary.tables, &cursor, NULL)) != NULL;) {
+        if (child_after(table, before, after, &scratch) != NULL)
+            bytes += table->definition_bytes.size;
+        arena_reset(&scratch);
+    }
+    arena_close(&scratch);
+    return bytes;
+}
+
+bool foreign_keys_are_newer(const struct decision *decision, const struct ddl *ddl) {
+    const struct meta_dictionary *dictionary = &decision->state->dictionary;
+    uint64_t cursor = 0;
+    if (ddl->based_on == 0 || ddl->based_on >= dictionary->version) return false;
+    for (const struct meta_table *table;
+         (table = map_next(&dictionary->tables, &cursor, NULL)) != NULL;) {
+        struct table_definition child;
+        if (table->version <= ddl->based_on ||
+            table_read_constraints(table->definition_bytes, decision->arena, &child) != STATUS_OK)
+            continue;
+        for (uint32_t i = 0; i < child.foreign_key_count; i++)
+            if (foreign_key_names(&child.foreign_keys[i], ddl->database, ddl->name)) return true;
+    }
+    return false;
+}

@@ -1,0 +1,87 @@
+/* row/format/row_parts.h: where the parts of a row are (row.c), found once for many of its columns.
+ *
+ * For the files of row/. Inline, since a scan spends much of its time here: the commonest types
+ * are read without a call.
+ */
+#ifndef ROW_FORMAT_ROW_PARTS_H
+#define ROW_FORMAT_ROW_PARTS_H
+
+#include "row/format/row_private.h"
+
+#define ROW_WIDE       0x8000u
+#define ROW_COUNT_MASK (ROW_PART - 1)
+
+struct row_parts {
+    uint32_t count;
+    bool wide;
+    const uint8_t *nulls, *fixed, *ends, *variable;
+};
+
+static inline uint32_t null_bytes(uint32_t null_count) { return (null_count + 7) / 8; }
+
+static inline struct row_parts row_open(const struct row_layout *layout, const uint8_t *data) {
+    struct row_parts parts;
+    uint32_t header = load_le16(data);
+    parts.count = header & ROW_COUNT_MASK;
+    parts.wide = (header & ROW_WIDE) != 0;
+    const struct row_column *sums = &layout->columns[parts.count];
+    parts.nulls = data + ROW_HEADER_BYTES;
+    parts.fixed = parts.nulls + null_bytes(sums->null_before);
+    parts.ends = parts.fixed + sums->fixed_before;
+    parts.variable = parts.ends + ((size_t)sums->variable_before << (parts.wide ? 2 : 1));
+    return parts;
+}
+
+static inline uint32_t row_end(const struct row_parts *parts, uint32_t index) {
+    return parts->wide ? load_le32(parts->ends + 4 * (size_t)index)
+                       : load_le16(parts->ends + 2 * (size_t)index);
+}
+
+static inline struct slice variable_bytes(const struct row_parts *parts, uint32_t index) {
+    uint32_t from = index == 0 ? 0 : row_end(parts, index - 1);
+    return slice_of(parts->variable + from, row_end(parts, index) - from);
+}
+
+static inline bool null_bit(const struct row_column *column, const uint8_t *nulls) {
+    return column->is_nullable &&
+           (nulls[column->null_before / 8] >> column->null_before % 8 & 1) != 0;
+}
+
+/* The value of any fixed-width column at its place. */
+struct value row_fixed_value(const struct row_column *column, const uint8_t *at,
+                             struct arena *arena);
+
+static inline void row_read_fixed(const struct row_column *column, const uint8_t *at,
+                                  struct arena *arena, struct value *out) {
+    uint32_t width = column->width;
+    if ((column->read == READ_INT || column->read == READ_DECIMAL) && width >= 4) {
+        /* Two loads that may overlap; the upper one has the sign. */
+        uint64_t high = (uint64_t)(int64_t)(int32_t)load_le32(at + width - 4) << 8 * (width - 4);
+        uint64_t head = column->read == READ_INT ? value_head_of(VALUE_INT, 0)
+                                                 : value_head_of(VALUE_DECIMAL, column->scale);
+        value_put(out, head, high | load_le32(at));
+    } else if (column->read == READ_DATE) {
+        value_put(out, value_head_of(VALUE_DATE, column->scale), (uint64_t)load_le24(at) << 41);
+    } else {
+        *out = row_fixed_value(column, at, arena);
+    }
+}
+
+static inline void row_read(const struct row_layout *layout, const struct row_parts *parts,
+                            uint32_t index, struct arena *arena, struct value *out) {
+    const struct row_column *column = &layout->columns[index];
+    if (index >= parts->count) {
+        *out = column->absent_value;
+    } else if (null_bit(column, parts->nulls)) {
+        *out = value_null();
+    } else if (row_read_is_variable(column->read)) {
+        struct slice bytes = variable_bytes(parts, column->variable_before);
+        uint64_t head = value_head_of(column->read == READ_STRING ? VALUE_STRING : VALUE_JSON, 0);
+        head |= (uint64_t)column->collation << 16 | (uint64_t)bytes.size << 32;
+        value_put(out, head, (uintptr_t)bytes.data);
+    } else {
+        row_read_fixed(column, parts->fixed + column->fixed_before, arena, out);
+    }
+}
+
+#endif

@@ -1,0 +1,234 @@
+/* stub.c: how does a long row come apart, and together again?
+ *
+ *   row --cut values--> stub            stub --cut values at their lengths--> a row with holes
+ *       '--their bytes--> parts         parts --------------------------------> into the holes
+ *
+ * Each value has parts of its own, from its first byte on: who reads one column fetches no other.
+ * Both ways go through values and the one encoder, so the row comes back byte for byte (ROW-1).
+ */
+#include "row/format/stub.h"
+
+#include "row/format/row_parts.h"
+
+#define CUT_BYTES  6
+#define TAIL_BYTES 14 /* tag, part size, count of cuts */
+/* Each value has a last part beside its full ones. */
+#define FULL_PARTS_MAX (STUB_PARTS_MAX - TABLE_COLUMN_COUNT_MAX)
+
+static_assert(STUB_PARTS_MAX <= UINT16_MAX, "numbers of parts are 16 bits");
+static_assert(ROW_BYTES_MAX / FULL_PARTS_MAX < STUB_PART_BYTES, "no part is longer than usual");
+
+struct cut {
+    uint16_t column;
+    uint32_t size;
+};
+
+static uint32_t cut_count(const struct stub *stub) {
+    return (uint32_t)(stub->cuts.size / CUT_BYTES);
+}
+
+static struct cut cut_at(const struct stub *stub, uint32_t place) {
+    const uint8_t *at = stub->cuts.data + (size_t)place * CUT_BYTES;
+    return (struct cut){load_le16(at), load_le32(at + 2)};
+}
+
+/* ---- making ---- */
+
+static bool is_long(const struct value *value) {
+    bool has_bytes = value->kind == VALUE_STRING || value->kind == VALUE_JSON;
+    return has_bytes && value->size > STUB_KEPT_BYTES;
+}
+
+static bool is_key_list(const struct table_definition *table, uint32_t column) {
+    for (uint32_t i = 1; i < table->index_count; i++) {
+        const struct index_definition *index = &table->indexes[i];
+        if (index_has_key_list(index) && index_list_column(index) == column) return true;
+    }
+    return false;
+}
+
+/* The row is the last `size` bytes. */
+static struct slice mark_stub(struct buffer *bytes, size_t size, struct slice behind) {
+    buffer_append(bytes, behind);
+    uint8_t *stub = bytes->data + bytes->size - behind.size - size;
+    store_le16(stub, load_le16(stub) | ROW_STUB);
+    return slice_of(stub, size + behind.size);
+}
+
+struct slice stub_of_row(const struct stub_recipe *recipe, struct slice row, struct arena *arena) {
+    const struct row_layout *layout = recipe->layout;
+    struct value *values = arena_array(arena, struct value, layout->column_count);
+    size_t room = (size_t)layout->column_count * CUT_BYTES + TAIL_BYTES;
+    struct writer behind = writer_of(arena_alloc(arena, room), room);
+    uint32_t stored_count = row_open(layout, row.data).count;
+    uint16_t count = 0;
+    row_values(layout, row, arena, values);
+    for (uint32_t i = 0; i < stored_count; i++) {
+        if (!is_long(&values[i]) || is_key_list(recipe->table, i)) continue; /* STUB-1 */
+        writer_u16(&behind, (uint16_t)i);
+        writer_u32(&behind, values[i].size);
+        values[i].size = STUB_KEPT_BYTES;
+        count++;
+    }
+    if (count == 0) return row;
+    writer_u64(&behind, recipe->tag);
+    writer_u32(&behind, MAX(recipe->part_bytes, (uint32_t)(row.size / FULL_PARTS_MAX + 1)));
+    writer_u16(&behind, count);
+    struct buffer bytes = buffer_of(arena);
+    buffer_reserve(&bytes, row_size_max(layout, values) + room);
+    size_t size = row_encode_fitting(layout, values, NULL, &bytes).size;
+    return mark_stub(&bytes, size, writer_written(&behind));
+}
+
+void stub_append_uncut(struct slice row, struct buffer *out) {
+    static const uint8_t tail[TAIL_BYTES];
+    buffer_reserve(out, row.size + sizeof tail);
+    buffer_append(out, row);
+    if (!row_is_stub(row)) mark_stub(out, row.size, slice_of(tail, sizeof tail));
+}
+
+void stub_project(const struct row_layout *layout, struct slice row, const uint16_t *columns,
+                  const struct row_layout *projected, struct buffer *out) {
+    if (row.size <= STUB_KEPT_BYTES) {
+        row_project(layout, row, columns, projected, out);
+        return;
+    }
+    struct value *values = arena_array(out->arena, struct value, projected->column_count);
+    for (uint32_t i = 0; i < projected->column_count; i++) {
+        values[i] = row_value(layout, row, columns[i], out->arena);
+        if (is_long(&values[i])) values[i].size = STUB_KEPT_BYTES;
+    }
+    row_encode_fitting(projected, values, NULL, out);
+}
+
+void stub_follow(struct slice stub, struct buffer *bytes, struct slice *row_io) {
+    CHECK(row_io->data + row_io->size == bytes->data + bytes->size);
+    *row_io = mark_stub(bytes, row_io->size, slice_part(stub, stub_open(stub).row.size, stub.size));
+}
+
+/* ---- reading ---- */
+
+static size_t behind_bytes(struct slice bytes) {
+    return (size_t)load_le16(bytes.data + bytes.size - 2) * CUT_BYTES + TAIL_BYTES;
+}
+
+struct stub stub_open(struct slice bytes) {
+    size_t behind = behind_bytes(bytes), row_size = bytes.size - behind;
+    const uint8_t *tail = bytes.data + bytes.size - TAIL_BYTES;
+    return (struct stub){.row = slice_part(bytes, 0, row_size),
+                         .cuts = slice_part(bytes, row_size, behind - TAIL_BYTES),
+                         .tag = load_le64(tail),
+                         .part_bytes = load_le32(tail + 8)};
+}
+
+static bool cuts_legal(const struct row_layout *layout, const struct stub *stub) {
+    uint64_t part_count = 0;
+    for (uint32_t i = 0; i < cut_count(stub); i++) {
+        const struct cut cut = cut_at(stub, i);
+        if (cut.column >= layout->column_count || cut.size <= STUB_KEPT_BYTES) return false;
+        if (i > 0 && cut.column <= cut_at(stub, i - 1).column) return false;
+        if (!row_read_is_variable(layout->columns[cut.column].read)) return false;
+        if (row_value(layout, stub->row, cut.column, NULL).size != STUB_KEPT_BYTES) return false;
+        part_count += (cut.size - 1) / stub->part_bytes + 1;
+    }
+    return part_count > 0 && part_count <= STUB_PARTS_MAX;
+}
+
+enum status stub_verify(const struct row_layout *layout, struct slice bytes) {
+    if (!row_is_stub(bytes)) return row_verify(layout, bytes);
+    if (bytes.size < behind_bytes(bytes)) return STATUS_CORRUPT;
+    const struct stub stub = stub_open(bytes);
+    bool is_legal = stub.part_bytes > 0 &&
+                    row_verify_marked(layout, stub.row, ROW_STUB) == STATUS_OK &&
+                    cuts_legal(layout, &stub);
+    return is_legal ? STATUS_OK : STATUS_CORRUPT;
+}
+
+bool stub_misleads(struct slice bytes, const struct program *program,
+                   enum program_section section) {
+    const struct stub stub = stub_open(bytes);
+    for (uint32_t i = 0; i < cut_count(&stub); i++)
+        if (program_uses_value(program, section, cut_at(&stub, i).column)) return true;
+    return false;
+}
+
+static bool is_read(const struct program *program, uint32_t column) {
+    return program == NULL || program_uses_value(program, SECTION_FILTER, column) ||
+           program_uses_value(program, SECTION_OUTPUT, column);
+}
+
+size_t stub_whole_bytes(const struct stub *stub, const struct program *program) {
+    size_t size = stub->row.size;
+    for (uint32_t i = 0; i < cut_count(stub); i++)
+        if (is_read(program, cut_at(stub, i).column)) size += cut_at(stub, i).size;
+    return size;
+}
+
+struct slice stub_make_room(const struct stub *stub, const struct row_layout *layout,
+                            const struct program *program, struct arena *arena) {
+    struct value *values = arena_array(arena, struct value, layout->column_count);
+    row_values(layout, stub->row, arena, values);
+    for (uint32_t i = 0; i < cut_count(stub); i++) {
+        const struct cut cut = cut_at(stub, i);
+        if (!is_read(program, cut.column)) continue;
+        values[cut.column].bytes = NULL;
+        values[cut.column].size = cut.size;
+    }
+    struct buffer bytes = buffer_of(arena);
+    return row_encode_fitting(layout, values, NULL, &bytes);
+}
+
+/* ---- parts ---- */
+
+static struct stub_part part_at(const struct stub *stub, uint32_t place, uint16_t number) {
+    const struct cut cut = cut_at(stub, place);
+    uint32_t offset = (uint32_t)MIN((uint64_t)number * stub->part_bytes, (uint64_t)cut.size);
+    return (struct stub_part){place + 1, cut.column, number, offset,
+                              MIN(stub->part_bytes, cut.size - offset)};
+}
+
+bool stub_next_part(const struct stub *stub, struct stub_part *part_io) {
+    uint32_t done = part_io->cut;
+    if (done > 0) *part_io = part_at(stub, done - 1, (uint16_t)(part_io->number + 1));
+    if (part_io->size == 0 && done < cut_count(stub)) *part_io = part_at(stub, done, 0);
+    return part_io->size > 0;
+}
+
+void stub_part_key(const struct stub *stub, struct slice row_key, const struct stub_part *part,
+                   struct buffer *out) {
+    uint8_t suffix[STUB_KEY_SUFFIX_BYTES];
+    store_be64(suffix, stub->tag);
+    store_be16(suffix + 8, part->column);
+    store_be16(suffix + 10, part->number);
+    buffer_append(out, row_key);
+    buffer_append(out, slice_of(suffix, sizeof suffix));
+}
+
+struct slice stub_row_key(struct slice part_key) {
+    return slice_part(part_key, 0, part_key.size - MIN(part_key.size, STUB_KEY_SUFFIX_BYTES));
+}
+
+bool stub_has_part(const struct stub *stub, struct slice part_key, struct slice part) {
+    if (part_key.size <= STUB_KEY_SUFFIX_BYTES || part.size <= ROW_HEADER_BYTES) return false;
+    const uint8_t *suffix = part_key.data + part_key.size - STUB_KEY_SUFFIX_BYTES;
+    if (load_be64(suffix) != stub->tag || load_le16(part.data) != ROW_PART) return false;
+    for (uint32_t i = 0; i < cut_count(stub); i++)
+        if (cut_at(stub, i).column == load_be16(suffix + 8))
+            return part_at(stub, i, load_be16(suffix + 10)).size == stub_part_bytes(part).size;
+    return false;
+}
+
+struct slice stub_part_place(const struct row_layout *layout, struct slice row,
+                             const struct stub_part *part) {
+    const struct value value = row_value(layout, row, part->column, NULL);
+    if (value.size <= STUB_KEPT_BYTES) return SLICE_EMPTY;
+    return slice_part(value_slice(&value), part->offset, part->size);
+}
+
+void stub_part_encode(struct slice bytes, struct buffer *out) {
+    uint8_t header[ROW_HEADER_BYTES];
+    store_le16(header, ROW_PART);
+    buffer_reserve(out, sizeof header + bytes.size);
+    buffer_append(out, slice_of(header, sizeof header));
+    buffer_append(out, bytes);
+}

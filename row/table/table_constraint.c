@@ -1,0 +1,72 @@
+/* table_constraint.c: what is a table before, and behind, the ALTER that adds constraints to it?
+ *
+ * One definition says both: what is coming has a state (row/table/table.h), and all else is as
+ * before.
+ *
+ *   a new CHECK or FOREIGN KEY     without: not there        with: public
+ *   a CHECK that is enforced now   without: NOT ENFORCED     with: ENFORCED */
+#include "row/table/table.h"
+
+bool table_has_constraint(const struct table_definition *table, enum constraint_state state) {
+    for (uint32_t i = 0; i < table->check_count; i++)
+        if (table->checks[i].state == state) return true;
+    for (uint32_t i = 0; i < table->foreign_key_count; i++)
+        if (table->foreign_keys[i].state == state) return true;
+    return false;
+}
+
+bool table_has_coming(const struct table_definition *table) {
+    return table_has_constraint(table, CONSTRAINT_UNPROVEN) ||
+           table_has_constraint(table, CONSTRAINT_UNUSED) ||
+           table_has_constraint(table, CONSTRAINT_TRUSTED);
+}
+
+enum side { SIDE_WITHOUT, SIDE_WITH };
+
+static void checks_settle(struct table_definition *table, enum side side, struct arena *arena) {
+    struct check_definition *kept = arena_array(arena, struct check_definition, table->check_count);
+    uint16_t count = 0;
+    for (uint32_t i = 0; i < table->check_count; i++) {
+        struct check_definition check = table->checks[i];
+        bool is_coming = check.state != CONSTRAINT_PUBLIC;
+        if (is_coming && side == SIDE_WITHOUT && check.is_enforced) continue;
+        if (is_coming && side == SIDE_WITH) check.is_enforced = 1;
+        check.state = CONSTRAINT_PUBLIC;
+        kept[count++] = check;
+    }
+    table->checks = kept;
+    table->check_count = count;
+}
+
+static void foreign_keys_settle(struct table_definition *table, enum side side,
+                                struct arena *arena) {
+    struct foreign_key_definition *kept =
+        arena_array(arena, struct foreign_key_definition, table->foreign_key_count);
+    uint16_t count = 0;
+    for (uint32_t i = 0; i < table->foreign_key_count; i++) {
+        if (table->foreign_keys[i].state != CONSTRAINT_PUBLIC && side == SIDE_WITHOUT) continue;
+        kept[count] = table->foreign_keys[i];
+        kept[count++].state = CONSTRAINT_PUBLIC;
+    }
+    table->foreign_keys = kept;
+    table->foreign_key_count = count;
+}
+
+static struct table_definition table_settled(const struct table_definition *table, enum side side,
+                                             struct arena *arena) {
+    struct table_definition settled = *table;
+    if (!table_has_coming(table)) return settled;
+    checks_settle(&settled, side, arena);
+    foreign_keys_settle(&settled, side, arena);
+    return settled;
+}
+
+struct table_definition table_without_coming(const struct table_definition *table,
+                                             struct arena *arena) {
+    return table_settled(table, SIDE_WITHOUT, arena);
+}
+
+struct table_definition table_with_coming(const struct table_definition *table,
+                                          struct arena *arena) {
+    return table_settled(table, SIDE_WITH, arena);
+}

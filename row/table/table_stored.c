@@ -1,0 +1,119 @@
+/* table_stored.c: which tables do the shards have of one definition?
+ *
+ *   definition --> itself | $unique .. | partition 1 | its $unique .. | partition 2 | ..
+ *
+ * All have the definition's columns and indexes, so they are derived from it whenever somebody
+ * needs one; stored are their numbers alone.
+ */
+#include "row/table/table.h"
+
+static uint64_t stored_id(const struct table_definition *table, const struct stored_table *stored) {
+    if (stored->partition == 0)
+        return stored->index == 0 ? table->id : table->indexes[stored->index].hidden_table_id;
+    const struct partition_definition *partition =
+        &table->partitioning->items[stored->partition - 1];
+    if (stored->index == 0) return partition->table_id;
+    return partition->hidden_table_ids == NULL ? 0 : partition->hidden_table_ids[stored->index];
+}
+
+bool table_next_stored(const struct table_definition *table, struct stored_table *stored_io) {
+    uint32_t partition_count = table->partitioning == NULL ? 0 : table->partitioning->count;
+    if (stored_io->ordinal++ > 0) {
+        do stored_io->index++;
+        while (stored_io->index < table->index_count &&
+               table->indexes[stored_io->index].kind != INDEX_UNIQUE);
+        if (stored_io->index >= table->index_count) {
+            if (stored_io->partition == partition_count) return false;
+            stored_io->partition++;
+            stored_io->index = 0;
+        }
+    }
+    stored_io->id = stored_id(table, stored_io);
+    return true;
+}
+
+uint32_t table_stored_count(const struct table_definition *table) {
+    uint32_t of_one = 1;
+    for (uint32_t i = 1; i < table->index_count; i++)
+        of_one += table->indexes[i].kind == INDEX_UNIQUE;
+    return of_one * (1 + (table->partitioning == NULL ? 0u : table->partitioning->count));
+}
+
+/* The partition as a table without any. */
+static struct table_definition *table_of_partition(const struct table_definition *table,
+                                                   uint32_t place, struct arena *arena) {
+    const struct partition_definition *partition = &table->partitioning->items[place];
+    struct table_definition *own = arena_new(arena, struct table_definition);
+    struct index_definition *indexes =
+        arena_array(arena, struct index_definition, table->index_count);
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        indexes[i] = table->indexes[i];
+        if (indexes[i].kind == INDEX_UNIQUE)
+            indexes[i].hidden_table_id =
+                partition->hidden_table_ids == NULL ? 0 : partition->hidden_table_ids[i];
+    }
+    *own = *table;
+    own->id = partition->table_id;
+    own->base_table_id = table->id;
+    own->options |= TABLE_HIDDEN;
+    own->indexes = indexes;
+    return own;
+}
+
+struct table_definition *table_of_stored(const struct table_definition *table,
+                                         const struct stored_table *stored, struct arena *arena) {
+    struct table_definition *own;
+    const uint16_t *columns;
+    if (stored->partition > 0) {
+        own = table_of_partition(table, stored->partition - 1, arena);
+    } else {
+        own = arena_new(arena, struct table_definition);
+        *own = *table;
+    }
+    own->partitioning = NULL;
+    return stored->index == 0 ? own : table_of_unique_index(own, stored->index, arena, &columns);
+}
+
+/* ---- two definitions ---- */
+
+/* All that says what stored rows and entries mean, and which conditions they are known to meet. */
+static struct slice stored_form(const struct table_definition *table, struct arena *arena) {
+    struct table_definition form = {.collation_weights_version = table->collation_weights_version,
+                                    .bucket_map_version = table->bucket_map_version,
+                                    .partition_part_count = table->partition_part_count,
+                                    .column_count = table->column_count,
+                                    .index_count = table->index_count,
+                                    .check_count = table->check_count};
+    struct column_definition *columns =
+        arena_array(arena, struct column_definition, form.column_count);
+    struct index_definition *indexes =
+        arena_array(arena, struct index_definition, form.index_count);
+    struct check_definition *checks = arena_array(arena, struct check_definition, form.check_count);
+    for (uint32_t i = 0; i < form.column_count; i++) {
+        const struct column_definition *from = &table->columns[i];
+        columns[i] =
+            (struct column_definition){.type = from->type, .absent_value = from->absent_value};
+        if (from->options & COLUMN_GENERATED) columns[i].default_text = from->default_text;
+    }
+    for (uint32_t i = 0; i < form.index_count; i++) {
+        indexes[i] = table->indexes[i];
+        indexes[i].hidden_table_id = indexes[i].is_invisible = 0;
+        indexes[i].comment = SLICE_EMPTY;
+    }
+    for (uint32_t i = 0; i < form.check_count; i++)
+        checks[i] = (struct check_definition){.is_enforced = table->checks[i].is_enforced,
+                                              .text = table->checks[i].text};
+    form.columns = columns;
+    form.indexes = indexes;
+    form.checks = checks;
+    struct buffer bytes = buffer_of(arena);
+    table_encode(&form, &bytes);
+    return buffer_slice(&bytes);
+}
+
+/* Row ids are unique within the table that drew them, and no further. */
+bool table_stored_alike(const struct table_definition *a, const struct table_definition *b,
+                        struct arena *arena) {
+    return table_row_id_column(a) < 0 && table_row_id_column(b) < 0 &&
+           slice_equal(stored_form(a, arena), stored_form(b, arena));
+}

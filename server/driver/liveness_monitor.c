@@ -1,0 +1,88 @@
+/* liveness_monitor.c: which life pages (io/liveness.h) does a process look at?
+ *
+ * A storage node that listens on a unix socket is of this host, and has its page beside the socket.
+ * Each life that a configuration names is looked for once. The page may be that of a later life
+ * by then: its end is later still, and its pledges name another incarnation.
+ *
+ * A pledge is the notice that has its shard's number.
+ */
+#include "server/driver/liveness_monitor.h"
+
+#include <stdlib.h>
+
+static_assert(SHARDS_TOTAL_MAX < LIVENESS_NOTICES_MAX, "shards are numbered from 1");
+
+enum { PATH_BYTES_MAX = SOCKET_ADDRESS_BYTES_MAX + sizeof LIVENESS_SUFFIX };
+
+struct liveness_monitor {
+    struct liveness_monitor_options options;
+    struct liveness_watcher *watcher; /* NULL: nobody asked for it */
+    struct known_page {
+        uint32_t incarnation;
+        const struct liveness_page *page; /* NULL: none was found */
+    } by_node[NODE_SQL_FIRST];
+};
+
+static void liveness_monitor_on_dead(void *context, uint64_t tag) {
+    const struct liveness_monitor_options *options = &((struct liveness_monitor *)context)->options;
+    options->on_dead(options->context, (uint16_t)(tag >> 32), (uint32_t)tag);
+}
+
+struct liveness_monitor *liveness_monitor_open(const struct liveness_monitor_options *options) {
+    struct liveness_monitor *liveness_monitor = calloc(1, sizeof *liveness_monitor);
+    if (liveness_monitor == NULL) die("no memory for the lives of a host");
+    liveness_monitor->options = *options;
+    if (options->on_dead != NULL)
+        liveness_monitor->watcher =
+            liveness_watcher_open(options->loop, liveness_monitor, liveness_monitor_on_dead);
+    return liveness_monitor;
+}
+
+void liveness_monitor_close(struct liveness_monitor *liveness_monitor) {
+    if (liveness_monitor->watcher != NULL) liveness_watcher_close(liveness_monitor->watcher);
+    for (size_t i = 0; i < ARRAY_COUNT(liveness_monitor->by_node); i++)
+        liveness_unmap(liveness_monitor->by_node[i].page);
+    free(liveness_monitor);
+}
+
+/* False: it is not of this host. */
+static bool page_path(struct slice address, char path_out[PATH_BYTES_MAX]) {
+    const struct slice prefix = SLICE_LITERAL("unix:");
+    if (address.size <= prefix.size || address.size >= SOCKET_ADDRESS_BYTES_MAX) return false;
+    if (!slice_equal(slice_part(address, 0, prefix.size), prefix)) return false;
+    memcpy(path_out, address.data + prefix.size, address.size - prefix.size);
+    memcpy(path_out + address.size - prefix.size, LIVENESS_SUFFIX, sizeof LIVENESS_SUFFIX);
+    return true;
+}
+
+static void liveness_monitor_meet(struct liveness_monitor *liveness_monitor,
+                                  const struct configuration_node *node) {
+    struct known_page *known = &liveness_monitor->by_node[node->node];
+    char path[PATH_BYTES_MAX];
+    if (known->incarnation == node->incarnation || !page_path(node->address, path)) return;
+    liveness_unmap(known->page);
+    *known = (struct known_page){
+        node->incarnation, liveness_monitor->options.role == ROLE_SQL ? liveness_map(path) : NULL};
+    if (liveness_monitor->watcher != NULL)
+        liveness_watch(liveness_monitor->watcher, path,
+                       (uint64_t)node->node << 32 | node->incarnation);
+}
+
+void liveness_monitor_learn(struct liveness_monitor *liveness_monitor,
+                            const struct cluster_configuration *configuration) {
+    for (uint32_t i = 0; i < configuration->node_count; i++) {
+        const struct configuration_node *node = &configuration->nodes[i];
+        if (node->role == ROLE_STORAGE && node->is_live &&
+            node->node < ARRAY_COUNT(liveness_monitor->by_node))
+            liveness_monitor_meet(liveness_monitor, node);
+    }
+}
+
+bool liveness_answer_leader_check(const struct liveness_monitor *liveness_monitor,
+                                  const struct message *check_leader) {
+    uint16_t node = check_leader->header.to_node;
+    const struct liveness_page *page =
+        node < ARRAY_COUNT(liveness_monitor->by_node) ? liveness_monitor->by_node[node].page : NULL;
+    return page != NULL &&
+           published_term_answers(liveness_notice(page, check_leader->header.shard), check_leader);
+}

@@ -1,0 +1,275 @@
+/* shared_listener.c: which of a host's SQL daemons takes the client that has just come?
+ *
+ *     client --> one queue of waiting clients <-- all daemons look at it
+ *                                                 who has least to do takes, the others wait 1 ms
+ *
+ *   PATH        the unix socket                PATH.load  the page: a word for each daemon
+ *   PATH.NNN    daemon NNN gives both sockets to whoever connects
+ *   PATH.lock   held while somebody takes or makes the sockets
+ *
+ *   (SHARED-LISTENER-1) The queue belongs to no daemon: it lives as long as any of them does, so
+ *       the end of one costs no client that still waits. Who starts takes the sockets from one that
+ *       runs.
+ *   (SHARED-LISTENER-2) Words are hints. A daemon that is dead, stopped or deep in work keeps its
+ *       word, and costs clients the others' patience; after VAIN_WAITS of them it is passed over
+ *       until its word changes.
+ *       For max_connections the dead do not count: a daemon holds a lock on its byte of PATH.load.
+ *   (SHARED-LISTENER-3) Clients that did something in this second or the last count first, then
+ *       all: many who sleep weigh nothing against one who works.
+ *
+ * Taken instead of a listening socket for each daemon on one port (SO_REUSEPORT): there the kernel
+ * spreads clients by hash, so 8 of them may meet on 3 daemons, and whoever waits at one that ends
+ * is lost. */
+#include "server/front/shared_listener.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#define SECOND_US       1000000
+#define VAIN_WAITS      8
+#define TAKE_TIMEOUT_MS 200
+#define LATE_TIMEOUT_MS 10000 /* it may have begun a moment ago, and make keys */
+#define LOCK_TIMEOUT_MS 30000
+
+/* | when the daemon began, 24 bits, never 0 | busy clients, 20 bits | clients, 20 bits | */
+enum { COUNT_BITS = 20 };
+#define COUNT_MAX (((uint64_t)1 << COUNT_BITS) - 1)
+#define LOAD_MASK (((uint64_t)1 << (2 * COUNT_BITS)) - 1)
+
+struct shared_listener_page {
+    _Atomic uint64_t words[SQL_NODES_MAX]; /* 0: nobody was ever there */
+    _Atomic uint32_t logged_in_counts[SQL_NODES_MAX];
+};
+
+/* (SHARED-LISTENER-2) How often a daemon with this word did not come. */
+struct vain {
+    uint64_t word;
+    uint32_t waits;
+};
+
+struct shared_listener {
+    struct shared_listener_options options;
+    int fds[SHARED_LISTENER_SOCKETS];
+    struct loop_watch giving;
+    struct shared_listener_page *page;
+    int page_fd; /* SHARED-LISTENER-2 */
+    uint64_t born;
+    uint64_t second;                       /* of busy_now; never 0 */
+    uint64_t busy_now, busy_before, count; /* clients */
+    struct vain vain[SQL_NODES_MAX];
+};
+
+static void shared_listener_path(const struct shared_listener *shared_listener, const char *suffix,
+                                 char path_out[PATH_MAX]) {
+    snprintf(path_out, PATH_MAX, "%s.%s", shared_listener->options.path, suffix);
+}
+
+static void shared_listener_gift_address(const struct shared_listener *shared_listener,
+                                         uint32_t place,
+                                         char address_out[SOCKET_ADDRESS_BYTES_MAX]) {
+    snprintf(address_out, SOCKET_ADDRESS_BYTES_MAX, "unix:%.107s.%u", shared_listener->options.path,
+             place);
+}
+
+/* ---- what this daemon has to do ---- */
+
+static void shared_listener_tell(struct shared_listener *shared_listener) {
+    uint64_t busy = MIN(shared_listener->busy_now + shared_listener->busy_before, COUNT_MAX);
+    uint64_t load = busy << COUNT_BITS | MIN(shared_listener->count, COUNT_MAX);
+    atomic_store_explicit(&shared_listener->page->words[shared_listener->options.place],
+                          shared_listener->born << (2 * COUNT_BITS) | load, memory_order_relaxed);
+}
+
+/* (SHARED-LISTENER-3) A turn's time may be older than what was seen already. */
+static void shared_listener_keep_time(struct shared_listener *shared_listener, uint64_t now_us) {
+    uint64_t second = now_us / SECOND_US + 1;
+    if (second <= shared_listener->second) return;
+    shared_listener->busy_before =
+        second == shared_listener->second + 1 ? shared_listener->busy_now : 0;
+    shared_listener->busy_now = 0;
+    shared_listener->second = second;
+}
+
+void shared_listener_on_client(struct shared_listener *shared_listener, uint64_t now_us) {
+    shared_listener_keep_time(shared_listener, now_us);
+    shared_listener->count++;
+    shared_listener_tell(shared_listener);
+}
+
+void shared_listener_on_client_gone(struct shared_listener *shared_listener, uint64_t second) {
+    shared_listener->count--;
+    if (second == shared_listener->second) shared_listener->busy_now--;
+    if (second == shared_listener->second - 1 && shared_listener->busy_before > 0)
+        shared_listener->busy_before--;
+    shared_listener_tell(shared_listener);
+}
+
+void shared_listener_on_work(struct shared_listener *shared_listener, uint64_t now_us,
+                             uint64_t *second) {
+    shared_listener_keep_time(shared_listener, now_us);
+    if (*second == shared_listener->second) return;
+    if (*second == shared_listener->second - 1 && shared_listener->busy_before > 0)
+        shared_listener->busy_before--;
+    *second = shared_listener->second;
+    shared_listener->busy_now++;
+    shared_listener_tell(shared_listener);
+}
+
+/* ---- who takes ---- */
+
+static uint64_t shared_listener_word(const struct shared_listener *shared_listener,
+                                     uint32_t place) {
+    return atomic_load_explicit(&shared_listener->page->words[place], memory_order_relaxed);
+}
+
+static uint64_t shared_listener_load(const struct shared_listener *shared_listener,
+                                     uint32_t place) {
+    uint64_t word = shared_listener_word(shared_listener, place);
+    const struct vain *vain = &shared_listener->vain[place];
+    bool is_passed_over = word == vain->word && vain->waits >= VAIN_WAITS;
+    return word == 0 || is_passed_over ? UINT64_MAX : word & LOAD_MASK;
+}
+
+bool shared_listener_is_ours(struct shared_listener *shared_listener, uint64_t now_us) {
+    shared_listener_keep_time(shared_listener, now_us);
+    shared_listener_tell(shared_listener);
+    uint64_t own = shared_listener_load(shared_listener, shared_listener->options.place);
+    for (uint32_t i = 0; i < SQL_NODES_MAX; i++)
+        if (shared_listener_load(shared_listener, i) < own) return false;
+    return true;
+}
+
+/* SHARED-LISTENER-2 */
+void shared_listener_wait_was_vain(struct shared_listener *shared_listener) {
+    uint64_t own = shared_listener_load(shared_listener, shared_listener->options.place);
+    for (uint32_t i = 0; i < SQL_NODES_MAX; i++) {
+        struct vain *vain = &shared_listener->vain[i];
+        uint64_t word = shared_listener_word(shared_listener, i);
+        if (shared_listener_load(shared_listener, i) >= own) continue;
+        vain->waits = vain->word == word ? vain->waits + 1 : 1;
+        vain->word = word;
+    }
+}
+
+static struct flock shared_listener_byte(uint32_t place, short kind) {
+    return (struct flock){.l_type = kind, .l_whence = SEEK_SET, .l_start = place, .l_len = 1};
+}
+
+static bool shared_listener_is_alive(const struct shared_listener *shared_listener,
+                                     uint32_t place) {
+    struct flock lock = shared_listener_byte(place, F_WRLCK);
+    return fcntl(shared_listener->page_fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+}
+
+void shared_listener_set_logged_in_count(struct shared_listener *shared_listener, uint32_t count) {
+    atomic_store(&shared_listener->page->logged_in_counts[shared_listener->options.place], count);
+}
+
+uint64_t shared_listener_logged_in_count(const struct shared_listener *shared_listener,
+                                         uint64_t harmless_max) {
+    uint64_t all = 0, living = 0;
+    for (uint32_t i = 0; i < SQL_NODES_MAX; i++)
+        all += atomic_load(&shared_listener->page->logged_in_counts[i]);
+    if (all <= harmless_max) return all;
+    for (uint32_t i = 0; i < SQL_NODES_MAX; i++) {
+        uint32_t count = atomic_load(&shared_listener->page->logged_in_counts[i]);
+        if (count > 0 &&
+            (i == shared_listener->options.place || shared_listener_is_alive(shared_listener, i)))
+            living += count;
+    }
+    return living;
+}
+
+/* ---- the sockets ---- */
+
+/* SHARED-LISTENER-1 */
+static bool shared_listener_take(struct shared_listener *shared_listener, uint32_t timeout_ms) {
+    char address[SOCKET_ADDRESS_BYTES_MAX];
+    for (uint32_t i = 0; i < SQL_NODES_MAX; i++) {
+        if (i == shared_listener->options.place || shared_listener->page->words[i] == 0) continue;
+        shared_listener_gift_address(shared_listener, i, address);
+        if (socket_take(address, timeout_ms, shared_listener->fds, SHARED_LISTENER_SOCKETS) ==
+            STATUS_OK)
+            return true;
+    }
+    return false;
+}
+
+static void shared_listener_make(struct shared_listener *shared_listener) {
+    char address[SOCKET_ADDRESS_BYTES_MAX];
+    const struct shared_listener_options *options = &shared_listener->options;
+    snprintf(address, sizeof address, "unix:%.107s", options->path);
+    shared_listener->fds[SHARED_LISTENER_UNIX] = socket_must_listen(address, SOCKET_EVERYBODY);
+    shared_listener->fds[SHARED_LISTENER_TCP] =
+        options->port_fd >= 0 ? dup(options->port_fd)
+                              : socket_must_listen(options->address, SOCKET_EVERYBODY);
+    if (shared_listener->fds[SHARED_LISTENER_TCP] < 0) die("no descriptor is left for clients");
+}
+
+static void shared_listener_map(struct shared_listener *shared_listener) {
+    char path[PATH_MAX];
+    shared_listener_path(shared_listener, "load", path);
+    int fd = ownership_open(path, O_RDWR | O_CREAT);
+    if (fd < 0 || ftruncate(fd, sizeof *shared_listener->page) != 0) die("cannot make %s", path);
+    shared_listener->page =
+        mmap(NULL, sizeof *shared_listener->page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    if (shared_listener->page == MAP_FAILED) die("cannot map %s", path);
+    shared_listener->page_fd = fd;
+    struct flock own = shared_listener_byte(shared_listener->options.place, F_WRLCK);
+    if (fcntl(fd, F_OFD_SETLK, &own) != 0) say("another daemon has this one's place at the door");
+}
+
+static void shared_listener_on_visitor(struct loop_watch *watch, enum loop_interest what) {
+    (void)what;
+    struct shared_listener *shared_listener = CONTAINER_OF(watch, struct shared_listener, giving);
+    struct socket_peer peer;
+    int fd;
+    if (socket_accept(watch->fd, &fd, &peer) != STATUS_OK) return;
+    if (socket_give(fd, shared_listener->fds, SHARED_LISTENER_SOCKETS) != STATUS_OK)
+        say("a daemon that wanted the clients' sockets is gone");
+    socket_close(fd);
+}
+
+static void shared_listener_begin_giving(struct shared_listener *shared_listener) {
+    char address[SOCKET_ADDRESS_BYTES_MAX];
+    shared_listener_gift_address(shared_listener, shared_listener->options.place, address);
+    loop_watch_open(&shared_listener->giving, shared_listener->options.loop,
+                    socket_must_listen(address, SOCKET_OWNER), shared_listener_on_visitor);
+    loop_watch_want(&shared_listener->giving, LOOP_READ);
+}
+
+/* ---- beginning: a door ends with its process ---- */
+
+struct shared_listener *shared_listener_open(const struct shared_listener_options *options) {
+    char path[PATH_MAX];
+    int lock;
+    struct shared_listener *shared_listener = calloc(1, sizeof *shared_listener);
+    if (shared_listener == NULL) die("no memory for a door");
+    CHECK(options->place < SQL_NODES_MAX);
+    shared_listener->options = *options;
+    shared_listener_path(shared_listener, "lock", path);
+    enum status status = file_lock_wait(path, LOCK_TIMEOUT_MS, &lock);
+    if (status != STATUS_OK) die("cannot lock %s: %s", path, status_text(status));
+    shared_listener_map(shared_listener);
+    shared_listener_set_logged_in_count(shared_listener, 0);
+    if (!shared_listener_take(shared_listener, TAKE_TIMEOUT_MS) &&
+        !shared_listener_take(shared_listener, LATE_TIMEOUT_MS))
+        shared_listener_make(shared_listener);
+    if (options->port_fd >= 0) close(options->port_fd);
+    shared_listener_begin_giving(shared_listener);
+    shared_listener->born = (clock_wall_us() / SECOND_US & 0xffffff) | 1 << 23;
+    shared_listener_keep_time(shared_listener, clock_monotonic_us());
+    shared_listener_tell(shared_listener);
+    file_unlock(lock);
+    return shared_listener;
+}
+
+int shared_listener_socket(const struct shared_listener *shared_listener,
+                           enum shared_listener_socket which) {
+    return shared_listener->fds[which];
+}

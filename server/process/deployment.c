@@ -1,0 +1,280 @@
+/* deployment.c: the layout of a cluster on one machine.
+ *
+ *     DIR/cluster.conf  secret  tls/            once
+ *     DIR/mysql.sock*                           of all SQL nodes, when there are several
+ *     DIR/meta1/        pid  keeper  log  peer.sock, meta.sqlite
+ *     DIR/store1/       the same four, log-* checkpoint-* node-*
+ *     DIR/sql1/         the same four, mysql.sock           (embedded: meta.sqlite, store/ as well)
+ */
+#include "server/process/deployment.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/hash.h"
+#include "meta/meta.h"
+#include "server/process/daemon.h"
+#include "server/process/process.h"
+#include "server/process/secret.h"
+
+enum {
+    SOCKET_PATH_MAX = 96,
+    DEPLOYMENT_SETTING_COUNT = 13,
+    PORTS_TEXT_MAX = DEPLOYMENT_SQL_MAX * 6 + 1
+};
+
+struct node_list {
+    struct deployment_node *nodes;
+    uint32_t count, hosts;
+};
+
+static void node_add(struct node_list *list, const struct deployment_node *base, uint64_t index) {
+    struct deployment_node *node = &list->nodes[list->count++];
+    *node = *base;
+    snprintf(node->name, sizeof node->name, "%.8s%u", base->name, (unsigned)(index + 1));
+    node->node = (uint16_t)(base->node + index);
+    if (list->hosts > 1)
+        snprintf(node->host, sizeof node->host, "host%u", (unsigned)(index % list->hosts + 1));
+}
+
+uint32_t deployment_nodes(const struct deployment *deployment,
+                          struct deployment_node nodes_out[DEPLOYMENT_NODES_MAX]) {
+    struct node_list list = {.nodes = nodes_out, .hosts = (uint32_t)deployment->hosts};
+    struct deployment_node meta = {.name = "meta", .node = NODE_META_FIRST, .role = ROLE_META};
+    struct deployment_node store = {
+        .name = "store", .node = NODE_STORAGE_FIRST, .role = ROLE_STORAGE};
+    struct deployment_node sql = {.name = "sql", .node = NODE_SQL_FIRST, .role = ROLE_SQL};
+    for (uint64_t i = 0; i < deployment->meta && !deployment->is_embedded; i++)
+        node_add(&list, &meta, i);
+    for (uint64_t i = 0; i < deployment->storage && !deployment->is_embedded; i++)
+        node_add(&list, &store, i);
+    for (uint64_t i = 0; i < deployment->sql; i++) {
+        sql.port = deployment->ports[i];
+        node_add(&list, &sql, i);
+    }
+    return list.count;
+}
+
+bool deployment_find(const struct deployment *deployment, const char *name,
+                     struct deployment_node *node_out) {
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    uint32_t count = deployment_nodes(deployment, nodes);
+    for (uint32_t i = 0; i < count; i++)
+        if (strcmp(nodes[i].name, name) == 0) {
+            *node_out = nodes[i];
+            return true;
+        }
+    return false;
+}
+
+void deployment_path(const struct deployment *deployment, const struct deployment_node *node,
+                     const char *file, char path_out[DEPLOYMENT_PATH_BYTES_MAX]) {
+    int size = node == NULL ? snprintf(path_out, DEPLOYMENT_PATH_BYTES_MAX, "%s/%s",
+                                       deployment->directory, file)
+                            : snprintf(path_out, DEPLOYMENT_PATH_BYTES_MAX, "%s/%s/%s",
+                                       deployment->directory, node->name, file);
+    if (size < 0 || size >= DEPLOYMENT_PATH_BYTES_MAX)
+        die("the path %s is too long", deployment->directory);
+}
+
+/* Any user can predict the name and create it first, as a directory or as a link. */
+static void socket_directory_make(const char *directory) {
+    struct stat facts;
+    if (directory_make(directory) == STATUS_OK && lstat(directory, &facts) == 0 &&
+        S_ISDIR(facts.st_mode))
+        return;
+    errno = 0;
+    die("cannot use %s for the cluster's sockets. Remove it, or move the cluster to a shorter "
+        "path, so that its sockets fit into its own directory",
+        directory);
+}
+
+void deployment_socket(const struct deployment *deployment, const struct deployment_node *node,
+                       const char *file, char path_out[DEPLOYMENT_PATH_BYTES_MAX]) {
+    char short_directory[64];
+    deployment_path(deployment, node, file, path_out);
+    if (strlen(path_out) <= SOCKET_PATH_MAX) return;
+    uint64_t hash = hash_bytes(slice_of_text(deployment->directory));
+    snprintf(short_directory, sizeof short_directory, "/tmp/tessera-%u-%016lx", (unsigned)getuid(),
+             (unsigned long)hash);
+    socket_directory_make(short_directory);
+    snprintf(path_out, DEPLOYMENT_PATH_BYTES_MAX, "%s/%s-%s", short_directory,
+             node == NULL ? "all" : node->name, file);
+}
+
+int deployment_node_pid(const struct deployment *deployment, const struct deployment_node *node) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, node, "pid", path);
+    return file_lock_holder(path);
+}
+
+bool deployment_node_serves(const struct deployment *deployment,
+                            const struct deployment_node *node) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX], said[FILE_SAID_BYTES_MAX];
+    deployment_path(deployment, node, "pid", path);
+    int pid = file_lock_look(path, said);
+    return pid != 0 && strcmp(said, DAEMON_SERVES) == 0 && !process_is_ending(pid);
+}
+
+const char *deployment_role_name(const struct deployment *deployment,
+                                 const struct deployment_node *node) {
+    if (deployment->is_embedded) return "embedded";
+    return node->role == ROLE_META ? "meta" : node->role == ROLE_STORAGE ? "storage" : "sql";
+}
+
+static void deployment_settings(struct deployment *deployment, char **ports,
+                                struct setting rows_out[DEPLOYMENT_SETTING_COUNT]) {
+    const struct setting rows[DEPLOYMENT_SETTING_COUNT] = {
+        {.name = "storage",
+         .kind = SETTING_NUMBER,
+         .value = &deployment->storage,
+         .least = 1,
+         .greatest = NODES_MAX},
+        {.name = "replicas",
+         .kind = SETTING_NUMBER,
+         .value = &deployment->replicas,
+         .least = 1,
+         .greatest = REPLICAS_MAX},
+        {.name = "shards",
+         .kind = SETTING_NUMBER,
+         .value = &deployment->shards,
+         .least = 1,
+         .greatest = SHARDS_MAX},
+        {.name = "meta",
+         .kind = SETTING_NUMBER,
+         .value = &deployment->meta,
+         .least = 1,
+         .greatest = 1},
+        {.name = "sql",
+         .kind = SETTING_NUMBER,
+         .value = &deployment->sql,
+         .least = 1,
+         .greatest = DEPLOYMENT_SQL_MAX},
+        {.name = "hosts",
+         .kind = SETTING_NUMBER,
+         .value = &deployment->hosts,
+         .greatest = NODES_MAX},
+        {.name = "batch-rows",
+         .kind = SETTING_NUMBER,
+         .value = &deployment->batch_rows,
+         .greatest = STEP_ROWS_MAX},
+        {.name = "embedded", .kind = SETTING_FLAG, .value = &deployment->is_embedded},
+        {.name = "bind", .kind = SETTING_FLAG, .value = &deployment->is_bound},
+        {.name = "durability",
+         .kind = SETTING_CHOICE,
+         .value = &deployment->durability,
+         .choices = "sync|replicated"},
+        {.name = "memory",
+         .kind = SETTING_SIZE,
+         .value = &deployment->memory_bytes,
+         .greatest = UINT64_MAX},
+        {.name = "port",
+         .kind = SETTING_NUMBER,
+         .value = &deployment->port,
+         .greatest = UINT16_MAX},
+        {.name = "ports", .kind = SETTING_TEXT, .value = ports},
+    };
+    memcpy(rows_out, rows, sizeof rows);
+}
+
+static bool ports_parse(struct deployment *deployment, const char *text) {
+    for (uint64_t i = 0; i < deployment->sql; i++) {
+        char *end;
+        deployment->ports[i] = strtoul(text, &end, 10);
+        if (end == text || deployment->ports[i] == 0 || deployment->ports[i] > UINT16_MAX)
+            return false;
+        text = end + (*end == ',');
+    }
+    return *text == '\0';
+}
+
+enum status deployment_set_directory(struct deployment *deployment, const char *directory) {
+    char path[PATH_MAX]; /* realpath may fill this many bytes. */
+    if (realpath(directory, path) == NULL) return STATUS_NOT_FOUND;
+    size_t size = strlen(path) + 1;
+    if (size > sizeof deployment->directory) return STATUS_TOO_LARGE;
+    memcpy(deployment->directory, path, size);
+    return STATUS_OK;
+}
+
+static bool deployment_check_node_directories(const struct deployment *deployment) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;) {
+        deployment_path(deployment, NULL, nodes[i].name, path);
+        if (!ownership_check_entry(path)) return false;
+    }
+    return true;
+}
+
+bool deployment_check_for_start(const struct deployment *deployment) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    if (!ownership_check_entries(deployment->directory)) return false;
+    deployment_path(deployment, NULL, "secret", path);
+    if (file_exists(path)) secret_free(secret_read(path));
+    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
+        deployment_socket(deployment, &nodes[i],
+                          nodes[i].role == ROLE_SQL ? "mysql.sock" : "peer.sock", path);
+    return true;
+}
+
+enum status deployment_read(const char *directory, struct deployment *deployment_out) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX], *ports = NULL;
+    struct setting settings[DEPLOYMENT_SETTING_COUNT];
+    *deployment_out = (struct deployment){0};
+    if (deployment_set_directory(deployment_out, directory) != STATUS_OK) return STATUS_NOT_FOUND;
+    deployment_path(deployment_out, NULL, "cluster.conf", path);
+    if (!ownership_check_entry(path)) return STATUS_DENIED;
+    if (!file_exists(path)) return STATUS_NOT_FOUND;
+    if (access(path, R_OK) != 0) {
+        say("uid %u may not read %s. The owner of the directory must own all files in it: use "
+            "`chown -R`",
+            (unsigned)geteuid(), path);
+        return STATUS_DENIED;
+    }
+    deployment_settings(deployment_out, &ports, settings);
+    struct program_options program = {.name = "tessera",
+                                      .group = "cluster",
+                                      .settings = settings,
+                                      .setting_count = DEPLOYMENT_SETTING_COUNT};
+    bool is_right = setting_read_file(&program, path) == SETTING_RUN && deployment_out->sql > 0 &&
+                    deployment_out->storage > 0 && ports != NULL &&
+                    ports_parse(deployment_out, ports);
+    setting_close(&program);
+    /* an earlier version's */
+    if (deployment_out->shards == 0) deployment_out->shards = deployment_out->replicas;
+    if (!is_right) return STATUS_INVALID;
+    return deployment_check_node_directories(deployment_out) ? STATUS_OK : STATUS_DENIED;
+}
+
+enum status deployment_write(const struct deployment *deployment) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX], ports[PORTS_TEXT_MAX] = "", text[1024];
+    for (uint64_t i = 0; i < deployment->sql; i++) {
+        size_t size = strlen(ports);
+        snprintf(ports + size, sizeof ports - size, "%s%lu", i == 0 ? "" : ",",
+                 (unsigned long)deployment->ports[i]);
+    }
+    snprintf(text, sizeof text,
+             "# Written by `tessera up`; the nodes of this cluster.\n"
+             "[cluster]\nstorage = %lu\nreplicas = %lu\nshards = %lu\nmeta = %lu\nsql = %lu\n"
+             "hosts = %lu\nembedded = %s\n"
+             "bind = %s\ndurability = %s\nmemory = %lu\nport = %lu\nports = %s\n",
+             (unsigned long)deployment->storage, (unsigned long)deployment->replicas,
+             (unsigned long)deployment->shards, (unsigned long)deployment->meta,
+             (unsigned long)deployment->sql, (unsigned long)deployment->hosts,
+             deployment->is_embedded ? "on" : "off", deployment->is_bound ? "on" : "off",
+             deployment->durability == 0 ? "sync" : "replicated",
+             (unsigned long)deployment->memory_bytes, (unsigned long)deployment->port, ports);
+    if (deployment->batch_rows != 0) {
+        size_t size = strlen(text);
+        snprintf(text + size, sizeof text - size, "batch-rows = %lu\n",
+                 (unsigned long)deployment->batch_rows);
+    }
+    deployment_path(deployment, NULL, "cluster.conf", path);
+    return file_write(path, slice_of_text(text));
+}

@@ -1,0 +1,134 @@
+/* status_request.c: the tool's status request to one daemon: the handshake, STATUS_REQUEST and
+ * STATUS_REPLY. */
+#include "server/tool/status_request.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "meta/meta.h"
+#include "server/driver/peer_auth.h"
+#include "server/process/secret.h"
+
+#define ANSWER_BYTES_MAX ((size_t)16 * MIB)
+
+struct request {
+    int fd;
+    uint64_t until_us;
+    uint8_t *bytes;
+    size_t size, capacity;
+    size_t decoded_size; /* The bytes at the start that belong to earlier frames. */
+};
+
+static enum status request_wait(const struct request *request, short what) {
+    uint64_t now_us = clock_monotonic_us();
+    if (now_us >= request->until_us) return STATUS_TIMEOUT;
+    struct pollfd poll_fd = {.fd = request->fd, .events = what};
+    int ready = poll(&poll_fd, 1, (int)((request->until_us - now_us) / 1000) + 1);
+    return ready > 0 ? STATUS_OK : STATUS_TIMEOUT;
+}
+
+static enum status request_send(struct request *request, const struct message *message) {
+    uint8_t memory[2048];
+    size_t size = message_size(message), sent = 0;
+    if (size > sizeof memory) return STATUS_TOO_LARGE;
+    struct writer writer = writer_of(memory, size);
+    message_encode(&writer, message);
+    enum status status = socket_send(request->fd, writer_written(&writer), &sent);
+    return status == STATUS_OK && sent == size ? STATUS_OK : STATUS_UNAVAILABLE;
+}
+
+static enum status request_receive_more(struct request *request) {
+    size_t got = 0;
+    if (request->capacity - request->size < 65536) {
+        request->capacity = MAX(2 * request->capacity, request->size + 65536);
+        request->bytes = realloc(request->bytes, request->capacity);
+        if (request->bytes == NULL) die("no memory for an answer");
+    }
+    enum status status = request_wait(request, POLLIN);
+    if (status == STATUS_OK)
+        status = socket_receive(request->fd, request->bytes + request->size,
+                                request->capacity - request->size, &got);
+    request->size += got;
+    if (status == STATUS_BUSY) return STATUS_OK;
+    return status == STATUS_END ? STATUS_UNAVAILABLE : status;
+}
+
+/* The message borrows from `request` until the next call. */
+static enum status request_receive(struct request *request, size_t size_max,
+                                   struct message *message_out) {
+    for (;;) {
+        size_t size;
+        struct slice held = slice_of(bytes_after(request->bytes, request->decoded_size),
+                                     request->size - request->decoded_size);
+        if (message_frame(held, &size) != STATUS_OK || size > size_max) return STATUS_CORRUPT;
+        if (size != 0 && size <= held.size) {
+            request->decoded_size += size;
+            return message_decode(slice_part(held, 0, size), message_out);
+        }
+        enum status status = request_receive_more(request);
+        if (status != STATUS_OK) return status;
+    }
+}
+
+/* A daemon closes the connection at the first message that it does not accept, so the step at which
+ * it does so tells the reason. */
+static enum status request_authenticate(struct request *request, uint16_t node,
+                                        struct slice secret) {
+    struct peer_auth handshake;
+    peer_auth_open(&handshake, PEER_AUTH_CONNECTOR, NODE_TOOL_FIRST, secret);
+    struct message message = peer_auth_challenge(&handshake);
+    enum status status = request_send(request, &message);
+    if (status == STATUS_OK) status = request_receive(request, PEER_AUTH_FRAME_BYTES_MAX, &message);
+    if (status != STATUS_OK) return status == STATUS_UNAVAILABLE ? STATUS_INVALID : status;
+    if (!peer_auth_take_challenge(&handshake, &message)) return STATUS_INVALID;
+    message = peer_auth_hello(&handshake, ROLE_TOOL, 0, node);
+    status = request_send(request, &message);
+    if (status == STATUS_OK) status = request_receive(request, PEER_AUTH_FRAME_BYTES_MAX, &message);
+    if (status != STATUS_OK) return status == STATUS_UNAVAILABLE ? STATUS_DENIED : status;
+    bool is_proved = peer_auth_verify(&handshake, &message) && message.hello.node == node;
+    return is_proved ? STATUS_OK : STATUS_DENIED;
+}
+
+static enum status request_send_query(struct request *request, struct slice *json_out) {
+    struct message message = {.header = {.kind = MESSAGE_STATUS_REQUEST,
+                                         .wire_version = WIRE_VERSION,
+                                         .from_node = NODE_TOOL_FIRST}};
+    enum status status = request_send(request, &message);
+    if (status == STATUS_OK) status = request_receive(request, ANSWER_BYTES_MAX, &message);
+    if (status != STATUS_OK) return status;
+    if (message.header.kind != MESSAGE_STATUS_REPLY) return STATUS_CORRUPT;
+    size_t json_size = message.status_reply.json.size;
+    uint8_t *json = malloc(json_size + 1);
+    if (json == NULL) die("no memory for an answer");
+    if (json_size > 0) memcpy(json, message.status_reply.json.data, json_size);
+    *json_out = slice_of(json, json_size);
+    return STATUS_OK;
+}
+
+static enum status request_on_socket(const struct deployment *deployment, uint16_t node,
+                                     struct request *request, struct slice *json_out) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, NULL, "secret", path);
+    if (!file_exists(path)) return STATUS_NOT_FOUND;
+    struct slice secret = secret_read(path);
+    enum status status = request_wait(request, POLLOUT);
+    if (status == STATUS_OK) status = socket_error(request->fd);
+    if (status == STATUS_OK) status = request_authenticate(request, node, secret);
+    secret_free(secret);
+    return status == STATUS_OK ? request_send_query(request, json_out) : status;
+}
+
+enum status request_state(const struct deployment *deployment, const struct deployment_node *node,
+                          uint32_t timeout_ms, struct slice *json_out) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX], address[DEPLOYMENT_PATH_BYTES_MAX + 8];
+    struct request request = {.until_us = clock_monotonic_us() + (uint64_t)timeout_ms * 1000};
+    deployment_socket(deployment, node, "peer.sock", path);
+    snprintf(address, sizeof address, "unix:%s", path);
+    enum status status = socket_connect_daemon(address, &request.fd);
+    if (status != STATUS_OK) return STATUS_UNAVAILABLE;
+    status = request_on_socket(deployment, node->node, &request, json_out);
+    socket_close(request.fd);
+    free(request.bytes);
+    return status;
+}

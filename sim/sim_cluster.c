@@ -1,0 +1,752 @@
+/* sim/sim_cluster.c: the processes of a cluster as machines of the invented world.
+ *
+ * A SQL daemon here is a cluster handle and its clients: each client is a fiber that runs
+ * workload_client (sim/workload.c) over cluster.h, just as a session does. After every step of the
+ * handle the ready fibers run; what they ask goes into the same effects.
+ *   (SIM-CLUSTER-1) A crash forgets fibers as it forgets all memory of the process; their
+ *       unfinished business stays FATE_TRYING in the history. */
+#include "sim/sim_cluster.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "sim/dictionary_checker.h"
+#include "sim/workload.h"
+
+struct sim_cluster_node {
+    struct sim_cluster *sim_cluster;
+    uint16_t node;
+    uint32_t index; /* of its kind */
+    uint32_t start_count;
+    char name[16];
+    char host[16];  /* empty: there is one, or it is not told */
+    uint32_t group; /* of a storage node, from 1, once it is seen */
+};
+
+struct sim_cluster {
+    struct sim_cluster_options options;
+    struct sim *sim;
+    struct history history;
+    struct ddl_history ddl_history;
+    struct shop_history shop_history;
+    struct depot_history depot_history;
+    struct xa_history xa_history;
+    struct lock_history lock_history;
+    struct order_history order_history;
+    struct checker checker;
+    struct dictionary_checker dictionary_checker;
+    struct sim_cluster_node meta, stores[SIM_CLUSTER_STORES_MAX], fronts[SIM_CLUSTER_FRONTS_MAX];
+    enum workload_phase phases[SIM_CLUSTER_FRONTS_MAX];
+    bool is_audited;
+    uint64_t revision; /* the last that meta has sent */
+    uint32_t live_stores, deaths;
+};
+
+static uint64_t start_seed(struct sim_cluster_node *node) {
+    return node->sim_cluster->options.seed * 1000003 + node->node * 1009u + ++node->start_count;
+}
+
+/* Memory of those who look in, not of any process. */
+static void *print_take(struct chunk_source *source, size_t size) {
+    (void)source;
+    void *bytes = malloc(size);
+    CHECK(bytes != NULL);
+    return bytes;
+}
+
+static void print_give(struct chunk_source *source, void *bytes, size_t size) {
+    (void)source;
+    (void)size;
+    free(bytes);
+}
+
+/* ---- meta and storage ---- */
+
+static void *meta_open(void *context, struct chunk_source *source, uint64_t now_us,
+                       struct effects *out) {
+    struct sim_cluster_node *node = context;
+    const struct sim_cluster_options *sim_cluster = &node->sim_cluster->options;
+    struct controller_options options = {
+        .node = node->node,
+        .node_name = slice_of_text(node->name),
+        .node_address = slice_of_text(node->name),
+        .node_host = slice_of_text(node->host),
+        .registration_nonce = start_seed(node),
+        .source = source,
+        .seed = sim_cluster->seed + 1,
+        .storage_node_count = sim_cluster->store_count,
+        .replica_count = sim_cluster->replica_count,
+        .shards_per_group = sim_cluster->shards_per_group,
+        .durability = sim_cluster->durability,
+        .forgets_owners = sim_cluster->fault == FAULT_FORGET_ENTRY_OWNERS,
+        .dictionary_part_bytes = sim_cluster->dictionary_part_bytes};
+    return controller_open(&options, now_us, out);
+}
+
+static void meta_step(void *machine, const struct event *event, struct effects *out) {
+    controller_step(machine, event, out);
+}
+
+#define STORE_MEMORY_ALIGN ((size_t)64 << 10)
+
+/* Rows want whole pages; what is cut off at both ends is never used. */
+static uint8_t *row_memory(struct chunk_source *source, size_t size) {
+    uint8_t *bytes = source->take(source, size + STORE_MEMORY_ALIGN);
+    return bytes + (STORE_MEMORY_ALIGN - (uintptr_t)bytes % STORE_MEMORY_ALIGN);
+}
+
+static void *store_machine_open(void *context, struct chunk_source *source, uint64_t now_us,
+                                struct effects *out) {
+    struct sim_cluster_node *node = context;
+    const struct sim_cluster_options *sim_cluster = &node->sim_cluster->options;
+    size_t spare_bytes = store_spare_bytes(sim_cluster->memory_bytes);
+    struct store_options options = {.node = node->node,
+                                    .meta_node = NODE_META_FIRST,
+                                    .store_count = 1,
+                                    .node_name = slice_of_text(node->name),
+                                    .node_address = slice_of_text(node->name),
+                                    .node_host = slice_of_text(node->host),
+                                    .registration_nonce = start_seed(node),
+                                    .memory =
+                                        row_memory(source, sim_cluster->memory_bytes + spare_bytes),
+                                    .memory_bytes = sim_cluster->memory_bytes,
+                                    .memory_spare_bytes = spare_bytes,
+                                    .source = source,
+                                    .transaction_count = 64,
+                                    .log_segment_bytes = sim_cluster->log_segment_bytes,
+                                    .table_count = sim_cluster->table_count,
+                                    .tail_bytes = sim_cluster->tail_bytes,
+                                    .part_bytes = sim_cluster->part_bytes,
+                                    .checkpoint_log_bytes = sim_cluster->checkpoint_log_bytes,
+                                    .log_held_bytes = sim_cluster->log_held_bytes,
+                                    .log_gap_bytes = sim_cluster->log_gap_bytes,
+                                    .pace_look_us = sim_cluster->pace_look_us,
+                                    .step_work = sim_cluster->step_work,
+                                    .step_rows = sim_cluster->step_rows,
+                                    .seed = sim_cluster->seed + node->node,
+                                    .fault = sim_cluster->fault};
+    return store_open(&options, now_us, out);
+}
+
+#define HOT_US 400000
+
+/* Steps take no time here, so nodes are said to be hot in turn: then backups read for them. */
+static void store_machine_step(void *machine, const struct event *event, struct effects *out) {
+    struct event told = *event;
+    if (event->kind == EVENT_MESSAGE)
+        told.busy_percent = (event->now_us / HOT_US + event->message->header.to_node) % 3 ? 0 : 100;
+    store_step(machine, &told, out);
+}
+
+/* ---- SQL daemons ---- */
+
+#define WALL_US ((uint64_t)1700000000000000) /* when a simulation begins, by the sessions' clocks */
+
+struct front {
+    struct sim_cluster_node *node;
+    struct cluster *cluster;
+    struct wait_queue queue;
+    struct workload_client clients[SIM_CLUSTER_CLIENTS_MAX];
+    uint32_t client_count;
+    struct sql_server *server;  /* NULL: no client speaks SQL */
+    struct sql_client answerer; /* of the other daemons' questions */
+    struct ddl_client ddl_clients[DDL_ROLE_COUNT];
+    struct shop_client shop_clients[SIM_CLUSTER_CLIENTS_MAX];
+    struct depot_client depot_clients[SIM_CLUSTER_CLIENTS_MAX];
+    struct xa_client xa_clients[XA_ROLE_COUNT];
+    struct lock_client lock_clients[LOCK_CLIENT_COUNT];
+    struct order_client order_clients[ORDER_CLIENT_COUNT];
+    struct sql_client *sql_clients[3 * SIM_CLUSTER_CLIENTS_MAX]; /* of all clients that speak SQL */
+    uint32_t sql_client_count;
+    bool is_open; /* for sessions */
+};
+
+static struct sql_client_options
+sql_client_options(struct front *front, const struct workload_options *common, uint32_t place) {
+    struct sql_client_options options = {.common = *common,
+                                         .server = front->server,
+                                         .is_open = &front->is_open,
+                                         .connection_id = front->sql_client_count + 1};
+    options.common.seed = common->seed * 37 + front->sql_client_count;
+    options.common.makes_tables = front->node->index == 0 && place == 0;
+    options.common.audits = front->node->index == 0 && place == 0;
+    return options;
+}
+
+/* The sessions' side of a daemon. */
+static void front_open_sql(struct front *front, const struct workload_options *common) {
+    struct sim_cluster *sim_cluster = front->node->sim_cluster;
+    const struct sim_cluster_options *options = &sim_cluster->options;
+    bool has_others = options->has_ddl_clients || options->has_xa_clients ||
+                      options->has_lock_clients || options->has_order_clients;
+    if (options->shop_client_count + options->depot_client_count == 0 && !has_others) return;
+    struct sql_server_options server = {.cluster = front->cluster,
+                                        .source = common->source,
+                                        .node = front->node->node,
+                                        .version_comment = SLICE_LITERAL("sim"),
+                                        .seed = common->seed};
+    server.ignores_table_uses = options->fault == FAULT_IGNORE_USERS;
+    front->server = sql_server_open(&server);
+    sql_client_open_answerer(
+        &front->answerer, &(struct sql_client_options){.common = *common, .server = front->server});
+    for (uint32_t i = 0; options->has_ddl_clients && i < DDL_ROLE_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(front, common, i);
+        ddl_client_open(&front->ddl_clients[i], &sql_client, &sim_cluster->ddl_history,
+                        (enum ddl_role)i);
+        front->sql_clients[front->sql_client_count++] = &front->ddl_clients[i].sql_client;
+    }
+    for (uint32_t i = 0; i < options->shop_client_count; i++) {
+        struct sql_client_options sql_client = sql_client_options(front, common, i);
+        shop_client_open(&front->shop_clients[i], &sql_client, &sim_cluster->shop_history);
+        front->sql_clients[front->sql_client_count++] = &front->shop_clients[i].sql_client;
+    }
+    for (uint32_t i = 0; i < options->depot_client_count; i++) {
+        struct depot_options depot = {.sql_client = sql_client_options(front, common, i),
+                                      .history = &sim_cluster->depot_history,
+                                      .value_bytes_max = options->value_bytes_max,
+                                      .crowd_rows = options->crowd_rows,
+                                      .only_writes = options->only_writes};
+        depot_client_open(&front->depot_clients[i], &depot);
+        front->sql_clients[front->sql_client_count++] = &front->depot_clients[i].sql_client;
+    }
+    for (uint32_t i = 0; options->has_xa_clients && i < XA_ROLE_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(front, common, i);
+        xa_client_open(&front->xa_clients[i], &sql_client, &sim_cluster->xa_history,
+                       (enum xa_role)i);
+        front->sql_clients[front->sql_client_count++] = &front->xa_clients[i].sql_client;
+    }
+    for (uint32_t i = 0; options->has_lock_clients && i < LOCK_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(front, common, i);
+        lock_client_open(&front->lock_clients[i], &sql_client, &sim_cluster->lock_history);
+        front->sql_clients[front->sql_client_count++] = &front->lock_clients[i].sql_client;
+    }
+    for (uint32_t i = 0; options->has_order_clients && i < ORDER_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(front, common, i);
+        front->order_clients[i] = (struct order_client){.history = &sim_cluster->order_history,
+                                                        .front = front->node->index,
+                                                        .is_scanner = i == 0};
+        order_client_open(&front->order_clients[i], &sql_client);
+        front->sql_clients[front->sql_client_count++] = &front->order_clients[i].sql_client;
+    }
+}
+
+static void *front_open(void *context, struct chunk_source *source, uint64_t now_us,
+                        struct effects *out) {
+    struct sim_cluster_node *node = context;
+    struct front *front = source->take(source, sizeof *front);
+    *front = (struct front){.node = node};
+    uint64_t seed = start_seed(node);
+    struct cluster_options options = {.node = node->node,
+                                      .meta_node = NODE_META_FIRST,
+                                      .node_name = slice_of_text(node->name),
+                                      .node_address = slice_of_text(node->name),
+                                      .node_host = slice_of_text(node->host),
+                                      .registration_nonce = seed,
+                                      .source = source,
+                                      .seed = seed,
+                                      .row_bytes_max = node->sim_cluster->options.row_bytes_max,
+                                      .batch_rows = node->sim_cluster->options.step_rows,
+                                      .part_bytes = node->sim_cluster->options.value_part_bytes};
+    options.keeps_old_plans = node->sim_cluster->options.fault == FAULT_KEEP_PLAN;
+    options.waits_in_batches = node->sim_cluster->options.fault == FAULT_WAIT_IN_BATCH;
+    options.skips_changes = node->sim_cluster->options.fault == FAULT_SKIP_CHANGES;
+    front->cluster = cluster_open(&options, now_us, out);
+    wait_queue_open(&front->queue);
+    front->client_count = node->sim_cluster->options.client_count;
+    struct workload_options client = {.cluster = front->cluster,
+                                      .queue = &front->queue,
+                                      .source = source,
+                                      .history = &node->sim_cluster->history,
+                                      .phase = &node->sim_cluster->phases[node->index],
+                                      .is_audited = &node->sim_cluster->is_audited,
+                                      .first_rows = node->sim_cluster->options.first_rows};
+    for (uint32_t i = 0; i < front->client_count; i++) {
+        client.seed = seed * 31 + i;
+        client.makes_tables = node->index == 0 && i == 0;
+        client.audits = i == 0;
+        workload_open(&front->clients[i], &client);
+    }
+    front_open_sql(front, &client);
+    return front;
+}
+
+static void front_step(void *machine, const struct event *event, struct effects *out) {
+    cluster_step(((struct front *)machine)->cluster, event, out);
+}
+
+/* Of all clients, those that speak SQL last. */
+static struct waiter *front_waiter(struct front *front, uint32_t place) {
+    if (place < front->client_count) return &front->clients[place].waiter;
+    return &front->sql_clients[place - front->client_count]->waiter;
+}
+
+/* Runs fibers until none is ready: what one does may make another ready. */
+static void front_after(void *machine, uint64_t now_us, struct effects *out) {
+    struct front *front = machine;
+    cluster_bind(front->cluster, out, now_us);
+    if (front->server != NULL) sql_server_set_clock(front->server, WALL_US + now_us);
+    uint32_t count = front->client_count + front->sql_client_count;
+    for (uint32_t i = 0; i < count; i++) {
+        struct waiter *waiter = front_waiter(front, i);
+        if (waiter_wake_at_us(waiter) > now_us) continue;
+        waiter->deadline_us = UINT64_MAX;
+        waiter_wake(waiter);
+    }
+    while (wait_queue_run(&front->queue, now_us) > 0) {}
+    for (uint32_t i = 0; i < count; i++)
+        effects_deadline(out, waiter_wake_at_us(front_waiter(front, i)));
+}
+
+/* SIM-CLUSTER-1 */
+static void front_forget(void *machine) {
+    struct front *front = machine;
+    for (uint32_t i = 0; i < front->client_count; i++) workload_forget(&front->clients[i]);
+    for (uint32_t i = 0; i < front->sql_client_count; i++) sql_client_forget(front->sql_clients[i]);
+    if (front->server != NULL) sql_client_forget(&front->answerer);
+}
+
+/* ---- the town ---- */
+
+static const struct sim_machine meta_machine = {.open = meta_open, .step = meta_step};
+static const struct sim_machine store_machine = {.open = store_machine_open,
+                                                 .step = store_machine_step};
+static const struct sim_machine front_machine = {
+    .open = front_open, .step = front_step, .after = front_after, .forget = front_forget};
+
+static void node_name(struct sim_cluster_node *node, struct sim_cluster *sim_cluster,
+                      const char *kind, uint32_t index) {
+    node->sim_cluster = sim_cluster;
+    node->index = index;
+    snprintf(node->name, sizeof node->name, "%s%u", kind, index + 1);
+}
+
+/* Whether news of live snapshots can reach the node: from the SQL daemons over the system shard. A
+ * daemon that gets no answers does not know which it was given (seed 5469 of the wide world). */
+static bool sim_cluster_hears_horizon(const struct sim_cluster *sim_cluster, uint16_t node) {
+    uint16_t system_node = sim_cluster->checker.system_node;
+    if (system_node == 0 || !sim_is_heard(sim_cluster->sim, system_node, node)) return false;
+    for (uint32_t i = 0; i < sim_cluster->options.front_count; i++) {
+        uint16_t front = sim_cluster->fronts[i].node;
+        if (!sim_is_heard(sim_cluster->sim, front, system_node)) return false;
+        if (!sim_is_heard(sim_cluster->sim, system_node, front)) return false;
+    }
+    return true;
+}
+
+static uint32_t live_stores(const struct cluster_configuration *configuration) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < configuration->node_count; i++)
+        count += configuration->nodes[i].role == ROLE_STORAGE && configuration->nodes[i].is_live;
+    return count;
+}
+
+/* Decisions by which storage nodes are dead: however many at once, it is one. */
+static void count_deaths(struct sim_cluster *sim_cluster, const struct effects *effects) {
+    struct chunk_source source = {.take = print_take, .give = print_give};
+    struct cluster_configuration *configuration;
+    for (uint32_t i = 0; i < effects->count; i++) {
+        const struct effect *effect = &effects->list[i];
+        bool is_new = effect->kind == EFFECT_SEND &&
+                      effect->message->header.kind == MESSAGE_CONFIGURATION &&
+                      effect->message->configuration.revision > sim_cluster->revision;
+        if (!is_new) continue;
+        struct arena arena;
+        arena_open(&arena, &source, 0);
+        enum status status = configuration_read(effect->message->configuration.configuration,
+                                                &arena, &configuration);
+        CHECK(status == STATUS_OK);
+        uint32_t live = live_stores(configuration);
+        sim_cluster->deaths += live < sim_cluster->live_stores;
+        sim_cluster->live_stores = live;
+        sim_cluster->revision = configuration->revision;
+        lock_history_on_configuration(&sim_cluster->lock_history, configuration);
+        arena_close(&arena);
+    }
+}
+
+static void sim_cluster_observe(void *context, uint16_t node, const struct message *message,
+                                const struct effects *effects) {
+    struct sim_cluster *sim_cluster = context;
+    checker_observe(&sim_cluster->checker, node, message, effects);
+    if (node == NODE_META_FIRST) count_deaths(sim_cluster, effects);
+    if (node >= NODE_SQL_FIRST && message != NULL && message->header.kind == MESSAGE_DICTIONARY)
+        dictionary_checker_look(&sim_cluster->dictionary_checker, &sim_cluster->history,
+                                sim_cluster_cluster(sim_cluster, node - NODE_SQL_FIRST));
+    if (node >= NODE_SQL_FIRST && sim_cluster->options.has_order_clients)
+        order_history_on_step(&sim_cluster->order_history, &sim_cluster->history,
+                              node - NODE_SQL_FIRST, message, effects);
+    if (node < NODE_STORAGE_FIRST || node >= NODE_SQL_FIRST) return;
+    struct inspect_store store;
+    bool serves = inspect_store(sim_machine_of(sim_cluster->sim, node), &store);
+    if (!sim_cluster_hears_horizon(sim_cluster, node)) checker_excuse(&sim_cluster->checker, node);
+    checker_look(&sim_cluster->checker, node, message, serves ? &store : NULL);
+}
+
+/* (FAULT_HIDE_HOSTS) */
+static void nodes_tell_hosts(struct sim_cluster *sim_cluster) {
+    if (sim_cluster->options.host_count == 1 || sim_cluster->options.fault == FAULT_HIDE_HOSTS)
+        return;
+    struct sim_cluster_node *node = &sim_cluster->meta;
+    for (uint32_t process = 0; process < sim_cluster_process_count(sim_cluster); process++) {
+        if (process > 0) node = &sim_cluster->stores[process - 1];
+        if (process > sim_cluster->options.store_count)
+            node = &sim_cluster->fronts[process - 1 - sim_cluster->options.store_count];
+        snprintf(node->host, sizeof node->host, "h%u", sim_cluster_host_of(sim_cluster, process));
+    }
+}
+
+struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options) {
+    CHECK(options->store_count >= 1 && options->store_count <= SIM_CLUSTER_STORES_MAX);
+    CHECK(options->front_count <= SIM_CLUSTER_FRONTS_MAX &&
+          options->client_count <= SIM_CLUSTER_CLIENTS_MAX);
+    struct sim_cluster *sim_cluster = calloc(1, sizeof *sim_cluster);
+    CHECK(sim_cluster != NULL);
+    sim_cluster->options = *options;
+    sim_cluster->sim = sim_open(options->seed, &options->faults);
+    sim_cluster->checker.history = &sim_cluster->history;
+    sim_cluster->checker.size_max = CHECKER_BATCH_BYTES + options->log_segment_bytes / 2;
+    sim_observe(sim_cluster->sim, sim_cluster_observe, sim_cluster);
+    node_name(&sim_cluster->meta, sim_cluster, "meta", 0);
+    sim_cluster->meta.node = NODE_META_FIRST;
+    sim_add_node(sim_cluster->sim, NODE_META_FIRST, 0, &meta_machine, &sim_cluster->meta);
+    for (uint32_t i = 0; i < options->store_count; i++) {
+        node_name(&sim_cluster->stores[i], sim_cluster, "store", i);
+        sim_cluster->stores[i].node = (uint16_t)(NODE_STORAGE_FIRST + i);
+        sim_add_node(sim_cluster->sim, sim_cluster->stores[i].node,
+                     sim_cluster_process_of_store(sim_cluster, i), &store_machine,
+                     &sim_cluster->stores[i]);
+    }
+    for (uint32_t i = 0; i < options->front_count; i++) {
+        node_name(&sim_cluster->fronts[i], sim_cluster, "sql", i);
+        sim_cluster->fronts[i].node = (uint16_t)(NODE_SQL_FIRST + i);
+        sim_add_node(sim_cluster->sim, sim_cluster->fronts[i].node,
+                     sim_cluster_process_of_front(sim_cluster, i), &front_machine,
+                     &sim_cluster->fronts[i]);
+    }
+    nodes_tell_hosts(sim_cluster);
+    return sim_cluster;
+}
+
+void sim_cluster_close(struct sim_cluster *sim_cluster) {
+    for (uint32_t process = 0; process < sim_cluster_process_count(sim_cluster); process++) {
+        if (sim_state(sim_cluster->sim, process) == SIM_PAUSED)
+            sim_resume(sim_cluster->sim, process);
+        if (sim_state(sim_cluster->sim, process) == SIM_UP) sim_crash(sim_cluster->sim, process);
+    }
+    sim_close(sim_cluster->sim);
+    free(sim_cluster);
+}
+
+struct sim *sim_cluster_sim(struct sim_cluster *sim_cluster) {
+    return sim_cluster->sim;
+}
+const struct depot_history *sim_cluster_depot_history(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->depot_history;
+}
+const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->xa_history;
+}
+const struct lock_history *sim_cluster_lock_history(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->lock_history;
+}
+const struct order_history *sim_cluster_order_history(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->order_history;
+}
+struct history *sim_cluster_history(struct sim_cluster *sim_cluster) {
+    return &sim_cluster->history;
+}
+const struct checker *sim_cluster_checker(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->checker;
+}
+
+enum inspect_copy sim_cluster_copy_of(const struct sim_cluster *sim_cluster, uint32_t store) {
+    const struct store *machine = sim_machine_of(sim_cluster->sim, sim_cluster->stores[store].node);
+    return machine == NULL ? INSPECT_NONE : inspect_copy_of(machine);
+}
+
+const struct ddl_history *sim_cluster_ddl_history(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->ddl_history;
+}
+
+const struct cluster *sim_cluster_cluster(const struct sim_cluster *sim_cluster, uint32_t front) {
+    const struct front *machine = sim_machine_of(sim_cluster->sim, sim_cluster->fronts[front].node);
+    return machine == NULL ? NULL : machine->cluster;
+}
+
+const struct sim_cluster_options *sim_cluster_options(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->options;
+}
+uint32_t sim_cluster_process_count(const struct sim_cluster *sim_cluster) {
+    return 1u + sim_cluster->options.store_count + sim_cluster->options.front_count;
+}
+uint32_t sim_cluster_process_of_store(const struct sim_cluster *sim_cluster, uint32_t store) {
+    (void)sim_cluster;
+    return 1 + store;
+}
+uint32_t sim_cluster_process_of_front(const struct sim_cluster *sim_cluster, uint32_t front) {
+    return 1u + sim_cluster->options.store_count + front;
+}
+
+uint32_t sim_cluster_host_of(const struct sim_cluster *sim_cluster, uint32_t process) {
+    const struct sim_cluster_options *options = &sim_cluster->options;
+    if (process == 0) return 0;
+    if (process > options->store_count)
+        return (process - 1 - options->store_count) % options->host_count;
+    if (options->has_host_blocks) return (process - 1) * options->host_count / options->store_count;
+    return (process - 1) % options->host_count;
+}
+
+void sim_cluster_start(struct sim_cluster *sim_cluster) {
+    for (uint32_t process = 0; process < sim_cluster_process_count(sim_cluster); process++) {
+        sim_start(sim_cluster->sim, process);
+    }
+}
+
+static void sim_cluster_set_phase(struct sim_cluster *sim_cluster, enum workload_phase phase) {
+    for (uint32_t i = 0; i < SIM_CLUSTER_FRONTS_MAX; i++) sim_cluster->phases[i] = phase;
+}
+
+void sim_cluster_watch(struct sim_cluster *sim_cluster, uint32_t front) {
+    sim_cluster->phases[front] = WORKLOAD_WATCH;
+}
+void sim_cluster_work(struct sim_cluster *sim_cluster, uint32_t front) {
+    sim_cluster->phases[front] = WORKLOAD_BUSY;
+}
+void sim_cluster_quiet(struct sim_cluster *sim_cluster) {
+    sim_cluster_set_phase(sim_cluster, WORKLOAD_QUIET);
+}
+void sim_cluster_audit(struct sim_cluster *sim_cluster) {
+    sim_cluster_set_phase(sim_cluster, WORKLOAD_AUDIT);
+}
+bool sim_cluster_is_audited(const struct sim_cluster *sim_cluster) {
+    if (sim_cluster->options.has_xa_clients && !sim_cluster->xa_history.is_audited) return false;
+    if (sim_cluster->options.has_lock_clients && !sim_cluster->lock_history.is_audited)
+        return false;
+    if (sim_cluster->options.has_order_clients && !sim_cluster->order_history.is_audited)
+        return false;
+    bool is_shop_audited =
+        sim_cluster->options.shop_client_count == 0 || sim_cluster->shop_history.is_audited;
+    bool is_depot_audited =
+        sim_cluster->options.depot_client_count == 0 || sim_cluster->depot_history.is_audited;
+    return sim_cluster->is_audited && is_shop_audited && is_depot_audited;
+}
+
+bool sim_cluster_is_idle(const struct sim_cluster *sim_cluster) {
+    for (uint32_t i = 0; i < sim_cluster->options.front_count; i++) {
+        const struct front *front = sim_machine_of(sim_cluster->sim, sim_cluster->fronts[i].node);
+        for (uint32_t k = 0; front != NULL && k < front->client_count; k++) {
+            if (front->clients[k].is_busy) return false;
+        }
+        for (uint32_t k = 0; front != NULL && k < front->sql_client_count; k++) {
+            if (front->sql_clients[k]->is_busy) return false;
+        }
+    }
+    return true;
+}
+
+/* ---- looking in ---- */
+
+static void describe_node(const struct sim_cluster *sim_cluster,
+                          const struct sim_cluster_node *node, struct buffer *text) {
+    void *machine = sim_machine_of(sim_cluster->sim, node->node);
+    buffer_printf(text, "%s: ", node->name);
+    if (machine == NULL)
+        buffer_printf(text, "down");
+    else if (node == &sim_cluster->meta)
+        controller_describe(machine, text);
+    else if (node >= sim_cluster->fronts && node < sim_cluster->fronts + SIM_CLUSTER_FRONTS_MAX)
+        cluster_describe(((struct front *)machine)->cluster, text);
+    else
+        store_describe(machine, text);
+    buffer_printf(text, "\n");
+}
+
+#define GARBAGE_BYTES_MAX ((uint64_t)16 << 10) /* V1: at rest no snapshot needs them */
+
+/* Two whole replicas that have applied the same are the same; a primary at rest holds nothing. */
+static void check_replica(struct sim_cluster *sim_cluster, const struct inspect_shard *replica,
+                          struct inspect_shard *seen) {
+    if (!replica->is_whole) return;
+    bool holds = replica->transaction_count > 0 || replica->lock_count > 0;
+    if (replica->is_primary && holds) {
+        history_violation(&sim_cluster->history, FOUND_REST,
+                          "shard %u has %lu transactions and %lu locks", replica->shard,
+                          (unsigned long)replica->transaction_count,
+                          (unsigned long)replica->lock_count);
+    }
+    if (replica->garbage_bytes > GARBAGE_BYTES_MAX) {
+        history_violation(&sim_cluster->history, FOUND_MEMORY,
+                          "at rest shard %u keeps %lu bytes of old versions", replica->shard,
+                          (unsigned long)replica->garbage_bytes);
+    }
+    if (replica->schema_work_count > 0) {
+        history_violation(&sim_cluster->history, FOUND_REST,
+                          "shard %u has %u dropped tables or backfills left", replica->shard,
+                          replica->schema_work_count);
+    }
+    uint64_t found = replica->found_part_count;
+    if (replica->part_count != found || replica->named_part_count != found) {
+        history_violation(&sim_cluster->history, FOUND_REST,
+                          "shard %u has %lu parts of long values, stubs name %lu and find %lu",
+                          replica->shard, (unsigned long)replica->part_count,
+                          (unsigned long)replica->named_part_count, (unsigned long)found);
+    }
+    if (seen->shard == 0) *seen = *replica;
+    if (seen->applied == replica->applied && seen->digest != replica->digest) {
+        history_violation(&sim_cluster->history, FOUND_REPLICAS,
+                          "replicas of shard %u differ at position %lu", replica->shard,
+                          (unsigned long)replica->applied);
+    }
+}
+
+/* Shards as bits: all that are held, and those whose primary goes on without the node. */
+struct led {
+    uint16_t without_node;
+    uint64_t held, led;
+    /* The latest that anybody knows: a primary of an earlier one is none. */
+    uint32_t terms[SHARDS_MAX + 1];
+};
+
+static void collect_led(struct led *led, const struct store *store, struct arena *arena) {
+    struct inspect_shard replica;
+    for (uint32_t place = 0; inspect_shard_at(store, place, arena, &replica); place++) {
+        uint64_t bit = BIT(replica.shard);
+        bool is_required = (replica.required >> (led->without_node % 64) & 1) != 0;
+        led->held |= bit;
+        if (replica.term > led->terms[replica.shard]) {
+            led->terms[replica.shard] = replica.term;
+            led->led &= ~bit;
+        }
+        if (replica.term == led->terms[replica.shard] && replica.is_primary && !is_required)
+            led->led |= bit;
+    }
+}
+
+bool sim_cluster_can_spare(const struct sim_cluster *sim_cluster, uint32_t store) {
+    struct chunk_source source = {.take = print_take, .give = print_give};
+    struct arena arena;
+    arena_open(&arena, &source, 0);
+    struct led led = {.without_node = sim_cluster->stores[store].node};
+    bool are_all_up = true;
+    for (uint32_t i = 0; i < sim_cluster->options.store_count; i++) {
+        if (i == store) continue;
+        const struct store *machine = sim_machine_of(sim_cluster->sim, sim_cluster->stores[i].node);
+        bool is_up =
+            sim_state(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, i)) == SIM_UP;
+        are_all_up = are_all_up && is_up && machine != NULL;
+        if (are_all_up) collect_led(&led, machine, &arena);
+    }
+    arena_close(&arena);
+    return are_all_up && led.held != 0 && led.led == led.held;
+}
+
+static void collect(const struct store *store, struct led *led) {
+    struct chunk_source source = {.take = print_take, .give = print_give};
+    struct arena arena;
+    arena_open(&arena, &source, 0);
+    collect_led(led, store, &arena);
+    arena_close(&arena);
+}
+
+/* Shards of the store that are held, and those of them whose primary is here and in sync. */
+static void collect_whole(const struct sim_cluster *sim_cluster, const struct store *store,
+                          struct led *led, uint32_t *undecided) {
+    struct chunk_source source = {.take = print_take, .give = print_give};
+    struct arena arena;
+    struct inspect_shard replica;
+    arena_open(&arena, &source, 0);
+    for (uint32_t place = 0; inspect_shard_at(store, place, &arena, &replica); place++) {
+        led->held |= BIT(replica.shard);
+        if (!replica.is_primary || replica.listed_count < sim_cluster->options.replica_count)
+            continue;
+        led->led |= BIT(replica.shard);
+        *undecided += replica.undecided_count;
+    }
+    arena_close(&arena);
+}
+
+uint64_t sim_cluster_group(struct sim_cluster *sim_cluster, uint32_t group) {
+    /* which nodes are a group is meta's choice; its shards are numbered one after the other */
+    uint32_t shards = sim_cluster->options.shards_per_group;
+    uint64_t stores = 0;
+    for (uint32_t i = 0; i < sim_cluster->options.store_count; i++) {
+        struct sim_cluster_node *node = &sim_cluster->stores[i];
+        const struct store *store = sim_machine_of(sim_cluster->sim, node->node);
+        struct led led = {0};
+        if (store == NULL) continue;
+        if (node->group == 0) collect(store, &led);
+        if (led.held != 0) node->group = 1 + ((uint32_t)__builtin_ctzll(led.held) - 1) / shards;
+        if (node->group == group + 1) stores |= BIT(i);
+    }
+    return stores;
+}
+
+bool sim_cluster_group_is_whole(struct sim_cluster *sim_cluster, uint32_t group,
+                                uint32_t *undecided_out) {
+    uint64_t stores = sim_cluster_group(sim_cluster, group);
+    struct led led = {0};
+    *undecided_out = 0;
+    if ((uint32_t)__builtin_popcountll(stores) < sim_cluster->options.replica_count) return false;
+    for (uint32_t i = 0; i < sim_cluster->options.store_count; i++)
+        if ((stores >> i & 1) != 0)
+            collect_whole(sim_cluster,
+                          sim_machine_of(sim_cluster->sim, sim_cluster->stores[i].node), &led,
+                          undecided_out);
+    return led.held != 0 && led.led == led.held;
+}
+
+uint32_t sim_cluster_deaths(const struct sim_cluster *sim_cluster) { return sim_cluster->deaths; }
+
+bool sim_cluster_is_led(const struct sim_cluster *sim_cluster) {
+    uint32_t groups = sim_cluster->options.store_count / sim_cluster->options.replica_count;
+    uint32_t shards = groups * sim_cluster->options.shards_per_group;
+    struct led led = {0};
+    for (uint32_t i = 0; i < sim_cluster->options.store_count; i++) {
+        const struct store *store = sim_machine_of(sim_cluster->sim, sim_cluster->stores[i].node);
+        if (store != NULL) collect(store, &led);
+    }
+    return (uint32_t)__builtin_popcountll(led.led) == shards;
+}
+
+void sim_cluster_disk_rots(struct sim_cluster *sim_cluster, uint32_t store) {
+    sim_disk_suffers(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store),
+                     SIM_DISK_ROTS);
+    sim_cluster->checker.rotten |= BIT(store);
+}
+
+void sim_cluster_disk_is_new(struct sim_cluster *sim_cluster, uint32_t store) {
+    sim_disk_suffers(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store),
+                     SIM_DISK_IS_NEW);
+    sim_cluster->checker.rotten &= ~BIT(store);
+}
+
+void sim_cluster_check_rest(struct sim_cluster *sim_cluster) {
+    struct chunk_source source = {.take = print_take, .give = print_give};
+    struct arena arena;
+    arena_open(&arena, &source, 0);
+    struct inspect_shard seen[SHARDS_MAX + 1] = {0};
+    for (uint32_t i = 0; i < sim_cluster->options.store_count; i++) {
+        const struct store *store = sim_machine_of(sim_cluster->sim, sim_cluster->stores[i].node);
+        struct inspect_shard replica;
+        for (uint32_t place = 0; store != NULL && inspect_shard_at(store, place, &arena, &replica);
+             place++) {
+            CHECK(replica.shard <= SHARDS_MAX);
+            check_replica(sim_cluster, &replica, &seen[replica.shard]);
+        }
+    }
+    arena_close(&arena);
+}
+
+void sim_cluster_print(const struct sim_cluster *sim_cluster) {
+    struct chunk_source source = {.take = print_take, .give = print_give};
+    struct arena arena;
+    arena_open(&arena, &source, 0);
+    struct buffer text = buffer_of(&arena);
+    describe_node(sim_cluster, &sim_cluster->meta, &text);
+    for (uint32_t i = 0; i < sim_cluster->options.store_count; i++)
+        describe_node(sim_cluster, &sim_cluster->stores[i], &text);
+    for (uint32_t i = 0; i < sim_cluster->options.front_count; i++)
+        describe_node(sim_cluster, &sim_cluster->fronts[i], &text);
+    fwrite(text.data, 1, text.size, stderr);
+    arena_close(&arena);
+}

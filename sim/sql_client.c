@@ -1,0 +1,245 @@
+/* sim/sql_client.c: how does a client speak SQL, and which answers can never be right? See
+ * sql_client.h.
+ *
+ * A session that asks to be closed is closed, and the next turn opens another, as a client would
+ * connect again. */
+#include "sim/sql_client.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "row/text/collation.h"
+
+#define READY_US 200000
+#define TEXT_MAX 512
+
+/* ---- answers ---- */
+
+static void answer_columns(struct result_sink *sink, const struct result_column *columns,
+                           uint32_t count) {
+    (void)sink, (void)columns;
+    CHECK(count <= SQL_CLIENT_NUMBERS);
+}
+
+static enum status answer_row(struct result_sink *sink, const struct value *values,
+                              uint32_t count) {
+    struct sql_client_answer *answer = CONTAINER_OF(sink, struct sql_client_answer, sink);
+    for (uint32_t i = 0; i < count; i++) {
+        answer->numbers[i] = 0;
+        if (value_is_null(&values[i])) continue;
+        CHECK(value_to_int(&values[i], &answer->numbers[i]) == STATUS_OK);
+    }
+    answer->row_count++;
+    if (answer->visit != NULL) answer->visit(answer->sql_client, answer->numbers);
+    return STATUS_OK;
+}
+
+static void answer_end(struct result_sink *sink, const struct result_end *end) {
+    (void)sink, (void)end;
+}
+
+static void answer_ok(struct result_sink *sink, const struct result_ok *ok) {
+    struct sql_client_answer *answer = CONTAINER_OF(sink, struct sql_client_answer, sink);
+    answer->affected = ok->affected_rows;
+    answer->last_insert_id = ok->last_insert_id;
+}
+
+/* SQL-CLIENT-2 */
+static bool asks_for_memory(struct slice text) {
+    static const char words[][7] = {"INSERT", "UPDATE", "CREATE", "ALTER "};
+    for (uint32_t i = 0; i < ARRAY_COUNT(words); i++)
+        if (text.size > 6 && memcmp(text.data, words[i], 6) == 0) return true;
+    return false;
+}
+
+/* What would be an error of this workload's own, or of the front end, is a violation. 1105 tells,
+ * too, that nobody was there to be asked. */
+static bool error_is_impossible(const struct sql_client_answer *answer, uint16_t number,
+                                struct slice message) {
+    static const char excuse[] = "not reachable";
+    if (number == ER_UNKNOWN_ERROR)
+        return memmem(message.data, message.size, excuse, sizeof excuse - 1) == NULL;
+    if (number == ER_RECORD_FILE_FULL) return !asks_for_memory(answer->text);
+    return number == ER_PARSE_ERROR || number == ER_NOT_SUPPORTED_YET ||
+           number == ER_ACCESS_DENIED_ERROR || number == ER_TABLEACCESS_DENIED_ERROR;
+}
+
+static void answer_error(struct result_sink *sink, uint16_t number, const char *sqlstate,
+                         struct slice message) {
+    struct sql_client_answer *answer = CONTAINER_OF(sink, struct sql_client_answer, sink);
+    struct history *history = answer->sql_client->options.common.history;
+    (void)sqlstate;
+    answer->error = number;
+    history->errors++;
+    history->fulls += number == ER_RECORD_FILE_FULL;
+    if (!error_is_impossible(answer, number, message)) return;
+    history_violation(history, FOUND_REFUSAL, "sql: error %u %.*s: %.*s", number, (int)message.size,
+                      (const char *)message.data, (int)MIN(answer->text.size, (size_t)80),
+                      (const char *)answer->text.data);
+}
+
+static enum status answer_infile_open(struct result_sink *sink, struct slice name) {
+    (void)sink, (void)name;
+    return STATUS_UNSUPPORTED;
+}
+
+static enum status answer_infile_read(struct result_sink *sink, struct slice *piece_out) {
+    (void)sink, (void)piece_out;
+    return STATUS_UNSUPPORTED;
+}
+
+struct sql_client_answer answer_to(struct sql_client *sql_client) {
+    return (struct sql_client_answer){.sink = {answer_columns, answer_row, answer_end, answer_ok,
+                                               answer_error, answer_infile_open,
+                                               answer_infile_read},
+                                      .sql_client = sql_client};
+}
+
+bool say_text(struct sql_client_answer *answer, struct slice text) {
+    struct sql_client *sql_client = answer->sql_client;
+    answer->text = text;
+    answer->error = 0;
+    answer->row_count = 0;
+    if (sql_client->session == NULL || session_must_close(sql_client->session)) {
+        answer->error = ER_UNKNOWN_COM_ERROR; /* the connection is gone */
+        return false;
+    }
+    sql_client->options.common.history->statements++;
+    session_query(sql_client->session, text, &answer->sink);
+    return answer->error == 0;
+}
+
+bool say(struct sql_client_answer *answer, const char *format, ...) {
+    char text[TEXT_MAX];
+    va_list args;
+    va_start(args, format);
+    int size = vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    CHECK(size > 0 && size < TEXT_MAX);
+    return say_text(
+        answer, arena_copy(&answer->sql_client->arena, slice_of((uint8_t *)text, (size_t)size)));
+}
+
+enum fate fate_of(const struct sql_client_answer *answer) {
+    const struct session *session = answer->sql_client->session;
+    if (answer->error == 0) return FATE_DONE;
+    if (session == NULL || session_must_close(session)) return FATE_UNKNOWN;
+    switch (answer->error) {
+    case ER_LOCK_DEADLOCK:
+    case ER_LOCK_WAIT_TIMEOUT:
+    case ER_DUP_ENTRY:
+    case ER_NO_SUCH_TABLE:
+    case ER_RECORD_FILE_FULL:
+    case ER_TOO_BIG_ROWSIZE:
+    case ER_TRANS_CACHE_FULL:
+    case ER_BAD_DB_ERROR: return FATE_ABSENT;
+    default: return FATE_UNKNOWN;
+    }
+}
+
+void give_up(struct sql_client_answer *answer) { (void)say(answer, "ROLLBACK"); }
+
+void note(struct sql_client *sql_client, enum fate fate) {
+    struct history *history = sql_client->options.common.history;
+    history->commits += fate == FATE_DONE;
+    history->aborts += fate == FATE_ABSENT;
+    history->unknowns += fate == FATE_UNKNOWN;
+}
+
+/* ---- the client ---- */
+
+void sql_client_rest(struct sql_client *sql_client, uint64_t us) {
+    uint64_t until = sql_client->waiter.now_us + us;
+    while (sql_client->waiter.now_us < until) {
+        sql_client->waiter.deadline_us = until;
+        if (waiter_wait(&sql_client->waiter, WAIT_DEADLINE) == WAIT_CANCELLED) break;
+    }
+    sql_client->waiter.deadline_us = UINT64_MAX;
+}
+
+/* A server closes such a connection at once, even if its client is idle. */
+static void close_if_asked(struct sql_client *sql_client) {
+    if (sql_client->session == NULL || !session_must_close(sql_client->session)) return;
+    waiter_clear_cancel(&sql_client->waiter);
+    session_close(sql_client->session);
+    sql_client->session = NULL;
+    sql_client->is_at_home = false;
+}
+
+/* The daemon's first client reads the accounts for all. */
+static bool has_session(struct sql_client *sql_client) {
+    const struct sql_client_options *options = &sql_client->options;
+    if (!*options->is_open) {
+        *options->is_open = sql_server_bootstrap(options->server, &sql_client->waiter) == STATUS_OK;
+        if (!*options->is_open) return false;
+    }
+    if (sql_client->session != NULL) return true;
+    struct sql_account account;
+    const struct slice user = SLICE_LITERAL("root"), host = SLICE_LITERAL("localhost");
+    enum status found =
+        sql_account_find(options->server, &sql_client->waiter, user, host, &account);
+    if (found != STATUS_OK) return false;
+    struct session_options session = {.waiter = &sql_client->waiter,
+                                      .connection_id = options->connection_id,
+                                      .user = user,
+                                      .host = host,
+                                      .account_user = account.user,
+                                      .account_host = account.host_pattern,
+                                      .collation_id = COLLATION_UTF8MB4_0900_AI_CI};
+    sql_client->session = session_open(options->server, &session);
+    return true;
+}
+
+static void sql_client_run(struct fiber *fiber, void *argument) {
+    (void)fiber;
+    struct sql_client *sql_client = argument;
+    for (;;) {
+        close_if_asked(sql_client);
+        enum workload_phase phase = *sql_client->options.common.phase;
+        bool may_talk = phase == WORKLOAD_BUSY || phase == WORKLOAD_AUDIT;
+        if (!may_talk) {
+            sql_client_rest(sql_client, 50000);
+        } else if (cluster_wait_ready(sql_client->options.common.cluster, &sql_client->waiter,
+                                      READY_US) == STATUS_OK) {
+            sql_client->is_busy = true;
+            if (has_session(sql_client)) sql_client->options.turn(sql_client);
+            sql_client->is_busy = false;
+            arena_reset(&sql_client->arena);
+        }
+        sql_client_rest(sql_client,
+                        200 + random_below(&sql_client->random, sql_client->options.pause_us_max));
+    }
+}
+
+static void answerer_run(struct fiber *fiber, void *argument) {
+    (void)fiber;
+    struct sql_client *sql_client = argument;
+    sql_server_answer_sql_peers(sql_client->options.server, &sql_client->waiter);
+}
+
+static void sql_client_start(struct sql_client *sql_client,
+                             const struct sql_client_options *options,
+                             void (*run)(struct fiber *fiber, void *argument)) {
+    const struct workload_options *common = &options->common;
+    *sql_client = (struct sql_client){.options = *options};
+    random_open(&sql_client->random, common->seed);
+    arena_open(&sql_client->arena, common->source, 0);
+    sql_client->stack = common->source->take(common->source, FIBER_STACK_BYTES);
+    fiber_open(&sql_client->fiber, sql_client->stack, FIBER_STACK_BYTES, run, sql_client);
+    waiter_open(&sql_client->waiter, common->queue, &sql_client->fiber);
+    waiter_wake(&sql_client->waiter);
+}
+
+void sql_client_open(struct sql_client *sql_client, const struct sql_client_options *options) {
+    sql_client_start(sql_client, options, sql_client_run);
+}
+
+void sql_client_open_answerer(struct sql_client *sql_client,
+                              const struct sql_client_options *options) {
+    sql_client_start(sql_client, options, answerer_run);
+}
+
+void sql_client_forget(struct sql_client *sql_client) {
+    waiter_close(&sql_client->waiter);
+    if (fiber_is_live(&sql_client->fiber)) fiber_abandon(&sql_client->fiber);
+}

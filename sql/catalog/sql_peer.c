@@ -1,0 +1,207 @@
+/* sql_peer.c: how are several SQL daemons one server to a client?
+ *
+ *   statement -> own clients' part + a question to each other daemon -> one result
+ *   other daemon: one fiber takes questions (sql_server_answer_sql_peers) -> the subject's file
+ *
+ * What they answer is as old as the way of a message; nothing is kept.
+ */
+#include "sql/catalog/sql_peer.h"
+
+#include "row/text/collation.h"
+#include "sql/catalog/account.h"
+#include "sql/catalog/limit.h"
+#include "sql/catalog/persisted.h"
+#include "sql/catalog/privilege.h"
+#include "sql/catalog/quota.h"
+
+#define ANSWER_TIMEOUT_MS 1000
+#define JOIN_TIMEOUT_MS   300 /* of a start: many may start at once, and answer later */
+
+enum status sql_peers_query(struct session *session, enum sql_peer_topic topic, struct slice text,
+                            struct peer_query_answers *answers_out) {
+    const struct peer_query_spec spec = {
+        .topic = (uint8_t)topic, .text = text, .timeout_ms = ANSWER_TIMEOUT_MS};
+    return cluster_query_peers(session_cluster(session), session->waiter, &spec,
+                               session->frame->arena, answers_out);
+}
+
+/* ---- KILL ---- */
+
+static void order_encode(const struct kill_order *order, struct buffer *out) {
+    const struct value values[] = {value_of_uint(order->connection_id), value_of_uint(order->kind),
+                                   value_of_string(order->by.user, COLLATION_BINARY),
+                                   value_of_string(order->by.host, COLLATION_BINARY),
+                                   value_of_uint(order->is_admin ? 1u + order->is_system : 0)};
+    for (size_t i = 0; i < ARRAY_COUNT(values); i++) value_encode(&values[i], out);
+}
+
+struct slice sql_peer_text(const struct value *value) {
+    return value->kind == VALUE_STRING ? value_slice(value) : SLICE_EMPTY;
+}
+
+static struct kill_order order_decode(struct reader *reader, struct arena *arena) {
+    struct value values[5];
+    for (size_t i = 0; i < ARRAY_COUNT(values); i++) values[i] = value_decode(reader, arena);
+    if (reader->failed) return (struct kill_order){0}; /* nobody has that number */
+    return (struct kill_order){.connection_id = values[0].u,
+                               .kind = values[1].u == KILL_QUERY ? KILL_QUERY : KILL_CONNECTION,
+                               .by = {sql_peer_text(&values[2]), sql_peer_text(&values[3])},
+                               .is_admin = values[4].u != 0,
+                               .is_system = values[4].u == 2};
+}
+
+/* A session that has activated any role counts with all the roles of its account, because only the
+ * session's own fiber may resolve its active roles. */
+static bool is_system_session(struct sql_server *server, const struct session *session) {
+    const struct account_name *name = &session->identity->account;
+    const struct account *account = account_list_find(server->accounts, name->user, name->host);
+    if (account == NULL) return false;
+    if (value_slice(&session->client.roles.value).size == 0)
+        return (account->global & PRIVILEGE(SYSTEM_USER)) != 0;
+    struct arena arena;
+    arena_open(&arena, server->source, 0);
+    bool is_system = privilege_reaches_system_user(server->accounts, account, &arena);
+    arena_close(&arena);
+    return is_system;
+}
+
+static enum status kill_here(struct sql_server *server, const struct kill_order *order) {
+    struct session *victim = map_find(&server->sessions_by_id, order->connection_id);
+    if (victim == NULL) return STATUS_NOT_FOUND;
+    const struct account_name *account = &victim->identity->account;
+    bool is_own =
+        slice_equal(account->user, order->by.user) && slice_equal(account->host, order->by.host);
+    if (!is_own && (!order->is_admin || (!order->is_system && is_system_session(server, victim))))
+        return STATUS_DENIED;
+    if (order->kind == KILL_CONNECTION) {
+        victim->must_close = 1;
+        waiter_cancel(victim->waiter, CANCEL_CONNECTION);
+    } else if (victim->command->kind != COMMAND_SLEEPS) {
+        waiter_cancel(victim->waiter, CANCEL_QUERY);
+    }
+    return STATUS_OK;
+}
+
+enum status sql_peer_kill(struct session *killer, const struct kill_order *order) {
+    uint64_t place = order->connection_id >> CONNECTION_SERIAL_BITS;
+    if (place == killer->id >> CONNECTION_SERIAL_BITS) return kill_here(killer->server, order);
+    if (place >= SQL_NODES_MAX) return STATUS_NOT_FOUND;
+    struct buffer text = buffer_of(killer->frame->arena);
+    order_encode(order, &text);
+    const struct peer_query_spec spec = {.topic = SQL_PEER_KILL,
+                                         .node = (uint16_t)(NODE_SQL_FIRST + place),
+                                         .text = buffer_slice(&text),
+                                         .timeout_ms = ANSWER_TIMEOUT_MS};
+    struct peer_query_answers answers;
+    enum status status = cluster_query_peers(session_cluster(killer), killer->waiter, &spec,
+                                             killer->frame->arena, &answers);
+    if (status != STATUS_OK) return status;
+    return answers.count == 0 ? STATUS_NOT_FOUND : answers.items[0].status;
+}
+
+/* ---- SET GLOBAL ---- */
+
+static void setting_encode(const struct sql_server *server, enum variable variable,
+                           struct buffer *out) {
+    const struct value name =
+        value_of_string(slice_of_text(variable_info(variable)->name), COLLATION_BINARY);
+    const struct value value = settings_global(server, variable);
+    value_encode(&name, out);
+    value_encode(&value, out);
+}
+
+/* What its port is, and whether it runs events, each daemon is told when it starts. */
+static void settings_encode(const struct sql_server *server, struct buffer *out) {
+    for (enum variable variable = 0; variable < VARIABLE_COUNT; variable++) {
+        bool is_own = variable_info(variable)->change == VARIABLE_FIXED ||
+                      variable == VARIABLE_event_scheduler;
+        if (!is_own && variable_store_find(&server->globals, variable) != NULL)
+            setting_encode(server, variable, out);
+    }
+}
+
+/* What was persisted is what a daemon starts with, whatever SET GLOBAL made of it since. */
+enum setting_news { SETTING_IS_SET, SETTING_WAS_SET };
+
+static void settings_take(struct sql_server *server, struct slice text, enum setting_news news,
+                          struct arena *arena) {
+    struct reader reader = reader_of(text);
+    while (reader_left(&reader) > 0) {
+        const struct value name = value_decode(&reader, arena);
+        const struct value value = value_decode(&reader, arena);
+        enum variable variable = variable_find(sql_peer_text(&name));
+        bool is_known =
+            variable != VARIABLE_COUNT && variable_info(variable)->change != VARIABLE_FIXED;
+        if (reader.failed || !is_known) continue;
+        bool is_mine = news == SETTING_WAS_SET && persisted_is_taken(server->persisted, variable);
+        if (!is_mine && persisted_is_legal(server, variable, &value))
+            settings_take_global(server, variable, &value);
+    }
+}
+
+enum status sql_peers_set(struct session *session, enum variable variable) {
+    struct buffer text = buffer_of(session->frame->arena);
+    struct peer_query_answers answers;
+    setting_encode(session->server, variable, &text);
+    return sql_peers_query(session, SQL_PEER_SETTING, buffer_slice(&text), &answers);
+}
+
+enum status sql_peers_join(struct sql_server *server, struct waiter *waiter) {
+    const struct peer_query_spec spec = {.topic = SQL_PEER_SETTINGS, .timeout_ms = JOIN_TIMEOUT_MS};
+    struct cluster *cluster = server->options.cluster;
+    struct peer_query_answers answers = {0};
+    struct arena arena;
+    /* In safe mode the other daemons' values are not wanted: they include the persisted ones. */
+    if (!persisted_is_loaded(server)) return STATUS_OK;
+    arena_open(&arena, server->source, 0);
+    enum status status = cluster_wait_sql_peers(cluster, waiter, JOIN_TIMEOUT_MS);
+    if (status == STATUS_OK) status = cluster_query_peers(cluster, waiter, &spec, &arena, &answers);
+    if (status == STATUS_OK && answers.count > 0)
+        settings_take(server, answers.items[0].text, SETTING_WAS_SET,
+                      &arena); /* all have the same */
+    arena_close(&arena);
+    return status;
+}
+
+/* ---- answering ---- */
+
+static void answer(struct sql_server *server, struct incoming_query *question) {
+    struct reader reader = reader_of(question->text);
+    struct arena arena;
+    enum status status = STATUS_OK;
+    arena_open(&arena, server->source, 0);
+    struct buffer text = buffer_of(&arena);
+    if (question->topic == SQL_PEER_KILL) {
+        const struct kill_order order = order_decode(&reader, &arena);
+        status = kill_here(server, &order);
+    } else if (question->topic == SQL_PEER_CONNECTIONS) {
+        connections_answer(server, &reader, &text);
+    } else if (question->topic == SQL_PEER_COUNTERS) {
+        counters_answer(server, &text);
+    } else if (question->topic == SQL_PEER_SETTING) {
+        settings_take(server, question->text, SETTING_IS_SET, &arena);
+    } else if (question->topic == SQL_PEER_SETTINGS) {
+        settings_encode(server, &text);
+    } else if (question->topic == SQL_PEER_USE) {
+        limit_answer(server, &reader, &arena, &text);
+    } else if (question->topic == SQL_PEER_TABLE_USES) {
+        status = table_use_answer(server, &reader, &arena);
+    } else if (question->topic == SQL_PEER_QUOTA_USE) {
+        quota_use_answer(server, &text);
+    } else if (question->topic == SQL_PEER_QUOTA_CONNECTIONS) {
+        quota_connections_answer(server, question->text, &text);
+    } else if (question->topic == SQL_PEER_FORGET_USE) {
+        limit_forget_all(server);
+    } else {
+        status = STATUS_UNSUPPORTED; /* of a newer daemon */
+    }
+    cluster_answer(server->options.cluster, question, status, buffer_slice(&text));
+    arena_close(&arena);
+}
+
+void sql_server_answer_sql_peers(struct sql_server *server, struct waiter *waiter) {
+    struct cluster *cluster = server->options.cluster;
+    for (struct incoming_query *question;
+         (question = cluster_next_peer_query(cluster, waiter)) != NULL;)
+        answer(server, question);
+}

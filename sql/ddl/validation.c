@@ -1,0 +1,213 @@
+/* sql/ddl/validation.c: do the rows that are there meet a new CHECK or FOREIGN KEY?
+ *
+ * Meta asks when every writer keeps to it, and the transactions that did not have ended (See NOTES:
+ * A constraint that comes). From then on nothing breaks it anew, so one look is enough:
+ *
+ *   the table, batch by batch --+--> each condition, row by row                 3819
+ *                               '--> each key's parents, by the writers' code   1452
+ *
+ *   (VALIDATION-1) No lock is taken: nobody waits for the proof.
+ *   (VALIDATION-2) All is read at one snapshot. A row that breaks the constraint may still get
+ *       another primary key, and would slip from one snapshot's part into another's.
+ */
+#include "sql/ddl/ddl.h"
+#include "sql/dml/foreign_key.h"
+#include "sql/query/transaction.h"
+
+#define YIELD_ROWS 64
+
+/* ---- which constraints are new, and how do they come? ---- */
+
+static struct check_definition check_wanted(const struct table_definition *old,
+                                            const struct check_definition *wanted) {
+    struct check_definition check = *wanted;
+    if (!wanted->is_enforced) return check;
+    check.state = CONSTRAINT_UNPROVEN;
+    for (uint32_t i = 0; i < old->check_count; i++) {
+        const struct check_definition *before = &old->checks[i];
+        if (!slice_equal(before->name, check.name) || !slice_equal(before->text, check.text))
+            continue;
+        if (before->is_enforced) return *wanted;
+        check.is_enforced = 0;
+    }
+    return check;
+}
+
+static uint8_t foreign_key_state(const struct ddl_alter *alter,
+                                 const struct table_definition *wanted,
+                                 const struct foreign_key_definition *foreign_key) {
+    if (!alter->adds_foreign_key) return CONSTRAINT_TRUSTED;
+    for (uint16_t i = 0; i < foreign_key->part_count; i++) {
+        uint16_t column = foreign_key->columns[i];
+        if (alter->sources[column] < 0 && value_is_null(&wanted->columns[column].absent_value))
+            return CONSTRAINT_UNUSED;
+    }
+    return CONSTRAINT_UNPROVEN;
+}
+
+struct table_definition ddl_needs_validation(const struct ddl_alter *alter,
+                                             const struct table_definition *wanted) {
+    struct arena *arena = alter->table.arena;
+    struct check_definition *checks =
+        arena_array(arena, struct check_definition, wanted->check_count);
+    struct foreign_key_definition *foreign_keys =
+        arena_array(arena, struct foreign_key_definition, wanted->foreign_key_count);
+    for (uint32_t i = 0; i < wanted->check_count; i++)
+        checks[i] = check_wanted(alter->old, &wanted->checks[i]);
+    for (uint32_t i = 0; i < wanted->foreign_key_count; i++) {
+        foreign_keys[i] = wanted->foreign_keys[i];
+        if (i >= alter->table.kept_foreign_key_count)
+            foreign_keys[i].state = foreign_key_state(alter, wanted, &foreign_keys[i]);
+    }
+    struct table_definition coming = *wanted;
+    coming.checks = checks;
+    coming.foreign_keys = foreign_keys;
+    return coming;
+}
+
+/* ---- the rows ---- */
+
+struct validation {
+    struct session *session;
+    const struct table *table;
+    struct txn *txn;
+    struct arena batch_arena;
+    struct eval_context eval; /* its slots are the columns of a row */
+    struct expr **conditions; /* by check; NULL: it is not asked */
+    uint64_t row_count;
+};
+
+static enum status validation_refused(const struct validation *validation, enum status status) {
+    return diagnostics_status(validation->session->frame->diagnostics, status);
+}
+
+static enum status conditions_bind(struct validation *validation) {
+    const struct table_definition *definition = validation->table->definition;
+    struct arena *arena = validation->session->frame->arena;
+    struct catalog catalog;
+    catalog_open(&catalog, validation->session);
+    const struct bind_input input = catalog_bind_input(&catalog, arena);
+    query_context(validation->session, arena, &validation->eval);
+    validation->eval.arena = &validation->batch_arena;
+    validation->eval.slots = arena_array(arena, struct value, definition->column_count);
+    validation->conditions = arena_array(arena, struct expr *, definition->check_count);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < definition->check_count && status == STATUS_OK; i++) {
+        const struct check_definition *check = &definition->checks[i];
+        validation->conditions[i] = NULL;
+        if (check->state == CONSTRAINT_UNPROVEN)
+            status =
+                bind_row_expression(&input, definition, check->text, &validation->conditions[i]);
+    }
+    return status;
+}
+
+/* As for a row that is written: an unknown answer is no refusal, and what strict mode does not
+ * bear is one. */
+static enum status condition_prove(struct validation *validation, uint32_t place,
+                                   struct slice row) {
+    struct diagnostics *diagnostics = validation->eval.diagnostics;
+    const struct arena_mark mark = arena_mark(&validation->batch_arena);
+    int truth;
+    row_values(validation->table->layout, row, &validation->batch_arena, validation->eval.slots);
+    enum status status = expr_truth(validation->conditions[place], &validation->eval, &truth);
+    arena_release(&validation->batch_arena, &mark);
+    if (status != STATUS_OK) return status;
+    if (diagnostics->error.number != 0) return STATUS_INVALID;
+    if (truth != 0) return STATUS_OK;
+    return diagnostics_error(diagnostics, ER_CHECK_CONSTRAINT_VIOLATED,
+                             arena_text(validation->session->frame->arena,
+                                        validation->table->definition->checks[place].name));
+}
+
+static enum status validation_yield(struct validation *validation) {
+    bool goes_on = waiter_wait(validation->session->waiter, WAIT_YIELD) == WAIT_WOKEN;
+    return goes_on ? STATUS_OK : validation_refused(validation, STATUS_CANCELLED);
+}
+
+static enum status check_prove(struct validation *validation, uint32_t place,
+                               const struct scan_batch *batch) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < batch->count && status == STATUS_OK; i++) {
+        if (i % YIELD_ROWS == 0) status = validation_yield(validation);
+        if (status == STATUS_OK) status = condition_prove(validation, place, batch->rows[i].bytes);
+    }
+    return status;
+}
+
+static enum status foreign_key_validate(struct validation *validation, uint32_t place,
+                                        const struct scan_batch *batch) {
+    const struct table_definition *definition = validation->table->definition;
+    struct row_write *rows = arena_array(&validation->batch_arena, struct row_write, batch->count);
+    for (uint32_t i = 0; i < batch->count; i++)
+        rows[i] = (struct row_write){.kind = ROW_INSERT, .row = batch->rows[i].bytes};
+    const struct write_spec spec = {
+        .table = validation->table, .writes = rows, .count = batch->count};
+    struct relation relation;
+    if (!relation_resolve(validation->session->schema, validation->table, place, &relation))
+        relation.parent = NULL; /* it has gone since the statement looked: no row has one */
+    enum status status =
+        dml_parents_find(validation->txn, &relation, &spec, &validation->batch_arena);
+    arena_reset(&validation->batch_arena);
+    if (status == STATUS_OK) return validation_yield(validation);
+    if (status != STATUS_NOT_FOUND) return validation_refused(validation, status);
+    const struct frame *frame = validation->session->frame;
+    return diagnostics_error(
+        frame->diagnostics, ER_NO_REFERENCED_ROW_2,
+        foreign_key_text(definition, definition->name, relation.foreign_key, frame->arena));
+}
+
+static enum status batch_prove(struct validation *validation, const struct scan_batch *batch) {
+    const struct table_definition *definition = validation->table->definition;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < definition->check_count && status == STATUS_OK; i++)
+        if (validation->conditions[i] != NULL) status = check_prove(validation, i, batch);
+    for (uint32_t i = 0; i < definition->foreign_key_count && status == STATUS_OK; i++)
+        if (definition->foreign_keys[i].state == CONSTRAINT_UNPROVEN)
+            status = foreign_key_validate(validation, i, batch);
+    validation->row_count += batch->count;
+    return status;
+}
+
+static enum status table_prove(struct validation *validation) {
+    struct buffer positions = buffer_of(validation->session->frame->arena);
+    const struct pack_range all = {.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE};
+    scan_add_range(&positions, &all);
+    const struct scan_spec spec = {.table = validation->table,
+                                   .position_kind = POSITION_RANGES,
+                                   .positions = buffer_slice(&positions),
+                                   .position_count = 1};
+    struct scan *scan;
+    struct scan_batch batch;
+    txn_begin_statement(validation->txn);
+    enum status read = scan_open(validation->txn, &spec, validation->session->frame->arena, &scan);
+    if (read != STATUS_OK) return validation_refused(validation, read);
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && (read = scan_next(scan, &batch)) == STATUS_OK)
+        status = batch_prove(validation, &batch);
+    scan_close(scan);
+    return status != STATUS_OK || read == STATUS_END ? status
+                                                     : validation_refused(validation, read);
+}
+
+enum status ddl_validation_run(struct session *session, const struct table *table,
+                               uint64_t *row_count_out) {
+    struct validation validation = {.session = session, .table = table};
+    const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
+                                        .kind = TXN_EXPLICIT,
+                                        .access = TXN_READ_ONLY,
+                                        .lock_wait_ms = session->settings->lock_wait_ms,
+                                        .session_floor = session->transaction->floor};
+    uint64_t floor = options.session_floor;
+    if (table == NULL) return validation_refused(&validation, STATUS_ABORTED);
+    enum status status = conditions_bind(&validation);
+    if (status != STATUS_OK) return status;
+    arena_open(&validation.batch_arena, session_source(session), 0);
+    validation.txn = txn_open(session_cluster(session), session->waiter, &options);
+    status = table_prove(&validation);
+    txn_rollback(validation.txn, &floor);
+    transaction_raise_floor(session, floor);
+    arena_close(&validation.batch_arena);
+    *row_count_out = validation.row_count;
+    return status;
+}

@@ -1,0 +1,791 @@
+/* sql/dml/foreign_key.c: what do foreign keys ask of a batch of writes?
+ *
+ *   child written      the parents' rows, by their keys     a shared lock, to the end of the
+ *                                                           transaction
+ *   parent's key goes  the children's rows, by the index    RESTRICT: there must be none;
+ *                      that begins with the key             CASCADE, SET NULL: locked exclusively,
+ *                                                           and written by a batch of their own
+ *
+ * See NOTES: Foreign keys for why this is right without locks on gaps.
+ *   (FOREIGN-KEY-1) Parents are asked for while the children are on their way: one request more,
+ *       at the same time. A table that references itself waits: a row's parent may be in its batch.
+ *   (FOREIGN-KEY-2) Children are looked for behind the parent's write, in what the transaction
+ *       has written until then; what the actions write meanwhile is not met again.
+ *   (FOREIGN-KEY-3) A batch counts as one change: rows that refer to each other go together.
+ *   (FOREIGN-KEY-4) An ON UPDATE action that comes back to a table that it has changed already is
+ *       RESTRICT; 15 actions may follow from each other.
+ *   (FOREIGN-KEY-5) However many writes a batch has, keys of so many at a time are looked for: a
+ *       list of positions goes along with each request that a scan needs.
+ *   (FOREIGN-KEY-6) A key that is not public may be taken back, so it changes no row: each action
+ *       is RESTRICT. Who gives an unused one a value waits until it is public, or gone.
+ *   (FOREIGN-KEY-7) A statement waits for a parent with the child's key locked, but the child
+ *       unwritten. InnoDB has not entered the child into the foreign key's index at that point, so
+ *       the parent's holder can search that index without a deadlock. An update therefore asks for
+ *       its parents first. An insert is optimistic (X16), and is undone before it waits.
+ */
+#include "sql/dml/foreign_key.h"
+
+#include <stdlib.h>
+
+#include "base/grow.h"
+#include "base/yielding_copy.h"
+#include "row/text/collation.h"
+#include "sql/common/foreign_key.h"
+#include "sql/dml/copy.h"
+
+#define DEPTH_MAX    15
+#define PIECE_WRITES 1000u /* FOREIGN-KEY-5 */
+
+struct dml_relations {
+    struct execution *execution;
+    const struct table *table;
+    const struct dml_relations *cause;
+    uint32_t depth;
+    struct relation *parents, *children; /* whose parent, or child, others are */
+    uint32_t parent_count, child_count;
+    struct dml_batch **batches; /* by child: what the actions write; made when it is needed */
+    struct arena *arena;        /* of the keys that are being looked for */
+};
+
+/* ---- which relations ---- */
+
+static void open_parents(struct dml_relations *relations) {
+    const struct table *table = relations->table;
+    uint32_t count = table->definition->foreign_key_count;
+    relations->parents = arena_array(relations->execution->arena, struct relation, count);
+    relations->parent_count = count;
+    for (uint32_t i = 0; i < count; i++) {
+        struct relation *relation = &relations->parents[i];
+        bool is_whole = relation_resolve(relations->execution->context->schema, table, i, relation);
+        if (!is_whole) relation->parent = NULL; /* it refuses every row */
+    }
+}
+
+static void open_children(struct dml_relations *relations) {
+    const struct table *table = relations->table;
+    const struct schema *schema = relations->execution->context->schema;
+    struct arena *arena = relations->execution->arena;
+    relations->children = arena_array(arena, struct relation, table->child_key_count);
+    relations->batches = arena_array(arena, struct dml_batch *, table->child_key_count);
+    for (uint32_t i = 0; i < table->child_key_count; i++) {
+        const struct table_child_key *child_key = &table->child_keys[i];
+        const struct table *child = schema_table_by_id(schema, child_key->table_id);
+        struct relation *relation = &relations->children[relations->child_count];
+        bool is_one =
+            child != NULL && relation_resolve(schema, child, child_key->foreign_key, relation);
+        if (is_one) relations->batches[relations->child_count++] = NULL;
+    }
+}
+
+struct dml_relations *dml_relations_open(struct execution *execution, const struct table *table,
+                                         const struct dml_relations *cause) {
+    const struct exec_context *context = execution->context;
+    bool has_some = table->definition->foreign_key_count + table->child_key_count > 0;
+    bool is_due = context->copy != NULL ? context->copy->checks_foreign_keys != 0
+                                        : context->checks_foreign_keys != 0;
+    if (!has_some || !is_due) return NULL;
+    struct dml_relations *relations = arena_new(execution->arena, struct dml_relations);
+    *relations = (struct dml_relations){.execution = execution,
+                                        .table = table,
+                                        .cause = cause,
+                                        .depth = cause == NULL ? 0 : cause->depth + 1,
+                                        .arena = exec_arena_open(execution)};
+    open_parents(relations);
+    open_children(relations);
+    return relations;
+}
+
+/* ---- errors ---- */
+
+/* "`db`.`child`, CONSTRAINT .." */
+static const char *relation_text(struct execution *execution, const struct relation *relation) {
+    const struct table_definition *child = relation->child->definition;
+    const struct exec_copy *copy = execution->context->copy;
+    return foreign_key_text(child, copy != NULL ? copy->shown_table : child->name,
+                            relation->foreign_key, execution->eval->arena);
+}
+
+static enum status tell_broken(struct execution *execution, enum mysql_error error,
+                               const struct relation *relation) {
+    const struct exec_context *context = execution->context;
+    bool is_parent = error == ER_NO_REFERENCED_ROW_2;
+    const struct table *other = is_parent ? relation->parent : relation->child;
+    if (other != NULL && !context->may_see(execution->eval->session, other->definition))
+        return diagnostics_error_text(
+            execution->eval->diagnostics, is_parent ? error : ER_ROW_IS_REFERENCED_2,
+            "Cannot %s row: a foreign key constraint fails",
+            is_parent ? "add or update a child" : "delete or update a parent");
+    return diagnostics_error(execution->eval->diagnostics, error,
+                             relation_text(execution, relation));
+}
+
+/* ---- keys ---- */
+
+/* The writes from `at` on that are asked about next (FOREIGN-KEY-5). */
+static struct write_spec piece_at(const struct write_spec *spec, uint32_t at) {
+    struct write_spec piece = *spec;
+    piece.writes = spec->writes + at;
+    piece.count = MIN(spec->count - at, PIECE_WRITES);
+    return piece;
+}
+
+/* A key that is looked for, and who asks. */
+struct wanted_key {
+    struct slice key;
+    uint32_t write; /* the first that asks */
+};
+struct wanted_keys {
+    struct wanted_key *items;
+    uint32_t count, capacity;
+    struct slice positions; /* each key once */
+    uint32_t position_count;
+    uint32_t *firsts; /* by position: its first item; behind the last: their count */
+};
+
+static int wanted_order(const void *a, const void *b) {
+    const struct wanted_key *left = a, *right = b;
+    int order = slice_compare(left->key, right->key);
+    return order != 0 ? order : (left->write > right->write) - (left->write < right->write);
+}
+
+/* Sorted, equal ones asked for once. Ranges see what their statement has not written
+ * (FOREIGN-KEY-2). */
+static void keys_finish(struct wanted_keys *keys, enum position_kind kind, struct arena *arena) {
+    struct buffer positions = buffer_of(arena);
+    keys->firsts = arena_array(arena, uint32_t, keys->count + 1);
+    if (keys->count > 1) qsort(keys->items, keys->count, sizeof *keys->items, wanted_order);
+    for (uint32_t i = 0; i < keys->count; i++) {
+        struct slice key = keys->items[i].key;
+        if (i > 0 && slice_equal(keys->items[i - 1].key, key)) continue;
+        const struct pack_range range = {RANGE_UPPER_PREFIX, key, key};
+        if (kind == POSITION_POINTS)
+            scan_add_point(&positions, key);
+        else
+            scan_add_range(&positions, &range);
+        keys->firsts[keys->position_count++] = i;
+    }
+    keys->firsts[keys->position_count] = keys->count;
+    keys->positions = buffer_slice(&positions);
+}
+
+/* Values of a row, as the first parts of an index of the other table. */
+struct key_source {
+    const struct row_layout *layout;
+    const uint16_t *columns;
+    uint16_t count;
+    const struct key_layout *key; /* NULL: there is no such index */
+};
+
+/* NOT_FOUND: a NULL is among them. INVALID: the index can hold no such value. */
+static enum status key_between(const struct key_source *source, struct slice row,
+                               struct arena *arena, struct slice *key_out) {
+    struct value values[INDEX_PART_COUNT_MAX];
+    struct buffer key = buffer_of(arena);
+    for (uint16_t i = 0; i < source->count; i++) {
+        values[i] = row_value(source->layout, row, source->columns[i], arena);
+        if (value_is_null(&values[i])) return STATUS_NOT_FOUND;
+    }
+    if (source->key == NULL) return STATUS_INVALID;
+    enum status status = key_of_values(source->key, values, source->count, &key);
+    *key_out = buffer_slice(&key);
+    return status == STATUS_OK ? STATUS_OK : STATUS_INVALID;
+}
+
+static void key_add(struct wanted_keys *keys, struct slice key, uint32_t write,
+                    struct arena *arena) {
+    keys->items = array_grow(arena, keys->items, keys->count, &keys->capacity, sizeof *keys->items);
+    keys->items[keys->count++] = (struct wanted_key){key, write};
+}
+
+/* InnoDB compares bytes here, so a change from 'gb' to 'GB' reaches the children even though the
+ * collation makes both the same key. */
+static bool has_same_strings(const struct key_source *source, const struct row_write *write,
+                             struct arena *arena) {
+    for (uint16_t i = 0; i < source->count; i++) {
+        struct value before = row_value(source->layout, write->old_row, source->columns[i], arena);
+        struct value after = row_value(source->layout, write->row, source->columns[i], arena);
+        if (before.kind == VALUE_STRING && !slice_equal(value_slice(&before), value_slice(&after)))
+            return false;
+    }
+    return true;
+}
+
+static bool is_same_key(const struct key_source *source, const struct row_write *write,
+                        struct arena *arena) {
+    struct slice before, after;
+    if (write->kind != ROW_UPDATE) return false;
+    enum status old_status = key_between(source, write->old_row, arena, &before);
+    enum status new_status = key_between(source, write->row, arena, &after);
+    if (old_status != new_status) return false;
+    if (old_status != STATUS_OK) return true;
+    return slice_equal(before, after) && has_same_strings(source, write, arena);
+}
+
+/* ---- parents ---- */
+
+/* Parents' keys that a batch asks for, on their way. */
+struct parent_question {
+    const struct relation *relation;
+    struct wanted_keys keys;
+    struct scan *scan;   /* NULL: nothing is asked */
+    uint8_t *is_found;   /* by position */
+    uint8_t *is_refused; /* by write: it has no parent */
+    uint32_t refused_count;
+};
+
+/* Without a parent, the child's own index tells whether a row's key changes. */
+static const struct key_layout *parent_key_layout(const struct relation *relation) {
+    if (relation->parent != NULL) return relation->parent->index_keys[relation->parent_index];
+    int32_t own = index_on_columns(relation->child->definition, relation->foreign_key->columns,
+                                   relation->foreign_key->part_count, INDEX_WANT_FIRST);
+    return own < 0 ? NULL : relation->child->index_keys[own];
+}
+
+static void parent_keys(const struct write_spec *spec, struct parent_question *question,
+                        struct arena *arena) {
+    const struct relation *relation = question->relation;
+    const struct foreign_key_definition *foreign_key = relation->foreign_key;
+    const struct key_source source = {relation->child->layout, foreign_key->columns,
+                                      foreign_key->part_count, parent_key_layout(relation)};
+    question->is_refused = arena_alloc_zeroed(arena, spec->count);
+    for (uint32_t i = 0; i < spec->count; i++) {
+        const struct row_write *write = &spec->writes[i];
+        struct slice key;
+        if (write->kind == ROW_DELETE || is_same_key(&source, write, arena)) continue;
+        enum status status = key_between(&source, write->row, arena, &key);
+        if (status == STATUS_NOT_FOUND) continue;
+        bool may_be_there = status == STATUS_OK && relation->parent != NULL;
+        if (may_be_there) key_add(&question->keys, key, i, arena);
+        question->is_refused[i] = !may_be_there;
+        question->refused_count += !may_be_there;
+    }
+    keys_finish(&question->keys, POSITION_POINTS, arena);
+}
+
+/* The checks for a write that does not wait do not wait either (ON-DUPLICATE-1). */
+static enum wait_policy wait_policy_of(const struct txn *txn) {
+    return txn_is_in_attempt(txn) ? WAIT_NOWAIT : WAIT_TIMEOUT;
+}
+
+static enum status parent_open(struct txn *txn, struct parent_question *question,
+                               enum lock_mode lock_mode, struct arena *arena) {
+    struct wanted_keys *keys = &question->keys;
+    question->is_found = arena_alloc_zeroed(arena, keys->position_count + 1);
+    if (keys->position_count == 0) return STATUS_OK;
+    const struct scan_spec spec = {.table = question->relation->parent,
+                                   .index = question->relation->parent_index,
+                                   .position_kind = POSITION_POINTS,
+                                   .positions = keys->positions,
+                                   .position_count = keys->position_count,
+                                   .lock_mode = lock_mode,
+                                   .wait_policy = wait_policy_of(txn),
+                                   /* READ COMMITTED then keeps no lock on a missing parent. */
+                                   .locks_ranges = txn_releases_rejected(txn),
+                                   .flags = READ_KEYS_ONLY};
+    return scan_open(txn, &spec, arena, &question->scan);
+}
+
+static enum status parent_ask(struct dml_relations *relations, struct txn *txn,
+                              struct parent_question *question) {
+    const struct relation *relation = question->relation;
+    bool has_values = question->keys.position_count + question->refused_count > 0;
+    if (has_values && relation->foreign_key->state == CONSTRAINT_UNUSED)
+        return STATUS_OLD_SCHEMA; /* FOREIGN-KEY-6 */
+    /* a table that is copied, and references itself: its rows are still, and cannot be locked */
+    bool is_frozen = relations->execution->context->copy != NULL && relation->parent != NULL &&
+                     (relation->parent->definition->options & TABLE_FROZEN) != 0;
+    return parent_open(txn, question, is_frozen ? LOCK_NONE : LOCK_SHARED, relations->arena);
+}
+
+/* All writes that ask for the key at this position. */
+static void blame(const struct wanted_keys *keys, uint32_t position, uint8_t *is_refused) {
+    for (uint32_t i = keys->firsts[position]; i < keys->firsts[position + 1]; i++)
+        is_refused[keys->items[i].write] = 1;
+}
+
+static enum status parent_answer(struct parent_question *question) {
+    struct scan_batch batch;
+    enum status status = STATUS_END;
+    while (question->scan != NULL && (status = scan_next(question->scan, &batch)) == STATUS_OK)
+        for (uint32_t i = 0; i < batch.count; i++) question->is_found[batch.rows[i].ordinal] = 1;
+    for (uint32_t i = 0; i < question->keys.position_count && status == STATUS_END; i++) {
+        if (question->is_found[i]) continue;
+        blame(&question->keys, i, question->is_refused);
+        question->refused_count++;
+    }
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+static void questions_close(struct parent_question *questions, uint32_t count) {
+    for (uint32_t i = 0; i < count; i++)
+        if (questions[i].scan != NULL) scan_close(questions[i].scan);
+}
+
+enum asking { ASKING_OTHERS, ASKING_ITSELF };
+
+/* (FOREIGN-KEY-1) The questions to other tables, or those to the same. */
+static enum status parents_ask(struct dml_relations *relations, const struct dml_sending *sending,
+                               const struct write_spec *spec, enum asking asking,
+                               struct parent_question *questions) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < relations->parent_count && status == STATUS_OK; i++) {
+        const struct relation *relation = &relations->parents[i];
+        bool is_own = relation->parent == relations->table;
+        if (is_own != (asking == ASKING_ITSELF)) continue;
+        questions[i].relation = relation;
+        parent_keys(spec, &questions[i], relations->arena);
+        status = parent_ask(relations, sending->txn, &questions[i]);
+    }
+    return status;
+}
+
+static enum status parents_answer(struct dml_relations *relations,
+                                  struct parent_question *questions) {
+    for (uint32_t i = 0; i < relations->parent_count; i++) {
+        enum status status = parent_answer(&questions[i]);
+        if (status != STATUS_OK) return status;
+        if (questions[i].refused_count > 0)
+            return tell_broken(relations->execution, ER_NO_REFERENCED_ROW_2, questions[i].relation);
+    }
+    return STATUS_OK;
+}
+
+enum status dml_parents_find(struct txn *txn, const struct relation *relation,
+                             const struct write_spec *spec, struct arena *arena) {
+    enum status status = STATUS_OK;
+    for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
+        const struct write_spec piece = piece_at(spec, at);
+        struct parent_question question = {.relation = relation};
+        parent_keys(&piece, &question, arena);
+        status = parent_open(txn, &question, LOCK_NONE, arena);
+        if (status == STATUS_OK) status = parent_answer(&question);
+        questions_close(&question, 1);
+        if (status == STATUS_OK && question.refused_count > 0) status = STATUS_NOT_FOUND;
+    }
+    return status;
+}
+
+/* ---- children ---- */
+
+/* Is the table among those that this chain of actions has changed? (FOREIGN-KEY-4) */
+static bool is_changed_already(const struct dml_relations *relations, const struct table *table) {
+    for (; relations != NULL; relations = relations->cause)
+        if (relations->table == table) return true;
+    return false;
+}
+
+static uint8_t action_of(const struct dml_relations *relations, const struct relation *relation,
+                         enum row_write_kind kind) {
+    if (relation->foreign_key->state != CONSTRAINT_PUBLIC)
+        return FOREIGN_KEY_RESTRICT; /* FOREIGN-KEY-6 */
+    if (kind == ROW_DELETE) return relation->foreign_key->on_delete;
+    uint8_t action = relation->foreign_key->on_update;
+    return is_changed_already(relations, relation->child) ? (uint8_t)FOREIGN_KEY_RESTRICT : action;
+}
+
+/* Keys that no parent has any more, for which `action` is due. */
+static void keys_of_children(struct dml_relations *relations, const struct relation *relation,
+                             const struct write_spec *spec, struct wanted_keys *keys) {
+    const struct key_source source = {relations->table->layout, relation->parent_columns,
+                                      relation->foreign_key->part_count,
+                                      relation->child->index_keys[relation->child_index]};
+    for (uint32_t i = 0; i < spec->count; i++) {
+        const struct row_write *write = &spec->writes[i];
+        struct slice key;
+        if (write->kind == ROW_INSERT || is_same_key(&source, write, relations->arena)) continue;
+        if (key_between(&source, write->old_row, relations->arena, &key) != STATUS_OK) continue;
+        key_add(keys, key, i, relations->arena);
+    }
+    keys_finish(keys, POSITION_RANGES, relations->arena);
+}
+
+static enum status children_open(struct dml_relations *relations, const struct relation *relation,
+                                 const struct wanted_keys *keys, enum lock_mode lock_mode,
+                                 struct scan **scan_out) {
+    if ((relation->child->definition->options & TABLE_HIDDEN) != 0)
+        return STATUS_OLD_SCHEMA; /* an ALTER TABLE is making the foreign key: until it is there */
+    const struct scan_spec spec = {.table = relation->child,
+                                   .index = relation->child_index,
+                                   .position_kind = POSITION_RANGES,
+                                   .positions = keys->positions,
+                                   .position_count = keys->position_count,
+                                   .lock_mode = lock_mode,
+                                   .wait_policy =
+                                       wait_policy_of(relations->execution->context->txn),
+                                   .flags = lock_mode == LOCK_SHARED ? READ_KEYS_ONLY : 0,
+                                   .needs_entry_only = lock_mode == LOCK_SHARED,
+                                   .sees_statement = 1};
+    return scan_open(relations->execution->context->txn, &spec, relations->arena, scan_out);
+}
+
+/* A child is an error: of RESTRICT, or of too many actions behind each other. */
+static enum status children_refuse(struct dml_relations *relations, const struct relation *relation,
+                                   const struct wanted_keys *keys, enum mysql_error error) {
+    struct execution *execution = relations->execution;
+    struct scan *scan;
+    struct scan_batch batch;
+    enum status status = children_open(relations, relation, keys, LOCK_SHARED, &scan);
+    if (status != STATUS_OK) return status;
+    status = scan_next(scan, &batch);
+    scan_close(scan);
+    if (status == STATUS_END) return STATUS_OK;
+    if (status != STATUS_OK) return status;
+    if (error == ER_FK_DEPTH_EXCEEDED)
+        return diagnostics_error(execution->eval->diagnostics, error, DEPTH_MAX);
+    return tell_broken(execution, error, relation);
+}
+
+static struct dml_batch *child_batch(struct dml_relations *relations, uint32_t place) {
+    struct execution *execution = relations->execution;
+    if (relations->batches[place] != NULL) return relations->batches[place];
+    struct dml_batch *batch = arena_new(execution->arena, struct dml_batch);
+    const struct table *child = relations->children[place].child;
+    dml_batch_open(batch, execution, child);
+    batch->arena = exec_arena_open(execution);
+    batch->relations = dml_relations_open(execution, child, relations);
+    relations->batches[place] = batch;
+    return batch;
+}
+
+/* A child that gets its parent's new key, or NULL. */
+static enum status child_update(struct dml_relations *relations, const struct relation *relation,
+                                const struct row_write *parent, struct arena *arena,
+                                struct row_write *write) {
+    const struct row_layout *layout = relation->child->layout;
+    struct value *values = arena_array(arena, struct value, layout->column_count);
+    row_values(layout, write->old_row, arena, values);
+    for (uint16_t i = 0; i < relation->foreign_key->part_count; i++)
+        values[relation->foreign_key->columns[i]] =
+            parent == NULL ? value_null()
+                           : row_value(relations->table->layout, parent->row,
+                                       relation->parent_columns[i], arena);
+    enum status status = dml_arrays_complete(relation->child, values, arena);
+    if (status != STATUS_OK) return status;
+    write->kind = ROW_UPDATE;
+    return dml_encode(relations->execution, layout, values, arena, &write->row);
+}
+
+/* The child's row as the action leaves it, into the batch of its table. */
+static enum status child_add(struct dml_relations *relations, uint32_t place,
+                             const struct row_write *parent, struct slice row) {
+    const struct relation *relation = &relations->children[place];
+    struct dml_batch *batch = child_batch(relations, place);
+    uint8_t action = action_of(relations, relation, parent->kind);
+    struct waiter *waiter = relations->execution->context->waiter;
+    struct row_write write = {.kind = ROW_DELETE,
+                              .old_row = yielding_arena_copy(waiter, batch->arena, row)};
+    enum status status = STATUS_OK;
+    if (action == FOREIGN_KEY_SET_NULL)
+        status = child_update(relations, relation, NULL, batch->arena, &write);
+    else if (parent->kind == ROW_UPDATE)
+        status = child_update(relations, relation, parent, batch->arena, &write);
+    if (status != STATUS_OK) return status;
+    dml_batch_add(batch, &write);
+    return dml_batch_is_full(batch) ? dml_batch_flush(batch, WRITE_PART) : STATUS_OK;
+}
+
+/* CASCADE and SET NULL. */
+static enum status children_change(struct dml_relations *relations, uint32_t place,
+                                   const struct write_spec *spec, const struct wanted_keys *keys) {
+    const struct relation *relation = &relations->children[place];
+    struct scan *scan;
+    struct scan_batch batch;
+    enum status status = children_open(relations, relation, keys, LOCK_EXCLUSIVE, &scan);
+    if (status != STATUS_OK) return status;
+    while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK) {
+        for (uint32_t i = 0; i < batch.count && status == STATUS_OK; i++) {
+            const struct wanted_key *key = &keys->items[keys->firsts[batch.rows[i].ordinal]];
+            status = child_add(relations, place, &spec->writes[key->write], batch.rows[i].bytes);
+            if (status == STATUS_OK) status = exec_yield(relations->execution);
+        }
+    }
+    scan_close(scan);
+    if (status != STATUS_END) return status;
+    struct dml_batch *written = relations->batches[place];
+    return written == NULL ? STATUS_OK : dml_batch_flush(written, WRITE_PART);
+}
+
+static enum status children_follow(struct dml_relations *relations, const struct write_spec *spec) {
+    for (uint32_t i = 0; i < relations->child_count; i++) {
+        struct wanted_keys keys = {0};
+        const struct relation *relation = &relations->children[i];
+        keys_of_children(relations, relation, spec, &keys);
+        if (keys.position_count == 0) continue;
+        /* writes of one batch are of one kind, but for those that insert */
+        enum row_write_kind kind = spec->writes[keys.items[0].write].kind;
+        uint8_t action = action_of(relations, relation, kind);
+        bool is_free = action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
+        enum mysql_error error = is_free ? ER_FK_DEPTH_EXCEEDED : ER_ROW_IS_REFERENCED_2;
+        enum status status = is_free && relations->depth < DEPTH_MAX
+                                 ? children_change(relations, i, spec, &keys)
+                                 : children_refuse(relations, relation, &keys, error);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}
+
+/* ---- IGNORE ---- */
+
+/* Takes refused writes out, with a warning for each. */
+static void drop_refused(struct dml_relations *relations, const struct relation *relation,
+                         enum mysql_error error, const uint8_t *is_refused,
+                         struct write_spec *spec) {
+    struct row_write *writes = (struct row_write *)(uintptr_t)spec->writes;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < spec->count; i++) {
+        if (is_refused[i])
+            diagnostics_warn(relations->execution->eval->diagnostics, CONDITION_WARNING, error,
+                             relation_text(relations->execution, relation));
+        else
+            writes[kept++] = writes[i];
+    }
+    spec->count = kept;
+}
+
+/* The row is not there yet, but is its own parent once it is. */
+static bool is_own_parent(const struct relation *relation, struct slice row, struct arena *arena) {
+    const struct foreign_key_definition *foreign_key = relation->foreign_key;
+    struct key_source source = {relation->child->layout, foreign_key->columns,
+                                foreign_key->part_count, parent_key_layout(relation)};
+    struct slice wanted, own;
+    if (key_between(&source, row, arena, &wanted) != STATUS_OK) return false;
+    source.columns = relation->parent_columns;
+    return key_between(&source, row, arena, &own) == STATUS_OK && slice_equal(wanted, own);
+}
+
+static enum status filter_by_parent(struct dml_relations *relations,
+                                    const struct relation *relation, struct write_spec *spec) {
+    struct parent_question question = {.relation = relation};
+    parent_keys(spec, &question, relations->arena);
+    enum status status = parent_ask(relations, relations->execution->context->txn, &question);
+    if (status == STATUS_OK) status = parent_answer(&question);
+    questions_close(&question, 1);
+    if (status != STATUS_OK) return status;
+    for (uint32_t i = 0; relation->parent == relations->table && i < spec->count; i++)
+        if (question.is_refused[i] &&
+            is_own_parent(relation, spec->writes[i].row, relations->arena))
+            question.is_refused[i] = 0;
+    drop_refused(relations, relation, ER_NO_REFERENCED_ROW_2, question.is_refused, spec);
+    return STATUS_OK;
+}
+
+static enum status filter_by_children(struct dml_relations *relations,
+                                      const struct relation *relation, struct write_spec *spec) {
+    struct wanted_keys keys = {0};
+    struct scan *scan;
+    struct scan_batch batch;
+    keys_of_children(relations, relation, spec, &keys);
+    if (keys.position_count == 0) return STATUS_OK;
+    uint8_t action = action_of(relations, relation, spec->writes[keys.items[0].write].kind);
+    if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) return STATUS_OK;
+    uint8_t *is_refused = arena_alloc_zeroed(relations->arena, spec->count);
+    enum status status = children_open(relations, relation, &keys, LOCK_SHARED, &scan);
+    if (status != STATUS_OK) return status;
+    while ((status = scan_next(scan, &batch)) == STATUS_OK)
+        for (uint32_t i = 0; i < batch.count; i++) blame(&keys, batch.rows[i].ordinal, is_refused);
+    scan_close(scan);
+    if (status != STATUS_END) return status;
+    drop_refused(relations, relation, ER_ROW_IS_REFERENCED_2, is_refused, spec);
+    return STATUS_OK;
+}
+
+static enum status filter_piece(struct dml_relations *relations, struct write_spec *piece) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < relations->parent_count && status == STATUS_OK; i++)
+        status = filter_by_parent(relations, &relations->parents[i], piece);
+    for (uint32_t i = 0; i < relations->child_count && status == STATUS_OK; i++)
+        status = filter_by_children(relations, &relations->children[i], piece);
+    arena_reset(relations->arena);
+    return status;
+}
+
+enum status dml_relations_filter(struct dml_relations *relations, struct row_write *writes,
+                                 uint32_t *count_io) {
+    const struct write_spec all = {.writes = writes, .count = *count_io};
+    enum status status = STATUS_OK;
+    uint32_t kept = 0;
+    for (uint32_t at = 0; at < all.count && status == STATUS_OK; at += PIECE_WRITES) {
+        struct write_spec piece = piece_at(&all, at);
+        status = filter_piece(relations, &piece);
+        memmove(writes + kept, writes + at, piece.count * sizeof *writes);
+        kept += piece.count;
+    }
+    *count_io = kept;
+    if (status == STATUS_OK || status == STATUS_LOCK_NOWAIT) return status;
+    return exec_refused(relations->execution, status);
+}
+
+bool dml_relations_are_own(const struct dml_relations *relations) {
+    for (uint32_t i = 0; i < relations->parent_count; i++)
+        if (relations->parents[i].parent == relations->table) return true;
+    return false;
+}
+
+bool dml_relations_follow_delete(const struct dml_relations *relations) {
+    for (uint32_t i = 0; i < relations->child_count; i++) {
+        uint8_t action = action_of(relations, &relations->children[i], ROW_DELETE);
+        if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) return true;
+    }
+    return false;
+}
+
+/* ---- before anything is written ---- */
+
+static void children_meet(struct value_table *met, const struct table *table) {
+    for (uint32_t i = 0; i < table->child_key_count; i++) {
+        const struct value id = value_of_uint(table->child_keys[i].table_id);
+        uint64_t hash = value_table_hash(met, &id);
+        if (value_table_find(met, hash, &id) == ROW_NONE) value_table_add(met, hash, &id, 1);
+    }
+}
+
+/* Each table that a chain of foreign keys leads to is looked at once, however many chains do. */
+enum status dml_relations_return(struct dml_relations *relations, bool *returns_out) {
+    static const uint16_t of_id = COLLATION_BINARY;
+    *returns_out = false;
+    if (relations == NULL || relations->child_count == 0) return STATUS_OK;
+    const struct schema *schema = relations->execution->context->schema;
+    struct value_table met;
+    value_table_open(&met, relations->arena, &of_id, 1, 0);
+    children_meet(&met, relations->table);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < met.count && status == STATUS_OK && !*returns_out; i++) {
+        const struct table *child = schema_table_by_id(schema, met.rows[i]->u);
+        *returns_out = child == relations->table;
+        if (child != NULL) children_meet(&met, child);
+        status = exec_yield(relations->execution);
+    }
+    arena_reset(relations->arena);
+    return status;
+}
+
+bool dml_relations_refer(const struct dml_relations *child, const struct table *parent) {
+    for (uint32_t i = 0; child != NULL && i < child->parent_count; i++)
+        if (child->parents[i].parent == parent && parent != child->table) return true;
+    return false;
+}
+
+/* ---- the whole ---- */
+
+/* `unwritten`: goes to the shards meanwhile; NULL: it has. */
+static enum status parents_follow(struct dml_relations *relations,
+                                  const struct dml_sending *sending, const struct write_spec *piece,
+                                  const struct write_spec *unwritten) {
+    struct parent_question *questions =
+        arena_array(relations->arena, struct parent_question, relations->parent_count + 1);
+    memset(questions, 0, (relations->parent_count + 1) * sizeof *questions);
+    enum status status = parents_ask(relations, sending, piece, ASKING_OTHERS, questions);
+    if (status == STATUS_OK && unwritten != NULL)
+        status = txn_write(sending->txn, unwritten, sending->arena);
+    if (status == STATUS_OK)
+        status = parents_ask(relations, sending, piece, ASKING_ITSELF, questions);
+    if (status == STATUS_OK) status = parents_answer(relations, questions);
+    questions_close(questions, relations->parent_count);
+    return status;
+}
+
+static enum status lock_key(const struct dml_sending *sending, const struct write_spec *spec) {
+    struct buffer key = buffer_of(sending->arena), positions = key;
+    key_of_row(spec->table->index_keys[0], spec->writes[0].row, &key);
+    scan_add_point(&positions, buffer_slice(&key));
+    const struct scan_spec wanted = {.table = spec->table,
+                                     .position_kind = POSITION_POINTS,
+                                     .positions = buffer_slice(&positions),
+                                     .position_count = 1,
+                                     .lock_mode = LOCK_EXCLUSIVE,
+                                     .flags = READ_KEYS_ONLY};
+    struct scan *scan;
+    struct scan_batch batch;
+    enum status status = scan_open(sending->txn, &wanted, sending->arena, &scan);
+    if (status != STATUS_OK) return status;
+    status = scan_next(scan, &batch);
+    scan_close(scan);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+/* Writes the row. It waits for its keys, but returns LOCK_NOWAIT instead of waiting for a range,
+ * because InnoDB checks a parent before it enters the foreign key's index. */
+static enum status write_outside_ranges(const struct dml_sending *sending,
+                                        const struct write_spec *spec) {
+    struct txn *txn = sending->txn;
+    txn_begin_attempt(txn);
+    enum status status = txn_write(txn, spec, sending->arena);
+    if (status != STATUS_LOCK_NOWAIT) {
+        txn_end_attempt(txn);
+        return status;
+    }
+    txn_undo_attempt(txn);
+    return txn_error(txn)->is_at_range ? status : txn_write(txn, spec, sending->arena);
+}
+
+/* Writes the row, and checks its parents without waiting. Returns LOCK_NOWAIT if one is locked; the
+ * write is undone then, but its key stays locked. */
+static enum status try_row(const struct dml_sending *sending, const struct write_spec *spec) {
+    struct txn *txn = sending->txn;
+    const struct txn_outer outer = txn_enter_statement(txn);
+    enum status status = write_outside_ranges(sending, spec);
+    bool is_written = status == STATUS_OK;
+    if (is_written) {
+        txn_begin_attempt(txn);
+        status = parents_follow(sending->relations, sending, spec, NULL);
+        arena_reset(sending->relations->arena);
+        txn_end_attempt(txn);
+    }
+    if (is_written && status == STATUS_LOCK_NOWAIT) {
+        status = txn_fail_statement(txn);
+        if (status == STATUS_OK) status = lock_key(sending, spec);
+        if (status == STATUS_OK) status = STATUS_LOCK_NOWAIT;
+    }
+    txn_leave_statement(txn, &outer);
+    return status;
+}
+
+/* `unwritten` goes to the shards beside the first questions; NULL: nothing does. */
+static enum status parents_follow_all(const struct dml_sending *sending,
+                                      const struct write_spec *spec,
+                                      const struct write_spec *unwritten) {
+    enum status status = STATUS_OK;
+    for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
+        const struct write_spec piece = piece_at(spec, at);
+        status = parents_follow(sending->relations, sending, &piece, at == 0 ? unwritten : NULL);
+        arena_reset(sending->relations->arena);
+    }
+    return status;
+}
+
+/* FOREIGN-KEY-7 */
+static enum status send_children(const struct dml_sending *sending, const struct write_spec *spec) {
+    struct txn *txn = sending->txn;
+    if (sending->relations->parent_count == 0 || spec->count == 0 || txn_is_in_attempt(txn) ||
+        dml_relations_are_own(sending->relations))
+        return parents_follow_all(sending, spec, spec);
+    if (spec->count > 1 || spec->writes[0].kind == ROW_INSERT) txn_begin_optimism(txn);
+    if (spec->writes[0].kind == ROW_UPDATE) {
+        enum status status = parents_follow_all(sending, spec, NULL);
+        return status == STATUS_OK ? txn_write(txn, spec, sending->arena) : status;
+    }
+    if (spec->count > 1 || !txn_is_row_by_row(txn)) return parents_follow_all(sending, spec, spec);
+    enum status status = try_row(sending, spec);
+    if (status != STATUS_LOCK_NOWAIT) return status;
+    status = parents_follow_all(sending, spec, NULL);
+    return status == STATUS_OK ? txn_write(txn, spec, sending->arena) : status;
+}
+
+static enum status send_related(const struct dml_sending *sending, const struct write_spec *spec) {
+    struct dml_relations *relations = sending->relations;
+    struct write_spec whole = *spec;
+    whole.extent = WRITE_PART;
+    enum status status = send_children(sending, &whole);
+    if (status == STATUS_OK) txn_end_attempt(sending->txn); /* Referential actions may wait. */
+    for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
+        const struct write_spec piece = piece_at(spec, at);
+        status = children_follow(relations, &piece);
+        arena_reset(relations->arena);
+    }
+    return status;
+}
+
+enum status dml_send(const struct dml_sending *sending, const struct write_spec *spec) {
+    return sending->relations == NULL ? txn_write(sending->txn, spec, sending->arena)
+                                      : send_related(sending, spec);
+}

@@ -1,0 +1,521 @@
+/* sql/dml/on_duplicate.c: ON DUPLICATE KEY UPDATE, REPLACE and INSERT IGNORE.
+ *
+ * The result is that of MySQL, which handles one row after the other. One function, row_settle,
+ * decides about a row. It runs in two ways:
+ *
+ *   alone    lock the row's keys, waiting if necessary --> decide --> write
+ *   piece    lock the keys of many rows --> decide about each in memory --> write all
+ *
+ *   (ON-DUPLICATE-1) A piece is speculative and never waits for a row or a range. If it would have
+ *       to, or if a write is refused, the piece is taken back with its locks, counts and warnings.
+ *       Its first row then goes alone. So a statement waits only while it holds the locks of
+ *       earlier rows, as in InnoDB, and sorted batches cannot deadlock. A statement whose rows have
+ *       effects that cannot be taken back, such as triggers, handles every row alone.
+ *   (ON-DUPLICATE-2) REPLACE deletes every row that holds one of the new row's keys.
+ *   (ON-DUPLICATE-3) ON DUPLICATE KEY UPDATE changes the first such row. If the changed row
+ *       conflicts with another, that is ER_DUP_ENTRY (1062).
+ *   (ON-DUPLICATE-4) REPLACE deletes no row for a key that the statement did not name. A generated
+ *       value that is taken, as the column's largest is in the end, is ER_DUP_ENTRY.
+ *   (ON-DUPLICATE-5) Each row has temporaries of its own, because small rows may meet large ones.
+ *   (ON-DUPLICATE-6) A row gets its AUTO_INCREMENT value here. If the row is not inserted, the next
+ *       row gets the same value, as in MySQL.
+ *   (ON-DUPLICATE-7) A new row that must wait for a range holds no lock on its keys meanwhile
+ *       (X12), because the owner of the range may insert the same keys. */
+#include "base/yielding_copy.h"
+#include "row/format/stub.h"
+#include "sql/dml/foreign_key.h"
+#include "sql/dml/insert.h"
+#include "sql/expr/function.h"
+
+#define PIECE_BYTES_MAX ((size_t)16 * MIB) /* of the rows that a piece writes */
+#define EAGER_TRIES     2                  /* inserts that do not wait (ON-DUPLICATE-7) */
+#define TRIES_MAX       10000              /* each means that another transaction was faster */
+
+/* The row that is being settled. */
+struct settling {
+    struct insertion *insertion;
+    struct proposal proposal;
+    bool is_generated; /* the statement names no AUTO_INCREMENT value for it */
+    enum write_extent extent;
+    struct dml_batch *piece; /* collects the writes; NULL: the row is alone */
+    uint32_t place;          /* in the piece */
+    uint32_t index_from;     /* REPLACE has freed the keys of the indexes before this one */
+    uint32_t try_count;
+};
+
+static struct txn *txn_of(const struct insertion *insertion) {
+    return insertion->execution->context->txn;
+}
+
+/* ---- writes ---- */
+
+/* Changes a row that is locked. A row that is alone may return DUPLICATE, and END when IGNORE has
+ * left the write out. */
+static enum status row_change(struct settling *row, const struct row_write *write,
+                              enum write_extent extent) {
+    if (row->piece == NULL) {
+        struct write_spec spec = {.writes = write, .count = 1, .extent = extent};
+        return dml_write(&row->insertion->batch, &spec);
+    }
+    dml_batch_add(row->piece, write);
+    conflict_batch_note(&row->insertion->search, write);
+    return STATUS_OK;
+}
+
+/* Ends the attempt of a row that is alone. Returns LOCK_NOWAIT or DUPLICATE when the keys have to
+ * be looked up again. */
+static enum status insert_alone(struct settling *row, const struct row_write *write) {
+    struct insertion *insertion = row->insertion;
+    struct write_spec spec = {.writes = write, .count = 1, .extent = row->extent};
+    if (row->try_count >= EAGER_TRIES) txn_undo_attempt(txn_of(insertion)); /* ON-DUPLICATE-7 */
+    enum status status = insertion_raise_counter(insertion);
+    if (status == STATUS_OK) status = dml_write(&insertion->batch, &spec);
+    if (status == STATUS_LOCK_NOWAIT || status == STATUS_DUPLICATE)
+        txn_undo_attempt(txn_of(insertion));
+    else
+        txn_end_attempt(txn_of(insertion));
+    return status;
+}
+
+static enum status row_insert(struct settling *row) {
+    const struct row_write write = {.kind = ROW_INSERT, .row = row->proposal.row};
+    enum status status =
+        row->piece == NULL ? insert_alone(row, &write) : row_change(row, &write, WRITE_PART);
+    if (status == STATUS_OK) row->insertion->batch.written++;
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+static struct txn_error duplicate_of(const struct settling *row, const struct conflict *conflict) {
+    return (struct txn_error){.status = STATUS_DUPLICATE,
+                              .table = row->insertion->table,
+                              .index = conflict->index,
+                              .row = row->proposal.row};
+}
+
+/* ---- REPLACE ---- */
+
+static bool has_counter(const struct insertion *insertion, uint32_t index) {
+    const struct index_definition *key = &insertion->table->definition->indexes[index];
+    return (int32_t)key->parts[0].column == insertion->counter_column;
+}
+
+enum later_keys { LATER_KEYS_NONE, LATER_KEYS_SAME, LATER_KEYS_OTHER };
+
+/* How the keys in the unique indexes after the conflict's compare with those of the old row. */
+static enum later_keys later_keys_of(const struct settling *row, const struct conflict *conflict) {
+    const struct insertion *insertion = row->insertion;
+    const struct table_definition *definition = insertion->table->definition;
+    enum later_keys keys = LATER_KEYS_NONE;
+    if (index_is_multi_valued(&definition->indexes[conflict->index])) return LATER_KEYS_OTHER;
+    for (uint32_t i = conflict->index + 1; i < definition->index_count; i++) {
+        if (!conflict_index_is_unique(insertion->table, i)) continue;
+        if (!conflict_keys_equal(&insertion->search, i, row->proposal.row, conflict->row))
+            return LATER_KEYS_OTHER;
+        keys = LATER_KEYS_SAME;
+    }
+    return keys;
+}
+
+/* A row that is replaced in place keeps its hidden row id. */
+static enum status keep_row_id(struct settling *row, struct slice old_row) {
+    struct insertion *insertion = row->insertion;
+    const struct row_layout *layout = insertion->table->layout;
+    struct arena *arena = insertion->execution->eval->arena;
+    if (insertion->row_id_column < 0) return STATUS_OK;
+    uint32_t column = (uint32_t)insertion->row_id_column;
+    row_values(layout, row->proposal.row, arena, insertion->values);
+    insertion->values[column] = row_value(layout, old_row, column, arena);
+    return insertion_encode(insertion, &row->proposal.row);
+}
+
+/* One write for a delete and an insert that no trigger or foreign key can tell apart. MySQL does
+ * this in the last unique index only, and only there counts an identical row once. */
+static enum status replace_in_place(struct settling *row, struct slice old_row,
+                                    enum later_keys later_keys) {
+    struct insertion *insertion = row->insertion;
+    enum status status = later_keys == LATER_KEYS_NONE ? keep_row_id(row, old_row) : STATUS_OK;
+    if (status == STATUS_OK && row->piece == NULL) status = insertion_raise_counter(insertion);
+    if (status != STATUS_OK) return status;
+    const struct row_write write = {
+        .kind = ROW_UPDATE, .row = row->proposal.row, .old_row = old_row};
+    bool is_same = yielding_equal(insertion->execution->context->waiter, old_row, write.row);
+    if (!is_same) status = row_change(row, &write, row->extent);
+    if (status != STATUS_OK) return status;
+    insertion->batch.written++;
+    insertion->deleted += !is_same || later_keys != LATER_KEYS_NONE;
+    return STATUS_OK;
+}
+
+/* Returns END when the old row is deleted and the new one is still to be inserted. */
+static enum status row_replace(struct settling *row, const struct conflict *conflict) {
+    struct insertion *insertion = row->insertion;
+    struct execution *execution = insertion->execution;
+    if (row->is_generated && has_counter(insertion, conflict->index)) { /* ON-DUPLICATE-4 */
+        const struct txn_error error = duplicate_of(row, conflict);
+        return dml_duplicate_error(execution, &error, SLICE_EMPTY);
+    }
+    bool is_noticed = insertion->table->child_key_count > 0 ||
+                      execution->context->plan->bound->has_delete_triggers;
+    enum later_keys later_keys = is_noticed ? LATER_KEYS_OTHER : later_keys_of(row, conflict);
+    if (later_keys != LATER_KEYS_OTHER) return replace_in_place(row, conflict->row, later_keys);
+    const struct row_write gone = {.kind = ROW_DELETE, .old_row = conflict->row};
+    enum status status = dml_fire_write(execution, insertion->table, AST_BEFORE, &gone);
+    if (status == STATUS_OK) status = row_change(row, &gone, WRITE_PART);
+    if (status == STATUS_END) return STATUS_OK; /* LOAD DATA LOCAL has left the row out. */
+    if (status == STATUS_OK) status = dml_fire_write(execution, insertion->table, AST_AFTER, &gone);
+    if (status != STATUS_OK) return status;
+    insertion->deleted++;
+    row->index_from = conflict->index; /* ON-DUPLICATE-2 */
+    if (!index_is_multi_valued(&insertion->table->definition->indexes[conflict->index]))
+        row->index_from++;
+    return STATUS_END;
+}
+
+/* ---- ON DUPLICATE KEY UPDATE ---- */
+
+static void load_rows(struct insertion *insertion, struct slice old_row, struct slice new_row,
+                      struct value *values) {
+    struct execution *execution = insertion->execution;
+    const struct bound_table *table = insertion->plan->table;
+    const struct row_layout *layout = insertion->table->layout;
+    uint32_t new_row_slot = insertion->plan->new_row_slot;
+    row_values(layout, old_row, execution->eval->arena, values);
+    for (uint32_t i = 0; i < table->column_count; i++) {
+        if (table->columns[i] != NULL) execution->slots[table->columns[i]->slot] = values[i];
+        if (new_row_slot != UINT32_MAX)
+            execution->slots[new_row_slot + i] =
+                row_value(layout, new_row, i, execution->eval->arena);
+    }
+}
+
+static enum status update_write(struct settling *row, const struct row_write *write,
+                                const struct value *values) {
+    struct insertion *insertion = row->insertion;
+    struct execution *execution = insertion->execution;
+    insertion_note_updated_counter(insertion, values);
+    enum status status = row->piece == NULL ? insertion_raise_counter(insertion) : STATUS_OK;
+    if (status == STATUS_OK) status = row_change(row, write, row->extent);
+    if (status == STATUS_OK) insertion->updated++;
+    if (status != STATUS_DUPLICATE) return status;
+    const struct txn_error *error = txn_error(txn_of(insertion));
+    if (!insertion->plan->is_ignore) /* ON-DUPLICATE-3 */
+        return dml_duplicate_error(execution, error, SLICE_EMPTY);
+    dml_duplicate_warn(execution, error);
+    return STATUS_END;
+}
+
+static enum status row_update(struct settling *row, struct slice old_row) {
+    struct insertion *insertion = row->insertion;
+    struct execution *execution = insertion->execution;
+    struct arena *temporaries = execution->eval->arena;
+    struct dml_update update = {
+        .table = insertion->plan->table,
+        .assignments = insertion->plan->on_duplicate,
+        .assignment_count = insertion->plan->on_duplicate_count,
+        .generated = &insertion->plan->generated,
+        .applies = execution->context->plan->on_duplicate,
+        .old_row = old_row,
+        .arena = row->piece != NULL ? row->piece->arena : temporaries,
+        .checks = &insertion->plan->checks,
+        .view = insertion->view,
+        .on_null = insertion->on_null,
+        .values = arena_array(temporaries, struct value, insertion->table->layout->column_count)};
+    load_rows(insertion, old_row, row->proposal.row, update.values);
+    enum status status = dml_update_row(execution, &update);
+    if (status != STATUS_OK) return status;
+    insertion_note_last_counter(insertion, update.values);
+    insertion->touched++;
+    const struct row_write write = {.kind = ROW_UPDATE, .row = update.row, .old_row = old_row};
+    if (update.is_changed) status = update_write(row, &write, update.values);
+    if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
+    return dml_fire_write(execution, insertion->table, AST_AFTER, &write);
+}
+
+/* ---- one row ---- */
+
+/* ON-DUPLICATE-6. Returns END when IGNORE leaves the row out, because no partition takes it. */
+static enum status row_number(struct settling *row) {
+    struct insertion *insertion = row->insertion;
+    enum status status = STATUS_OK;
+    if (insertion->counter_column >= 0) {
+        struct arena *arena = insertion->execution->eval->arena;
+        const struct row_layout *layout = insertion->table->layout;
+        uint32_t column = (uint32_t)insertion->counter_column;
+        struct value *own = &insertion->values[column];
+        if (row->is_generated)
+            row_values(layout, row->proposal.row, arena, insertion->values);
+        else
+            *own = row_value(layout, row->proposal.row, column, arena);
+        status = insertion_fill_counter(insertion, row->is_generated ? NULL : own);
+        if (status == STATUS_OK && row->is_generated)
+            status = insertion_encode(insertion, &row->proposal.row);
+        row->proposal.is_counter_fresh = row->is_generated && insertion_counter_is_fresh(insertion);
+    }
+    if (status != STATUS_OK) return status;
+    return dml_check_partition(insertion->execution, insertion->plan->table, row->proposal.row);
+}
+
+/* One batch cannot write a row twice if its long values or its children follow the batch. */
+static bool may_write_again(const struct settling *row, const struct conflict *conflict) {
+    return row->insertion->search.use == CONFLICTS_SKIPPED ||
+           (conflict->row.size <= STUB_KEPT_BYTES && row->insertion->table->child_key_count == 0);
+}
+
+/* Returns NOT_FOUND if the row's keys are free. A row that is alone is then in a lock attempt. */
+static enum status row_find(struct settling *row, struct conflict *conflict_out) {
+    struct insertion *insertion = row->insertion;
+    if (row->piece == NULL) txn_begin_attempt(txn_of(insertion));
+    if (row->piece != NULL) {
+        if (row->is_generated && !row->proposal.is_counter_fresh) return STATUS_BUSY;
+        enum status status =
+            conflict_batch_find(&insertion->search, row->place, row->index_from, conflict_out);
+        bool is_repeated = status == STATUS_OK && conflict_out->is_written;
+        return is_repeated && !may_write_again(row, conflict_out) ? STATUS_BUSY : status;
+    }
+    enum status status =
+        conflict_find(&insertion->search, &row->proposal, row->index_from, conflict_out);
+    if (status == STATUS_NOT_FOUND) return status;
+    txn_end_attempt(txn_of(insertion));
+    return status == STATUS_OK ? STATUS_OK : exec_refused(insertion->execution, status);
+}
+
+/* The write of a row that is alone was refused. A generated value may have been inserted by a
+ * statement that named it (DML-COUNTER-2). */
+static enum status row_prepare_retry(struct settling *row, enum status refusal) {
+    struct insertion *insertion = row->insertion;
+    if (++row->try_count == TRIES_MAX)
+        return exec_refused(insertion->execution, STATUS_LOCK_TIMEOUT);
+    row->index_from = 0;
+    if (refusal != STATUS_DUPLICATE || !row->proposal.is_counter_fresh) return STATUS_OK;
+    uint32_t index = txn_error(txn_of(insertion))->index;
+    if (conflict_is_possible(&insertion->search, &row->proposal, index)) return STATUS_OK;
+    row->proposal.is_counter_fresh = false;
+    return insertion_discard_counter(insertion) ? row_number(row) : STATUS_OK;
+}
+
+/* Returns END when the row is not done yet. */
+static enum status row_step(struct settling *row) {
+    struct insertion *insertion = row->insertion;
+    struct conflict conflict;
+    enum status status = row_find(row, &conflict);
+    if (status == STATUS_NOT_FOUND) return row_insert(row);
+    if (status != STATUS_OK) return status;
+    switch (insertion->search.use) {
+    case CONFLICTS_REPLACED: return row_replace(row, &conflict);
+    case CONFLICTS_UPDATED:
+        insertion_give_back_counter(insertion);
+        return row_update(row, conflict.row);
+    case CONFLICTS_SKIPPED: break;
+    }
+    const struct txn_error error = duplicate_of(row, &conflict);
+    dml_duplicate_warn(insertion->execution, &error);
+    return STATUS_OK;
+}
+
+static enum status row_decide(struct settling *row) {
+    enum status status = row_number(row);
+    while (status == STATUS_OK) {
+        status = row_step(row);
+        if (status == STATUS_OK) return STATUS_OK;
+        if (status == STATUS_END)
+            status = STATUS_OK;
+        else if (status == STATUS_DUPLICATE || status == STATUS_LOCK_NOWAIT)
+            status = row_prepare_retry(row, status);
+    }
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+/* Returns BUSY if the row cannot be a part of its piece. */
+static enum status row_settle(struct settling *row, uint32_t at) {
+    struct insertion *insertion = row->insertion;
+    struct execution *execution = insertion->execution;
+    const struct row_write *write = &insertion->batch.writes[at];
+    uint64_t written = insertion->batch.written;
+    row->proposal.row = write->row;
+    row->is_generated = write->needs_counter;
+    insertion->row_at = insertion->batch.first_row - 1 + at;
+    execution->eval->diagnostics->row_number = (uint32_t)insertion->row_at + 1;
+    insertion->counter_before = insertion->counter;
+    insertion_source_load(insertion, at);
+    exec_aside_clear(execution, &insertion->settling); /* ON-DUPLICATE-5 */
+    exec_aside_enter(execution, &insertion->settling);
+    enum status status = row_decide(row);
+    if (insertion->batch.written == written && insertion->search.use != CONFLICTS_UPDATED)
+        insertion_give_back_counter(insertion);
+    if (status == STATUS_OK) status = exec_yield(execution);
+    exec_aside_leave(execution, &insertion->settling);
+    return status;
+}
+
+/* ---- pieces (ON-DUPLICATE-1) ---- */
+
+/* All that settling a row changes in the SQL daemon. */
+struct checkpoint {
+    struct counter_state counter;
+    uint64_t written, deleted, updated, touched;
+    uint32_t condition_count, warning_count;
+    uint64_t last_insert_id_set;
+    uint8_t has_last_insert_id_set;
+};
+
+static struct checkpoint checkpoint_take(const struct insertion *insertion) {
+    const struct eval_context *eval = insertion->execution->eval;
+    return (struct checkpoint){.counter = insertion->counter,
+                               .written = insertion->batch.written,
+                               .deleted = insertion->deleted,
+                               .updated = insertion->updated,
+                               .touched = insertion->touched,
+                               .condition_count = eval->diagnostics->count,
+                               .warning_count = eval->diagnostics->warning_count,
+                               .last_insert_id_set = eval->last_insert_id_set,
+                               .has_last_insert_id_set = eval->has_last_insert_id_set};
+}
+
+static void checkpoint_restore(struct insertion *insertion, const struct checkpoint *checkpoint) {
+    struct eval_context *eval = insertion->execution->eval;
+    insertion->counter = checkpoint->counter;
+    insertion->batch.written = checkpoint->written;
+    insertion->deleted = checkpoint->deleted;
+    insertion->updated = checkpoint->updated;
+    insertion->touched = checkpoint->touched;
+    eval->diagnostics->count = checkpoint->condition_count;
+    eval->diagnostics->warning_count = checkpoint->warning_count;
+    eval->last_insert_id_set = checkpoint->last_insert_id_set;
+    eval->has_last_insert_id_set = checkpoint->has_last_insert_id_set;
+}
+
+static enum status piece_load(struct insertion *insertion, uint32_t at, uint32_t count) {
+    struct execution *execution = insertion->execution;
+    struct proposal *proposals = arena_array(insertion->piece.arena, struct proposal, count);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct row_write *write = &insertion->batch.writes[at + i];
+        proposals[i] = (struct proposal){write->row, write->needs_counter};
+    }
+    exec_aside_clear(execution, &insertion->settling);
+    exec_aside_enter(execution, &insertion->settling);
+    enum status status =
+        conflict_batch_load(&insertion->search, proposals, count, insertion->piece.arena);
+    exec_aside_leave(execution, &insertion->settling);
+    if (status == STATUS_OK || status == STATUS_BUSY || status == STATUS_LOCK_NOWAIT) return status;
+    return exec_refused(execution, status);
+}
+
+static enum status piece_try(struct insertion *insertion, uint32_t at, uint32_t count,
+                             enum write_extent extent) {
+    struct dml_batch *piece = &insertion->piece;
+    enum status status = piece_load(insertion, at, count);
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
+        struct settling row = {.insertion = insertion, .piece = piece, .place = i};
+        status = piece->bytes > PIECE_BYTES_MAX ? STATUS_BUSY : row_settle(&row, at + i);
+    }
+    if (status == STATUS_OK) status = insertion_raise_counter(insertion);
+    if (status != STATUS_OK || piece->count == 0) return status;
+    struct write_spec spec = {.writes = piece->writes, .count = piece->count, .extent = extent};
+    return dml_write(&insertion->batch, &spec);
+}
+
+/* Returns END when the piece has been taken back. */
+static enum status piece_settle(struct insertion *insertion, uint32_t at, uint32_t count,
+                                enum write_extent extent) {
+    struct dml_batch *piece = &insertion->piece;
+    insertion_forget_draws(insertion);
+    const struct checkpoint checkpoint = checkpoint_take(insertion);
+    txn_begin_attempt(txn_of(insertion));
+    enum status status = piece_try(insertion, at, count, extent);
+    piece->count = 0;
+    piece->bytes = 0;
+    dml_batch_forget(piece);
+    bool is_taken_back = status == STATUS_BUSY || status == STATUS_LOCK_NOWAIT ||
+                         status == STATUS_DUPLICATE || status == STATUS_END;
+    if (!is_taken_back) {
+        txn_end_attempt(txn_of(insertion));
+        return status;
+    }
+    txn_undo_attempt(txn_of(insertion));
+    checkpoint_restore(insertion, &checkpoint);
+    return STATUS_END;
+}
+
+/* ---- the statement ---- */
+
+static bool has_side_effects(const struct expr *expr) {
+    if (expr->kind == EXPR_VARIABLE) return expr_assigns_variable(expr);
+    if (expr->kind == EXPR_CALL && (expr->function->flags & FUNCTION_WAITS) != 0) return true;
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (has_side_effects(expr->args[i])) return true;
+    return false;
+}
+
+/* ON-DUPLICATE-1. Subqueries take locks of their own, and keep their results. */
+static bool is_repeatable(const struct insertion *insertion) {
+    const struct plan *plan = insertion->execution->context->plan;
+    const struct bound_insert *insert = insertion->plan;
+    if (plan->bound->has_routine || insertion->execution->context->insert_id != 0) return false;
+    if (insert->on_duplicate_count == 0) return true;
+    if (plan->bound->rand_state_count > 0) return false;
+    for (uint32_t i = 0; i < insert->on_duplicate_count; i++)
+        if (plan->on_duplicate[i] != NULL || has_side_effects(insert->on_duplicate[i].value))
+            return false;
+    for (uint32_t i = 0; i < insert->view_check.count; i++)
+        if (plan->view_applies[i] != NULL) return false;
+    return true;
+}
+
+/* Decides, at the statement's first batch of several rows, whether they may go in pieces. */
+static enum status pieces_open(struct insertion *insertion) {
+    bool has_cycle; /* Rows of a piece could be each other's parents. */
+    enum status status = dml_relations_return(insertion->batch.relations, &has_cycle);
+    bool may_batch = !has_cycle && is_repeatable(insertion) && conflict_can_batch(insertion->table);
+    insertion->piece_rows = may_batch ? dml_batch_rows_max(&insertion->batch) : 1;
+    dml_batch_open(&insertion->piece, insertion->execution, insertion->table);
+    if (may_batch) insertion->piece.arena = exec_arena_open(insertion->execution);
+    return status;
+}
+
+void insertion_settle_open(struct insertion *insertion) {
+    const struct bound_insert *plan = insertion->plan;
+    enum conflict_use use = plan->on_duplicate_count > 0 ? CONFLICTS_UPDATED : CONFLICTS_SKIPPED;
+    if (plan->is_replace) use = CONFLICTS_REPLACED;
+    insertion->search = (struct conflict_search){.execution = insertion->execution,
+                                                 .table = insertion->table,
+                                                 .use = use,
+                                                 .counter_column = insertion->counter_column};
+    insertion_source_open(insertion);
+}
+
+/* Settles some rows from *at_io on. A piece that is taken back halves the next one, and a piece
+ * that succeeds doubles it, so wasted work stays in proportion to useful work. */
+static enum status settle_some(struct insertion *insertion, uint32_t *at_io,
+                               enum write_extent extent) {
+    uint32_t left = insertion->batch.count - *at_io, count = MIN(insertion->piece_rows, left);
+    if (count > 1) {
+        enum status status =
+            piece_settle(insertion, *at_io, count, count == left ? extent : WRITE_PART);
+        if (status != STATUS_END) {
+            *at_io += count;
+            insertion->piece_rows =
+                MIN(2 * insertion->piece_rows, dml_batch_rows_max(&insertion->batch));
+            return status;
+        }
+        insertion->piece_rows = MAX(count / 2, 2u);
+    }
+    struct settling row = {.insertion = insertion, .extent = left == 1 ? extent : WRITE_PART};
+    return row_settle(&row, (*at_io)++);
+}
+
+enum status insertion_settle(struct insertion *insertion, enum write_extent extent) {
+    struct dml_batch *batch = &insertion->batch;
+    uint64_t row_count = insertion->row_at;
+    if (exec_refuses(insertion->execution)) return STATUS_INVALID;
+    enum status status = STATUS_OK;
+    if (batch->count > 1 && insertion->piece_rows == 0) status = pieces_open(insertion);
+    insertion_source_mark(insertion);
+    for (uint32_t at = 0; at < batch->count && status == STATUS_OK;)
+        status = settle_some(insertion, &at, extent);
+    insertion_source_restore(insertion);
+    insertion->row_at = row_count;
+    batch->first_row += batch->count;
+    batch->count = 0;
+    batch->bytes = 0;
+    return status;
+}

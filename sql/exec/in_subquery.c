@@ -1,0 +1,256 @@
+/* sql/exec/in_subquery.c: is this value one of those that the subquery gave?
+ *
+ * The subquery runs once. Rows without NULL are in a hash table by the values that are compared,
+ * the others in a second one, each once:
+ *
+ *   IN:  operands without NULL:  a row of the table whose comparison is true: 1
+ *                                else some row with NULL unknown:             NULL
+ *        operands with NULL:     0 only when each row differs in another column, or there is none
+ *   ANY, ALL with another comparison: the least, the greatest and a NULL are compared
+ *
+ *   (IN-SUBQUERY-1) What a table finds is compared again: hashing only leaves out what cannot be
+ *       equal.
+ *   (IN-SUBQUERY-2) Beside a NULL, IN is not true: the first unknown comparison decides. Rows to
+ *       try are found by a column in which neither side has one; only without that, all are tried.
+ *   (IN-SUBQUERY-3) ANY and ALL are of one column (the binder refuses others), and what is so of
+ *       its two ends is so of all between. */
+#include "sql/exec/in_subquery.h"
+
+/* All rows by one of their columns (IN-SUBQUERY-2). */
+struct column_index {
+    struct value_table rows; /* where they stand in the other tables, from that column on */
+    bool has_null, is_made;
+};
+
+struct member_set {
+    const struct bound_subquery *subquery;
+    struct arena *arena;
+    struct value_table whole, with_null; /* the values that are compared, then the slots */
+    struct column_index *indexes;        /* by column */
+    uint32_t *slots;
+    struct value *values; /* of the row at hand */
+};
+
+enum status exec_row_truth(struct execution *execution, const struct bound_subquery *subquery,
+                           int *truth_out) {
+    *truth_out = 1;
+    for (uint32_t i = 0; i < subquery->column_count && *truth_out != 0; i++) {
+        int truth;
+        enum status status = expr_truth(subquery->comparisons[i], execution->eval, &truth);
+        if (status != STATUS_OK) return status;
+        if (truth != 1) *truth_out = truth;
+    }
+    return STATUS_OK;
+}
+
+/* Values of one side; *has_null_out: one of them is NULL. */
+static enum status side_eval(struct member_set *set, struct execution *execution,
+                             struct expr **side, bool *has_null_out) {
+    *has_null_out = false;
+    for (uint32_t i = 0; i < set->subquery->column_count; i++) {
+        enum status status = expr_eval(side[i], execution->eval, &set->values[i]);
+        if (status != STATUS_OK) return status;
+        if (value_is_null(&set->values[i])) *has_null_out = true;
+    }
+    return STATUS_OK;
+}
+
+/* ---- making ---- */
+
+static struct member_set *set_open(struct execution *execution,
+                                   const struct bound_subquery *subquery) {
+    struct member_set *set = arena_new(execution->arena, struct member_set);
+    uint32_t count = subquery->column_count;
+    set->subquery = subquery;
+    set->arena = exec_arena_open(execution);
+    set->values = arena_array(execution->arena, struct value, 2 * count + 1);
+    set->indexes = arena_array(execution->arena, struct column_index, count);
+    set->slots = arena_array(execution->arena, uint32_t, count + 1);
+    uint16_t *collations = arena_array(execution->arena, uint16_t, count + 1);
+    for (uint32_t i = 0; i < count; i++) {
+        set->slots[i] = subquery->query->items[i].slot;
+        collations[i] = subquery->comparisons[i]->collation;
+    }
+    value_table_open(&set->whole, set->arena, collations, count, 0);
+    value_table_open(&set->with_null, set->arena, collations, count, 0);
+    value_table_pace(&set->whole, execution->context->waiter);
+    value_table_pace(&set->with_null, execution->context->waiter);
+    for (uint32_t i = 0; i < count; i++) {
+        value_table_expect(&set->whole, &subquery->operands[i]->type);
+        value_table_expect(&set->whole, &subquery->inner_columns[i]->type);
+    }
+    return set;
+}
+
+/* IN-SUBQUERY-3 */
+struct end {
+    struct value values[2]; /* as a row of the tables; NULL: there was none yet */
+    struct arena *arena;
+};
+struct ends {
+    struct end least, greatest;
+};
+
+static void end_move(struct end *end, const struct value *row, struct waiter *waiter) {
+    arena_reset(end->arena);
+    values_copy_passing(row, ARRAY_COUNT(end->values), end->values, end->arena, waiter);
+}
+
+static void ends_widen(struct ends *ends, const struct value *row, uint16_t collation,
+                       struct waiter *waiter) {
+    bool is_first = value_is_null(ends->least.values);
+    if (is_first || value_compare_passing(row, ends->least.values, collation, waiter) < 0)
+        end_move(&ends->least, row, waiter);
+    if (is_first || value_compare_passing(row, ends->greatest.values, collation, waiter) > 0)
+        end_move(&ends->greatest, row, waiter);
+}
+
+static void table_add_once(struct value_table *table, const struct value *row) {
+    uint64_t hash = value_table_hash(table, row);
+    if (value_table_find(table, hash, row) == ROW_NONE)
+        value_table_add(table, hash, row, 2 * table->key_count);
+}
+
+/* `ends`: NULL when all rows are wanted. */
+static enum status set_add(struct member_set *set, struct execution *execution, struct ends *ends) {
+    bool has_null;
+    enum status status = side_eval(set, execution, set->subquery->inner_columns, &has_null);
+    if (status != STATUS_OK) return status;
+    uint32_t count = set->subquery->column_count;
+    for (uint32_t i = 0; i < count; i++) {
+        set->values[count + i] = execution->slots[set->slots[i]];
+        set->indexes[i].has_null |= value_is_null(&set->values[i]);
+    }
+    if (has_null)
+        table_add_once(&set->with_null, set->values);
+    else if (ends != NULL)
+        ends_widen(ends, set->values, set->whole.collations[0], set->whole.waiter);
+    else
+        table_add_once(&set->whole, set->values);
+    return exec_yield(execution);
+}
+
+static enum status set_read(struct member_set *set, struct execution *execution, struct stage *root,
+                            struct ends *ends) {
+    enum status status;
+    while ((status = stage_step(root, execution)) == STATUS_OK) {
+        status = set_add(set, execution, ends);
+        if (status != STATUS_OK) return status;
+        exec_forget(execution);
+    }
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+enum status member_set_make(struct execution *execution, const struct bound_subquery *subquery,
+                            struct stage *root, struct member_set **out) {
+    struct member_set *set = *out = set_open(execution, subquery);
+    if (subquery->kind == SUBQUERY_IN) return set_read(set, execution, root, NULL);
+    CHECK(subquery->column_count == 1); /* IN-SUBQUERY-3 */
+    struct ends ends = {.least.arena = exec_arena_open(execution),
+                        .greatest.arena = exec_arena_open(execution)};
+    enum status status = set_read(set, execution, root, &ends);
+    if (value_is_null(ends.least.values)) return status;
+    table_add_once(&set->whole, ends.least.values);
+    table_add_once(&set->whole, ends.greatest.values);
+    return status;
+}
+
+/* ---- asking ---- */
+
+/* Does the truth so far stand, whatever other rows say? */
+static bool is_decided(const struct member_set *set, int truth) {
+    if (set->subquery->kind == SUBQUERY_IN) return truth != 0; /* IN-SUBQUERY-2 */
+    return truth == (set->subquery->kind == SUBQUERY_ANY);
+}
+
+/* What one row adds to the truth so far. */
+static enum status row_compare(const struct member_set *set, struct execution *execution,
+                               const struct value *row, int *truth_io) {
+    uint32_t count = set->subquery->column_count;
+    for (uint32_t i = 0; i < count; i++) execution->slots[set->slots[i]] = row[count + i];
+    int truth;
+    enum status status = exec_row_truth(execution, set->subquery, &truth);
+    if (status != STATUS_OK) return status;
+    if (truth < 0 || is_decided(set, truth)) *truth_io = truth;
+    return exec_yield(execution);
+}
+
+static enum status compare_each(const struct member_set *set, struct execution *execution,
+                                const struct value_table *table, int *truth_io) {
+    enum status status = STATUS_OK;
+    for (uint32_t row = 0; row < table->count && status == STATUS_OK; row++) {
+        if (is_decided(set, *truth_io)) break;
+        status = row_compare(set, execution, table->rows[row], truth_io);
+    }
+    return status;
+}
+
+/* (IN-SUBQUERY-1) The table's keys are the columns from `first` on. */
+static enum status compare_found(const struct member_set *set, struct execution *execution,
+                                 const struct value_table *table, uint32_t first, int *truth_io) {
+    const struct value *keys = set->values + first;
+    enum status status = STATUS_OK;
+    uint32_t row = value_table_find(table, value_table_hash(table, keys), keys);
+    while (row != ROW_NONE) {
+        status = row_compare(set, execution, table->rows[row] - first, truth_io);
+        if (status != STATUS_OK || is_decided(set, *truth_io)) break;
+        row = value_table_find_older(table, row, keys);
+    }
+    return status;
+}
+
+static enum status index_add(struct value_table *index, struct execution *execution,
+                             const struct value_table *table, uint32_t column) {
+    enum status status = STATUS_OK;
+    for (uint32_t row = 0; row < table->count && status == STATUS_OK; row++) {
+        struct value *key = table->rows[row] + column;
+        value_table_add_placed(index, value_table_hash(index, key), key);
+        status = exec_yield(execution);
+    }
+    return status;
+}
+
+static enum status index_make(struct member_set *set, struct execution *execution,
+                              uint32_t column) {
+    struct column_index *index = &set->indexes[column];
+    if (index->is_made) return STATUS_OK;
+    value_table_open(&index->rows, set->arena, &set->whole.collations[column], 1, 0);
+    value_table_pace(&index->rows, set->whole.waiter);
+    value_table_expect(&index->rows, &set->subquery->operands[column]->type);
+    value_table_expect(&index->rows, &set->subquery->inner_columns[column]->type);
+    enum status status = index_add(&index->rows, execution, &set->whole, column);
+    if (status == STATUS_OK) status = index_add(&index->rows, execution, &set->with_null, column);
+    index->is_made = status == STATUS_OK;
+    return status;
+}
+
+/* (IN-SUBQUERY-2) Where no row is equal: is one perhaps? `whole`: rows without NULL that may be. */
+static enum status compare_unknown(struct member_set *set, struct execution *execution,
+                                   const struct value_table *whole, int *truth_io) {
+    for (uint32_t i = 0; i < set->subquery->column_count; i++) {
+        if (set->indexes[i].has_null || value_is_null(&set->values[i])) continue;
+        enum status status = index_make(set, execution, i);
+        if (status != STATUS_OK) return status;
+        return compare_found(set, execution, &set->indexes[i].rows, i, truth_io);
+    }
+    enum status status = compare_each(set, execution, &set->with_null, truth_io);
+    if (status != STATUS_OK || whole == NULL) return status;
+    return compare_each(set, execution, whole, truth_io);
+}
+
+static enum status truth_of_in(struct member_set *set, struct execution *execution, int *truth_io) {
+    bool has_null;
+    enum status status = side_eval(set, execution, set->subquery->operands, &has_null);
+    if (status != STATUS_OK) return status;
+    if (has_null) return compare_unknown(set, execution, &set->whole, truth_io);
+    status = compare_found(set, execution, &set->whole, 0, truth_io);
+    if (status != STATUS_OK || *truth_io != 0 || set->with_null.count == 0) return status;
+    return compare_unknown(set, execution, NULL, truth_io);
+}
+
+enum status member_set_truth(struct member_set *set, struct execution *execution, int *truth_out) {
+    *truth_out = set->subquery->kind == SUBQUERY_ALL ? 1 : 0;
+    if (set->subquery->kind == SUBQUERY_IN) return truth_of_in(set, execution, truth_out);
+    enum status status = compare_each(set, execution, &set->whole, truth_out);
+    return status == STATUS_OK ? compare_each(set, execution, &set->with_null, truth_out) : status;
+}

@@ -1,0 +1,83 @@
+/* sql/exec/lateral_join.c: the join whose inner side is made anew for each outer row: JSON_TABLE of
+ * a column, LATERAL.
+ *
+ *   outer row in the slots --> rewind the inner side --> its rows, one a step --> conditions
+ *
+ *   - The outer row stays in the slots while the inner side runs, which reads it there;
+ *     exec_forget is held off meanwhile, but for the inner side's own temporaries.
+ *   - LEFT: an outer row without match comes once, inner slots NULL. No question (EXISTS) is joined
+ *     this way. */
+#include "sql/exec/execution.h"
+
+struct each_stage {
+    struct stage stage;
+    struct aside temporaries; /* of the inner side, so that its rows may be forgotten */
+    struct holds *outer;      /* NULL: no outer row is at hand */
+    bool has_matched;
+};
+
+static enum status next_outer(struct each_stage *self, struct execution *execution) {
+    struct stage *inner = self->stage.inner;
+    enum status status = stage_step(self->stage.input, execution);
+    if (status != STATUS_OK) return status;
+    self->has_matched = false;
+    exec_hold(execution, &self->outer);
+    inner->rewind(inner, execution);
+    exec_aside_clear(execution, &self->temporaries);
+    return STATUS_OK;
+}
+
+static enum status inner_step(struct each_stage *self, struct execution *execution) {
+    exec_aside_enter(execution, &self->temporaries);
+    enum status status = stage_step(self->stage.inner, execution);
+    exec_aside_leave(execution, &self->temporaries);
+    return status;
+}
+
+/* The inner side's next row that the conditions take. */
+static enum status next_match(struct each_stage *self, struct execution *execution) {
+    enum status status;
+    while ((status = inner_step(self, execution)) == STATUS_OK) {
+        bool passes;
+        status = exec_join_passes(execution, self->stage.node, &passes);
+        if (status != STATUS_OK) return status;
+        if (passes) {
+            self->has_matched = true;
+            return STATUS_OK;
+        }
+        status = exec_yield(execution);
+        if (status != STATUS_OK) return status;
+    }
+    return status;
+}
+
+static enum status each_next(struct stage *stage, struct execution *execution) {
+    struct each_stage *self = (struct each_stage *)stage;
+    for (;;) {
+        enum status status = self->outer != NULL ? STATUS_OK : next_outer(self, execution);
+        if (status == STATUS_OK) status = next_match(self, execution);
+        if (status != STATUS_END || self->outer == NULL) return status;
+        exec_let_go(&self->outer);
+        if (!self->has_matched && exec_join_gives_alone(stage->node->join)) {
+            exec_null_slots(execution, stage->node->inner);
+            return STATUS_OK;
+        }
+        exec_forget(execution);
+        status = exec_yield(execution);
+        if (status != STATUS_OK) return status;
+    }
+}
+
+static void each_rewind(struct stage *stage, struct execution *execution) {
+    exec_let_go(&((struct each_stage *)stage)->outer);
+    stage->input->rewind(stage->input, execution);
+    stage->inner->rewind(stage->inner, execution);
+}
+
+struct stage *exec_each_open(struct execution *execution, const struct plan_node *node) {
+    (void)node;
+    struct each_stage *self = arena_new(execution->arena, struct each_stage);
+    self->stage.next = each_next;
+    self->stage.rewind = each_rewind;
+    return &self->stage;
+}

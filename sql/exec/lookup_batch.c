@@ -1,0 +1,256 @@
+/* sql/exec/lookup_batch.c: which rows does an index have for each of many outer rows?
+ *
+ *   (LOOKUP-BATCH-1) The input finds its slots as it left them: its next row may share half of them
+ *       with its last one.
+ *   - Where a LIMIT may end it, batches grow from OUTER_BATCH_FIRST to OUTER_BATCH_MAX rows: little
+ *   is read
+ *     in vain.
+ *   (LOOKUP-BATCH-2) Only a path of single points is asked by several rows at once: its positions
+ *       are equal or apart. Others are asked for one outer row at a time, since ranges of two rows
+ *       may overlap. */
+#include "sql/exec/lookup_batch.h"
+
+#include <stdlib.h>
+
+#include "base/grow.h"
+#include "base/yielding_copy.h"
+
+#define RADIX_SORTED_MIN      64
+#define EXACT_BATCHES         64          /* see outer_batch_size */
+#define OUTER_BATCH_BYTES_MAX (16u << 20) /* of outer rows that wait for their answers */
+
+/* ---- outer rows ---- */
+
+void outer_batch_open(struct outer_batch *outer_batch, struct execution *execution,
+                      const struct plan_node *node) {
+    uint32_t size_max = cluster_batch_rows(execution->context->cluster, OUTER_BATCH_MAX);
+    *outer_batch = (struct outer_batch){
+        .arena = exec_arena_open(execution),
+        .waiter = execution->context->waiter,
+        .size = node->is_hasty ? MIN(size_max, (uint32_t)OUTER_BATCH_FIRST) : size_max,
+        .size_max = size_max};
+    slot_image_open(&outer_batch->left, execution->arena, node->input);
+}
+
+/* Rows that are locked are not read ahead of the demand, unless many batches have not met it. */
+static uint32_t outer_batch_size(struct outer_batch *outer_batch, const struct execution *execution,
+                                 const struct stage *input) {
+    if (txn_is_row_by_row(execution->context->txn)) return 1;
+    if (input->demand == 0) return outer_batch->size;
+    uint32_t growth = ++outer_batch->demanded_count > EXACT_BATCHES
+                          ? outer_batch->demanded_count - EXACT_BATCHES
+                          : 0;
+    return MIN(outer_batch->size, MAX(input->demand, growth));
+}
+
+enum status outer_batch_read(struct outer_batch *outer_batch, struct execution *execution,
+                             struct stage *input) {
+    arena_reset(outer_batch->arena);
+    row_store_open(&outer_batch->rows, outer_batch->arena, outer_batch->left.slots,
+                   outer_batch->left.slot_count);
+    slot_image_restore(&outer_batch->left, execution->slots);
+    const uint32_t size = outer_batch_size(outer_batch, execution, input);
+    if (outer_batch->keeps_sources)
+        outer_batch->sources = arena_array(outer_batch->arena, struct scan_source, size);
+    while (outer_batch->rows.count < size && !outer_batch->is_input_done &&
+           outer_batch->arena->used_bytes < OUTER_BATCH_BYTES_MAX) {
+        if (input->demand != 0) exec_demand(input, size - outer_batch->rows.count);
+        enum status status = stage_step(input, execution);
+        if (status == STATUS_END) {
+            outer_batch->is_input_done = true;
+            break;
+        }
+        if (status == STATUS_OK && outer_batch->keeps_sources)
+            outer_batch->sources[outer_batch->rows.count] = *input->source;
+        if (status == STATUS_OK)
+            row_store_add(&outer_batch->rows, execution->slots, execution->context->waiter);
+        exec_forget(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
+        if (status != STATUS_OK) return status;
+    }
+    slot_image_take(&outer_batch->left, execution->slots);
+    return outer_batch->rows.count > 0 ? STATUS_OK : STATUS_END;
+}
+
+void outer_batch_rewind(struct outer_batch *outer_batch) {
+    outer_batch->is_input_done = outer_batch->left.is_taken = false;
+}
+
+/* ---- what they ask for ---- */
+
+static uint64_t prefix_of(struct slice key) {
+    uint64_t prefix = 0;
+    for (size_t i = 0; i < MIN(key.size, sizeof prefix); i++)
+        prefix |= (uint64_t)key.data[i] << (56 - 8 * i);
+    return prefix;
+}
+
+static int wanted_order(const void *a, const void *b) {
+    const struct lookup_key *left = a, *right = b;
+    if (left->prefix != right->prefix) return left->prefix < right->prefix ? -1 : 1;
+    int order = slice_compare(left->position.lower, right->position.lower);
+    return order != 0 ? order : (left->outer > right->outer) - (left->outer < right->outer);
+}
+
+static bool lookup_keys_are_sorted(const struct lookup_key *requests, uint32_t count) {
+    for (uint32_t i = 1; i < count; i++)
+        if (wanted_order(&requests[i - 1], &requests[i]) > 0) return false;
+    return true;
+}
+
+/* Often the outer rows come by the same keys. */
+static void lookup_keys_sort_compared(struct lookup_key *requests, uint32_t count) {
+    if (!lookup_keys_are_sorted(requests, count))
+        qsort(requests, count, sizeof *requests, wanted_order);
+}
+
+/* One pass of a radix sort: stable, by the prefix's byte at `shift`. */
+static void lookup_keys_spread(const struct lookup_key *from, uint32_t count, uint32_t shift,
+                               struct lookup_key *to) {
+    uint32_t places[256 + 1] = {0};
+    for (uint32_t i = 0; i < count; i++) places[(from[i].prefix >> shift & 0xff) + 1]++;
+    for (uint32_t i = 1; i < 256; i++) places[i] += places[i - 1];
+    for (uint32_t i = 0; i < count; i++) to[places[from[i].prefix >> shift & 0xff]++] = from[i];
+}
+
+/* Many are sorted by the bytes in which prefixes differ, two or three of most keys; then only those
+ * of one prefix are compared. */
+static void lookup_keys_sort(struct lookup_keys *lookup_keys, struct arena *arena) {
+    const uint32_t count = lookup_keys->request_count;
+    if (count < RADIX_SORTED_MIN) {
+        lookup_keys_sort_compared(lookup_keys->requests, count);
+        return;
+    }
+    if (lookup_keys_are_sorted(lookup_keys->requests, count)) return;
+    struct lookup_key *requests = lookup_keys->requests,
+                      *spare = arena_array(arena, struct lookup_key, count);
+    uint64_t differing = 0;
+    for (uint32_t i = 1; i < count; i++) differing |= requests[i].prefix ^ requests[0].prefix;
+    for (uint32_t shift = 0; shift < 64; shift += 8) {
+        if ((differing >> shift & 0xff) == 0) continue;
+        lookup_keys_spread(requests, count, shift, spare);
+        lookup_keys->requests = spare;
+        spare = requests;
+        requests = lookup_keys->requests;
+    }
+    for (uint32_t first = 0, end = 0; first < count; first = end) {
+        while (end < count && requests[end].prefix == requests[first].prefix) end++;
+        lookup_keys_sort_compared(requests + first, end - first);
+    }
+}
+
+/* Positions of all outer rows, in `requests`. */
+static enum status collect_lookup_keys(struct lookup_keys *lookup_keys,
+                                       const struct outer_batch *outer_batch,
+                                       struct execution *execution,
+                                       const struct access_path *path) {
+    bool is_batched = access_is_batched(path);
+    for (uint32_t row = 0; row < outer_batch->rows.count; row++) {
+        row_store_load(&outer_batch->rows, row, execution->slots);
+        struct access_list list;
+        enum status status = access_find(path, execution->eval, outer_batch->arena, &list);
+        if (status != STATUS_OK) return status;
+        if (row == 0) {
+            uint64_t room = is_batched ? outer_batch->rows.count : list.count;
+            lookup_keys->requests = arena_array(outer_batch->arena, struct lookup_key, room + 1);
+        }
+        CHECK(is_batched ? list.count <= 1 : outer_batch->rows.count == 1); /* LOOKUP-BATCH-2 */
+        for (uint32_t i = 0; i < list.count; i++) {
+            const struct access_position *position = &list.items[i];
+            lookup_keys->requests[lookup_keys->request_count++] =
+                (struct lookup_key){*position, prefix_of(position->lower), row};
+        }
+        exec_forget(execution);
+    }
+    lookup_keys_sort(lookup_keys, outer_batch->arena);
+    return STATUS_OK;
+}
+
+/* Equal positions are asked for once; firsts[ordinal] leads back to those who want it. */
+static void unique_positions(struct lookup_keys *lookup_keys, struct arena *arena) {
+    struct access_list *list = &lookup_keys->positions;
+    list->items = arena_array(arena, struct access_position, lookup_keys->request_count + 1);
+    lookup_keys->firsts = arena_array(arena, uint32_t, lookup_keys->request_count + 1);
+    for (uint32_t i = 0; i < lookup_keys->request_count; i++) {
+        const struct access_position *position = &lookup_keys->requests[i].position;
+        bool is_new =
+            list->count == 0 || !slice_equal(list->items[list->count - 1].lower, position->lower);
+        if (!is_new) continue;
+        lookup_keys->firsts[list->count] = i;
+        list->items[list->count++] = *position;
+    }
+    lookup_keys->firsts[list->count] = lookup_keys->request_count;
+}
+
+enum status lookup_keys_find(struct lookup_keys *lookup_keys, const struct outer_batch *outer_batch,
+                             struct execution *execution, const struct access_path *path) {
+    *lookup_keys = (struct lookup_keys){.positions.kind = path->kind};
+    enum status status = collect_lookup_keys(lookup_keys, outer_batch, execution, path);
+    if (status == STATUS_OK) unique_positions(lookup_keys, outer_batch->arena);
+    return status;
+}
+
+/* ---- what was found ---- */
+
+static enum status take_rows(struct waiter *waiter, struct scan *scan, struct arena *arena,
+                             size_t bytes_max, struct scan_batch *taken_out) {
+    struct scan_row *rows = NULL;
+    uint32_t count = 0, capacity = 0;
+    size_t bytes = 0;
+    enum status status = STATUS_OK;
+    while (bytes <= bytes_max) {
+        struct scan_batch batch;
+        status = scan_next(scan, &batch);
+        if (status != STATUS_OK) break;
+        for (uint32_t i = 0; i < batch.count; i++) {
+            rows = array_grow(arena, rows, count, &capacity, sizeof *rows);
+            rows[count] = batch.rows[i];
+            rows[count++].bytes = yielding_arena_copy(waiter, arena, batch.rows[i].bytes);
+            bytes += batch.rows[i].bytes.size + sizeof *rows;
+        }
+    }
+    *taken_out = (struct scan_batch){.rows = rows, .count = count};
+    return status;
+}
+
+/* Rows of one ordinal stay in the order in which they came. */
+static void sort_by_ordinal(struct lookup_result *lookup_result, struct arena *arena,
+                            uint32_t ordinal_count) {
+    const struct scan_batch *taken = &lookup_result->taken;
+    lookup_result->rows = arena_array(arena, struct scan_row, taken->count + 1);
+    lookup_result->firsts =
+        arena_alloc_zeroed(arena, (ordinal_count + 2) * sizeof *lookup_result->firsts);
+    uint32_t *places = lookup_result->firsts + 1; /* ends as the firsts of those behind */
+    for (uint32_t i = 0; i < taken->count; i++) places[taken->rows[i].ordinal + 1]++;
+    for (uint32_t i = 0; i < ordinal_count; i++) places[i + 1] += places[i];
+    for (uint32_t i = 0; i < taken->count; i++)
+        lookup_result->rows[places[taken->rows[i].ordinal]++] = taken->rows[i];
+}
+
+enum status lookup_result_take(struct lookup_result *lookup_result,
+                               const struct lookup_keys *lookup_keys,
+                               const struct outer_batch *outer_batch, struct scan *scan) {
+    struct arena *arena = outer_batch->arena;
+    *lookup_result = (struct lookup_result){0};
+    enum status status = take_rows(outer_batch->waiter, scan, arena, outer_batch->found_bytes_max,
+                                   &lookup_result->taken);
+    lookup_result->is_whole = status == STATUS_END;
+    if (status != STATUS_END) return status;
+    uint32_t ordinal_count = lookup_keys->positions.count,
+             outer_count = (uint32_t)outer_batch->rows.count;
+    sort_by_ordinal(lookup_result, arena, ordinal_count);
+    lookup_result->ordinals = arena_array(arena, uint32_t, outer_count + 1);
+    memset(lookup_result->ordinals, 0xff, (outer_count + 1) * sizeof *lookup_result->ordinals);
+    for (uint32_t ordinal = 0; ordinal < ordinal_count; ordinal++)
+        for (uint32_t i = lookup_keys->firsts[ordinal]; i < lookup_keys->firsts[ordinal + 1]; i++)
+            lookup_result->ordinals[lookup_keys->requests[i].outer] = ordinal;
+    return STATUS_OK;
+}
+
+struct scan_batch lookup_result_rows(const struct lookup_result *lookup_result, uint32_t outer) {
+    uint32_t ordinal = lookup_result->ordinals[outer];
+    if (ordinal == ROW_NONE) return (struct scan_batch){0};
+    uint32_t first = lookup_result->firsts[ordinal];
+    return (struct scan_batch){.rows = lookup_result->rows + first,
+                               .count = lookup_result->firsts[ordinal + 1] - first};
+}

@@ -1,0 +1,114 @@
+/* sql/function/monitoring.c: FORMAT_BYTES to VALIDATE_PASSWORD_STRENGTH: what tools that watch a
+ * server ask. */
+#include <math.h>
+
+#include <unicode/uversion.h>
+
+#include "sql/function/private.h"
+
+/* ---- sizes and times for people ---- */
+
+struct unit {
+    double size;
+    const char *name;
+};
+
+static enum status resolve_shown(struct function_call *call) {
+    function_type_ascii(call, 17);
+    return STATUS_OK;
+}
+
+/* The largest unit of which there is one; below the second the number itself. */
+static enum status show(const struct expr *expr, struct eval_context *context,
+                        const struct unit *units, uint32_t count, struct value *out) {
+    struct function_input in;
+    enum status status = function_read(expr, context, "d", &in, out);
+    if (status != STATUS_OK || in.is_null) return status;
+    double number = in.args[0].d, size = fabs(number);
+    uint32_t unit = count - 1;
+    while (unit > 0 && size < units[unit].size) unit--;
+    const char *text = unit == 0 ? arena_printf(context->arena, "%4.0f %s", number, units[0].name)
+                                 : arena_printf(context->arena, "%.2f %s",
+                                                number / units[unit].size, units[unit].name);
+    *out = function_text_result(expr, slice_of_text(text));
+    return STATUS_OK;
+}
+
+static enum status eval_format_bytes(const struct expr *expr, struct eval_context *context,
+                                     struct value *out) {
+    static const struct unit units[] = {{1, "bytes"},    {0x1p10, "KiB"}, {0x1p20, "MiB"},
+                                        {0x1p30, "GiB"}, {0x1p40, "TiB"}, {0x1p50, "PiB"},
+                                        {0x1p60, "EiB"}};
+    return show(expr, context, units, ARRAY_COUNT(units), out);
+}
+
+static enum status eval_format_pico_time(const struct expr *expr, struct eval_context *context,
+                                         struct value *out) {
+    static const struct unit units[] = {{1, "ps"},      {1e3, "ns"},    {1e6, "us"},
+                                        {1e9, "ms"},    {1e12, "s"},    {60e12, "min"},
+                                        {3600e12, "h"}, {86400e12, "d"}};
+    return show(expr, context, units, ARRAY_COUNT(units), out);
+}
+
+/* ---- others ---- */
+
+static enum status eval_icu_version(const struct expr *expr, struct eval_context *context,
+                                    struct value *out) {
+    UVersionInfo version;
+    u_getVersion(version);
+    const char *text = arena_printf(context->arena, "%u.%u", version[0], version[1]);
+    *out = function_text_result(expr, slice_of_text(text));
+    return STATUS_OK;
+}
+
+/* No file of the server may be read: secure_file_priv is NULL. */
+static enum status resolve_load_file(struct function_call *call) {
+    function_type_bytes(call, UINT32_MAX);
+    return STATUS_OK;
+}
+static enum status eval_load_file(const struct expr *expr, struct eval_context *context,
+                                  struct value *out) {
+    struct function_input in;
+    enum status status = function_read(expr, context, "t", &in, out);
+    *out = value_null();
+    return status;
+}
+
+/* A thread is a connection. */
+static enum status eval_current_thread(const struct expr *expr, struct eval_context *context,
+                                       struct value *out) {
+    (void)expr;
+    *out = value_of_uint(context->facts->connection_id);
+    return STATUS_OK;
+}
+static enum status eval_thread(const struct expr *expr, struct eval_context *context,
+                               struct value *out) {
+    struct function_input in;
+    enum status status = function_read(expr, context, "i", &in, out);
+    if (status == STATUS_OK && !in.is_null) *out = value_of_int(in.args[0].i);
+    return status;
+}
+
+/* 0, as where the component that measures passwords is not installed. */
+static enum status eval_password_strength(const struct expr *expr, struct eval_context *context,
+                                          struct value *out) {
+    struct function_input in;
+    enum status status = function_read(expr, context, "t", &in, out);
+    if (status == STATUS_OK && !in.is_null) *out = value_of_int(0);
+    return status;
+}
+
+#define NULLABLE FUNCTION_ALWAYS_NULLABLE
+
+static const struct function functions[] = {
+    {"FORMAT_BYTES", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_shown, eval_format_bytes, 0},
+    {"FORMAT_PICO_TIME", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_shown, eval_format_pico_time, 0},
+    {"ICU_VERSION", FUNCTION_SCALAR, 0, 0, FUNCTION_NEVER_NULL, resolve_shown, eval_icu_version, 0},
+    {"LOAD_FILE", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_load_file, eval_load_file, 0},
+    {"PS_CURRENT_THREAD_ID", FUNCTION_SCALAR, 0, 0, FUNCTION_NEVER_NULL, function_resolve_int,
+     eval_current_thread, 0},
+    {"PS_THREAD_ID", FUNCTION_SCALAR, 1, 1, NULLABLE, function_resolve_int, eval_thread, 0},
+    {"VALIDATE_PASSWORD_STRENGTH", FUNCTION_SCALAR, 1, 1, NULLABLE, function_resolve_int,
+     eval_password_strength, 0},
+};
+const struct function_list function_servers = {functions, ARRAY_COUNT(functions)};

@@ -1,0 +1,126 @@
+/* sql/plan/bloom_filter.c: which rows need not be brought to a join that will not want them?
+ *
+ *   HASH join (l.orders = o.id)           o is read first: the ids of some days
+ *     scan l, rows whose `orders` is perhaps one of these
+ *     scan o, o.day = ..
+ *
+ * A hash join reads its inner side before the outer side begins, so what it has of keys can be a
+ * parameter of the outer side's scans: a sieve (row/program/bloom_filter.h), which the join leaves
+ * in a slot of the planner's own.
+ *
+ *   (BLOOM-FILTER-1) Only where a row without partner gives nothing: inner joins and semi-joins. On
+ *       its way up to the join a row of the scan may meet others, but nothing that counts, orders
+ *       or limits rows.
+ *   (BLOOM-FILTER-2) Only for large scans, and when the inner side has less than half of the values
+ *       that the columns have: else the bits cost more than they keep away. */
+#include "row/program/bloom_filter.h"
+#include "sql/expr/node.h"
+#include "sql/plan/cost.h"
+#include "sql/plan/private.h"
+
+static struct plan_scan *scan_below(const struct plan_node *node, const struct bound_table *table);
+
+/* The inner side of a kept join is read after the joins above it have read theirs. */
+static struct plan_scan *scan_of_inner(const struct plan_node *node,
+                                       const struct bound_table *table) {
+    bool is_kept = node->kind == PLAN_HASH || node->kind == PLAN_LOOP;
+    bool is_read_anew = is_kept && !plan_is_automatic_index(node);
+    return is_read_anew && node->join->kind == JOIN_INNER ? scan_below(node->inner, table) : NULL;
+}
+
+/* (BLOOM-FILTER-1) NULL: the table is not read by a scan that may leave rows out. */
+static struct plan_scan *scan_below(const struct plan_node *node, const struct bound_table *table) {
+    while (node != NULL) {
+        switch (node->kind) {
+        case PLAN_SCAN:
+            return node->scan->bound == table && !node->scan->is_gathered ? node->scan : NULL;
+        case PLAN_LOOKUP:
+        case PLAN_HASH:
+        case PLAN_LOOP:
+        case PLAN_EACH: {
+            struct plan_scan *scan = scan_of_inner(node, table);
+            if (scan != NULL) return scan;
+            break;
+        }
+        case PLAN_FILTER:
+        case PLAN_APPLY: break;
+        default: return NULL;
+        }
+        node = node->input;
+    }
+    return NULL;
+}
+
+static double values_of(struct planner *planner, const struct expr *column) {
+    const struct table *table = column->table->base;
+    const struct table_statistics *statistics = plan_statistics(planner, table);
+    double rows = statistics == NULL ? ROWS_SUPPOSED : (double)statistics->rows;
+    return distinct_values(table, statistics, column->column, MAX(rows, 1.0));
+}
+
+/* (BLOOM-FILTER-2) Of two columns that are joined the one with fewer values has hardly others than
+ * the other one. */
+static bool pays(struct planner *planner, const struct plan_scan *scan, const struct expr *outer,
+                 const struct expr *inner, double keys) {
+    bool is_column = inner->kind == EXPR_COLUMN && inner->table->kind == BOUND_BASE;
+    if (scan->path->rows <= ROWS_SUPPOSED || keys > BLOOM_FILTER_KEYS_MAX) return false;
+    double values = values_of(planner, outer);
+    if (is_column) values = MIN(values, values_of(planner, inner));
+    return keys * OUTWEIGHS < values;
+}
+
+/* BLOOM-FILTER-2 */
+static bool is_number(const struct expr *outer, const struct expr *inner) {
+    return outer->kind == EXPR_COLUMN && outer->table->kind == BOUND_BASE &&
+           column_kind_is_integer(outer->type.kind) && column_kind_is_integer(inner->type.kind) &&
+           column_type_value_kind(&outer->type) == column_type_value_kind(&inner->type);
+}
+
+static struct expr *slot_for_bloom_filter(struct planner *planner,
+                                          const struct bound_table *table) {
+    const struct column_type type = column_type_varchar(BLOOM_FILTER_BYTES_MAX, COLLATION_BINARY);
+    const struct bound_column *column = plan_slot_new(planner, table, &type);
+    if (column == NULL) return NULL;
+    struct expr *slot = expr_new(planner->arena, EXPR_SLOT, 0);
+    slot->type = type;
+    slot->collation = COLLATION_BINARY;
+    slot->slot = column->slot;
+    slot->flags |= EXPR_STATEMENT_CONSTANT; /* while the scan runs: it is a parameter */
+    return slot;
+}
+
+static bool bloom_filter_push(struct planner *planner, struct plan_scan *scan, uint32_t column,
+                              uint32_t *slot_out) {
+    struct expr *slot = slot_for_bloom_filter(planner, scan->bound);
+    if (slot == NULL) return false;
+    const struct plan_scan before = *scan;
+    scan->bloom_filters =
+        arena_array(planner->arena, struct plan_bloom_filter, before.bloom_filter_count + 1);
+    if (before.bloom_filter_count > 0)
+        memcpy(scan->bloom_filters, before.bloom_filters,
+               before.bloom_filter_count * sizeof *scan->bloom_filters);
+    scan->bloom_filters[scan->bloom_filter_count++] = (struct plan_bloom_filter){column, slot};
+    if (plan_scan_push(planner, scan, NULL) != STATUS_OK) {
+        *scan = before;
+        return false;
+    }
+    *slot_out = slot->slot;
+    rule_fired(planner, RULE_JOIN_BLOOM_FILTERS);
+    return true;
+}
+
+void plan_push_bloom_filters(struct planner *planner, struct plan_node *node) {
+    struct plan_join *join = node->join;
+    bool is_asked = node->kind == PLAN_HASH && rule_is_on(planner, RULE_JOIN_BLOOM_FILTERS) &&
+                    (join->kind == JOIN_INNER || join->kind == JOIN_SEMI);
+    if (!is_asked) return;
+    join->bloom_filter_slots = arena_array(planner->arena, uint32_t, join->key_count);
+    for (uint32_t i = 0; i < join->key_count; i++) {
+        const struct expr *outer = join->outer_keys[i], *inner = join->inner_keys[i];
+        join->bloom_filter_slots[i] = UINT32_MAX;
+        if (!is_number(outer, inner) || join->is_null_safe[i]) continue;
+        struct plan_scan *scan = scan_below(node->input, outer->table);
+        if (scan != NULL && pays(planner, scan, outer, inner, node->inner->rows))
+            (void)bloom_filter_push(planner, scan, outer->column, &join->bloom_filter_slots[i]);
+    }
+}

@@ -1,0 +1,225 @@
+/* sql/plan/rewrite/decorrelate_aggregate.c: a correlated subquery that gives one aggregate, as a
+ * join with groups.
+ *
+ *   WHERE t.x > (SELECT AVG(u.x) FROM u WHERE u.k = t.k AND u.y = 1)
+ *   is    JOIN (SELECT u.k, AVG(u.x) a FROM u WHERE u.y = 1 GROUP BY u.k) g ON g.k = t.k WHERE t.x
+ *   > g.a
+ *
+ * PLAN_APPLY would run it for each row of t: right for a few of them, a look-up or a request each
+ * for all.
+ *
+ *   (DECORRELATE-AGGREGATE-1) The condition must refuse NULL, and the aggregate of no rows be NULL:
+ *       then a row without a group is none of the answer, and the join may lose it. So no COUNT.
+ *   (DECORRELATE-AGGREGATE-2) What is equal must be one group, as in IN-TO-SEMIJOIN-2: else a row
+ *       had two.
+ *   (DECORRELATE-AGGREGATE-3) Nothing but those equalities reads the outer row. */
+#include "sql/plan/cost.h"
+#include "sql/plan/join.h"
+
+#define ROWS_PER_MATCH 8 /* outer rows that are asked for each that passes, as a guess */
+
+struct grouping {
+    const struct bound_subquery *subquery;
+    const struct bound_select *select;
+    uint64_t *inner;      /* slots of its tables */
+    struct expr **keys;   /* columns of its tables, one an equality */
+    struct expr **equals; /* the equalities */
+    uint32_t key_count;
+    struct expr **rest; /* the other conditions */
+    uint32_t rest_count;
+};
+
+/* DECORRELATE-AGGREGATE-1 */
+static bool is_null_of_nothing(struct planner *planner, const struct bound_select *select) {
+    uint64_t *slots = slots_new(planner);
+    for (uint32_t i = 0; i < select->aggregate_count; i++) {
+        enum aggregate_kind kind = aggregate_kind_of(&select->aggregates[i]);
+        bool is_null = kind == AGGREGATE_KIND_SUM || kind == AGGREGATE_KIND_AVG ||
+                       kind == AGGREGATE_KIND_MIN || kind == AGGREGATE_KIND_MAX;
+        if (!is_null) return false;
+        slots_set(slots, select->aggregates[i].slot);
+    }
+    return plan_is_null_with(select->items[0].expr, slots);
+}
+
+static const struct bound_select *aggregate_asked(struct planner *planner,
+                                                  const struct bound_subquery *subquery) {
+    const struct bound_query *query = subquery->query;
+    bool is_one = subquery->kind == SUBQUERY_SCALAR && subquery->is_correlated &&
+                  query->arm_count == 1 && query->limit == NULL && query->offset == NULL;
+    const struct bound_select *select = is_one ? query->arms[0].select : NULL;
+    if (select == NULL || select->from == NULL || !select->is_grouped) return NULL;
+    bool is_plain = select->group_count + select->having_count + select->window_count +
+                            select->row_subquery_count + select->group_subquery_count ==
+                        0 &&
+                    select->item_count == 1 && select->hidden_item_count == 0 &&
+                    !select->is_distinct;
+    return is_plain && is_null_of_nothing(planner, select) ? select : NULL;
+}
+
+static uint64_t *slots_of(struct planner *planner, const struct expr *expr) {
+    uint64_t *slots = slots_new(planner);
+    expr_slots(expr, slots);
+    return slots;
+}
+
+/* The column of the subquery's tables that the condition compares with something outside. */
+static struct expr *key_of(struct planner *planner, const struct grouping *grouping,
+                           const struct expr *condition) {
+    if (condition->kind != EXPR_COMPARE || condition->operation != PROGRAM_EQ) return NULL;
+    for (uint32_t i = 0; i < 2; i++) {
+        struct expr *key = condition->args[i], *other = condition->args[1 - i];
+        bool is_key = key->kind == EXPR_COLUMN && key->type.kind != COLUMN_TIMESTAMP &&
+                      slots_contain(planner, grouping->inner, slots_of(planner, key)) &&
+                      !slots_meet(planner, grouping->inner, slots_of(planner, other)) &&
+                      join_equals_one(condition, key, other);
+        if (is_key) return key;
+    }
+    return NULL;
+}
+
+/* DECORRELATE-AGGREGATE-3 */
+static bool reads_outside(struct planner *planner, const struct grouping *grouping,
+                          const struct expr *expr) {
+    uint64_t *outer = slots_new(planner);
+    for (uint32_t i = 0; i < grouping->subquery->outer_slot_count; i++)
+        slots_set(outer, grouping->subquery->outer_slots[i]);
+    return slots_meet(planner, outer, slots_of(planner, expr));
+}
+
+static bool from_reads_outside(struct planner *planner, const struct grouping *grouping,
+                               const struct bound_from *from) {
+    if (from->kind == FROM_TABLE)
+        return from->table->query != NULL && from->table->query->is_correlated;
+    for (uint32_t i = 0; i < from->condition_count; i++)
+        if (reads_outside(planner, grouping, from->conditions[i])) return true;
+    return from_reads_outside(planner, grouping, from->left) ||
+           from_reads_outside(planner, grouping, from->right);
+}
+
+static bool aggregates_read_outside(struct planner *planner, const struct grouping *grouping) {
+    const struct bound_select *select = grouping->select;
+    for (uint32_t i = 0; i < select->aggregate_count; i++)
+        for (uint32_t k = 0; k < select->aggregates[i].arg_count; k++)
+            if (reads_outside(planner, grouping, select->aggregates[i].args[k])) return true;
+    return reads_outside(planner, grouping, select->items[0].expr);
+}
+
+/* Its conditions as keys and others; false: it is not of this kind. */
+static bool grouping_find(struct planner *planner, const struct bound_subquery *subquery,
+                          struct grouping *out) {
+    const struct bound_select *select = aggregate_asked(planner, subquery);
+    if (select == NULL) return false;
+    uint32_t count = select->where_count + 1;
+    *out = (struct grouping){.subquery = subquery,
+                             .select = select,
+                             .inner = slots_new(planner),
+                             .keys = arena_array(planner->arena, struct expr *, count),
+                             .equals = arena_array(planner->arena, struct expr *, count),
+                             .rest = arena_array(planner->arena, struct expr *, count)};
+    for (uint32_t i = 0; i < select->table_count; i++)
+        slots_of_table(select->tables[i], out->inner);
+    for (uint32_t i = 0; i < select->where_count; i++) {
+        struct expr *condition = select->where[i];
+        if (!reads_outside(planner, out, condition)) {
+            out->rest[out->rest_count++] = condition;
+            continue;
+        }
+        out->keys[out->key_count] = key_of(planner, out, condition);
+        if (out->keys[out->key_count] == NULL) return false;
+        out->equals[out->key_count++] = condition;
+    }
+    return out->key_count > 0 && !from_reads_outside(planner, out, select->from) &&
+           !aggregates_read_outside(planner, out);
+}
+
+/* The subquery with its keys, its value in the slot where others look for it. */
+static struct bound_query *grouped_query(struct planner *planner, const struct grouping *grouping) {
+    struct bound_select *select = arena_new(planner->arena, struct bound_select);
+    struct bound_query *query = arena_new(planner->arena, struct bound_query);
+    *select = *grouping->select;
+    select->where = grouping->rest;
+    select->where_count = grouping->rest_count;
+    select->group = grouping->keys;
+    select->group_count = grouping->key_count;
+    select->group_slots = arena_array(planner->arena, uint32_t, grouping->key_count);
+    for (uint32_t i = 0; i < grouping->key_count; i++)
+        select->group_slots[i] = grouping->keys[i]->slot;
+    select->items = arena_new(planner->arena, struct bound_item);
+    select->items[0] = grouping->select->items[0];
+    select->items[0].slot = grouping->subquery->slot;
+    *query = (struct bound_query){.arms = arena_new(planner->arena, struct bound_arm),
+                                  .arm_count = 1,
+                                  .column_count = 1,
+                                  .items = select->items};
+    query->arms[0].select = select;
+    return query;
+}
+
+/* Does some condition that reads the value refuse NULL? All that do are of WHERE. */
+static bool refuses_null(struct planner *planner, const struct conditions *where,
+                         const struct bound_subquery *subquery) {
+    uint64_t *slots = slots_new(planner);
+    slots_set(slots, subquery->slot);
+    for (uint32_t i = 0; i < where->count; i++)
+        if (!where->items[i].is_used && plan_rejects_null(where->items[i].expr, slots)) return true;
+    return false;
+}
+
+/* What PLAN_APPLY does for a row. */
+static double cost_of_asking(struct planner *planner, const struct grouping *grouping) {
+    const struct bound_select *select = grouping->select;
+    const struct bound_from *from = select->from;
+    if (from->kind != FROM_TABLE || from->table->kind != BOUND_BASE) return COST_REQUEST;
+    const struct plan_mark mark = plan_mark(planner);
+    uint64_t *others = slots_new(planner);
+    for (uint32_t i = 0; i < planner->slot_words; i++) others[i] = ~grouping->inner[i];
+    struct scan_goal want = {.table = from->table, .known = others, .row_slot = UINT32_MAX};
+    want.conjuncts = arena_array(planner->arena, struct expr *, select->where_count + 1);
+    for (uint32_t i = 0; i < select->where_count; i++)
+        want.conjuncts[want.conjunct_count++] = plan_merged_expr(planner, select->where[i]);
+    const struct access_path *path = plan_path_best(planner, &want);
+    bool is_gathered = rule_is_on(planner, RULE_GATHERED_KEYS) && plan_path_is_gathered(path);
+    double cost = is_gathered ? COST_RUN + COST_KEY + path->rows : COST_REQUEST;
+    plan_release(planner, &mark);
+    return cost;
+}
+
+static enum status grouping_join(struct planner *planner, const struct grouping *grouping,
+                                 struct conditions *where, const uint64_t *known,
+                                 struct join_relations *relations) {
+    struct plan_query *plan;
+    double outer_rows = join_estimate(planner, relations, where, known).rows;
+    enum status status = plan_query_make(planner, grouped_query(planner, grouping), known, &plan);
+    if (status != STATUS_OK) return status;
+    double cost = plan->root->cost + plan->root->rows;
+    double each = cost_of_asking(planner, grouping);
+    if (each < COST_REQUEST) /* it stays cheap even if the LIMIT is reached late */
+        outer_rows =
+            MIN(outer_rows, ROWS_PER_MATCH * join_rows_wanted(planner, relations, where, known));
+    if (outer_rows * each < OUTWEIGHS * cost) return STATUS_OK;
+    rule_fired(planner, RULE_SUBQUERY_TO_DERIVED);
+    subquery_place(planner, grouping->subquery);
+    for (uint32_t i = 0; i < grouping->key_count; i++)
+        conditions_add(planner, where, grouping->equals[i]);
+    const struct join_relation relation = {.node = plan->root,
+                                           .slots = node_slots(planner, plan->root)};
+    return join_relation_add(planner, relations, &relation);
+}
+
+enum status join_groups(struct planner *planner, struct conditions *where, const uint64_t *known,
+                        struct join_relations *relations) {
+    const struct subqueries_pending *pending = planner->subqueries;
+    bool is_on =
+        pending != NULL && planner->modify == NULL && rule_is_on(planner, RULE_SUBQUERY_TO_DERIVED);
+    for (uint32_t i = 0; is_on && i < pending->count && relations->count < JOIN_RELATIONS_MAX;
+         i++) {
+        struct grouping grouping;
+        bool may_join = !pending->is_placed[i] && refuses_null(planner, where, pending->items[i]) &&
+                        grouping_find(planner, pending->items[i], &grouping);
+        if (!may_join) continue;
+        enum status status = grouping_join(planner, &grouping, where, known, relations);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}

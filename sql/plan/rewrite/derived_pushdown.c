@@ -1,0 +1,235 @@
+/* sql/plan/rewrite/derived_pushdown.c: which conditions about a derived table are tried where its
+ * rows are made?
+ *
+ *   SELECT * FROM (SELECT .., ROW_NUMBER() OVER (PARTITION BY a ORDER BY b) n FROM t) x
+ *   WHERE x.a = 5 AND x.n = 1
+ *
+ * keeps one row instead of all: `n = 1` is tried as the rows come out of the inner query, before
+ * they are kept, and `a = 5` is in its WHERE.
+ *
+ *   (DERIVED-PUSHDOWN-1) Only conditions about this table alone, and none into a query with LIMIT:
+ *       it counts rows. Nor into a CTE whose rows others read.
+ *   (DERIVED-PUSHDOWN-2) Below windows goes only what is said of columns that all of them are
+ *       partitioned by, below a grouping what is said of its keys: it takes away whole partitions
+ *       and groups.
+ *   (DERIVED-PUSHDOWN-3) There, and where equal rows become one, no condition may tell equal values
+ *       apart: of 'a' and 'A' in one group only one would be counted.
+ *   - Of a union each arm tries what it can, so that an arm of which nothing would be left is not
+ *     read. */
+#include "sql/expr/node.h"
+#include "sql/plan/private.h"
+
+#define ARMS_MAX 256 /* of a union that conditions go into */
+
+static bool takes_conditions(const struct planner *planner, const struct bound_table *table) {
+    const struct bound_query *query = table->query;
+    bool is_own = table->kind == BOUND_DERIVED;
+    if (table->kind == BOUND_CTE) {
+        const struct bound_cte *cte = table->cte;
+        query = cte->query;
+        is_own = !cte->is_recursive && !cte->is_open && cte->foreign_key_count == 1;
+    }
+    return is_own && query->limit == NULL && query->offset == NULL &&
+           (table->rules_off & HINT_RULE_CONDITION_PUSHDOWN) == 0 &&
+           rule_is_on(planner, RULE_DERIVED_CONDITION_PUSHDOWN);
+}
+
+void plan_inside_take(struct planner *planner, const struct bound_table *table,
+                      struct conditions *conditions, struct inside *inside) {
+    *inside = (struct inside){0};
+    if (!takes_conditions(planner, table)) return;
+    uint64_t *own = slots_new(planner), *none = slots_new(planner);
+    slots_of_table(table, own);
+    inside->conditions = arena_array(planner->arena, struct expr *, conditions->count + 1);
+    for (uint32_t i = 0; i < conditions->count; i++) {
+        struct condition_pending *item = &conditions->items[i];
+        bool is_about_it = !item->is_used && !item->is_for_whole_rows &&
+                           slots_contain(planner, own, item->slots) &&
+                           !slots_contain(planner, none, item->slots);
+        if (!is_about_it) continue;
+        item->is_used = true;
+        inside->conditions[inside->count++] = item->expr;
+    }
+    if (inside->count > 0) rule_fired(planner, RULE_DERIVED_CONDITION_PUSHDOWN);
+}
+
+/* ---- into a block ---- */
+
+/* DERIVED-PUSHDOWN-3 */
+static bool tells_equals_apart(const struct expr *expr, const struct expr *parent) {
+    if (expr->kind == EXPR_COLUMN) {
+        bool has_equals = column_kind_is_text(expr->type.kind) || expr->type.kind == COLUMN_JSON;
+        bool is_compared =
+            parent != NULL && (parent->kind == EXPR_COMPARE || parent->kind == EXPR_IN ||
+                               parent->kind == EXPR_BETWEEN);
+        bool is_asked = parent != NULL && parent->kind == EXPR_IS_NULL;
+        return has_equals && !is_asked &&
+               !(is_compared && parent->collation == expr->type.collation);
+    }
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (tells_equals_apart(expr->args[i], expr)) return true;
+    return false;
+}
+
+static bool windows_part_by(const struct bound_select *select, const struct expr *column) {
+    for (uint32_t i = 0; i < select->window_call_count; i++) {
+        const struct bound_window *window = select->window_calls[i].window;
+        uint32_t key = 0;
+        while (key < window->partition_count && !expr_equal(window->partition[key], column)) key++;
+        if (key == window->partition_count) return false;
+    }
+    return true;
+}
+
+static bool is_group_key(const struct bound_select *select, const struct expr *column) {
+    for (uint32_t i = 0; i < select->group_count; i++)
+        if (expr_equal(select->group[i], column)) return true;
+    return false;
+}
+
+/* The block's expression that the column is, if a condition about it may stand in WHERE. */
+static struct expr *column_below(const struct bound_select *select, const struct expr *column) {
+    struct expr *inner = select->items[column->column].expr;
+    bool is_alike = inner->type.kind == column->type.kind &&
+                    inner->type.scale == column->type.scale &&
+                    inner->collation == column->collation;
+    if (inner->kind == EXPR_CONSTANT || inner->kind == EXPR_PARAMETER)
+        return is_alike ? inner : NULL;
+    bool is_plain = inner->kind == EXPR_COLUMN && inner->eval == column->eval && is_alike;
+    if (!is_plain || !windows_part_by(select, inner)) return NULL;
+    return !select->is_grouped || is_group_key(select, inner) ? inner : NULL;
+}
+
+/* NULL: some part of it has to stay above. */
+static struct expr *condition_below(struct planner *planner, const struct bound_select *select,
+                                    struct expr *expr) {
+    if (expr->kind == EXPR_COLUMN) return column_below(select, expr);
+    if (expr->arg_count == 0) return expr;
+    struct expr *copy = expr_copy(planner->arena, expr);
+    for (uint32_t i = 0; i < expr->arg_count; i++) {
+        copy->args[i] = condition_below(planner, select, expr->args[i]);
+        if (copy->args[i] == NULL) return NULL;
+    }
+    return copy;
+}
+
+static bool is_repeatable(const struct bound_select *select) {
+    for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++) {
+        if (!plan_is_repeatable(select->items[i].expr)) return false;
+    }
+    return true;
+}
+
+/* A grouping without keys has a group of no rows. */
+static bool block_takes(const struct bound_select *select) {
+    bool is_usual = !select->is_grouped ||
+                    (select->group_count > 0 && !select->has_rollup && !select->has_level);
+    return select->from != NULL && is_usual && is_repeatable(select);
+}
+
+/* Conditions on their way into a query. */
+struct pushing {
+    struct planner *planner;
+    const struct inside *inside;
+    bool makes_classes; /* DERIVED-PUSHDOWN-3: around the query at hand */
+};
+
+/* The block with those in its WHERE that may stand there; the others are marked in `left`. */
+static const struct bound_select *block_with(const struct pushing *pushing,
+                                             const struct bound_select *select, bool *left) {
+    const struct inside *inside = pushing->inside;
+    struct planner *planner = pushing->planner;
+    bool makes_classes = pushing->makes_classes || select->is_grouped || select->is_distinct ||
+                         select->window_call_count > 0;
+    struct bound_select *narrower = arena_new(planner->arena, struct bound_select);
+    *narrower = *select;
+    narrower->where =
+        arena_array(planner->arena, struct expr *, select->where_count + inside->count);
+    if (select->where_count > 0)
+        memcpy(narrower->where, select->where, select->where_count * sizeof *select->where);
+    for (uint32_t i = 0; i < inside->count; i++) {
+        struct expr *below = NULL;
+        if (!makes_classes || !tells_equals_apart(inside->conditions[i], NULL))
+            below = condition_below(planner, select, inside->conditions[i]);
+        if (below != NULL)
+            narrower->where[narrower->where_count++] = below;
+        else
+            left[i] = true;
+    }
+    return narrower;
+}
+
+static bool makes_one_of_equals(const struct bound_query *query) {
+    for (uint32_t i = 1; i < query->arm_count; i++)
+        if (!query->arms[i].is_all || query->arms[i].op != ARM_UNION) return true;
+    return false;
+}
+
+static bool query_takes(const struct bound_query *query) {
+    return query->limit == NULL && query->offset == NULL && query->arm_count <= ARMS_MAX;
+}
+
+/* The query with the conditions in its blocks. */
+static const struct bound_query *query_with(const struct pushing *pushing,
+                                            const struct bound_query *query, bool *left) {
+    struct planner *planner = pushing->planner;
+    struct pushing own = *pushing;
+    own.makes_classes |= makes_one_of_equals(query);
+    struct bound_query *copy = arena_new(planner->arena, struct bound_query);
+    *copy = *query;
+    copy->arms = arena_array(planner->arena, struct bound_arm, query->arm_count);
+    for (uint32_t i = 0; i < query->arm_count; i++) {
+        struct bound_arm *arm = &copy->arms[i];
+        *arm = query->arms[i];
+        if (arm->select != NULL && block_takes(arm->select))
+            arm->select = (struct bound_select *)(uintptr_t)block_with(&own, arm->select, left);
+        else if (arm->query != NULL && query_takes(arm->query))
+            arm->query = (struct bound_query *)(uintptr_t)query_with(&own, arm->query, left);
+        else
+            memset(left, true, pushing->inside->count * sizeof *left);
+    }
+    return copy;
+}
+
+const struct bound_query *
+plan_inside_below(struct planner *planner, const struct bound_query *query, struct inside *inside) {
+    if (inside->count == 0 || !query_takes(query)) return query;
+    const struct pushing pushing = {.planner = planner, .inside = inside};
+    bool *left = arena_alloc_zeroed(planner->arena, inside->count * sizeof *left);
+    query = query_with(&pushing, query, left);
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < inside->count; i++)
+        if (left[i]) inside->conditions[kept++] = inside->conditions[i];
+    inside->count = kept;
+    return query;
+}
+
+/* ---- above everything ---- */
+
+/* The table's columns are read where the query leaves them. */
+static struct expr *condition_above(struct planner *planner, const struct bound_query *query,
+                                    struct expr *expr) {
+    bool is_column = expr->kind == EXPR_COLUMN;
+    if (!is_column && expr->arg_count == 0) return expr;
+    struct expr *copy = arena_new(planner->arena, struct expr);
+    *copy = *expr;
+    if (is_column) copy->slot = query->items[expr->column].slot;
+    copy->args = arena_array(planner->arena, struct expr *, expr->arg_count);
+    for (uint32_t i = 0; i < expr->arg_count; i++) {
+        copy->args[i] = condition_above(planner, query, expr->args[i]);
+    }
+    return copy;
+}
+
+void plan_inside_filter(struct planner *planner, const struct inside *inside,
+                        struct plan_query *plan) {
+    if (inside->count == 0) return;
+    struct plan_node *filter = node_new(planner, PLAN_FILTER, plan->root);
+    filter->filter.conditions = arena_array(planner->arena, struct expr *, inside->count);
+    filter->filter.condition_count = inside->count;
+    for (uint32_t i = 0; i < inside->count; i++) {
+        filter->filter.conditions[i] = condition_above(planner, plan->bound, inside->conditions[i]);
+    }
+    filter->rows = MAX(1.0, plan->root->rows / 3);
+    plan->root = filter;
+}

@@ -1,0 +1,101 @@
+/* sql/plan/rewrite/equality_propagation.c: what follows from equalities together?
+ *
+ *   a.x = b.x AND b.x = c.x     also  a.x = c.x: a and c can be joined first
+ *   a.x = b.x AND a.x = 5       also  b.x = 5: an index of b may know
+ *
+ *   (EQUALITY-PROPAGATION-1) Only columns of one type and collation: then = is transitive, and the
+ *       comparison of two is that of two others. Not TIMESTAMPs: two are compared by the session's
+ *       clock, one and a constant in UTC.
+ *   (EQUALITY-PROPAGATION-2) What follows says nothing new about how many rows there will be:
+ *       join_order.c counts what is equal as one class, and no equality that constants on both
+ *       sides decide. */
+#include "sql/plan/join.h"
+
+#define EQUALITIES_MAX 48 /* more are left as they are */
+
+static bool is_equality(const struct condition_pending *condition) {
+    const struct expr *expr = condition->expr;
+    return !condition->is_used && !condition->is_for_whole_rows && expr->kind == EXPR_COMPARE &&
+           expr->operation == PROGRAM_EQ;
+}
+
+/* EQUALITY-PROPAGATION-1 */
+static bool is_same_type(const struct expr *a, const struct expr *b) {
+    const struct column_type *x = &a->type, *y = &b->type;
+    const uint32_t sign = COLUMN_UNSIGNED;
+    return x->kind == y->kind && x->collation == y->collation && x->scale == y->scale &&
+           x->length == y->length && (x->flags & sign) == (y->flags & sign) &&
+           x->kind != COLUMN_ENUM && x->kind != COLUMN_SET && x->kind != COLUMN_JSON &&
+           x->kind != COLUMN_TIMESTAMP;
+}
+
+static bool is_column(const struct expr *expr) { return expr->kind == EXPR_COLUMN; }
+
+/* The other side when one is the column. */
+static struct expr *other_side(const struct expr *equality, const struct expr *column) {
+    for (int i = 0; i < 2; i++)
+        if (is_column(equality->args[i]) && equality->args[i]->slot == column->slot)
+            return equality->args[1 - i];
+    return NULL;
+}
+
+static bool is_said(const struct conditions *conditions, const struct expr *a,
+                    const struct expr *b) {
+    for (uint32_t i = 0; i < conditions->count; i++) {
+        if (!is_equality(&conditions->items[i])) continue;
+        const struct expr *other = other_side(conditions->items[i].expr, a);
+        if (other != NULL && expr_equal(other, b)) return true;
+    }
+    return false;
+}
+
+static void add_equality(struct planner *planner, struct conditions *conditions,
+                         const struct expr *like, struct expr *a, struct expr *b) {
+    struct expr *expr = arena_new(planner->arena, struct expr);
+    *expr = *like;
+    expr->args = arena_array(planner->arena, struct expr *, 2);
+    expr->args[0] = a;
+    expr->args[1] = b;
+    conditions_add(planner, conditions, expr);
+    rule_fired(planner, RULE_EQUALITY_PROPAGATION);
+}
+
+/* The first is an equality of two columns, the second one about one of them. */
+static void combine(struct planner *planner, struct conditions *conditions, uint32_t first,
+                    uint32_t second) {
+    const struct expr *equality = conditions->items[first].expr;
+    const struct expr *other = conditions->items[second].expr;
+    for (int i = 0; i < 2; i++) {
+        struct expr *shared = equality->args[i], *column = equality->args[1 - i];
+        struct expr *side = other_side(other, shared);
+        if (side == NULL || other->collation != equality->collation) continue;
+        bool is_constant =
+            (side->flags & EXPR_STATEMENT_CONSTANT) != 0 && (side->flags & EXPR_HAS_SUBQUERY) == 0;
+        bool is_usable = is_constant || (is_column(side) && is_same_type(side, column));
+        if (!is_usable || (is_column(side) && side->slot == column->slot)) continue;
+        if (!is_said(conditions, column, side))
+            add_equality(planner, conditions, other, column, side);
+        if (is_constant) conditions->items[first].is_decided = true;
+    }
+}
+
+static bool is_of_columns(const struct expr *equality) {
+    return is_column(equality->args[0]) && is_column(equality->args[1]) &&
+           is_same_type(equality->args[0], equality->args[1]);
+}
+
+void join_equalities(struct planner *planner, struct conditions *where) {
+    uint32_t equalities = 0;
+    if (!rule_is_on(planner, RULE_EQUALITY_PROPAGATION)) return;
+    for (uint32_t i = 0; i < where->count; i++) equalities += is_equality(&where->items[i]);
+    if (equalities < 2 || equalities > EQUALITIES_MAX) return;
+    for (uint32_t i = 0; i < where->count && where->count < 4 * EQUALITIES_MAX; i++) {
+        if (!is_equality(&where->items[i])) continue;
+        for (uint32_t k = 0; k < i; k++) {
+            const struct expr *a = where->items[i].expr, *b = where->items[k].expr;
+            if (!is_equality(&where->items[k])) continue;
+            if (is_of_columns(a)) combine(planner, where, i, k);
+            if (is_of_columns(b)) combine(planner, where, k, i);
+        }
+    }
+}

@@ -1,0 +1,230 @@
+/* sql/plan/rewrite/exists_to_semijoin.c: EXISTS, NOT EXISTS, and IN over rows that depend on the
+ * outer one, as joins.
+ *
+ *   WHERE EXISTS (SELECT * FROM u WHERE u.t_id = t.id AND u.n > 5)      t SEMI JOIN u ON ..
+ *   WHERE NOT EXISTS (..)                                               t ANTI JOIN u ON ..
+ *
+ * Both give rows of t alone, each at most once: the first match decides. So u is looked up for many
+ * rows in a request, or read once and hashed, where PLAN_APPLY would run it for each row.
+ *
+ *   (EXISTS-TO-SEMIJOIN-1) Whatever FROM holds, if nothing but WHERE and inner ONs reads the outer
+ *       row; without groups and subqueries of its own (for these see exists_materialization.c).
+ *       Several tables are joined by themselves and read as a whole, so there must be many rows
+ *       that ask.
+ *   (EXISTS-TO-SEMIJOIN-2) NOT IN is one only if neither side can be NULL: an unknown comparison is
+ *       no match, and yet refuses the row.
+ *   (EXISTS-TO-SEMIJOIN-3) The inner side of an outer join that no condition reads is left out:
+ *       there is a row with it or without it.
+ *   (EXISTS-TO-SEMIJOIN-4) The LIMIT of an EXISTS matters only if it is 0, so it becomes a
+ *       condition. Its value is unknown here, because one plan serves all literals. */
+#include "sql/plan/cost.h"
+#include "sql/plan/join.h"
+
+struct question {
+    const struct bound_subquery *subquery;
+    bool is_negated, is_probed;
+};
+
+static struct question question_of(const struct condition_pending *condition) {
+    const struct expr *expr = condition->expr;
+    if (expr->kind == EXPR_IS_TRUE && (expr->flags & EXPR_IS_NEGATED) == 0) expr = expr->args[0];
+    struct question question = {.is_negated = expr->kind == EXPR_NOT,
+                                .is_probed = condition->is_probed};
+    if (question.is_negated) expr = expr->args[0];
+    if (!condition->is_used && expr->kind == EXPR_SLOT) question.subquery = expr->subquery;
+    return question;
+}
+
+static bool reads(struct planner *planner, const struct expr *expr, const uint64_t *slots) {
+    uint64_t *read = slots_new(planner);
+    expr_slots(expr, read);
+    return slots_meet(planner, read, slots);
+}
+
+/* Are its rows the same for each row that asks? */
+static bool is_own_table(const struct bound_table *table) {
+    switch (table->kind) {
+    case BOUND_BASE:
+    case BOUND_VIRTUAL: return true;
+    case BOUND_DERIVED: return !table->is_lateral && !table->query->is_correlated;
+    case BOUND_CTE: return !table->cte->is_open && !table->cte->query->is_correlated;
+    case BOUND_JSON:
+    case BOUND_VIEW: return false;
+    }
+    UNREACHABLE();
+}
+
+bool join_on_reads(struct planner *planner, const struct bound_from *from, const uint64_t *slots) {
+    for (uint32_t i = 0; from->kind == FROM_JOIN && i < from->condition_count; i++)
+        if (reads(planner, from->conditions[i], slots)) return true;
+    return from->kind == FROM_JOIN && (join_on_reads(planner, from->left, slots) ||
+                                       join_on_reads(planner, from->right, slots));
+}
+
+/* `outer`: slots of the rows that ask. */
+static bool is_own_from(struct planner *planner, const struct bound_from *from,
+                        const uint64_t *outer) {
+    if (from->kind == FROM_TABLE) return is_own_table(from->table);
+    if (from->join == BOUND_LEFT && join_on_reads(planner, from, outer)) return false;
+    return from->join != BOUND_STRAIGHT && is_own_from(planner, from->left, outer) &&
+           is_own_from(planner, from->right, outer);
+}
+
+/* EXISTS-TO-SEMIJOIN-1 */
+const struct bound_select *join_block_asked(struct planner *planner,
+                                            const struct bound_subquery *subquery) {
+    const struct bound_query *query = subquery->query;
+    if (query->arm_count != 1 || query->offset != NULL) return NULL;
+    if (query->limit != NULL && subquery->kind != SUBQUERY_EXISTS) return NULL;
+    const struct bound_select *select = query->arms[0].select;
+    if (select == NULL || select->from == NULL) return NULL;
+    if (query->limit != NULL && plan_locks_rows(planner, select->from)) return NULL;
+    bool is_plain = !select->is_grouped && select->having_count == 0 && select->window_count == 0 &&
+                    select->group_subquery_count == 0;
+    uint64_t *outer = slots_new(planner);
+    for (uint32_t i = 0; i < subquery->outer_slot_count; i++)
+        slots_set(outer, subquery->outer_slots[i]);
+    return is_plain && is_own_from(planner, select->from, outer) ? select : NULL;
+}
+
+/* What another subquery gives is there only above FROM. */
+static bool waits_for_subquery(const struct bound_subquery *subquery) {
+    for (uint32_t i = 0; subquery->operands != NULL && i < subquery->column_count; i++)
+        if ((subquery->operands[i]->flags & EXPR_HAS_SUBQUERY) != 0) return true;
+    return false;
+}
+
+/* EXISTS-TO-SEMIJOIN-2 */
+static bool has_no_null(const struct bound_subquery *subquery) {
+    for (uint32_t i = 0; i < subquery->column_count; i++)
+        if ((subquery->comparisons[i]->flags & EXPR_NULLABLE) != 0) return false;
+    return true;
+}
+
+static bool may_join(struct planner *planner, const struct question *question) {
+    if (question->subquery == NULL || !subquery_is_pending(planner, question->subquery))
+        return false;
+    if (!question->subquery->is_correlated && !question->is_probed) return false;
+    if (join_block_asked(planner, question->subquery) == NULL) return false;
+    if (waits_for_subquery(question->subquery)) return false;
+    if (question->subquery->kind == SUBQUERY_EXISTS) return true;
+    return question->subquery->kind == SUBQUERY_IN &&
+           (!question->is_negated || has_no_null(question->subquery));
+}
+
+struct expr *join_compared(struct planner *planner, const struct bound_select *select,
+                           struct expr *expr) {
+    for (uint32_t i = 0; expr->kind == EXPR_SLOT && i < select->item_count; i++)
+        if (select->items[i].slot == expr->slot) return select->items[i].expr;
+    if (expr->arg_count == 0) return expr;
+    struct expr *copy = arena_new(planner->arena, struct expr);
+    *copy = *expr;
+    copy->args = arena_array(planner->arena, struct expr *, expr->arg_count);
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        copy->args[i] = join_compared(planner, select, expr->args[i]);
+    return copy;
+}
+
+uint64_t join_relations_read(const struct planner *planner, const struct join_relations *relations,
+                             const struct conditions *on) {
+    uint64_t read = 0, all = 0;
+    for (uint32_t i = 0; i < relations->count; i++) {
+        all |= BIT(i);
+        for (uint32_t k = 0; k < on->count; k++)
+            if (slots_meet(planner, on->items[k].slots, relations->items[i].slots)) read |= BIT(i);
+    }
+    return read != 0 ? read : all;
+}
+
+/* EXISTS-TO-SEMIJOIN-3 */
+static const struct bound_from *from_needed(struct planner *planner, const struct bound_from *from,
+                                            const struct conditions *on) {
+    while (from->kind == FROM_JOIN && from->join == BOUND_LEFT) {
+        uint64_t *slots = slots_new(planner);
+        join_slots_of_from(planner, from->right, slots);
+        for (uint32_t i = 0; i < on->count; i++)
+            if (slots_meet(planner, on->items[i].slots, slots)) return from;
+        from = from->left;
+    }
+    return from;
+}
+
+static struct join_relation relation_of(struct planner *planner, const struct question *question,
+                                        const struct join_relations *relations) {
+    const struct bound_subquery *subquery = question->subquery;
+    const struct bound_select *select = subquery->query->arms[0].select;
+    struct conditions *on = arena_new(planner->arena, struct conditions);
+    plan_merge(planner, select);
+    for (uint32_t i = 0; i < select->where_count; i++)
+        conditions_add(planner, on, select->where[i]);
+    for (uint32_t i = 0; subquery->kind == SUBQUERY_IN && i < subquery->column_count; i++)
+        conditions_add(planner, on, join_compared(planner, select, subquery->comparisons[i]));
+    if (subquery->query->limit != NULL) /* EXISTS-TO-SEMIJOIN-4 */
+        conditions_add(planner, on, subquery->query->limit);
+    struct join_relation relation = {.kind = question->is_negated ? JOIN_ANTI : JOIN_SEMI,
+                                     .on = on};
+    relation.from = join_from_merged(planner, from_needed(planner, select->from, on), on);
+    relation.after = join_relations_read(planner, relations, on);
+    return relation;
+}
+
+double join_table_rows(struct planner *planner, const struct bound_from *from) {
+    if (from->kind == FROM_JOIN)
+        return join_table_rows(planner, from->left) + join_table_rows(planner, from->right);
+    const struct bound_select *merged = plan_merged_select(planner, from->table);
+    if (merged != NULL) return join_table_rows(planner, merged->from);
+    if (from->table->kind != BOUND_BASE) return 0; /* made once, whoever asks */
+    const struct table_statistics *statistics = plan_statistics(planner, from->table->base);
+    return statistics == NULL ? ROWS_SUPPOSED : (double)statistics->rows;
+}
+
+/* EXISTS-TO-SEMIJOIN-1: is it less to read the tables than to ask for each row? */
+static bool is_worth_reading(struct planner *planner, const struct join_relation *relation,
+                             const struct conditions *where, const uint64_t *known,
+                             const struct join_relations *relations) {
+    if (relation->from->kind == FROM_TABLE) return true;
+    double rows = join_table_rows(planner, relation->from);
+    return join_estimate(planner, relations, where, known).rows * COST_REQUEST > OUTWEIGHS * rows;
+}
+
+static enum status join_first_match(struct planner *planner, const struct join_outer_side *side,
+                                    const struct question *question, bool *is_joined_out) {
+    const struct bound_select *select = question->subquery->query->arms[0].select;
+    bool is_allowed =
+        rule_is_on(planner, RULE_FIRSTMATCH) && (select->semijoins_off & SEMIJOIN_FIRSTMATCH) == 0;
+    if (!is_allowed || select->row_subquery_count > 0) return STATUS_OK;
+    if (question->is_probed && select->from->kind != FROM_TABLE) return STATUS_OK;
+    const struct subqueries_pending before = *planner->subqueries;
+    const struct join_relation relation = relation_of(planner, question, side->relations);
+    bool has_subqueries = planner->subqueries->count > before.count; /* of a view in it */
+    if (has_subqueries ||
+        !is_worth_reading(planner, &relation, side->where, side->known, side->relations)) {
+        *planner->subqueries = before;
+        return STATUS_OK;
+    }
+    *is_joined_out = true;
+    rule_fired(planner, RULE_FIRSTMATCH);
+    return join_relation_add(planner, side->relations, &relation);
+}
+
+enum status join_questions(struct planner *planner, struct conditions *where, const uint64_t *known,
+                           struct join_relations *relations) {
+    const struct join_outer_side side = {where, known, relations};
+    if (!rule_is_on(planner, RULE_SEMIJOIN)) return STATUS_OK;
+    for (uint32_t i = 0; i < where->count && relations->count < JOIN_RELATIONS_MAX; i++) {
+        const struct question question = question_of(&where->items[i]);
+        if (!may_join(planner, &question)) continue;
+        bool is_joined = false;
+        enum status status = STATUS_OK;
+        if (!question.is_probed)
+            status = join_materialized(planner, &side, question.subquery,
+                                       question.is_negated ? JOIN_ANTI : JOIN_SEMI, &is_joined);
+        if (status == STATUS_OK && !is_joined)
+            status = join_first_match(planner, &side, &question, &is_joined);
+        if (status != STATUS_OK) return status;
+        if (!is_joined) continue;
+        subquery_place(planner, question.subquery);
+        where->items[i].is_used = true;
+    }
+    return STATUS_OK;
+}

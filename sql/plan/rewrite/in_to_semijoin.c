@@ -1,0 +1,104 @@
+/* sql/plan/rewrite/in_to_semijoin.c: IN (SELECT ..) as a join.
+ *
+ *   WHERE t.x IN (SELECT y FROM u WHERE ..)     t JOIN (the different values of y) ON t.x = y
+ *
+ * so that few values lead to many rows by an index, and the order of joins decides which side comes
+ * first. The values are a unit like a derived table; each is there once, so no row comes twice.
+ *
+ *   (IN-TO-SEMIJOIN-1) Only where it stands as a condition of its own in WHERE, and reads nothing
+ *       of the rows: NULL and false are the same there. Other subqueries are PLAN_APPLY's.
+ *   (IN-TO-SEMIJOIN-2) "Different" must mean the same as in the comparison: nothing is cast on the
+ *       inner side, and the collation is the column's.
+ *   (IN-TO-SEMIJOIN-3) With ORDER BY .. LIMIT over one table, many values would give up an order
+ *       that an index has: then the table's rows ask for their value one after the other. */
+#include "sql/plan/cost.h"
+#include "sql/plan/join.h"
+
+#define VALUES_FEW 0.1 /* of the table's rows */
+
+static bool is_floating(const struct expr *expr) { return column_kind_is_real(expr->type.kind); }
+
+/* IN-TO-SEMIJOIN-2 */
+bool join_equals_one(const struct expr *comparison, const struct expr *inner,
+                     const struct expr *operand) {
+    bool is_text = column_kind_is_string(inner->type.kind);
+    /* Several numbers may equal one text, or one that is rounded. */
+    if (column_kind_is_string(operand->type.kind) != is_text) return false;
+    if (is_floating(operand) != is_floating(inner)) return false;
+    if ((operand->flags & EXPR_HAS_SUBQUERY) != 0) return false;
+    if (is_text && comparison->collation != inner->type.collation) return false;
+    return inner->type.kind != COLUMN_ENUM && inner->type.kind != COLUMN_SET;
+}
+
+static bool compares_as_they_are(const struct bound_subquery *subquery) {
+    for (uint32_t i = 0; i < subquery->column_count; i++) {
+        const struct expr *comparison = subquery->comparisons[i], *inner = comparison->args[1];
+        if (comparison->kind != EXPR_COMPARE || comparison->operation != PROGRAM_EQ) return false;
+        if (inner->kind != EXPR_SLOT || inner->slot != subquery->query->items[i].slot) return false;
+        if (!join_equals_one(comparison, inner, comparison->args[0])) return false;
+    }
+    return true;
+}
+
+/* IN-TO-SEMIJOIN-1 */
+static const struct bound_subquery *subquery_of(const struct condition_pending *condition) {
+    const struct expr *expr = condition->expr;
+    if (condition->is_used || expr->kind != EXPR_SLOT || expr->subquery == NULL) return NULL;
+    const struct bound_subquery *subquery = expr->subquery;
+    const struct bound_select *select = subquery->query->arms[0].select;
+    if (select != NULL && (select->semijoins_off & SEMIJOIN_MATERIALIZATION) != 0) return NULL;
+    bool is_member = subquery->kind == SUBQUERY_IN && !subquery->is_correlated &&
+                     subquery->query->limit == NULL && compares_as_they_are(subquery);
+    return is_member ? subquery : NULL;
+}
+
+struct plan_node *join_different_values(struct planner *planner, struct plan_node *input,
+                                        const struct bound_item *items, uint32_t count) {
+    struct plan_node *distinct = node_new(planner, PLAN_DISTINCT, input);
+    distinct->project.items = items;
+    distinct->project.count = count;
+    uint64_t *slots = slots_new(planner);
+    for (uint32_t i = 0; i < count; i++) slots_set(slots, items[i].slot);
+    node_set_slots(planner, distinct, slots);
+    return distinct;
+}
+
+/* IN-TO-SEMIJOIN-3 */
+static bool keeps_order(struct planner *planner, const struct join_relations *relations,
+                        const struct plan_query *plan) {
+    if (!planner->wants_first_rows || relations->count != 1) return true;
+    const struct bound_table *table = join_relation_table(&relations->items[0]);
+    if (table == NULL) return true;
+    const struct table_statistics *statistics = plan_statistics(planner, table->base);
+    double rows = statistics == NULL ? ROWS_SUPPOSED : (double)statistics->rows;
+    return plan->root->rows < VALUES_FEW * MAX(rows, ROWS_SUPPOSED);
+}
+
+enum status join_members(struct planner *planner, struct conditions *where, const uint64_t *known,
+                         struct join_relations *relations) {
+    uint32_t count = where->count; /* comparisons are added behind them */
+    if (!rule_is_on(planner, RULE_SEMIJOIN) || !rule_is_on(planner, RULE_MATERIALIZATION))
+        return STATUS_OK;
+    for (uint32_t i = 0; i < count && relations->count < JOIN_RELATIONS_MAX; i++) {
+        const struct bound_subquery *subquery = subquery_of(&where->items[i]);
+        if (subquery == NULL || !subquery_is_pending(planner, subquery)) continue;
+        struct plan_query *plan;
+        const struct bound_query *query = plan_without_order(planner, subquery->query);
+        enum status status = plan_query_make(planner, query, known, &plan);
+        const struct join_outer_side side = {where, known, relations};
+        if (status == STATUS_OK) status = join_weigh_probe(planner, &side, plan, &where->items[i]);
+        if (status != STATUS_OK) return status;
+        if (where->items[i].is_probed || !keeps_order(planner, relations, plan)) continue;
+        subquery_place(planner, subquery);
+        where->items[i].is_used = true;
+        rule_fired(planner, RULE_MATERIALIZATION);
+        for (uint32_t k = 0; k < subquery->column_count; k++)
+            conditions_add(planner, where, subquery->comparisons[k]);
+        struct join_relation relation = {
+            .node = join_different_values(planner, plan->root, plan->items, plan->item_count)};
+        relation.slots = node_slots(planner, relation.node);
+        status = join_relation_add(planner, relations, &relation);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}

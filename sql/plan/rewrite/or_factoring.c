@@ -1,0 +1,108 @@
+/* sql/plan/rewrite/or_factoring.c: what does an OR of ANDs say beyond itself?
+ *
+ *   (a.id = b.id AND a.x = 1 AND b.y = 2) OR (a.id = b.id AND a.x = 3 AND b.y = 4)
+ *
+ * is true only if
+ *
+ *   a.id = b.id                  what stands in every arm: joins, keys
+ *   a.x = 1 OR a.x = 3           what each arm says about one table: fewer of its rows
+ *   b.y = 2 OR b.y = 4
+ *
+ * These are added to the conditions; the OR itself stays, so nothing depends on them.
+ *   (OR-FACTORING-1) Only parts that may be tried as often as one likes.
+ */
+#include "sql/expr/node.h"
+#include "sql/plan/private.h"
+
+#define ARMS_MAX 64 /* longer lists are compared as they are */
+
+struct arm {
+    struct expr **parts; /* conjuncts */
+    uint32_t count;
+};
+
+struct disjunction {
+    struct arm arms[ARMS_MAX];
+    uint32_t count;
+};
+
+/* OR-FACTORING-1 */
+static bool may_repeat(const struct expr *expr) {
+    return (expr->flags & (EXPR_NOT_DETERMINISTIC | EXPR_WAITS | EXPR_HAS_SUBQUERY)) == 0;
+}
+
+static bool arm_has(const struct arm *arm, const struct expr *part) {
+    for (uint32_t i = 0; i < arm->count; i++)
+        if (expr_equal(arm->parts[i], part)) return true;
+    return false;
+}
+
+static void add_common(struct planner *planner, const struct disjunction *any,
+                       struct conditions *conditions) {
+    for (uint32_t i = 0; i < any->arms[0].count; i++) {
+        struct expr *part = any->arms[0].parts[i];
+        bool is_common = may_repeat(part);
+        for (uint32_t k = 1; k < any->count && is_common; k++)
+            is_common = arm_has(&any->arms[k], part);
+        if (is_common) conditions_add(planner, conditions, part);
+    }
+}
+
+struct expr *plan_logic_of(struct planner *planner, enum expr_kind kind, struct expr **parts,
+                           uint32_t count) {
+    if (count == 1) return parts[0];
+    struct expr *expr = expr_new(planner->arena, kind, count);
+    memcpy(expr->args, parts, count * sizeof *parts);
+    expr->type = parts[0]->type;
+    expr->coercibility = COERCE_NUMERIC;
+    expr_inherit(expr);
+    return expr;
+}
+
+/* What the arm says about these slots alone; NULL: nothing. */
+static struct expr *arm_about(struct planner *planner, const struct arm *arm,
+                              const uint64_t *slots) {
+    struct expr **parts = arena_array(planner->arena, struct expr *, arm->count);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < arm->count; i++) {
+        uint64_t *read = slots_new(planner);
+        expr_slots(arm->parts[i], read);
+        bool is_about = may_repeat(arm->parts[i]) && slots_meet(planner, slots, read) &&
+                        slots_contain(planner, slots, read);
+        if (is_about) parts[count++] = arm->parts[i];
+    }
+    return count > 0 ? plan_logic_of(planner, EXPR_AND, parts, count) : NULL;
+}
+
+static void add_about(struct planner *planner, const struct disjunction *any,
+                      const struct bound_table *table, struct conditions *conditions) {
+    uint64_t *slots = slots_new(planner);
+    struct expr *parts[ARMS_MAX];
+    slots_of_table(table, slots);
+    for (uint32_t i = 0; i < any->count; i++) {
+        parts[i] = arm_about(planner, &any->arms[i], slots);
+        if (parts[i] == NULL) return;
+    }
+    conditions_add(planner, conditions, plan_logic_of(planner, EXPR_OR, parts, any->count));
+}
+
+static void imply_of(struct planner *planner, const struct bound_select *select, struct expr *expr,
+                     struct conditions *conditions) {
+    if (expr->kind != EXPR_OR || expr->arg_count > ARMS_MAX) return;
+    struct disjunction *any = arena_new(planner->arena, struct disjunction);
+    any->count = expr->arg_count;
+    for (uint32_t i = 0; i < any->count; i++)
+        expr_conjuncts(expr->args[i], planner->arena, &any->arms[i].parts, &any->arms[i].count);
+    add_common(planner, any, conditions);
+    for (uint32_t i = 0; i < select->table_count; i++)
+        add_about(planner, any, select->tables[i], conditions);
+}
+
+void plan_imply(struct planner *planner, const struct bound_select *select,
+                struct conditions *conditions) {
+    if (select->table_count < 2 || !rule_is_on(planner, RULE_IMPLIED_CONDITIONS)) return;
+    uint32_t before = conditions->count;
+    for (uint32_t i = 0; i < select->where_count; i++)
+        imply_of(planner, select, select->where[i], conditions);
+    if (conditions->count > before) rule_fired(planner, RULE_IMPLIED_CONDITIONS);
+}

@@ -1,0 +1,316 @@
+/* sql/statement/session_lifecycle.c: the life of a client's session, and the way of a text through
+ * it.
+ *
+ *   session_open -> (query | prepare | execute | use ..)* -> session_close
+ *   session_reset: anew, on the same connection
+ *
+ * Texts come in the client's character set and are converted to utf8mb4 once. A text that the plan
+ * cache knows how to normalise is one query; any other is parsed, statement by statement, each with
+ * its own reply. */
+#include "row/text/collation.h"
+#include "sql/catalog/catalog.h"
+#include "sql/catalog/privilege.h"
+#include "sql/catalog/role.h"
+#include "sql/catalog/sql_peer.h"
+#include "sql/common/redact.h"
+#include "sql/query/table_lock.h"
+#include "sql/query/transaction.h"
+#include "sql/session/named_lock.h"
+#include "sql/session/user_variable.h"
+#include "sql/statement/statement.h"
+
+/* ---- opening ---- */
+
+static struct slice at_host(struct session *session, struct slice user, struct slice host) {
+    struct buffer name = buffer_of(&session->arena);
+    buffer_append(&name, user);
+    buffer_append_byte(&name, '@');
+    buffer_append(&name, host);
+    return buffer_slice(&name);
+}
+
+/* What a reset makes anew. */
+static void state_open(struct session *session) {
+    random_open(&session->random, random_u64(&session->server->random));
+    session->capabilities = session->identity->capabilities;
+    user_variables_open(session);
+    prepared_open_all(session);
+    handler_open_part(session);
+    tracking_open(session);
+    settings_open(session, session->identity->collation_id);
+    role_open(session);
+}
+
+static void state_close(struct session *session) {
+    transaction_end_branch(session); /* or whatever is open */
+    temporary_close_all(session);
+    handler_close_part(session);
+    prepared_close_all(session);
+    user_variables_close(session);
+    settings_close(session);
+}
+
+static const struct identity *identity_of(struct session *session,
+                                          const struct session_options *options) {
+    struct arena *arena = &session->arena;
+    struct identity *identity = arena_new(arena, struct identity);
+    *identity = (struct identity){
+        .user = arena_copy(arena, options->user),
+        .host = arena_copy(arena, options->host),
+        .account = {arena_copy(arena, options->account_user),
+                    arena_copy(arena, options->account_host)},
+        .user_at_host = at_host(session, options->user, options->host),
+        .current_user = at_host(session, options->account_user, options->account_host),
+        .attributes = arena_copy(arena, options->attributes),
+        .tls_version = options->tls_version,
+        .tls_cipher = options->tls_cipher,
+        .capabilities = options->capabilities,
+        .collation_id = options->collation_id};
+    return identity;
+}
+
+/* PRINCIPAL-4 */
+static struct principal client_of(struct session *session, const struct session_options *options) {
+    struct principal client = {.kind = PRINCIPAL_CLIENT,
+                               .account = session->identity->account,
+                               .account_id = options->account_id,
+                               .arena = &session->arena};
+    if (client.account_id != 0) return client;
+    struct account_list *list = session->server->accounts;
+    const struct schema *schema = schema_current(session_cluster(session));
+    if (schema != NULL) account_list_renew(list, schema);
+    const struct account *account =
+        account_list_find(list, client.account.user, client.account.host);
+    if (account != NULL) client.account_id = account_id(account);
+    return client;
+}
+
+static void use_first(struct session *session, struct slice database) {
+    if (database.size == 0) return;
+    session->schema = schema_hold(session_cluster(session));
+    database_use(session, database);
+    schema_release(session_cluster(session), session->schema);
+    session->schema = NULL;
+}
+
+struct session *session_open(struct sql_server *server, const struct session_options *options) {
+    struct arena arena;
+    arena_open(&arena, server->source, 0);
+    struct session *session = arena_new(&arena, struct session);
+    session->arena = arena;
+    session->server = server;
+    session->waiter = options->waiter;
+    session->id = options->connection_id;
+    memory_open_meters(session, options->meter);
+    meter_move_arena(&session->arena, session_source(session));
+    session->identity = identity_of(session, options);
+    session->client = client_of(session, options);
+    quota_holder_open(&session->quota, &server->quotas, &session->identity->account);
+    arena_open(&session->state_arena, session_source(session), 0);
+    session->frame = &session->lowest;
+    session->lowest.principal = &session->client;
+    session_set_database(session, options->database);
+    statement_open(session);
+    transaction_open_part(session);
+    table_lock_open(session);
+    charset_sink_open(session);
+    named_lock_open(session);
+    state_open(session);
+    session->must_change_password = options->must_change_password;
+    use_first(session, options->database);
+    memory_begin_limits(session);
+    list_push_last(&server->sessions, &session->link);
+    void *before = map_put(&server->sessions_by_id, session->id, session);
+    CHECK(before == NULL);
+    return session;
+}
+
+/* Without a fiber the daemon ends, and its incarnation with it. */
+static void release_tables(struct session *session) {
+    if (table_lock_is_held(session) && fiber_is_live(session->waiter->fiber))
+        table_lock_release(session);
+}
+
+void session_close(struct session *session) {
+    struct sql_server *server = session->server;
+    memory_end_limits(session);
+    named_lock_release_all(session);
+    state_close(session);
+    release_tables(session);
+    session_hand_in_counts(session);
+    list_remove(&session->link);
+    void *removed = map_remove(&server->sessions_by_id, session->id);
+    CHECK(removed == session);
+    charset_sink_close(session);
+    table_lock_close(session);
+    statement_close(session);
+    arena_close(&session->state_arena);
+    quota_holder_close(&session->quota);
+    meter_move_arena(&session->arena, server->source);
+    struct arena arena = session->arena; /* the session is in it */
+    arena_close(&arena);
+}
+
+void session_reset(struct session *session) {
+    named_lock_release_all(session);
+    state_close(session);
+    release_tables(session);
+    session_hand_in_counts(session);
+    arena_reset(&session->state_arena);
+    state_open(session);
+    statement_forget(session);
+}
+
+/* ---- texts ---- */
+
+struct slice statement_in_utf8(struct session *session, struct slice text) {
+    uint8_t charset = session->settings->client_charset;
+    struct slice converted;
+    const struct charset_work work = {session->frame->arena, session->waiter};
+    if (charset_is_part_of_utf8mb4(charset)) return text;
+    uint8_t connection = collation_charset(session->settings->connection_collation)->id;
+    if (charset_is_recoded(charset)) {
+        enum status status = charset_convert_passing(CHARSET_BINARY, charset, text, work, &text);
+        CHECK(status == STATUS_OK);
+        if (charset == connection) return text; /* its literals are what they were */
+    }
+    enum status status = charset_convert_passing(charset, CHARSET_UTF8MB4, text, work, &converted);
+    (void)status; /* '?' for bytes that are none */
+    return converted;
+}
+
+static bool is_blank(struct slice text, size_t from) {
+    for (size_t i = from; i < text.size; i++) {
+        uint8_t byte = text.data[i];
+        bool is_space = byte == ' ' || (byte >= '\t' && byte <= '\r') || byte == ';' || byte == 0;
+        if (!is_space) return false;
+    }
+    return true;
+}
+
+static uint32_t line_of(struct slice text, size_t offset) {
+    uint32_t line = 1;
+    for (size_t i = 0; i < offset; i++) line += text.data[i] == '\n';
+    return line;
+}
+
+static enum status refuse_more(struct session *session, struct slice text, size_t offset) {
+    while (offset < text.size && text.data[offset] == ' ') offset++;
+    struct slice rest = slice_part(text, offset, KIB);
+    rest = redact_passwords(rest, session->frame->arena);
+    return diagnostics_error(
+        session->frame->diagnostics, ER_PARSE_ERROR,
+        "You have an error in your SQL syntax; check the manual that corresponds to your MySQL "
+        "server version for the right syntax to use",
+        arena_text(session->frame->arena, rest), (int)line_of(text, offset));
+}
+
+#define STATEMENT_WORK (WAIT_TURN_BYTES / 64)
+
+/* The statement at *offset; moves it behind. */
+static enum status run_next(struct session *session, struct slice text, size_t *offset) {
+    struct parse_input input = {.text = text,
+                                .offset = *offset,
+                                .mode = session->settings->parse_mode | PARSE_NO_PARAMETERS,
+                                .waiter = session->waiter};
+    struct parse_result result;
+    if (*offset > 0) { /* One packet may hold a million statements, none of which waits. */
+        waiter_count(session->waiter, STATEMENT_WORK);
+        if (waiter_must_stop(session->waiter))
+            return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
+    }
+    enum status status = parse_statement(session->frame->arena, &input, &result);
+    *offset = text.size;
+    if (status != STATUS_OK) return query_parse_error(session, status, &result.error);
+    *offset = result.next_offset;
+    bool has_more = !is_blank(text, result.next_offset);
+    if (has_more && (session->capabilities & CLIENT_MULTI_STATEMENTS) == 0)
+        return refuse_more(session, text, result.next_offset);
+    statement_announce_more(session, has_more ? MORE_RESULTS : LAST_RESULT);
+    if (!has_more) *offset = text.size;
+    return statement_dispatch(session, result.statement);
+}
+
+void session_query(struct session *session, struct slice original, struct result_sink *sink) {
+    size_t offset = 0;
+    while (original.size > 0 && original.data[original.size - 1] == 0) original.size--;
+    do {
+        statement_begin(session, sink, original, COMMAND_QUERY);
+        struct slice text = statement_in_utf8(session, original);
+        enum status status = statement_admit(session);
+        bool is_done = status != STATUS_OK || (offset == 0 && !session->must_change_password &&
+                                               query_run_text(session, text, &status));
+        if (is_done)
+            offset = text.size;
+        else
+            status = run_next(session, text, &offset);
+        if (status != STATUS_OK) {
+            statement_announce_more(session, LAST_RESULT);
+            offset = text.size;
+        }
+        answer_send(session, status);
+        bool is_over = offset >= text.size;
+        statement_end(session);
+        if (is_over) break;
+    } while (!session->must_close);
+}
+
+enum status session_use(struct session *session, struct slice database, struct result_sink *sink) {
+    struct ast_use use = {.database = database};
+    const struct ast_statement statement = {.kind = AST_USE, .use = &use};
+    statement_begin(session, sink, SLICE_EMPTY, COMMAND_QUERY);
+    use.database = statement_in_utf8(session, database);
+    enum status status = use_run(session, &statement);
+    if (status != STATUS_OK) answer_send(session, status);
+    statement_end(session);
+    return status;
+}
+
+void session_refuse_for_memory(struct session *session, struct result_sink *sink) {
+    statement_begin(session, sink, SLICE_EMPTY, COMMAND_QUERY);
+    answer_send(session, memory_refuse(session));
+    statement_end(session);
+}
+
+/* ---- facts ---- */
+
+enum status session_kill(struct session *killer, uint64_t connection_id, enum kill_kind kind) {
+    bool holds = killer->schema == NULL;
+    if (holds) killer->schema = schema_hold(session_cluster(killer));
+    uint64_t enough = PRIVILEGE(SUPER) | PRIVILEGE(CONNECTION_ADMIN);
+    uint64_t held = privilege_global(killer);
+    bool is_self = connection_id == killer->id;
+    const struct kill_order order = {.connection_id = connection_id,
+                                     .kind = kind,
+                                     .by = principal_owner(session_principal(killer)),
+                                     .is_admin = (held & enough) != 0 || is_self,
+                                     .is_system = (held & PRIVILEGE(SYSTEM_USER)) != 0 || is_self};
+    if (holds) {
+        schema_release(session_cluster(killer), killer->schema);
+        killer->schema = NULL;
+    }
+    return sql_peer_kill(killer, &order);
+}
+
+bool session_must_close(const struct session *session) {
+    return session->must_close != 0 || session->lock_owner.has_lost || session->memory.must_close;
+}
+
+bool session_is_in_doubt(const struct session *session) { return session->is_in_doubt != 0; }
+
+void session_set_multi_statements(struct session *session, uint32_t is_on) {
+    if (is_on)
+        session->capabilities |= CLIENT_MULTI_STATEMENTS;
+    else
+        session->capabilities &= ~(uint32_t)CLIENT_MULTI_STATEMENTS;
+}
+
+uint64_t session_packet_bytes_max(const struct session *session) {
+    return session->settings->packet_bytes_max;
+}
+
+uint32_t session_idle_timeout_s(const struct session *session) {
+    bool is_interactive = (session->capabilities & CLIENT_INTERACTIVE) != 0;
+    return is_interactive ? session->settings->interactive_timeout_s
+                          : session->settings->wait_timeout_s;
+}

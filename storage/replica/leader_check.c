@@ -1,0 +1,223 @@
+/* leader_check.c: the queue of held answers, in the order of their rounds.
+ *
+ *   held in this turn (round 0) --turn end: round n begins--> round n --confirmed by all--> sent
+ *
+ *   (LEADER-CHECK-1) An answer held while round n is under way waits for round n + 1: the proof is
+ *       asked for after the request arrived.
+ *   (LEADER-CHECK-2) The fence known when a round begins is proven when it ends (T9).
+ *   (LEADER-CHECK-3) While a backup is silent, answers pile up. Beyond what the queue takes, in
+ *       numbers or bytes, who asks is told BUSY at once, and asks again.
+ *   (LEADER-CHECK-4) Who asks the listed backups himself needs no round, unless somebody else is
+ *       required: that one may be listed by now, and lead. */
+#include "storage/replica/leader_check.h"
+
+#include "storage/replica/replica.h"
+#include "storage/state/message.h"
+
+#define LEADER_CHECK_HELD_MAX       65536
+#define LEADER_CHECK_HELD_BYTES_MAX ((size_t)64 * MIB) /* then no further one is held */
+
+struct leader_check_held {
+    struct list_link link;
+    uint64_t round; /* 0: not begun */
+    struct arena held_arena;
+    struct message *answer;
+    size_t bytes;
+};
+
+struct leader_check {
+    struct chunk_source *source;
+    struct pool pool;
+    struct list held;     /* by rising round, those without one last */
+    size_t held_bytes;    /* LEADER-CHECK-3 */
+    struct list waiters;  /* the same, of struct leader_check_waiter */
+    uint64_t round_begun; /* last one, and the fence known then */
+    uint64_t round_fence;
+    bool is_wanted;
+};
+
+struct leader_check *leader_check_open(struct shard *shard) {
+    struct leader_check *leader_check = arena_new(&shard->store->store_arena, struct leader_check);
+    leader_check->source = shard->store->options.source;
+    pool_open(&leader_check->pool, leader_check->source, sizeof(struct leader_check_held),
+              LEADER_CHECK_HELD_MAX);
+    list_open(&leader_check->held);
+    list_open(&leader_check->waiters);
+    return leader_check;
+}
+
+void leader_check_close(struct leader_check *leader_check) {
+    LIST_EACH(link, &leader_check->held)
+    arena_close(&CONTAINER_OF(link, struct leader_check_held, link)->held_arena);
+    pool_abandon(&leader_check->pool);
+}
+
+bool leader_check_is_trivial(struct shard *shard) {
+    CHECK(shard_leads(shard));
+    if (store_has_fault(shard->store, FAULT_SERVE_UNCONFIRMED)) return true;
+    if (!replica_is_alone(shard)) return false;
+    times_prove_fence(&shard->times, shard->times.fence_known);
+    return true;
+}
+
+static void leader_check_want(struct shard *shard) {
+    shard->leader_check->is_wanted = true;
+    store_want_turn_end(shard->store);
+}
+
+/* Says no to whom the answer was for. */
+static void leader_check_refuse(struct shard *shard, const struct message_header *answer,
+                                enum status status, struct effects *out) {
+    if (answer->kind == MESSAGE_INQUIRED) return; /* the asking shard repeats its question */
+    struct message request = {.header = *answer};
+    request.header.from_node = answer->to_node;
+    request.header.to_node = answer->from_node;
+    request.header.from_incarnation = answer->to_incarnation;
+    request.header.to_incarnation = answer->from_incarnation;
+    shard_refuse_kind(shard, &request, (enum message_kind)answer->kind, status, out);
+}
+
+/* Its slices are copied. */
+static void leader_check_hold(struct shard *shard, const struct message *answer,
+                              struct effects *out) {
+    CHECK(shard_leads(shard));
+    struct leader_check *leader_check = shard->leader_check;
+    struct leader_check_held *held = leader_check->held_bytes < LEADER_CHECK_HELD_BYTES_MAX
+                                         ? pool_take(&leader_check->pool)
+                                         : NULL;
+    if (held == NULL) { /* LEADER-CHECK-3 */
+        leader_check_refuse(shard, &answer->header, STATUS_BUSY, out);
+        return;
+    }
+    arena_open(&held->held_arena, leader_check->source, 0);
+    held->answer = message_copy(&held->held_arena, answer);
+    held->bytes = message_size(answer);
+    leader_check->held_bytes += held->bytes;
+    list_push_last(&leader_check->held, &held->link);
+    leader_check_want(shard);
+}
+
+void leader_check_answer(struct shard *shard, const struct message *answer,
+                         enum answer_check leader_check, struct effects *out) {
+    CHECK(answer->header.to_node != 0);
+    bool is_witnessed = answer->header.is_witnessed && replica_requires_in_sync_only(shard);
+    /* LEADER-CHECK-4 */
+    if (leader_check == ANSWER_PROVEN && !leader_check_is_trivial(shard) && !is_witnessed) {
+        leader_check_hold(shard, answer, out);
+        return;
+    }
+    *effects_message(out, (enum message_kind)answer->header.kind) = *answer;
+}
+
+/* 0: none. */
+static uint32_t term_confirmed(const struct shard *shard) {
+    return shard->role.state == SHARD_BACKUP ? shard->term : 0;
+}
+
+void leader_check_publish_term(struct shard *shard, struct effects *out) {
+    uint32_t term = term_confirmed(shard);
+    if (term == shard->published_term) return;
+    if (term == 0 && store_has_fault(shard->store, FAULT_KEEP_PUBLISHED_TERM)) return;
+    shard->published_term = term;
+    effects_publish_term(out, &(struct published_term){shard->id, shard->store->incarnation, term});
+}
+
+void leader_check_on_request(struct shard *shard, const struct message *message,
+                             struct effects *out) {
+    bool is_in_force = message->header.term != 0 && message->header.term == term_confirmed(shard);
+    if (is_in_force || store_has_fault(shard->store, FAULT_FALSE_LEADER_CHECK))
+        shard_answer(shard, message, MESSAGE_LEADER_CHECKED, out)->leader_checked.round =
+            message->check_leader.round;
+    else
+        shard_refuse(shard, message, STATUS_OLD_TERM, out);
+}
+
+void leader_check_confirm_own(const struct store_common *store, struct message *request) {
+    const struct configuration_shard *asked =
+        configuration_shard_find(store->configuration, request->header.shard);
+    if (asked == NULL || asked->replica_count != 2 || asked->primary == store->options.node) return;
+    const struct configuration_replica *own =
+        configuration_replica_find(asked, store->options.node);
+    if (own == NULL || own->incarnation != store->incarnation) return;
+    request->header.is_witnessed = 1;
+    request->header.term = asked->term;
+    request->header.config_version = asked->version;
+}
+
+void leader_check_wait(struct shard *shard, struct leader_check_waiter *waiter) {
+    CHECK(shard_leads(shard));
+    waiter->round = 0;
+    list_push_last(&shard->leader_check->waiters, &waiter->link);
+    leader_check_want(shard);
+}
+
+bool leader_check_wants_round(const struct shard *shard) { return shard->leader_check->is_wanted; }
+
+void leader_check_on_round_begun(struct shard *shard, uint64_t round) {
+    struct leader_check *leader_check = shard->leader_check;
+    CHECK(round > leader_check->round_begun);
+    leader_check->is_wanted = false;
+    leader_check->round_begun = round;
+    leader_check->round_fence = shard->times.fence_known; /* LEADER-CHECK-2 */
+    for (struct list_link *link = list_last(&leader_check->held); link != NULL;) {
+        struct leader_check_held *held = CONTAINER_OF(link, struct leader_check_held, link);
+        if (held->round != 0) break;
+        held->round = round;
+        link = link->previous == &leader_check->held.head ? NULL : link->previous;
+    }
+    LIST_EACH(link, &leader_check->waiters) {
+        struct leader_check_waiter *waiter = CONTAINER_OF(link, struct leader_check_waiter, link);
+        if (waiter->round == 0) waiter->round = round;
+    }
+}
+
+static void leader_check_let_go(struct leader_check *leader_check, struct leader_check_held *held) {
+    CHECK(list_holds(&held->link) && leader_check->held_bytes >= held->bytes);
+    leader_check->held_bytes -= held->bytes;
+    list_remove(&held->link);
+    arena_close(&held->held_arena);
+    pool_give(&leader_check->pool, held);
+}
+
+static void leader_check_send(struct leader_check *leader_check, struct leader_check_held *held,
+                              struct effects *out) {
+    struct message *copy = message_copy(out->arena, held->answer);
+    *effects_message(out, (enum message_kind)copy->header.kind) = *copy;
+    leader_check_let_go(leader_check, held);
+}
+
+void leader_check_send_proven(struct shard *shard, struct effects *out) {
+    struct leader_check *leader_check = shard->leader_check;
+    uint64_t round = shard->replication->round_proven;
+    if (round >= leader_check->round_begun)
+        times_prove_fence(&shard->times, leader_check->round_fence);
+    LIST_EACH(link, &leader_check->held) {
+        struct leader_check_held *held = CONTAINER_OF(link, struct leader_check_held, link);
+        if (held->round == 0 || held->round > round) break; /* LEADER-CHECK-1 */
+        leader_check_send(leader_check, held, out);
+    }
+}
+
+struct leader_check_waiter *leader_check_next_proven(struct shard *shard) {
+    struct list_link *link = list_first(&shard->leader_check->waiters);
+    if (link == NULL) return NULL;
+    struct leader_check_waiter *waiter = CONTAINER_OF(link, struct leader_check_waiter, link);
+    if (waiter->round == 0 || waiter->round > shard->replication->round_proven) return NULL;
+    list_remove(link);
+    return waiter;
+}
+
+void leader_check_step_down(struct shard *shard, struct effects *out) {
+    struct leader_check *leader_check = shard->leader_check;
+    LIST_EACH(link, &leader_check->held) {
+        struct leader_check_held *held = CONTAINER_OF(link, struct leader_check_held, link);
+        leader_check_refuse(shard, &held->answer->header, STATUS_WRONG_PRIMARY, out);
+        leader_check_let_go(leader_check, held);
+    }
+    LIST_EACH(link, &leader_check->waiters) list_remove(link); /* the participants end them */
+    *leader_check = (struct leader_check){.source = leader_check->source,
+                                          .pool = leader_check->pool,
+                                          .round_begun = leader_check->round_begun};
+    list_open(&leader_check->held);
+    list_open(&leader_check->waiters);
+}

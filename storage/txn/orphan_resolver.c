@@ -1,0 +1,532 @@
+/* orphan_resolver.c: finishing what a SQL daemon left behind, and answering those who ask.
+ *
+ *   orphan (of a transaction prepared here): | first shard asked | participants known: all asked |
+ *           decided |
+ *   asker (of any transaction): waits until what is appended here is confirmed (ORPHAN-RESOLVER-3)
+ *   tombstone: appended where a prepare is missing, by whoever has a reason (ORPHAN-RESOLVER-1)
+ *
+ * What each participant says is a mark of its own, for answers come twice, late and from any node
+ * that leads that shard. There may be as many as the cluster has shards: their list is in the
+ * transaction's memory. The participants are in the first shard's record; who has not that record
+ * asks the first shard for them.
+ */
+#include "storage/txn/orphan_resolver.h"
+
+#include "storage/replica/replica.h"
+#include "storage/txn/branch.h"
+#include "storage/txn/run.h"
+
+#define ORPHAN_COUNT_MAX    TXN_COUNT_MAX /* any transaction may be a prepared XA branch */
+#define REQUESTER_COUNT_MAX 65536
+
+struct orphan_shard {
+    uint16_t shard;
+    bool is_prepared; /* it has said so */
+};
+struct orphan {
+    struct shard_txn *txn;
+    struct orphan_shard *shards; /* participants, rising; in the transaction's arena */
+    uint32_t shard_count;        /* 0: only the first is known */
+    uint32_t unprepared_count;
+    uint64_t timestamp;
+};
+
+struct requester {
+    struct list_link link;
+    struct writer_id id;
+    struct message_header header;
+    uint8_t kind; /* INQUIRE or QUERY_OUTCOME */
+    uint16_t requesting_shard;
+};
+
+struct abort_marker {
+    struct log_waiter waiter;
+    struct list_link link;
+    struct writer_id id;
+};
+
+struct orphan_resolver {
+    struct pool orphans, requesters, abort_markers;
+    struct list waiting; /* askers */
+    struct list placing; /* tombstones appended, not confirmed */
+};
+
+struct orphan_resolver *orphan_resolver_open(struct shard *shard) {
+    struct orphan_resolver *orphan_resolver =
+        arena_new(&shard->store->store_arena, struct orphan_resolver);
+    struct chunk_source *source = shard->store->options.source;
+    pool_open(&orphan_resolver->orphans, source, sizeof(struct orphan), ORPHAN_COUNT_MAX);
+    pool_open(&orphan_resolver->requesters, source, sizeof(struct requester), REQUESTER_COUNT_MAX);
+    pool_open(&orphan_resolver->abort_markers, source, sizeof(struct abort_marker),
+              ORPHAN_COUNT_MAX);
+    list_open(&orphan_resolver->waiting);
+    list_open(&orphan_resolver->placing);
+    return orphan_resolver;
+}
+
+void orphan_resolver_close(struct orphan_resolver *orphan_resolver) {
+    pool_abandon(&orphan_resolver->orphans);
+    pool_abandon(&orphan_resolver->requesters);
+    pool_abandon(&orphan_resolver->abort_markers);
+}
+
+void orphan_resolver_forget(struct shard *shard, struct shard_txn *txn) {
+    if (txn->orphan == NULL) return;
+    CHECK(txn->orphan->txn == txn);
+    pool_give(&shard->orphan_resolver->orphans, txn->orphan);
+    txn->orphan = NULL;
+}
+
+void orphan_resolver_step_down(struct shard *shard) {
+    CHECK(shard_leads(shard));
+    struct orphan_resolver *orphan_resolver = shard->orphan_resolver;
+    LIST_EACH(link, &orphan_resolver->waiting) {
+        list_remove(link);
+        pool_give(&orphan_resolver->requesters, CONTAINER_OF(link, struct requester, link));
+    }
+    LIST_EACH(link, &orphan_resolver->placing) {
+        struct abort_marker *abort_marker = CONTAINER_OF(link, struct abort_marker, link);
+        if (list_holds(&abort_marker->waiter.link)) list_remove(&abort_marker->waiter.link);
+        list_remove(link);
+        pool_give(&orphan_resolver->abort_markers, abort_marker);
+    }
+}
+
+/* ---- asking ---- */
+
+/* X4's reasons. */
+static bool orphan_may_bury(const struct shard *shard, const struct shard_txn *txn) {
+    CHECK(txn->machine.state == TXN_PREPARED);
+    if (txn->is_daemon_gone) return true;
+    return shard->store->now_us >= txn->prepared_us + ORPHAN_RESOLVER_ORPHAN_US;
+}
+
+static void orphan_inquire(struct shard *shard, const struct shard_txn *txn, uint16_t of_shard,
+                           struct effects *out) {
+    CHECK(of_shard != 0);
+    uint16_t node = store_primary_of(shard->store, of_shard);
+    if (node == 0) return; /* asked again when there is one */
+    struct message *message = shard_message(shard, MESSAGE_INQUIRE, node, of_shard, out);
+    message->inquire = (struct inquire){.incarnation = txn->id.incarnation,
+                                        .txn_number = txn->id.txn_number,
+                                        .requesting_shard = shard->id,
+                                        .place_abort_marker = orphan_may_bury(shard, txn),
+                                        .snapshot = shard->times.snapshot_max};
+}
+
+static void orphan_take_participants(struct orphan *orphan, struct slice packed) {
+    CHECK(orphan->txn != NULL);
+    if (orphan->shard_count != 0 || packed.size == 0) return;
+    uint32_t count = (uint32_t)(packed.size / 2);
+    if (packed.size % 2 != 0 || count > SHARDS_TOTAL_MAX) return;
+    orphan->shards = arena_array(&orphan->txn->transaction_arena, struct orphan_shard, count);
+    for (uint32_t i = 0; i < count; i++)
+        orphan->shards[i] = (struct orphan_shard){.shard = load_le16(packed.data + 2 * i)};
+    orphan->shard_count = orphan->unprepared_count = count;
+}
+
+static void orphan_note_prepared(struct orphan *orphan, uint16_t shard_id, uint64_t timestamp) {
+    for (uint32_t i = 0; i < orphan->shard_count; i++) {
+        struct orphan_shard *participant = &orphan->shards[i];
+        if (participant->shard != shard_id || participant->is_prepared) continue;
+        participant->is_prepared = true;
+        orphan->unprepared_count--;
+    }
+    orphan->timestamp = MAX(orphan->timestamp, timestamp);
+}
+
+static void tell_outcome(struct shard *shard, const struct shard_txn *txn, uint16_t participant,
+                         uint64_t timestamp, struct effects *out) {
+    uint16_t node = store_primary_of(shard->store, participant);
+    if (participant == shard->id || node == 0) return;
+    struct message *message = shard_message(shard, MESSAGE_COMPLETE, node, participant, out);
+    message->complete = (struct complete){txn->id.incarnation, txn->id.txn_number, timestamp};
+}
+
+void orphan_resolver_announce(struct shard *shard, const struct shard_txn *txn,
+                              struct effects *out) {
+    for (size_t at = 0; at + 2 <= txn->participant_list.size; at += 2)
+        tell_outcome(shard, txn, load_le16(txn->participant_list.data + at), txn->timestamp, out);
+}
+
+/* ORPHAN-RESOLVER-2. The outcome follows from confirmed records, so the others may hear it at once.
+ */
+static void orphan_decide(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
+                          struct effects *out) {
+    CHECK(txn->orphan != NULL && txn->machine.state == TXN_PREPARED);
+    const struct orphan *orphan = txn->orphan;
+    for (uint32_t i = 0; i < orphan->shard_count; i++)
+        tell_outcome(shard, txn, orphan->shards[i].shard, timestamp, out);
+    participant_complete(shard, txn, timestamp, out);
+}
+
+static void orphan_check(struct shard *shard, struct shard_txn *txn, struct effects *out) {
+    CHECK(txn->orphan != NULL);
+    const struct orphan *orphan = txn->orphan;
+    bool is_decided = orphan->shard_count > 0 && orphan->unprepared_count == 0;
+    if (!is_decided) return;
+    if (transaction_is_branch(txn))
+        branch_on_whole(shard, txn, out);
+    else
+        orphan_decide(shard, txn, orphan->timestamp, out);
+}
+
+static uint64_t orphan_age_us(const struct shard *shard, const struct shard_txn *txn) {
+    return shard->store->now_us - MIN(txn->prepared_us, shard->store->now_us);
+}
+
+static uint64_t orphan_ask_again_at(const struct shard *shard, const struct shard_txn *txn) {
+    uint64_t rest_us = MIN(orphan_age_us(shard, txn) / 8, (uint64_t)ORPHAN_RESOLVER_REST_US);
+    return shard->store->now_us + MAX(rest_us, (uint64_t)ORPHAN_RESOLVER_RETRY_US);
+}
+
+/* NULL: there are too many. */
+static struct orphan *orphan_of(struct shard *shard, struct shard_txn *txn) {
+    if (txn->orphan != NULL) return txn->orphan;
+    txn->orphan = pool_take(&shard->orphan_resolver->orphans);
+    if (txn->orphan == NULL) return NULL;
+    txn->orphan->txn = txn;
+    orphan_take_participants(txn->orphan, txn->participant_list);
+    return txn->orphan;
+}
+
+void orphan_resolver_decide(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
+                            struct effects *out) {
+    if (timestamp != 0) timestamp = MAX(timestamp, txn->orphan->timestamp); /* it is whole */
+    participant_complete(shard, txn, timestamp, out);
+}
+
+void orphan_resolver_finish(struct shard *shard, struct shard_txn *txn, struct effects *out) {
+    CHECK(txn->machine.state == TXN_PREPARED && txn->slot != WRITER_NONE);
+    CHECK(shard->role.state >= SHARD_FENCING);
+    if (branch_is_elsewhere(shard, txn)) {
+        participant_finish_by(shard, txn, orphan_ask_again_at(shard, txn));
+        orphan_inquire(shard, txn, txn->first_shard, out);
+        return;
+    }
+    if (transaction_is_branch(txn)) {
+        branch_promise(shard, txn, shard->times.snapshot_max);
+        if (txn->branch_state == BRANCH_WHOLE) return;
+    }
+    struct orphan *orphan = orphan_of(shard, txn);
+    if (orphan == NULL) return;
+    participant_finish_by(shard, txn, orphan_ask_again_at(shard, txn));
+    if (orphan->shard_count == 0) {
+        orphan_inquire(shard, txn, txn->first_shard, out);
+        return;
+    }
+    orphan_note_prepared(orphan, shard->id, txn->timestamp);
+    for (uint32_t i = 0; i < orphan->shard_count; i++)
+        if (!orphan->shards[i].is_prepared)
+            orphan_inquire(shard, txn, orphan->shards[i].shard, out);
+    orphan_check(shard, txn, out);
+}
+
+/* What the shard says that decides for a branch. */
+static void on_first_answered(struct shard *shard, struct shard_txn *txn,
+                              const struct inquired *inquired, struct effects *out) {
+    if (inquired->answering_shard != txn->first_shard || txn->slot == WRITER_NONE) return;
+    switch (inquired->state) {
+    case OUTCOME_COMMITTED:
+        if (inquired->timestamp >= txn->timestamp)
+            participant_complete(shard, txn, inquired->timestamp, out);
+        return;
+    case OUTCOME_ABORTED: participant_complete(shard, txn, 0, out); return;
+    case OUTCOME_PREPARED: branch_pass_readers(shard, txn, inquired->timestamp); return;
+    }
+}
+
+void orphan_resolver_on_inquired(struct shard *shard, const struct message *message,
+                                 struct effects *out) {
+    CHECK(shard_leads(shard));
+    const struct inquired *inquired = &message->inquired;
+    struct writer_id id = {inquired->incarnation, inquired->txn_number};
+    struct shard_txn *txn = participant_find(shard, id);
+    if (txn == NULL || txn->machine.state != TXN_PREPARED) return;
+    if (branch_is_elsewhere(shard, txn)) {
+        on_first_answered(shard, txn, inquired, out);
+        return;
+    }
+    if (txn->orphan == NULL) return;
+    switch (inquired->state) {
+    case OUTCOME_COMMITTED:
+        if (inquired->timestamp >= txn->timestamp)
+            orphan_decide(shard, txn, inquired->timestamp, out);
+        return;
+    case OUTCOME_ABORTED: orphan_decide(shard, txn, 0, out); return;
+    case OUTCOME_PREPARED:
+        if (txn->orphan->shard_count == 0) {
+            orphan_take_participants(txn->orphan, inquired->participants);
+            orphan_note_prepared(txn->orphan, inquired->answering_shard, inquired->timestamp);
+            if (txn->orphan->shard_count != 0) orphan_resolver_finish(shard, txn, out);
+            return;
+        }
+        orphan_note_prepared(txn->orphan, inquired->answering_shard, inquired->timestamp);
+        orphan_check(shard, txn, out);
+        return;
+    }
+    /* unknown or still active there: asked again in time (ORPHAN-RESOLVER-1) */
+}
+
+/* ---- answering ---- */
+
+struct verdict {
+    enum outcome_state state;
+    bool must_wait;  /* appended, not confirmed (ORPHAN-RESOLVER-3) */
+    bool is_promise; /* the branch will not commit below `timestamp` (BRANCH-3) */
+    uint64_t timestamp;
+    struct slice participants;
+    uint32_t matched, changed; /* of struct outcome_entry */
+};
+
+static bool abort_marker_is_placing(const struct shard *shard, struct writer_id id) {
+    LIST_EACH(link, &shard->orphan_resolver->placing) {
+        const struct abort_marker *abort_marker = CONTAINER_OF(link, struct abort_marker, link);
+        if (abort_marker->id.incarnation == id.incarnation &&
+            abort_marker->id.txn_number == id.txn_number)
+            return true;
+    }
+    return false;
+}
+
+static struct verdict verdict_of_transaction(const struct shard *shard,
+                                             const struct shard_txn *txn) {
+    struct verdict verdict = {.state = OUTCOME_ACTIVE};
+    switch ((enum transaction_state)txn->machine.state) {
+    case TXN_FLOOR: /* PARTICIPANT-COMMIT-2 */
+        verdict.must_wait = txn->chain_first != 0;
+        return verdict;
+    case TXN_ACTIVE:
+    case TXN_PROVING: return verdict;
+    case TXN_COMMITTING:
+    case TXN_PREPARING:
+    case TXN_COMPLETING: verdict.must_wait = true; return verdict;
+    case TXN_PREPARED:
+        verdict = (struct verdict){.state = OUTCOME_PREPARED,
+                                   .is_promise = branch_is_decided_here(shard, txn),
+                                   .timestamp = txn->timestamp,
+                                   .participants = txn->participant_list};
+        return verdict;
+    case TXN_STAMPING: return verdict; /* its outcome is noted: see verdict_of */
+    }
+    UNREACHABLE();
+}
+
+static struct verdict verdict_of(const struct shard *shard, struct writer_id id) {
+    CHECK(id.txn_number != 0);
+    const struct outcome_entry *outcome = outcome_find(&shard->outcomes, id);
+    if (outcome != NULL && outcome->kind != OUTCOME_KIND_ENDED)
+        return (struct verdict){.state = outcome->kind == OUTCOME_KIND_COMMITTED ? OUTCOME_COMMITTED
+                                                                                 : OUTCOME_ABORTED,
+                                .timestamp = outcome->timestamp,
+                                .matched = outcome->matched,
+                                .changed = outcome->changed};
+    if (abort_marker_is_placing(shard, id)) return (struct verdict){.must_wait = true};
+    const struct shard_txn *txn = participant_find(shard, id);
+    if (txn != NULL) return verdict_of_transaction(shard, txn);
+    return (struct verdict){.state = OUTCOME_UNKNOWN};
+}
+
+/* All verdicts but one come from confirmed records, so even a deposed primary may give them. The
+ * exception is the first shard's promise that a branch will commit above a timestamp (BRANCH-3). */
+static enum answer_check verdict_leader_check(const struct shard *shard,
+                                              const struct verdict *verdict) {
+    bool is_checked = verdict->is_promise && !store_has_fault(shard->store, FAULT_UNPROVEN_PROMISE);
+    return is_checked ? ANSWER_PROVEN : ANSWER_NOW;
+}
+
+static void verdict_send(struct shard *shard, const struct message *request,
+                         const struct verdict *verdict, struct effects *out) {
+    CHECK(!verdict->must_wait);
+    if (request->header.kind == MESSAGE_INQUIRE) {
+        struct message answer = {
+            .header = shard_header(shard, MESSAGE_INQUIRED, request->header.from_node,
+                                   request->inquire.requesting_shard),
+            .inquired = {.incarnation = request->inquire.incarnation,
+                         .txn_number = request->inquire.txn_number,
+                         .answering_shard = shard->id,
+                         .state = (uint8_t)verdict->state,
+                         .timestamp = verdict->timestamp,
+                         .participants = arena_copy(out->arena, verdict->participants)}};
+        leader_check_answer(shard, &answer, verdict_leader_check(shard, verdict), out);
+        return;
+    }
+    struct message *answer = shard_answer(shard, request, MESSAGE_OUTCOME, out);
+    answer->outcome =
+        (struct outcome){.incarnation = request->query_outcome.incarnation,
+                         .txn_number = request->query_outcome.txn_number,
+                         .state = (uint8_t)verdict->state,
+                         .timestamp = verdict->timestamp,
+                         .matched = verdict->matched,
+                         .changed = verdict->changed,
+                         .participants = arena_copy(out->arena, verdict->participants)};
+}
+
+static void requester_wait(struct shard *shard, const struct message *message,
+                           struct writer_id id) {
+    CHECK(id.txn_number != 0);
+    struct requester *requester = pool_take(&shard->orphan_resolver->requesters);
+    if (requester == NULL) return; /* it asks again */
+    requester->id = id;
+    requester->kind = message->header.kind;
+    requester->header = message->header;
+    requester->requesting_shard =
+        message->header.kind == MESSAGE_INQUIRE ? message->inquire.requesting_shard : 0;
+    list_push_last(&shard->orphan_resolver->waiting, &requester->link);
+}
+
+/* Ends an unprepared transaction and blocks its prepare for ever; the asker waits for the
+ * record. */
+static void abort_marker_place(struct shard *shard, struct writer_id id, struct effects *out) {
+    CHECK(shard_leads(shard) && id.txn_number != 0);
+    struct shard_txn *txn = participant_find(shard, id);
+    /* One that is being undone has ended already; its outcome is noted as such. */
+    bool is_open = txn != NULL && txn->machine.state != TXN_STAMPING;
+    if (is_open) participant_end(shard, txn, STATUS_ABORTED, out);
+    struct outcome_entry ended = {.id = id, .kind = OUTCOME_KIND_ENDED};
+    if (outcome_find(&shard->outcomes, id) == NULL &&
+        outcome_put(&shard->outcomes, &ended) != STATUS_OK)
+        return; /* nothing may begin behind the tombstone; without that it is not placed */
+    struct abort_marker *abort_marker = pool_take(&shard->orphan_resolver->abort_markers);
+    if (abort_marker == NULL) return;
+    struct record record = {.kind = RECORD_ABORT_MARKER,
+                            .abort_marker = {id.incarnation, id.txn_number}};
+    replica_append(shard, &record, out);
+    abort_marker->id = id;
+    list_push_last(&shard->orphan_resolver->placing, &abort_marker->link);
+    shard_wait_for_log(shard, &abort_marker->waiter, WAITER_ABORT_MARKER);
+}
+
+static bool verdict_is_missing(const struct verdict *verdict) {
+    return !verdict->must_wait &&
+           (verdict->state == OUTCOME_UNKNOWN || verdict->state == OUTCOME_ACTIVE);
+}
+
+/* May an absent prepare be blocked for ever (ORPHAN-RESOLVER-1)? */
+enum burial { BURY_NOT, BURY_ABSENT };
+static enum burial burial_of(uint8_t place_abort_marker) {
+    return place_abort_marker != 0 ? BURY_ABSENT : BURY_NOT;
+}
+
+static void orphan_resolver_answer(struct shard *shard, const struct message *message,
+                                   struct writer_id id, enum burial burial, struct effects *out) {
+    CHECK(id.txn_number != 0);
+    struct verdict verdict = verdict_of(shard, id);
+    bool is_unknown = !verdict.must_wait && verdict.state == OUTCOME_UNKNOWN;
+    if (is_unknown && outcome_is_over(&shard->outcomes, id)) {
+        if (!outcome_is_presumed_aborted(&shard->outcomes, id)) return; /* X5: nobody can ask it */
+        verdict.state = OUTCOME_ABORTED;                                /* OUTCOME-2 */
+    }
+    if (verdict_is_missing(&verdict) && burial == BURY_ABSENT) {
+        abort_marker_place(shard, id, out);
+        verdict.must_wait = true;
+    }
+    if (verdict.must_wait)
+        requester_wait(shard, message, id);
+    else
+        verdict_send(shard, message, &verdict, out);
+}
+
+void orphan_resolver_on_inquire(struct shard *shard, const struct message *message,
+                                struct effects *out) {
+    CHECK(message->header.kind == MESSAGE_INQUIRE);
+    const struct inquire *inquire = &message->inquire;
+    struct writer_id id = {inquire->incarnation, inquire->txn_number};
+    if (id.txn_number == 0 || shard->role.state < SHARD_FENCING) return;
+    struct shard_txn *txn = participant_find(shard, id);
+    bool is_held = txn != NULL && txn->machine.state == TXN_PREPARED && txn->slot != WRITER_NONE &&
+                   branch_is_decided_here(shard, txn);
+    if (is_held) branch_promise(shard, txn, inquire->snapshot); /* BRANCH-3 */
+    orphan_resolver_answer(shard, message, id, burial_of(inquire->place_abort_marker), out);
+}
+
+void coordinator_on_query_outcome(struct shard *shard, const struct message *message,
+                                  struct effects *out) {
+    CHECK(message->header.kind == MESSAGE_QUERY_OUTCOME);
+    const struct query_outcome *ask = &message->query_outcome;
+    struct writer_id id = {ask->incarnation, ask->txn_number};
+    if (id.txn_number == 0) return;
+    orphan_resolver_answer(shard, message, id, burial_of(ask->place_abort_marker), out);
+}
+
+/* What is known of `id` now is confirmed: those who waited for it. */
+static void requesters_answer(struct shard *shard, struct writer_id id, struct effects *out) {
+    CHECK(id.txn_number != 0);
+    struct orphan_resolver *orphan_resolver = shard->orphan_resolver;
+    LIST_EACH(link, &orphan_resolver->waiting) {
+        struct requester *requester = CONTAINER_OF(link, struct requester, link);
+        if (requester->id.incarnation != id.incarnation ||
+            requester->id.txn_number != id.txn_number)
+            continue;
+        struct verdict verdict = verdict_of(shard, id);
+        if (verdict.must_wait) return;
+        struct message request = {.header = requester->header};
+        if (requester->kind == MESSAGE_INQUIRE)
+            request.inquire = (struct inquire){.incarnation = id.incarnation,
+                                               .txn_number = id.txn_number,
+                                               .requesting_shard = requester->requesting_shard};
+        else
+            request.query_outcome =
+                (struct query_outcome){.incarnation = id.incarnation, .txn_number = id.txn_number};
+        verdict_send(shard, &request, &verdict, out);
+        list_remove(link);
+        pool_give(&orphan_resolver->requesters, requester);
+    }
+}
+
+void orphan_resolver_on_confirmed(struct shard *shard, struct log_waiter *waiter,
+                                  struct effects *out) {
+    struct abort_marker *abort_marker = CONTAINER_OF(waiter, struct abort_marker, waiter);
+    CHECK(waiter->kind == WAITER_ABORT_MARKER);
+    struct writer_id id = abort_marker->id;
+    list_remove(&abort_marker->link);
+    pool_give(&shard->orphan_resolver->abort_markers, abort_marker);
+    requesters_answer(shard, id, out);
+}
+
+void orphan_resolver_on_prepared(struct shard *shard, const struct shard_txn *txn,
+                                 struct effects *out) {
+    CHECK(txn->machine.state == TXN_PREPARED);
+    requesters_answer(shard, txn->id, out);
+}
+
+void orphan_resolver_on_outcome(struct shard *shard, struct writer_id id, struct effects *out) {
+    if (list_is_empty(&shard->orphan_resolver->waiting)) return;
+    requesters_answer(shard, id, out);
+}
+
+/* ---- looking in ---- */
+
+/* Bit n: shard n owes an answer about it. */
+static void orphan_note_silent(const struct shard_txn *txn, uint64_t *silent) {
+    const struct orphan *orphan = txn->orphan;
+    if (orphan == NULL || orphan->shard_count == 0) {
+        silent[txn->first_shard / 64] |= BIT(txn->first_shard % 64);
+        return;
+    }
+    for (uint32_t i = 0; i < orphan->shard_count; i++)
+        if (!orphan->shards[i].is_prepared)
+            silent[orphan->shards[i].shard / 64] |= BIT(orphan->shards[i].shard % 64);
+}
+
+void orphan_resolver_describe(const struct shard *shard, struct buffer *json) {
+    uint64_t silent[(UINT16_MAX + 1) / 64] = {0};
+    uint32_t count = 0;
+    LIST_EACH(link, &shard->participants->transactions) {
+        const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
+        bool is_old = txn->machine.state == TXN_PREPARED && shard->role.state >= SHARD_FENCING &&
+                      orphan_age_us(shard, txn) >= ORPHAN_RESOLVER_AWAY_US &&
+                      !transaction_is_branch(txn); /* it waits for its manager */
+        if (!is_old) continue;
+        orphan_note_silent(txn, silent);
+        count++;
+    }
+    buffer_printf(json, "\"undecided\":%u,\"waits_for\":[", count);
+    const char *separator = "";
+    for (uint32_t id = 0; id <= UINT16_MAX; id++) {
+        if ((silent[id / 64] & BIT(id % 64)) == 0) continue;
+        buffer_printf(json, "%s%u", separator, id);
+        separator = ",";
+    }
+    buffer_printf(json, "]");
+}

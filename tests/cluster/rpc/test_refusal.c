@@ -1,0 +1,41 @@
+/* test_refusal.c: what CORE.md says of refusals, asked of the one table. */
+#include <criterion/criterion.h>
+
+#include "base/bytes.h"
+#include "cluster/rpc/refusal.h"
+
+static const enum status not_taken[] = {STATUS_BUSY, STATUS_WRONG_PRIMARY, STATUS_OLD_TERM,
+                                        STATUS_OLD_MAP, STATUS_UNAVAILABLE};
+static const enum status of_statement[] = {STATUS_DUPLICATE, STATUS_LOCK_TIMEOUT, STATUS_NOT_FOUND,
+                                           STATUS_FULL, STATUS_OLD_SCHEMA};
+
+/* X8, X1: the next request there is the transaction's first. */
+Test(refusal, who_is_not_the_shards_primary_has_taken_nothing) {
+    for (size_t i = 0; i < ARRAY_COUNT(not_taken); i++) {
+        cr_assert_not(refusal_is_taken(not_taken[i]), "%s", status_name(not_taken[i]));
+        cr_assert(refusal_is_beyond_statement(not_taken[i]));
+    }
+}
+
+/* X9: a failing statement undoes itself and only itself. */
+Test(refusal, an_error_of_a_statement_leaves_its_transaction) {
+    for (size_t i = 0; i < ARRAY_COUNT(of_statement); i++) {
+        cr_assert(refusal_is_taken(of_statement[i]), "%s", status_name(of_statement[i]));
+        cr_assert_not(refusal_is_beyond_statement(of_statement[i]));
+        cr_assert_not(refusal_leaves_doubt(of_statement[i]));
+    }
+    cr_assert_eq(refusal_of(STATUS_OLD_SCHEMA), REFUSAL_PLAN_AGAIN);
+}
+
+/* X7: no refusal, not even of the term, means aborted. A deadlock is found before anything is
+ * logged. */
+Test(refusal, a_commit_may_be_done_whatever_was_answered) {
+    for (size_t i = 0; i < ARRAY_COUNT(not_taken); i++)
+        cr_assert(refusal_leaves_doubt(not_taken[i]), "%s", status_name(not_taken[i]));
+    cr_assert(refusal_leaves_doubt(STATUS_ABORTED) && refusal_leaves_doubt(STATUS_WRONG_ORDER));
+    cr_assert_not(refusal_leaves_doubt(STATUS_DEADLOCK));
+}
+
+Test(refusal, numbers_of_a_later_release_are_errors_of_the_statement) {
+    cr_assert_eq(refusal_of((enum status)200), REFUSAL_OF_REQUEST);
+}

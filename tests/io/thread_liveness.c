@@ -1,0 +1,77 @@
+/* thread_liveness.c: a killed process is proved dead, a stopped one is not; each watcher hears of
+ * it. What it has posted stands while it is stopped, and ends with it. */
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/limits.h"
+#include "io/io.h"
+
+static void on_dead(void *context, uint64_t tag) { *(uint64_t *)context += tag; }
+
+static pid_t child_start(const char *path) {
+    int pipe_fds[2];
+    char byte;
+    CHECK(pipe(pipe_fds) == 0);
+    pid_t pid = fork();
+    CHECK(pid >= 0);
+    if (pid == 0) {
+        struct liveness_page *liveness_page = liveness_hold(path);
+        liveness_post(liveness_page, 7, 70);
+        liveness_post(liveness_page, LIVENESS_NOTICES_MAX, 1);
+        CHECK(write(pipe_fds[1], "x", 1) == 1);
+        for (;;) pause();
+    }
+    CHECK(read(pipe_fds[0], &byte, 1) == 1);
+    close(pipe_fds[0]);
+    close(pipe_fds[1]);
+    return pid;
+}
+
+/* As after a loss of power: the bytes of a page whose holder lived (LIVENESS-5). */
+static void copy_is_not_read(const char *path) {
+    char copy_path[80];
+    struct slice bytes;
+    snprintf(copy_path, sizeof copy_path, "%s.copy", path);
+    CHECK(file_read(path, MIB, &bytes) == STATUS_OK);
+    FILE *copy = fopen(copy_path, "w");
+    CHECK(copy != NULL && fwrite(bytes.data, bytes.size, 1, copy) == 1 && fclose(copy) == 0);
+    CHECK(liveness_map(copy_path) == NULL);
+    unlink(copy_path);
+    free((void *)(uintptr_t)bytes.data);
+}
+
+int main(void) {
+    char directory[] = "/tmp/tessera-life-XXXXXX", path[64];
+    uint64_t sum = 0;
+    CHECK(mkdtemp(directory) != NULL);
+    snprintf(path, sizeof path, "%s/alive", directory);
+    pid_t pid = child_start(path);
+    struct loop *loop = loop_open();
+    struct liveness_watcher *watcher = liveness_watcher_open(loop, &sum, on_dead);
+    liveness_watch(watcher, path, 1);
+    liveness_watch(watcher, path, 10);
+    liveness_watch(watcher, "/nowhere", 100);
+    const struct liveness_page *page = liveness_map(path);
+    CHECK(page != NULL && liveness_map("/nowhere") == NULL);
+    copy_is_not_read(path);
+    kill(pid, SIGSTOP);
+    loop_turn(loop, clock_monotonic_us() + 50000);
+    CHECK(sum == 0);
+    CHECK(liveness_notice(page, 7) == 70);
+    CHECK(liveness_notice(page, 6) == 0 && liveness_notice(page, LIVENESS_NOTICES_MAX) == 0);
+    uint64_t killed_us = clock_monotonic_us();
+    kill(pid, SIGKILL);
+    while (sum != 11) loop_turn(loop, UINT64_MAX);
+    printf("dead after %lu us\n", (unsigned long)(clock_monotonic_us() - killed_us));
+    CHECK(liveness_notice(page, 7) == 0);
+    liveness_unmap(page);
+    waitpid(pid, NULL, 0);
+    liveness_watcher_close(watcher);
+    loop_close(loop);
+    unlink(path);
+    rmdir(directory);
+    return 0;
+}
