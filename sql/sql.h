@@ -1,13 +1,15 @@
-/* sql/sql.h: the SQL front end as the rest of the tree sees it: sessions that execute statements on
- * fibers.
+/* sql/sql.h: the public interface of the SQL layer: the server, sessions and result sinks.
  *
- * One struct sql_server per SQL daemon thread: global variables, plan cache, accounts, process
- * list. One struct session per client. Every call marked (fiber) runs on the fiber of the session's
- * waiter and may suspend; the others return at once. Rows and statuses go into a result sink as
- * they arise; a sink that is full suspends by itself (waiter_wait(WAIT_CLIENT)) before it returns.
+ * Each SQL daemon thread has one struct sql_server, which holds the global variables, the plan
+ * cache, the accounts and the process list. Each client has one struct session.
  *
- * NOW, RAND, UUID get their time and chance from sql_clock and the session's seed: nothing here
- * reads a clock.
+ * A function marked "(fiber)" must run on the fiber of its waiter, and may suspend that fiber. All
+ * other functions return without waiting. A statement passes its rows and its final status to a
+ * result sink as it produces them. A sink that is full suspends the fiber with
+ * waiter_wait(WAIT_CLIENT) until the client has read more.
+ *
+ * NOW, RAND and UUID take the time from sql_server_set_clock and their randomness from a seeded
+ * generator, so the simulator can repeat a run exactly.
  */
 #ifndef SQL_SQL_H
 #define SQL_SQL_H
@@ -30,52 +32,67 @@ struct sql_server_options {
     uint16_t node;
     struct slice version_comment;
     uint64_t seed;
-    uint64_t statement_bytes_max; /* memory budget of one statement; 0: default */
-    uint64_t memory_bytes;        /* of all statements: no budget is raised beyond it; 0: any */
-    uint64_t connections_max;     /* that the process has descriptors for; 0: any number */
-    /* Variables that server/ knows: port, socket, datadir, hostname, ssl, ... as name and text
-     * pairs. */
+    uint64_t statement_bytes_max; /* The memory budget of one statement, or 0 for the default. */
+    /* The memory for all statements together. No statement's budget is raised above it. 0 means
+     * unlimited. */
+    uint64_t memory_bytes;
+    /* The number of connections for which the process has file descriptors. 0 means unlimited. */
+    uint64_t connections_max;
+    /* The names and values of the system variables that only server/ knows, such as port, socket,
+     * datadir and hostname. */
     const struct slice *variable_names, *variable_values;
     uint32_t variable_count;
-    /* The TZif file of a zone, in the arena; NOT_FOUND. NULL: only offsets and UTC are known. */
+    /* Reads the TZif file of a named time zone into the arena, or returns NOT_FOUND. If this
+     * pointer is NULL, only numeric offsets and UTC are available. */
     enum status (*zone_bytes)(void *context, struct slice name, struct arena *arena,
                               struct slice *bytes_out);
     void *zone_context;
-    /* What is stored for a password under an authentication plugin, in the arena; it takes some
-     * milliseconds of work. NULL: accounts have no passwords. */
+    /* Hashes a password for an authentication plugin, which takes some milliseconds. The result is
+     * allocated in the arena. If this pointer is NULL, accounts cannot have passwords. */
     enum status (*password_make)(void *context, struct slice plugin, struct slice password,
                                  struct arena *arena, struct slice *stored_out);
-    /* Is it that password? OK, or DENIED; a millisecond of work. NULL: nobody can tell. */
+    /* Checks a password against its stored hash and returns OK or DENIED, which takes about a
+     * millisecond. If this pointer is NULL, passwords cannot be verified. */
     enum status (*password_check)(void *context, struct slice plugin, struct slice password,
                                   struct slice stored);
     void *password_context;
-    uint64_t (*clock_ns)(void);      /* for EXPLAIN ANALYZE alone; NULL: the turn's time */
-    struct spill_files *spill_files; /* NULL: what does not fit into a statement's memory fails */
-    void (*log)(const char *line);   /* what events have to say: they have no client; may be NULL */
-    uint8_t ignores_table_uses;      /* a planted fault of the simulator, which breaks V4 */
+    /* A precise clock, used only by EXPLAIN ANALYZE. If it is NULL, the time at which the current
+     * turn of the event loop began is used. */
+    uint64_t (*clock_ns)(void);
+    /* Temporary files for spilling. If this is NULL, a statement fails when its rows exceed its
+     * memory. */
+    struct spill_files *spill_files;
+    /* Receives the errors and warnings of scheduled events, which have no client. May be NULL. */
+    void (*log)(const char *line);
+    /* A fault that the simulator injects to test its own checkers. Table locks then do not wait for
+     * the open transactions that use the table, which breaks rule V4. */
+    uint8_t ignores_table_uses;
 };
 struct sql_server *sql_server_open(const struct sql_server_options *options);
 void sql_server_close(struct sql_server *server);
-/* Wall clock of the statements that start now, microseconds since 1970 UTC; the driver sets it each
- * turn. */
+/* Sets the wall clock for the statements that start from now on, in microseconds since 1970 UTC.
+ * The driver calls this in each turn of its event loop. */
 void sql_server_set_clock(struct sql_server *server, uint64_t wall_us);
-/* (fiber) Creates mysql.user and the root account if the cluster has none yet, reads accounts. */
+/* (fiber) Creates mysql.user and the root account if the cluster does not have them yet, and loads
+ * the accounts. */
 MUST_USE enum status sql_server_bootstrap(struct sql_server *server, struct waiter *waiter);
 /* (fiber, after the bootstrap) Gives root@localhost this password and all privileges, and removes
  * its locks, limits and TLS requirement. Creates the account if it is missing. */
 MUST_USE enum status sql_server_reset_root(struct sql_server *server, struct waiter *waiter,
                                            struct slice password);
 
-/* (fiber, one of the server) Answers what other SQL daemons ask about the clients here, until it is
- * cancelled. */
+/* (fiber) Answers the queries of other SQL daemons about this daemon's clients, until the waiter is
+ * cancelled. Run it on one dedicated fiber per server. */
 void sql_server_answer_sql_peers(struct sql_server *server, struct waiter *waiter);
 
-/* Ids of connections are the cluster's: behind these bits is the place of the SQL daemon
- * (its node number - NODE_SQL_FIRST), so that KILL finds it. */
+/* Connection ids are unique in the cluster. The low bits are a serial number. The bits above them
+ * are the index of the SQL daemon (its node number - NODE_SQL_FIRST), so that KILL can find the
+ * daemon. */
 #define CONNECTION_SERIAL_BITS 24
 bool sql_server_has_connection(const struct sql_server *server, uint64_t connection_id);
 
-/* What COM_STATISTICS and SHOW STATUS count; server/ adds its own (bytes, connections). */
+/* The counters that COM_STATISTICS and SHOW STATUS report. server/ updates those for bytes and
+ * connections. */
 struct sql_counters {
     uint64_t questions, slow_queries, opens, flushes, bytes_received, bytes_sent;
     uint64_t connections, aborted_connects, aborted_clients, max_used_connections;
@@ -84,73 +101,84 @@ struct sql_counters {
 };
 struct sql_counters *sql_server_counters(struct sql_server *server);
 
-/* What server/ itself has to keep to, as SET GLOBAL left it. */
+/* The limits that server/ must enforce, with the values that SET GLOBAL last gave them. */
 struct sql_limits {
-    uint64_t connections_max;   /* that may be logged in, with the administrators' reserve */
-    uint64_t uncontended_max;   /* up to this many, session_admit refuses no account */
-    uint64_t connect_timeout_s; /* until the login is over */
+    /* The number of clients that may be logged in, including the reserve for administrators. */
+    uint64_t connections_max;
+    /* Up to this many connections, session_admit refuses no account for lack of connections. */
+    uint64_t uncontended_max;
+    uint64_t connect_timeout_s; /* The time that a client may take to log in. */
 };
 struct sql_limits sql_server_limits(const struct sql_server *server);
 
-/* ---- events ---- */
+/* ---- scheduled events (CREATE EVENT) ---- */
 
-/* At most this many runs are under way in a daemon. */
+/* A SQL daemon runs at most this many scheduled events at the same time. */
 #define SQL_EVENT_RUNS_MAX 64
 
-/* A run of an event that this daemon has taken: no other runs it. */
+/* One run of a scheduled event. This daemon has reserved the run, so no other daemon executes it.
+ */
 struct sql_event;
-/* (fiber, one of the server) Waits until one is due and taken; NULL: cancelled. */
+/* (fiber) Waits until an event is due and this daemon has reserved its run. Returns NULL if the
+ * waiter is cancelled. Call it from one dedicated fiber per server. */
 struct sql_event *sql_event_next(struct sql_server *server, struct waiter *waiter);
-/* (fiber of its own) In a session with that id. What goes wrong is in the log. */
+/* (fiber) Executes the event in a new session with the given connection id. Each run needs its own
+ * fiber. Errors go to the log. */
 void sql_event_run(struct sql_event *event, struct waiter *waiter, uint64_t connection_id);
-/* Behind the run, or when its fiber is gone. */
+/* Frees the run. Call it after sql_event_run has returned, or after its fiber was destroyed. */
 void sql_event_close(struct sql_event *event);
 
 /* ---- accounts (logins) ---- */
 
-/* What the protocol needs to verify a login. Borrowed until the next step. */
+/* The account data that the protocol layer needs to verify a login. The slices are valid only until
+ * the fiber next suspends. */
 struct sql_account {
-    struct slice user, host_pattern; /* the row of mysql.user that matched */
-    struct slice plugin, stored;     /* authentication plugin and string */
-    struct slice second;             /* what is stored for another password that is right, too */
-    uint64_t id;                     /* differs from that of an earlier account of this name */
+    struct slice user, host_pattern; /* These identify the matching row of mysql.user. */
+    struct slice plugin, stored;     /* The authentication plugin and the password hash. */
+    struct slice second;             /* The hash of a secondary password, which is also accepted. */
+    uint64_t id; /* Distinguishes this account from a dropped account of the same name. */
     uint8_t is_locked, needs_tls, password_expired;
 };
-/* Who wants to be in: as the client gives the name, and from where. */
+/* A login attempt: the user name that the client sent, and the host that it connects from. */
 struct sql_login {
     const char *user, *host;
 };
+/* The MySQL error with which a login is refused. */
 struct sql_refusal {
     uint16_t error;
     char text[MYSQL_ERROR_TEXT_MAX];
 };
-/* (fiber) The most specific account for user at host (address text, or "localhost"). NOT_FOUND. */
+/* (fiber) Finds the most specific account that matches the user and host, or returns NOT_FOUND.
+ * `host` is an address in text form, or "localhost". */
 MUST_USE enum status sql_account_find(struct sql_server *server, struct waiter *waiter,
                                       struct slice user, struct slice host,
                                       struct sql_account *account_out);
-/* (fiber) Asks the other SQL daemons what an account with limits has done there, for the three
- * below. */
+/* (fiber) If the account has limits, fetches its usage counters from the other SQL daemons. The
+ * next three functions work with those counters. */
 void sql_account_refresh(struct sql_server *server, struct waiter *waiter,
                          const struct sql_account *account);
-/* A wrong password will be refused with this, since it is one too many. */
+/* Returns whether one more wrong password would exceed the account's limit on failed logins. If so,
+ * `refusal` is the error to send for a wrong password. */
 bool sql_account_denies(struct sql_server *server, const struct sql_account *account,
                         const struct sql_login *login, struct sql_refusal *refusal);
+/* Records a failed login of the account. */
 void sql_account_failed(struct sql_server *server, const struct sql_account *account);
-/* Who has proved himself may not log in now all the same: a limit of the account. */
+/* Returns whether a limit of the account forbids the login although the client has authenticated.
+ * If so, `refusal` is the error to send. */
 bool sql_account_refuses(struct sql_server *server, const struct sql_account *account,
                          const struct sql_login *login, struct sql_refusal *refusal);
-/* No account at all has a password yet: only loopback and the unix socket are served. */
+/* Returns whether no account has a password yet. The daemon then accepts clients only on loopback
+ * and on the Unix socket. */
 bool sql_server_is_open_to_all(const struct sql_server *server);
 
-/* ---- the result sink (implemented by server/ over protocol/, by sim/ and tests by a recorder)
- * ---- */
+/* ---- result sinks: server/ sends results to the client, and sim/ and tests record them ---- */
 
 struct result_column {
     struct slice schema, table, original_table, name, original_name;
-    struct column_type type; /* wire type, length, decimals, flags follow from it */
-    uint16_t flags;          /* NOT_NULL, PRIMARY_KEY .. as protocol's enum column_flag */
+    struct column_type type; /* The wire type, length and decimals derive from this. */
+    uint16_t flags; /* Bits of the protocol's enum column_flag, such as NOT_NULL and PRIMARY_KEY. */
 };
-enum result_status { /* bits; numbers are those of the wire (SERVER_*) */
+enum result_status { /* These are MySQL's SERVER_* status bits. */
                      RESULT_IN_TRANSACTION = 0x0001,
                      RESULT_AUTOCOMMIT = 0x0002,
                      RESULT_MORE_RESULTS = 0x0008,
@@ -160,37 +188,44 @@ enum result_status { /* bits; numbers are those of the wire (SERVER_*) */
                      RESULT_OUT_PARAMETERS = 0x1000,
                      RESULT_IN_READ_ONLY_TRANSACTION = 0x2000,
 };
+/* One change of session state that is reported to the client (MySQL's session tracking). */
 struct session_track {
-    uint8_t kind; /* 0 system variable, 1 schema, 2 state change, 4 characteristics, 5 transaction
-                     state */
+    /* MySQL's tracker type: 0 system variable, 1 schema, 2 state change, 4 transaction
+     * characteristics, 5 transaction state. */
+    uint8_t kind;
     struct slice name, value;
 };
 struct result_ok {
     uint64_t affected_rows, last_insert_id;
     uint16_t status, warning_count;
-    struct slice info; /* "Rows matched: 1  Changed: 1  Warnings: 0" */
+    struct slice info; /* A summary such as "Rows matched: 1 Changed: 1 Warnings: 0". */
     const struct session_track *tracks;
     uint32_t track_count;
 };
 struct result_end {
     uint16_t status, warning_count;
-    const struct session_track *tracks; /* only clients with DEPRECATE_EOF hear of them */
+    /* Changes of session state. Only clients with the DEPRECATE_EOF capability receive them here.
+     */
+    const struct session_track *tracks;
     uint32_t track_count;
 };
 
-/* The order of calls for one statement: ok | error | columns, row*, (end | error). Slices are
- * borrowed for the call. */
+/* The receiver of a statement's result. A statement calls either `ok`, or `error`, or else
+ * `columns`, then `row` for each row, and finally `end` or `error`. Slices are valid only during a
+ * call. */
 struct result_sink {
     void (*columns)(struct result_sink *sink, const struct result_column *columns, uint32_t count);
-    /* TIMESTAMP values arrive already in the session's zone as DATETIME. May suspend. */
+    /* Receives one row, and may suspend the fiber. TIMESTAMP values have already been converted to
+     * DATETIME in the session's time zone. */
     MUST_USE enum status (*row)(struct result_sink *sink, const struct value *values,
                                 uint32_t count);
     void (*end)(struct result_sink *sink, const struct result_end *end);
     void (*ok)(struct result_sink *sink, const struct result_ok *ok);
     void (*error)(struct result_sink *sink, uint16_t number, const char *sqlstate,
                   struct slice message);
-    /* LOCAL INFILE: asks the client for the file, then gives pieces until an empty one. UNSUPPORTED
-     * when refused. */
+    /* LOAD DATA LOCAL INFILE uses these two. `infile_open` requests the file from the client, and
+     * returns UNSUPPORTED if that is not allowed. `infile_read` returns the next piece of the file,
+     * or an empty piece at its end. */
     MUST_USE enum status (*infile_open)(struct result_sink *sink, struct slice file_name);
     MUST_USE enum status (*infile_read)(struct result_sink *sink, struct slice *piece_out);
 };
@@ -199,83 +234,99 @@ struct result_sink {
 
 struct session_options {
     struct waiter *waiter;
-    /* The connection's memory (base/meter.h), above the server's source. The session draws from it
-     * and sets its limits. NULL: the session has a meter of its own. */
+    /* Accounts for the connection's memory (base/meter.h). The session allocates through this meter
+     * and sets its limits. If it is NULL, the session creates its own. */
     struct meter *meter;
     uint64_t connection_id;
-    struct slice user, host; /* as the client gave / came from */
+    /* The user name that the client sent, and the host that it connects from. */
+    struct slice user, host;
     struct slice account_user, account_host;
-    uint64_t account_id; /* as it was authenticated; 0 means the account that has the name now */
-    uint8_t must_change_password; /* before anything else */
-    struct slice database;        /* may be empty */
-    uint32_t capabilities; /* FOUND_ROWS, MULTI_STATEMENTS, LOCAL_FILES, IGNORE_SPACE, ... (bits of
-                              the wire) */
+    /* The id of the authenticated account. 0 means the account that has the name now. */
+    uint64_t account_id;
+    /* The client must change its password before it may do anything else. */
+    uint8_t must_change_password;
+    struct slice database; /* The initial database. May be empty. */
+    /* The client's capability bits from the handshake, such as FOUND_ROWS and MULTI_STATEMENTS. */
+    uint32_t capabilities;
     uint16_t collation_id;
-    const char *tls_version, *tls_cipher; /* NULL without TLS */
-    struct slice attributes;              /* name and value pairs, length-encoded as they came */
+    const char *tls_version, *tls_cipher; /* Both are NULL without TLS. */
+    /* The connection attributes, as the length-encoded name and value pairs that the client sent.
+     */
+    struct slice attributes;
 };
 struct session *session_open(struct sql_server *server, const struct session_options *options);
 /* (fiber) Counts a client's new session as a connection of its account. `connection_count` is the
  * number of clients that are logged in at the same listener, including this one. Returns false and
  * the error if a limit is exceeded; the caller must then close the session. */
 bool session_admit(struct session *session, uint64_t connection_count, struct sql_refusal *refusal);
-/* (fiber, or after its fiber is gone) Rolls back, drops locks and temporary state. */
+/* (fiber) Rolls back the open transaction, releases locks and frees the session. It may also be
+ * called after the session's fiber was destroyed. */
 void session_close(struct session *session);
-/* (fiber) USE; checks existence and privilege. The error is in session_error_*. */
+/* (fiber) Makes `database` the current database, as USE does. The database must exist, and the
+ * account must have access to it. */
 MUST_USE enum status session_use(struct session *session, struct slice database,
                                  struct result_sink *sink);
-/* (fiber) COM_RESET_CONNECTION and COM_CHANGE_USER: everything but the connection starts anew. */
+/* (fiber) Resets all session state but keeps the connection, for COM_RESET_CONNECTION and
+ * COM_CHANGE_USER. */
 void session_reset(struct session *session);
 
-/* (fiber) Executes the text, one or several statements when MULTI_STATEMENTS is on; one reply each.
- */
+/* (fiber) Executes the SQL text and sends one reply per statement to the sink. The text may hold
+ * several statements if MULTI_STATEMENTS is on. */
 void session_query(struct session *session, struct slice text, struct result_sink *sink);
 
-/* Prepared statements. */
+/* ---- prepared statements ---- */
 struct prepared_statement;
 struct prepared_describe {
     uint32_t statement_id;
     uint32_t parameter_count, column_count;
-    const struct result_column *columns; /* as far as known before execution */
+    /* The result columns, as far as they are known before execution. */
+    const struct result_column *columns;
     uint16_t warning_count;
 };
-/* (fiber) OK and the description, or an error in the sink. */
+/* (fiber) Prepares a statement and describes it in *describe_out. On failure, the error goes to the
+ * sink. */
 MUST_USE enum status session_prepare(struct session *session, struct slice text,
                                      struct result_sink *sink,
                                      struct prepared_describe *describe_out);
-/* NULL when there is none: 1243. */
+/* Returns the prepared statement with this id, or NULL. The caller reports NULL as
+ * ER_UNKNOWN_STMT_HANDLER (1243). */
 struct prepared_statement *session_prepared(struct session *session, uint32_t statement_id);
 enum cursor_kind { CURSOR_NONE, CURSOR_READ };
-/* (fiber) values: one a parameter, as the client typed them. With CURSOR_READ the rows stay here
- * for session_fetch. */
+/* (fiber) Executes a prepared statement. `values` has one value per parameter, with the type that
+ * the client sent. With CURSOR_READ, the session keeps the rows for session_fetch. */
 void session_execute(struct session *session, struct prepared_statement *statement,
                      const struct value *values, enum cursor_kind cursor, struct result_sink *sink);
+/* Sends up to `row_count` rows of the statement's open cursor to the sink. */
 void session_fetch(struct session *session, struct prepared_statement *statement,
                    uint32_t row_count, struct result_sink *sink);
-/* (fiber) Answers a command with the error of the memory limit that refused the connection last. */
+/* (fiber) Answers a command with the error of the memory limit that the connection last exceeded.
+ */
 void session_refuse_for_memory(struct session *session, struct result_sink *sink);
-/* Closes the cursor, forgets long data. */
+/* Closes the statement's cursor, for COM_STMT_RESET. */
 void session_statement_reset(struct session *session, struct prepared_statement *statement);
 void session_statement_close(struct session *session, uint32_t statement_id);
 
-/* (fiber) COM_FIELD_LIST: columns of a table like the pattern. */
+/* (fiber) Sends the table's columns whose names match `wildcard`, for COM_FIELD_LIST. */
 void session_field_list(struct session *session, struct slice table, struct slice wildcard,
                         struct result_sink *sink);
-/* (fiber) KILL and COM_PROCESS_KILL: cancels another session's statement or connection, at whatever
- * SQL daemon it is. NOT_FOUND, DENIED. */
 enum kill_kind { KILL_QUERY, KILL_CONNECTION };
+/* (fiber) Cancels the statement or the connection of another session, on whichever SQL daemon it
+ * runs. Returns NOT_FOUND for an unknown id, and DENIED if `killer` lacks the privilege. */
 MUST_USE enum status session_kill(struct session *killer, uint64_t connection_id,
                                   enum kill_kind kind);
-/* True once KILL CONNECTION, UNKNOWN_OUTCOME or a fatal error asks the driver to close it. */
+/* Returns whether the driver must close the connection. That is so after KILL CONNECTION, a commit
+ * with an unknown outcome, or a fatal error. */
 bool session_must_close(const struct session *session);
 /* True if the failed statement may have committed. The driver must close the connection without
  * sending the error, because clients take an error to mean "not committed". */
 bool session_is_in_doubt(const struct session *session);
-/* Flags for OK packets that the driver itself sends (login, ping). */
+/* Returns the status flags for the OK packets that the driver sends itself, as for login and ping.
+ */
 uint16_t session_status_flags(const struct session *session);
 void session_set_multi_statements(struct session *session, uint32_t is_on);
 uint64_t session_packet_bytes_max(const struct session *session);
-/* Seconds of inactivity after which the driver closes it (wait_timeout, interactive_timeout). */
+/* Returns after how many idle seconds the driver must close the connection (wait_timeout or
+ * interactive_timeout). */
 uint32_t session_idle_timeout_s(const struct session *session);
 
 #endif

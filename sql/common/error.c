@@ -1,7 +1,8 @@
-/* error.c: how does a failure inside sql/ become MySQL's error and list of warnings?
+/* error.c: records a statement's error and warnings, and maps internal statuses to MySQL errors.
  *
- * Texts are printed once, into the statement's arena, cut at MYSQL_ERROR_TEXT_MAX as MySQL cuts
- * them. Statuses that come from below carry no text: status_errors says which error each is.
+ * A message is formatted once, into the statement's arena, and is truncated at MYSQL_ERROR_TEXT_MAX
+ * bytes as in MySQL. A status from a lower layer carries no message, so the table status_errors
+ * chooses the error for it.
  */
 #include "sql/common/error.h"
 
@@ -19,7 +20,8 @@ void diagnostics_clear(struct diagnostics *diagnostics) {
     diagnostics_open(diagnostics, diagnostics->arena, diagnostics->count_max);
 }
 
-/* Clients read messages as UTF-8: other bytes are shown as \xHH, as MySQL does. */
+/* Copies a message into the arena. Clients decode messages as UTF-8, so invalid bytes are written
+ * as \xHH, as in MySQL. */
 static struct slice copy_shown(struct arena *arena, struct slice message) {
     size_t valid = utf8_valid_size(message);
     if (valid == message.size) return arena_copy(arena, message);
@@ -42,7 +44,7 @@ static struct condition condition_of(struct diagnostics *diagnostics, enum condi
     return condition;
 }
 
-/* ERROR-2 */
+/* Counts the condition, and stores it if the list has room (ERROR-2). */
 static void diagnostics_add(struct diagnostics *diagnostics, const struct condition *condition) {
     diagnostics->warning_count++;
     diagnostics->error_count += condition->level == CONDITION_ERROR;
@@ -53,7 +55,7 @@ static void diagnostics_add(struct diagnostics *diagnostics, const struct condit
     diagnostics->conditions[diagnostics->count++] = *condition;
 }
 
-/* ERROR-1 */
+/* Sets the statement's error, unless it already has one (ERROR-1). */
 static enum status diagnostics_set(struct diagnostics *diagnostics, enum mysql_error number,
                                    struct slice message) {
     if (diagnostics->error.number != 0) return STATUS_INVALID;
@@ -83,7 +85,8 @@ enum status diagnostics_error_text(struct diagnostics *diagnostics, enum mysql_e
     return diagnostics_set(diagnostics, number, slice_of(text, MIN((size_t)size, sizeof text - 1)));
 }
 
-/* (ERROR-2) Of what is not kept no text is made either. */
+/* If the list of conditions is full, counts one more and returns true (ERROR-2). The caller then
+ * saves the work of formatting a message. */
 static bool is_only_counted(struct diagnostics *diagnostics) {
     if (diagnostics->count < diagnostics->count_max) return false;
     diagnostics->warning_count++;
@@ -116,8 +119,8 @@ void diagnostics_warn_text(struct diagnostics *diagnostics, enum mysql_error num
     diagnostics_add(diagnostics, &condition);
 }
 
-/* What a client is told where only the status is known; others are ER_UNKNOWN_ERROR with its
- * text. */
+/* The statuses that map to a MySQL error with its standard message. All other statuses go through
+ * status_error_with_text. */
 static const struct status_error {
     enum status status;
     enum mysql_error number;
@@ -136,8 +139,9 @@ static enum mysql_error status_error(enum status status) {
     return ER_UNKNOWN_ERROR;
 }
 
-/* FULL and the like have a number of their own, and a text that is ours. InnoDB, too, has 1412 for
- * history that is missing. */
+/* Returns the error number for a status that is reported with Tessera's own message. An expired
+ * snapshot gets ER_TABLE_DEF_CHANGED (1412), because InnoDB also uses that error for missing
+ * history. */
 static enum mysql_error status_error_with_text(enum status status) {
     if (status == STATUS_SNAPSHOT_ENDED) return ER_TABLE_DEF_CHANGED;
     if (status == STATUS_FULL) return ER_RECORD_FILE_FULL;
@@ -175,7 +179,8 @@ enum status diagnostics_unsupported(struct diagnostics *diagnostics, const char 
 
 void diagnostics_raise(struct diagnostics *diagnostics, const struct condition *condition) {
     struct condition own = *condition;
-    if (condition->level == CONDITION_ERROR && diagnostics->error.number != 0) return; /* ERROR-1 */
+    /* The first error wins (ERROR-1). */
+    if (condition->level == CONDITION_ERROR && diagnostics->error.number != 0) return;
     own.message = copy_shown(diagnostics->arena, condition->message);
     diagnostics_add(diagnostics, &own);
     if (condition->level != CONDITION_ERROR) return;
@@ -187,7 +192,8 @@ void diagnostics_join(struct diagnostics *diagnostics, const struct diagnostics 
     bool has_error = false;
     for (uint32_t i = 0; i < from->count; i++) {
         struct condition condition = from->conditions[i];
-        bool is_kept = diagnostics->count < diagnostics->count_max; /* ERROR-2 */
+        /* The list is bounded (ERROR-2). */
+        bool is_kept = diagnostics->count < diagnostics->count_max;
         if (is_kept) condition.message = arena_copy(diagnostics->arena, condition.message);
         diagnostics_add(diagnostics, &condition);
         has_error |= condition.level == CONDITION_ERROR;

@@ -1,11 +1,12 @@
-/* sql/common/error.h: what went wrong with a statement, and what it warns of.
+/* sql/common/error.h: the diagnostics area of a statement: its error, warnings and notes.
  *
- * Every failure inside sql/ is a return of STATUS_INVALID (or the status that caused it) after the
- * details were put into the statement's diagnostics. The session turns the first error into the
- * reply; SHOW WARNINGS reads the list.
+ * Code in sql/ reports a failure in two steps. It records the MySQL error in the statement's
+ * diagnostics, and then returns STATUS_INVALID, or the lower layer's status that caused the
+ * failure. The session sends the recorded error to the client, and SHOW WARNINGS reads the list of
+ * conditions.
  *
- *   (ERROR-1) A statement has at most one error; the first one stands.
- *   (ERROR-2) At most max_error_count conditions are kept; warning_count counts all.
+ *   (ERROR-1) A statement has at most one error. Later errors do not replace the first.
+ *   (ERROR-2) At most max_error_count conditions are stored, but warning_count counts all of them.
  */
 #ifndef SQL_COMMON_ERROR_H
 #define SQL_COMMON_ERROR_H
@@ -24,45 +25,53 @@ struct condition {
 };
 
 struct diagnostics {
-    struct arena *arena; /* the messages' */
+    struct arena *arena; /* Holds the conditions and their messages. */
     struct condition *conditions;
     uint32_t count, capacity, count_max;
-    uint32_t warning_count; /* warnings and notes and errors, kept or not */
+    /* The number of notes, warnings and errors, including those that were not stored. */
+    uint32_t warning_count;
     uint32_t error_count;
-    struct condition error; /* number 0: none */
-    enum status cause;      /* what the statement ends with: DEADLOCK, UNKNOWN_OUTCOME, ... */
-    uint32_t row_number;    /* of the row that is being written, from 1; for messages */
-    uint32_t
-        row_base; /* rows that statements before it have written for the same client's statement */
+    struct condition error; /* The statement's error. Its number is 0 if there is none. */
+    /* The status that made the statement fail, such as DEADLOCK or UNKNOWN_OUTCOME. */
+    enum status cause;
+    /* The number of the row that is being written, from 1, for messages such as "at row 3". */
+    uint32_t row_number;
+    /* One client statement, such as LOAD DATA, may run as several internal statements. This is the
+     * number of rows that the earlier ones have written. */
+    uint32_t row_base;
 };
 
+/* Initializes empty diagnostics that store at most `count_max` conditions. */
 void diagnostics_open(struct diagnostics *diagnostics, struct arena *arena, uint32_t count_max);
-/* Begins anew: what was said until now is not said. */
+/* Discards the error and all conditions. */
 void diagnostics_clear(struct diagnostics *diagnostics);
-/* Sets the statement's error with the text of row/mysql_error.def filled in; returns
- * STATUS_INVALID, so that callers write `return diagnostics_error(d, ER_X, ...)`. */
+/* Sets the statement's error. The arguments fill in the message format from mysql_error.def.
+ * Returns STATUS_INVALID, so that a caller can write `return diagnostics_error(...)`. */
 MUST_USE enum status diagnostics_error(struct diagnostics *diagnostics, enum mysql_error number,
                                        ...);
-/* A text of one's own instead of the list's. */
+/* Works like diagnostics_error, but takes a custom message format. */
 MUST_USE enum status diagnostics_error_text(struct diagnostics *diagnostics,
                                             enum mysql_error number, const char *format, ...)
     PRINTF_LIKE(3, 4);
+/* Adds a note or a warning. The arguments fill in the message format from mysql_error.def. */
 void diagnostics_warn(struct diagnostics *diagnostics, enum condition_level level,
                       enum mysql_error number, ...);
-/* A warning with a text of one's own. */
+/* Adds a warning with a custom message format. */
 void diagnostics_warn_text(struct diagnostics *diagnostics, enum mysql_error number,
                            const char *format, ...) PRINTF_LIKE(3, 4);
-/* What a status from below means to a client where no more is known (LOCK_TIMEOUT 1205, DEADLOCK
- * and ABORTED 1213, FULL 1114, UNAVAILABLE, CANCELLED 1317, ...); an error that is set already
- * stands. Returns `status`. */
+/* Sets the MySQL error that corresponds to a lower layer's status, unless the statement already has
+ * an error, and returns `status`. For example, DEADLOCK and ABORTED become ER_LOCK_DEADLOCK (1213),
+ * and FULL becomes ER_RECORD_FILE_FULL (1114). */
 MUST_USE enum status diagnostics_status(struct diagnostics *diagnostics, enum status status);
-/* 1038: the statement's memory is used up. */
+/* Sets ER_OUT_OF_SORTMEMORY (1038) for a statement that has exceeded its memory budget. */
 MUST_USE enum status diagnostics_over_budget(struct diagnostics *diagnostics);
-/* A condition of any number and state. An ERROR is the statement's, unless it has one. */
+/* Adds a condition with any number and SQLSTATE, as SIGNAL does. A condition of level ERROR becomes
+ * the statement's error, unless the statement already has one. */
 void diagnostics_raise(struct diagnostics *diagnostics, const struct condition *condition);
-/* All that `from` says is said here, too; the messages are copied. */
+/* Appends the conditions of `from`, copying their messages. The error of `from` becomes the
+ * statement's error, unless the statement already has one. */
 void diagnostics_join(struct diagnostics *diagnostics, const struct diagnostics *from);
-/* "This version of MySQL doesn't yet support '%s'" (1235). */
+/* Sets ER_NOT_SUPPORTED_YET (1235). `what` names the missing feature in the message. */
 MUST_USE enum status diagnostics_unsupported(struct diagnostics *diagnostics, const char *what);
 
 #endif

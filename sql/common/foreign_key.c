@@ -1,9 +1,9 @@
-/* sql/common/foreign_key.c: which rows does a foreign key join, and how is it written? */
+/* reference.c: resolves foreign keys to tables and indexes, and prints them as SQL. */
 #include "sql/common/foreign_key.h"
 
 #include "sql/common/quote.h"
 
-/* ---- what the names mean ---- */
+/* ---- resolving names ---- */
 
 static bool index_begins_with(const struct index_definition *index, const uint16_t *columns,
                               uint16_t count) {
@@ -48,7 +48,7 @@ bool relation_resolve(const struct schema *schema, const struct table *child, ui
     return true;
 }
 
-/* ---- text ---- */
+/* ---- printing ---- */
 
 const char *foreign_key_action_text(uint8_t action) {
     static const char *const texts[] = {[FOREIGN_KEY_NO_ACTION] = "NO ACTION",

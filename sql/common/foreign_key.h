@@ -1,7 +1,7 @@
-/* sql/common/foreign_key.h: foreign keys: their text, and the two tables that one joins.
+/* sql/common/reference.h: resolves foreign keys to tables and indexes, and prints them as SQL.
  *
- * A table's definition says where a row's parent is by names. A relation is what these mean in one
- * version of the dictionary.
+ * A table's definition names the parent table and the parent columns of each foreign key. The names
+ * must be resolved against one version of the dictionary before the constraint can be checked.
  */
 #ifndef SQL_COMMON_FOREIGN_KEY_H
 #define SQL_COMMON_FOREIGN_KEY_H
@@ -10,26 +10,32 @@
 
 struct relation {
     const struct foreign_key_definition *foreign_key;
-    const struct table *child, *parent;            /* parent NULL: it is not there */
-    uint16_t parent_columns[INDEX_PART_COUNT_MAX]; /* by place in the reference */
-    uint32_t child_index, parent_index;            /* that begin with the columns, in their order */
+    /* The two tables. `parent` is NULL if the parent table does not exist. */
+    const struct table *child, *parent;
+    /* The parent's column numbers, in the order of the foreign key's columns. */
+    uint16_t parent_columns[INDEX_PART_COUNT_MAX];
+    /* The index of each table that begins with the foreign key's columns, in the same order. */
+    uint32_t child_index, parent_index;
 };
-/* False: there is no parent with such a key, or no index to find the children by. */
+/* Resolves one of the child's foreign keys. Returns false if the parent table, its columns or its
+ * unique key on them is missing, or if the child has no index on the foreign key's columns. */
 bool relation_resolve(const struct schema *schema, const struct table *child, uint32_t foreign_key,
                       struct relation *relation_out);
-/* The first public index that begins with these columns in this order, or -1. UNIQUE: that has them
- * alone, and no two rows with the same. */
 enum index_want { INDEX_WANT_FIRST, INDEX_WANT_UNIQUE };
+/* Returns the number of the first public index that begins with these columns in this order, or -1.
+ * With INDEX_WANT_UNIQUE, the index must be unique and have exactly these columns. */
 int32_t index_on_columns(const struct table_definition *table, const uint16_t *columns,
                          uint16_t count, enum index_want want);
 
-/* CONSTRAINT `c` FOREIGN KEY (`a`) REFERENCES `t` (`id`) ON DELETE CASCADE */
+/* Appends the constraint as SHOW CREATE TABLE prints it, for example: CONSTRAINT `c` FOREIGN KEY
+ * (`a`) REFERENCES `t` (`id`) ON DELETE CASCADE */
 void foreign_key_print(struct buffer *out, const struct table_definition *child,
                        const struct foreign_key_definition *foreign_key);
-/* The same behind "`db`.`shown`, ", as errors have it. */
+/* Returns the constraint as error messages quote it, with the child's database and the table name
+ * `shown` in front. */
 const char *foreign_key_text(const struct table_definition *child, struct slice shown,
                              const struct foreign_key_definition *foreign_key, struct arena *arena);
-/* "NO ACTION", "CASCADE" .. */
+/* Returns the SQL keywords of a referential action, such as "NO ACTION" or "CASCADE". */
 const char *foreign_key_action_text(uint8_t action);
 
 #endif

@@ -10,7 +10,8 @@
 
 #include "row/table/table.h"
 
-/* Returns the PRIMARY KEY, or else the unique key that stands for it, or else NULL. */
+/* Returns the table's PRIMARY KEY. Without one, returns the unique key that MySQL would show in its
+ * place, or NULL if no key qualifies. */
 const struct index_definition *primary_key_presented(const struct table_definition *table);
 
 #endif

@@ -1,4 +1,4 @@
-/* common/quote.c: names in quotes. */
+/* quote.c: quoting of identifiers. */
 #include "sql/common/quote.h"
 
 void quote_name_with(struct buffer *out, struct slice name, uint8_t quote) {

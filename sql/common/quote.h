@@ -1,16 +1,17 @@
-/* sql/common/quote.h: a name as it must stand in a text that is parsed again or shown: quoted,
- * quotes in it doubled.
+/* sql/common/quote.h: quoting of identifiers for SQL text that is shown or parsed again.
  *
- * The one place that does it: a name that came from a client may hold any character.
+ * An identifier from a client may contain any character, including the quote. Always print
+ * identifiers with these functions, which double embedded quotes.
  */
 #ifndef SQL_COMMON_QUOTE_H
 #define SQL_COMMON_QUOTE_H
 
 #include "base/arena.h"
 
-/* `quote` is ` or, under ANSI_QUOTES, ". */
+/* Appends the name between two `quote` characters. Pass a backtick, or a double quote under the SQL
+ * mode ANSI_QUOTES. */
 void quote_name_with(struct buffer *out, struct slice name, uint8_t quote);
-/* `name` */
+/* Appends the name in backticks. */
 void quote_name(struct buffer *out, struct slice name);
 
 #endif

@@ -15,7 +15,8 @@ static bool has_at(struct slice text, size_t offset, const char *word) {
     return slice_equal_nocase(slice_part(text, offset, wanted.size), wanted);
 }
 
-/* Skips white space, also where a string spells it with a backslash. */
+/* Skips white space, including escapes such as \n, because the statement may be inside a string
+ * literal. */
 static size_t skip_space(struct slice text, size_t offset) {
     while (offset < text.size) {
         if (text.data[offset] == '\\' && offset + 1 < text.size)

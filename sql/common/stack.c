@@ -1,7 +1,8 @@
 /* stack.c: the errors of a statement that needs more stack than its fiber has. */
 #include "sql/common/stack.h"
 
-/* MySQL's text advises the option thread_stack, which cannot be changed here. */
+/* The message is our own, because MySQL's advises raising thread_stack, which Tessera cannot
+ * change. */
 enum status stack_report_overrun(struct diagnostics *diagnostics) {
     return diagnostics_error_text(
         diagnostics, ER_STACK_OVERRUN_NEED_MORE,

@@ -19,7 +19,8 @@
 #include "base/wait.h"
 #include "sql/common/error.h"
 
-/* Returns the lowest address at which a recursion may go on. Without a waiter there is no limit. */
+/* Returns the lowest stack address at which a checked recursion may continue. Without a waiter
+ * there is no fiber, and so no limit. */
 static inline uintptr_t stack_floor(const struct waiter *waiter) {
     return waiter == NULL ? 0 : (uintptr_t)waiter->fiber->own.stack_low + FIBER_STACK_RESERVE_BYTES;
 }
@@ -28,13 +29,15 @@ static inline bool stack_is_below(uintptr_t floor) {
     return (uintptr_t)__builtin_frame_address(0) < floor;
 }
 
-/* Sets ER_STACK_OVERRUN_NEED_MORE for a caller that has reached the floor. */
+/* Sets ER_STACK_OVERRUN_NEED_MORE (1436) for a caller that has used up its part of the stack. */
 MUST_USE enum status stack_report_overrun(struct diagnostics *diagnostics);
-/* Sets the same error for a tree that is too deep for the reserve. `tree` names its kind. */
+/* Sets ER_STACK_OVERRUN_NEED_MORE (1436) for a tree that is deeper than `depth_max`. `tree` names
+ * the kind of tree in the message. */
 MUST_USE enum status stack_report_depth(struct diagnostics *diagnostics, const char *tree,
                                         uint32_t depth_max);
 
-/* STACK-1 */
+/* Fails with ER_STACK_OVERRUN_NEED_MORE (1436) if only the reserve of the fiber's stack is left. An
+ * unbounded recursion calls this at each level (STACK-1). */
 MUST_USE static inline enum status stack_check(const struct waiter *waiter,
                                                struct diagnostics *diagnostics) {
     return stack_is_below(stack_floor(waiter)) ? stack_report_overrun(diagnostics) : STATUS_OK;
