@@ -1,12 +1,15 @@
-/* function/aggregates.c: which aggregates and window functions there are, and of what type they
- * are. Computing: aggregate.c. */
+/* aggregates.c: the names and result types of aggregate functions and window functions.
+ *
+ * This file only types the calls. sql/expr/aggregate.c computes the aggregates, and the window
+ * operator in sql/exec/ computes the window functions.
+ */
 #include "sql/expr/aggregate.h"
 #include "sql/expr/bits.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/json/args.h"
 #include "sql/expr/node.h"
 
-/* MySQL adds so many digits to a sum. */
+/* As in MySQL, the result of SUM has this many more digits than its argument. */
 #define SUM_DIGITS_MORE 22
 
 static enum status resolve_count(struct function_call *call) { return function_resolve_int(call); }
@@ -46,6 +49,7 @@ static enum status resolve_avg(struct function_call *call) {
     return status;
 }
 
+/* Gives the result the type and collation of the first argument, but allows NULL. */
 static enum status resolve_like_arg(struct function_call *call) {
     struct expr *expr = call->expr, *arg = expr->args[0];
     expr->type = arg->type;
@@ -55,7 +59,8 @@ static enum status resolve_like_arg(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* Members of ENUM and SET compare by their names here. */
+/* Resolves MIN and MAX. As in MySQL, they compare ENUM and SET values by name and not by ordinal.
+ */
 static enum status resolve_extreme(struct function_call *call) {
     struct expr **arg = &call->expr->args[0];
     if ((*arg)->type.member_count > 0) *arg = coerce_text(call->arena, *arg, (*arg)->collation);
@@ -77,7 +82,8 @@ static enum status resolve_bits(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* All args are texts of one collation; the length is a variable's affair. */
+/* Resolves GROUP_CONCAT by converting all arguments to strings of one collation. The result is
+ * LONGTEXT or LONGBLOB, because group_concat_max_len limits its length only at run time. */
 static enum status resolve_concat(struct function_call *call) {
     enum status status = coerce_texts(call, 0, call->expr->arg_count);
     struct column_type type = {.kind = COLUMN_LONGTEXT, .collation = call->expr->collation};
@@ -91,7 +97,8 @@ static enum status resolve_concat(struct function_call *call) {
     return status;
 }
 
-/* A value is JSON before it is added, so that TRUE is true and a document is no text. */
+/* Resolves JSON_ARRAYAGG. Each value is cast to JSON before it is added, so that TRUE becomes the
+ * JSON literal true and a document is not quoted as a string. */
 static enum status resolve_json_array(struct function_call *call) {
     enum status status = json_resolve(call);
     struct expr **value = &call->expr->args[call->expr->arg_count - 1];
@@ -130,8 +137,9 @@ static const struct function aggregates[] = {
 };
 const struct function_list function_aggregates = {aggregates, ARRAY_COUNT(aggregates)};
 
-/* Has no name in the list: SQL's ANY_VALUE is a scalar function that lets a column pass
- * (bind/group.c). */
+/* The internal aggregate that returns any one value of a group. It is not in the list of names,
+ * because SQL's ANY_VALUE is a scalar function that only exempts a column from ONLY_FULL_GROUP_BY
+ * (sql/bind/group.c). */
 static const struct function any_value =
     AGGREGATE("ANY_VALUE", 1, 1, resolve_like_arg, AGGREGATE_KIND_ANY_VALUE);
 const struct function *aggregate_any_value(void) { return &any_value; }
@@ -142,7 +150,7 @@ static enum status resolve_number(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* LAG and LEAD: the value and its default have one type. */
+/* Resolves LAG and LEAD. The value and the optional default are converted to a common type. */
 static enum status resolve_neighbour(struct function_call *call) {
     struct expr **args = call->expr->args;
     if (call->expr->arg_count < 3) return resolve_like_arg(call);

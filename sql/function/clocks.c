@@ -1,8 +1,9 @@
-/* function/clocks.c: NOW to UTC_TIMESTAMP: what time is it?
+/* clocks.c: functions that return the current date or time, such as NOW, CURDATE and SYSDATE.
  *
- * All of a statement's rows see the same NOW: the context's now_epoch_us, the moment at which the
- * statement began. SYSDATE is the moment of the last resume. The digits behind the asked-for ones
- * are cut off, never rounded up into the future.
+ * NOW returns the time at which the statement began (context->now_epoch_us), so all rows see the
+ * same value. SYSDATE returns the time at which the statement's fiber was last resumed. Fractional
+ * seconds beyond the requested precision are truncated, because rounding could give a time in the
+ * future.
  */
 #include "sql/function/private.h"
 
@@ -34,7 +35,7 @@ static enum status clock_value(const struct expr *expr, struct eval_context *con
                                int64_t local_us, struct value *out) {
     int64_t packed;
     enum status status = temporal_from_epoch_us(local_us, &packed);
-    CHECK(status == STATUS_OK); /* the machine's clock is within year 9999 */
+    CHECK(status == STATUS_OK); /* The system clock is before the year 10000. */
     if (expr->type.kind == COLUMN_TIME)
         *out = function_time_result(expr, context, local_us % US_PER_DAY);
     else

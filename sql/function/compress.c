@@ -1,16 +1,16 @@
-/* sql/function/compress.c: COMPRESS, UNCOMPRESS, UNCOMPRESSED_LENGTH.
+/* compress.c: COMPRESS, UNCOMPRESS and UNCOMPRESSED_LENGTH, in MySQL's format.
  *
- *   | size of the text, 4 bytes, little endian | zlib's stream | '.' if it would end with a space
+ *     | uncompressed size, 4 bytes, little-endian | zlib stream | '.' if it ends in a space |
  *
- * An empty text is packed as an empty one. Long texts are packed in steps, between which others
- * run.
+ * The '.' protects the value from columns that strip trailing spaces. An empty string compresses to
+ * an empty string. Long strings are processed in steps, and the fiber yields between them.
  */
 #include "base/codec/compress.h"
 #include "sql/function/private.h"
 
 #define HEAD_BYTES   4u
 #define SIZE_MASK    0x3fffffffu
-#define SMALLEST_END 1u /* room for the '.' */
+#define SMALLEST_END 1u /* Room for the trailing '.'. */
 
 static enum status resolve_pack(struct function_call *call) {
     function_bytes(call, 0, 1);
@@ -23,7 +23,8 @@ static enum status resolve_length(struct function_call *call) {
     return function_resolve_int(call);
 }
 
-/* All steps; a KILL ends them. */
+/* Compresses or decompresses the whole input, yielding between steps. Returns CANCELLED if the
+ * statement is killed. */
 static enum status run(struct eval_context *context, enum compress_direction direction,
                        const struct compress_job *job, size_t *size_out) {
     struct compressor *compressor = compressor_open(context->arena->source);
@@ -94,7 +95,7 @@ static enum status eval_uncompress(const struct expr *expr, struct eval_context 
                                .out = arena_alloc(context->arena, size),
                                .out_size = size};
     status = run(context, COMPRESS_UNPACK, &job, &size);
-    if (status == STATUS_CORRUPT && has_end) { /* the '.' may be one of our own */
+    if (status == STATUS_CORRUPT && has_end) { /* The '.' may be the one that COMPRESS appended. */
         job.in.size--;
         status = run(context, COMPRESS_UNPACK, &job, &size);
     }

@@ -1,12 +1,13 @@
-/* function/control.c: IF, IFNULL, NULLIF, COALESCE, ISNULL, INTERVAL: which arg is the answer?
+/* control.c: flow control functions, such as IF, IFNULL, NULLIF and COALESCE.
  *
- * Those that choose become EXPR_CASE and EXPR_COALESCE nodes at resolving, so that they are
- * evaluated, compared for equality and printed as the operators are: a call node with such a name
- * never exists behind the binder.
+ * The resolvers of IF, IFNULL, NULLIF, COALESCE and ISNULL rewrite the call into the equivalent
+ * operator node, such as EXPR_CASE. Later stages therefore evaluate, compare and print them like
+ * the operators, and never see a call with one of these names.
  */
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
 
+/* Turns a call node into an operator node of the given kind, keeping its arguments. */
 static void become(struct expr *expr, enum expr_kind kind, expr_eval_function *eval) {
     expr->kind = (uint8_t)kind;
     expr->eval = eval;
@@ -23,7 +24,8 @@ static enum status resolve_coalesce(struct function_call *call) {
     return status;
 }
 
-/* IF(a, b, c) is CASE WHEN a THEN b ELSE c END; the condition does not make it nullable. */
+/* Rewrites IF(a, b, c) as CASE WHEN a THEN b ELSE c END. The result is nullable only if b or c is.
+ */
 static enum status resolve_if(struct function_call *call) {
     struct expr *expr = call->expr;
     enum status status = coerce_common(call, expr->args + 1, 2);
@@ -33,7 +35,7 @@ static enum status resolve_if(struct function_call *call) {
     return status;
 }
 
-/* NULLIF(a, b) is CASE WHEN a = b THEN NULL ELSE a END. */
+/* Rewrites NULLIF(a, b) as CASE WHEN a = b THEN NULL ELSE a END. */
 static enum status resolve_nullif(struct function_call *call) {
     static const struct column_type null_type = {.kind = COLUMN_NULL,
                                                  .collation = COLLATION_BINARY};
@@ -65,7 +67,8 @@ static enum status resolve_isnull(struct function_call *call) {
     return function_resolve_bool(call);
 }
 
-/* INTERVAL(n, a, b, ...): how many of a, b, ... are at most n. Numbers only. */
+/* Evaluates INTERVAL(n, a, b, ...), which counts the leading bounds a, b, ... that are at most n.
+ * All arguments are compared as doubles. The result is -1 if n is NULL. */
 static enum status eval_interval(const struct expr *expr, struct eval_context *context,
                                  struct value *out) {
     struct value needle, item;
@@ -87,7 +90,8 @@ static enum status eval_interval(const struct expr *expr, struct eval_context *c
     return status;
 }
 
-/* NAME_CONST(name, value): the value; the binder takes the name for the column. */
+/* Replaces NAME_CONST(name, value) by its value. The name only serves as the name of the result
+ * column. */
 static enum status resolve_name_const(struct function_call *call) {
     struct expr *expr = call->expr;
     bool is_constant = expr->args[0]->kind == EXPR_CONSTANT && expr->args[1]->kind == EXPR_CONSTANT;
@@ -99,7 +103,8 @@ static enum status resolve_name_const(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* ANY_VALUE(x) is x; that it need not depend on group keys is bind/group.c's affair. */
+/* Resolves ANY_VALUE(x), whose value is x. The binder exempts x from the ONLY_FULL_GROUP_BY check
+ * (sql/bind/group.c). */
 static enum status resolve_any_value(struct function_call *call) {
     struct expr *expr = call->expr, *arg = expr->args[0];
     expr->type = arg->type;
@@ -113,8 +118,10 @@ static enum status eval_any_value(const struct expr *expr, struct eval_context *
     return expr_eval(expr->args[0], context, out);
 }
 
-/* GROUPING(a, ..): a bit for each key that is rolled up, the last one lowest. Above the grouping
- * its args are the row's level and the keys' places (bind/group.c); elsewhere it has no meaning. */
+/* Evaluates GROUPING(a, ...). The result has one bit per argument, with the last argument lowest,
+ * and a bit is set if ROLLUP has aggregated over that key. The binder has replaced the arguments by
+ * the row's rollup level and the positions of the keys (sql/bind/group.c). If it has not, the call
+ * is outside a grouped query, which is an error. */
 static enum status eval_grouping(const struct expr *expr, struct eval_context *context,
                                  struct value *out) {
     struct value level;

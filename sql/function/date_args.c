@@ -1,26 +1,28 @@
-/* sql/function/date_args.c: what date or time is this arg?
+/* date_args.c: converts function arguments to dates and times, and builds temporal results.
  *
- * Texts and numbers are read as MySQL reads them wherever a date is wanted:
+ * Where a function needs a date, arguments convert as in MySQL:
  *
- *   DATE, DATETIME      itself                  TIME      that time today
- *   text                row/type/temporal.h; an offset '+05:30' behind it leads to the session's
- *   time
- *                       zone
- *   number              20240131, 20240131235959, 240131; the fraction of a DECIMAL or DOUBLE is
- *                       one of a second
+ *     DATE, DATETIME   unchanged
+ *     TIME             that time on the current day
+ *     string           parsed; an offset such as '+05:30' converts to the session's time zone
+ *     number           20240131, 240131 or 20240131235959; a fraction is a part of a second
  *
- *   (DATE-ARGS-1) What is no date is NULL with warning 1292, what has rubbish behind it
- *       counts, with the same warning.
- *   (DATE-ARGS-2) A date that is a value already was checked when it was made: its zero
- *       parts are refused in silence. */
+ *   (FUNCTION-MOMENTS-1) An argument that is not a date gives NULL and the warning
+ *       ER_TRUNCATED_WRONG_VALUE (1292). A date with trailing garbage is accepted, with the same
+ *       warning.
+ *   (FUNCTION-MOMENTS-2) A value of a temporal type was validated when it was created. If a
+ *       function rejects its zero month or day, the result is NULL without a warning.
+ */
 #include "sql/function/private.h"
 
 #include "sql/expr/timezone.h"
 
 /* ---- warnings (DATE-ARGS-1) ---- */
 
-#define SHOWN_BYTES          128  /* of the value */
-#define DATE_TIME_NUMBER_MIN 1e10 /* 20240131235959; a time has 7 digits */
+#define SHOWN_BYTES 128 /* At most this much of a string is parsed or quoted. */
+/* Numbers from here on are read as date-times, such as 20240131235959. A TIME has at most 7 digits.
+ */
+#define DATE_TIME_NUMBER_MIN 1e10
 
 static struct slice shown(struct eval_context *context, const struct value *value) {
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
@@ -36,14 +38,16 @@ static void tell_no_date(struct eval_context *context, const struct value *value
                           arena_text(context->arena, shown(context, value)));
 }
 
+/* Returns whether the date has a nonzero month and day. */
 static bool is_whole(int64_t packed) {
     struct date_time t = temporal_unpack(packed);
     return t.month != 0 && t.day != 0;
 }
 
-/* ---- reading ---- */
+/* ---- dates ---- */
 
-/* Whole seconds' digits and the microseconds of a number. False: too large for both. */
+/* Splits a number into its integer part and its fraction in microseconds. Returns false if the
+ * number is out of range. */
 static bool split_number(const struct value *value, int64_t *number_out, uint32_t *us_out) {
     struct decimal decimal, whole, fraction;
     *us_out = 0;
@@ -58,9 +62,10 @@ static bool split_number(const struct value *value, int64_t *number_out, uint32_
     struct decimal million = decimal_from_uint(US_PER_SECOND, 0);
     int64_t us = 0;
     status = decimal_mul(&fraction, &million, &fraction);
-    if (status == STATUS_OK) status = decimal_to_int(&fraction, &us); /* TRUNCATED: rounded */
+    if (status == STATUS_OK) status = decimal_to_int(&fraction, &us); /* TRUNCATED means rounded. */
     if (status != STATUS_OK && status != STATUS_TRUNCATED) return false;
-    *us_out = (uint32_t)(us < 0 ? -us : us); /* a whole second, where .9999999 is rounded */
+    /* This is a full second if a fraction such as .9999999 was rounded up. */
+    *us_out = (uint32_t)(us < 0 ? -us : us);
     return true;
 }
 
@@ -70,7 +75,8 @@ static uint32_t flags_of(const struct eval_context *context, enum function_date_
     return context->temporal_flags;
 }
 
-/* A text with an offset tells a moment of UTC. */
+/* Converts a parsed date-time that has an explicit UTC offset to the session's time zone. A
+ * date-time without an offset is unchanged. */
 static enum status to_session_zone(const struct eval_context *context,
                                    const struct temporal_parsed *parsed, int64_t *packed_out) {
     *packed_out = parsed->packed;
@@ -208,7 +214,8 @@ enum status function_read_time(const struct expr *arg, struct eval_context *cont
     return STATUS_OK;
 }
 
-/* 12 digits, or numbers with - or / between them. */
+/* Returns whether a string should be parsed as a date and not as a time. It must begin with at
+ * least 12 digits, or with digits followed by '-' or '/'. */
 static bool looks_like_date(struct slice text) {
     size_t at = 0, start;
     while (at < text.size && text.data[at] == ' ') at++;
@@ -219,7 +226,8 @@ static bool looks_like_date(struct slice text) {
     return digits > 0 && at < text.size && (text.data[at] == '-' || text.data[at] == '/');
 }
 
-/* A number with more digits than a time has, too. */
+/* Returns whether a value should be read as a date and not as a time. A number qualifies if it has
+ * too many digits for a time. */
 static bool is_date_like(const struct value *value) {
     double number;
     switch ((enum value_kind)value->kind) {

@@ -1,22 +1,24 @@
-/* sql/function/date_arithmetic.c: ADDTIME to TIMESTAMPDIFF: moments moved by intervals, and what
- * lies between two.
+/* date_arithmetic.c: date and time arithmetic, such as DATE_ADD, ADDTIME and TIMESTAMPDIFF.
  *
- * The result's type follows the date that is moved:
+ * The result type of adding an interval depends on the argument and on the interval's unit:
  *
- *   DATE      by days and more DATE, by hours and less DATETIME
- *   TIME      by hours and less TIME, by days and more DATETIME (today's)
- *   DATETIME  DATETIME
- *   others    text: a date alone when it was one and is moved by days and more
+ *     argument   unit of days or more        unit of hours or less
+ *     DATE       DATE                        DATETIME
+ *     TIME       DATETIME, based on today    TIME
+ *     DATETIME   DATETIME                    DATETIME
+ *     other      a string, with a time of day only if the argument or the unit has one
  *
- *   (DATE-ARITHMETIC-1) A result outside of its type's range is NULL with warning 1441; so is
- *       nothing that is NULL already. */
+ *   (FUNCTION-SHIFTS-1) A result outside the range of its type is NULL, with the warning
+ *       ER_DATETIME_FUNCTION_OVERFLOW (1441). A NULL argument gives NULL without a warning.
+ */
 #include "sql/function/private.h"
 
 #define DATE_TIME_CHARS_MAX 26
 
-/* ---- moving by an interval ---- */
+/* ---- adding intervals ---- */
 
-/* DATE_ADD(date, amount, unit); ADDDATE(date, days) has no unit. */
+/* Returns the unit of DATE_ADD(date, amount, unit). ADDDATE(date, days) has no unit argument and
+ * means days. */
 static enum interval_unit unit_of(const struct expr *expr) {
     return expr->arg_count < 3 ? INTERVAL_DAY : (enum interval_unit)expr->args[2]->value.i;
 }
@@ -33,7 +35,8 @@ static uint8_t fsp_of_interval(enum interval_unit unit, const struct expr *amoun
     return function_fsp_of(amount);
 }
 
-/* Hours and less: what a TIME can be moved by. */
+/* Returns whether the unit involves only hours or less, so that adding it to a TIME gives a TIME.
+ */
 static bool unit_is_of_time(enum interval_unit unit) {
     return unit <= INTERVAL_HOUR ||
            (unit >= INTERVAL_SECOND_MICROSECOND && unit <= INTERVAL_HOUR_MINUTE);
@@ -77,7 +80,8 @@ static enum status shift_time(const struct expr *expr, struct eval_context *cont
     return STATUS_OK;
 }
 
-/* A date-time as text: without a time when none was given or made, without a fraction of 0. */
+/* Formats a date-time as a string result. The time of day is omitted unless moment->has_time is
+ * set, and a zero fraction is omitted. */
 static struct value text_of_moment(const struct expr *expr, struct eval_context *context,
                                    const struct function_moment *moment) {
     uint8_t *memory = arena_alloc(context->arena, TEMPORAL_TEXT_BYTES_MAX);
@@ -134,7 +138,7 @@ static enum status eval_date_sub(const struct expr *expr, struct eval_context *c
     return shift(expr, context, SHIFT_BACK, out);
 }
 
-/* TIMESTAMPADD(unit, amount, date) is DATE_ADD(date, amount, unit). */
+/* Rewrites TIMESTAMPADD(unit, amount, date) as DATE_ADD(date, amount, unit). */
 static enum status resolve_timestamp_add(struct function_call *call) {
     struct expr *expr = call->expr, *unit = expr->args[0];
     expr->args[0] = expr->args[2];
@@ -165,7 +169,8 @@ static struct value text_of_time(const struct expr *expr, struct eval_context *c
     return function_text_result(expr, slice_of(memory, temporal_format_time(us, fsp, memory)));
 }
 
-/* The second arg is a time: a date-time is NULL. */
+/* Evaluates ADDTIME and SUBTIME. The second argument must be a TIME. If it has a date, the result
+ * is NULL. */
 static enum status add_time(const struct expr *expr, struct eval_context *context,
                             enum shift_sign sign, struct value *out) {
     struct function_moment moment, added;
@@ -199,7 +204,7 @@ static enum status eval_sub_time(const struct expr *expr, struct eval_context *c
     return add_time(expr, context, SHIFT_BACK, out);
 }
 
-/* ---- what lies between ---- */
+/* ---- differences ---- */
 
 static enum status resolve_difference(struct function_call *call) {
     function_type_int(call, 21);
@@ -211,7 +216,7 @@ static int64_t day_number_of(int64_t packed) {
     return temporal_day_number(t.year, t.month, t.day);
 }
 
-/* Two args from `from` on as whole dates. */
+/* Reads the arguments `from` and `from` + 1 as date-times with a nonzero month and day. */
 static enum status two_moments(const struct expr *expr, struct eval_context *context, uint32_t from,
                                struct function_moment *moments, bool *is_null_out) {
     *is_null_out = false;
@@ -253,7 +258,8 @@ static enum status resolve_time_diff(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* Of two times or two date-times; of one of each NULL. */
+/* Evaluates TIMEDIFF. The arguments must be two times or two date-times. A mixed pair gives NULL.
+ */
 static enum status eval_time_diff(const struct expr *expr, struct eval_context *context,
                                   struct value *out) {
     struct function_moment a, b;

@@ -1,11 +1,12 @@
-/* function/digests.c: AES_DECRYPT to UUID_TO_BIN: digests, ciphers, chance and names that are
- * unique.
+/* digests.c: hashes, checksums, AES encryption, random bytes and UUIDs.
  *
- * Digests are of the bytes that the arg has in its own character set. AES is as
- * block_encryption_mode says: a key of any size is folded into 16, 24 or 32 bytes. Chance is the
- * session's (context->random), so a simulated session repeats itself.
- *   (FUNCTION-DIGESTS-1) A UUID is of version 1: its time is the statement's, clock sequence and
- *       node are chance, the node marked as no hardware address.
+ * A hash covers the bytes that the argument has in its own character set. The AES functions use the
+ * mode and key size that block_encryption_mode selects. Randomness comes from the session's seeded
+ * generator (context->random), so a simulated session is repeatable.
+ *
+ *   (FUNCTION-DIGESTS-1) UUID returns a version 1 (time-based) UUID as defined in RFC 4122. The
+ *       clock sequence and the node are random, and the node's multicast bit is set to show that it
+ *       is not a hardware address.
  */
 #include "sql/function/private.h"
 
@@ -116,7 +117,8 @@ static enum status resolve_crc32(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* CRC-32 of zip and Ethernet, four bits at a time. */
+/* Evaluates CRC32, the checksum of zip and Ethernet, with a lookup table for four bits at a time.
+ */
 static enum status eval_crc32(const struct expr *expr, struct eval_context *context,
                               struct value *out) {
     static const uint32_t steps[16] = {0x00000000, 0x1db71064, 0x3b6e20c8, 0x26d930ac,
@@ -156,6 +158,7 @@ static enum status resolve_aes_decrypt(struct function_call *call) {
     return STATUS_OK;
 }
 
+/* Derives an AES key of `size` bytes as MySQL does, by XORing the user's key into it cyclically. */
 static void fold_key(struct eval_context *context, struct slice key, uint8_t *folded, size_t size) {
     memset(folded, 0, size);
     for (size_t i = 0; i < key.size; i++) {
@@ -164,7 +167,8 @@ static void fold_key(struct eval_context *context, struct slice key, uint8_t *fo
     }
 }
 
-/* The text and the cipher of block_encryption_mode; in->is_null: an arg is. */
+/* Evaluates the arguments of an AES function into *in, and sets up *cipher according to
+ * block_encryption_mode. If an argument is NULL, in->is_null is set and *cipher has no key. */
 static enum status read_cipher(const struct expr *expr, struct eval_context *context,
                                struct function_input *in, struct cipher *cipher) {
     struct value ignored;
@@ -210,7 +214,8 @@ static enum status eval_aes_encrypt(const struct expr *expr, struct eval_context
     return STATUS_OK;
 }
 
-/* NULL when the key is another or the bytes are. */
+/* Evaluates AES_DECRYPT. The result is NULL if decryption fails, which usually means a wrong key or
+ * damaged input. */
 static enum status eval_aes_decrypt(const struct expr *expr, struct eval_context *context,
                                     struct value *out) {
     struct function_input in;
@@ -225,7 +230,7 @@ static enum status eval_aes_decrypt(const struct expr *expr, struct eval_context
     return STATUS_OK;
 }
 
-/* ---- chance ---- */
+/* ---- RANDOM_BYTES ---- */
 
 #define RANDOM_BYTES_MAX 1024
 
@@ -258,7 +263,7 @@ static enum status eval_random_bytes(const struct expr *expr, struct eval_contex
 
 #define UUID_BYTES      16
 #define UUID_TEXT_CHARS 36
-/* 100 ns from 1582-10-15 to 1970-01-01. */
+/* The number of 100 ns ticks from the UUID epoch, 1582-10-15, to 1970-01-01. */
 #define UUID_EPOCH_TICKS UINT64_C(0x01B21DD213814000)
 
 static enum status resolve_uuid(struct function_call *call) {
@@ -279,7 +284,7 @@ static struct slice uuid_text(const uint8_t *bytes, struct arena *arena) {
     return buffer_slice(&text);
 }
 
-/* FUNCTION-DIGESTS-1 */
+/* Evaluates UUID, which builds a time-based UUID with a random node (FUNCTION-DIGESTS-1). */
 static enum status eval_uuid(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
     uint8_t bytes[UUID_BYTES];
@@ -300,7 +305,8 @@ static enum status resolve_uuid_short(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* Seconds, then chance: grows from second to second. */
+/* Evaluates UUID_SHORT. The high 32 bits are the seconds since 1970 and the low 32 bits are random,
+ * so values increase only from one second to the next. */
 static enum status eval_uuid_short(const struct expr *expr, struct eval_context *context,
                                    struct value *out) {
     (void)expr;
@@ -315,7 +321,8 @@ static int hex_value(uint8_t letter) {
     return letter >= 'a' && letter <= 'f' ? letter - 'a' + 10 : -1;
 }
 
-/* 32 digits, with the four hyphens or none, in braces or not. */
+/* Parses a UUID of 32 hexadecimal digits. It may have the four usual hyphens, and in that form it
+ * may be enclosed in braces. */
 static bool uuid_parse(struct slice text, uint8_t *bytes) {
     bool is_braced =
         text.size == UUID_TEXT_CHARS + 2 && text.data[0] == '{' && text.data[text.size - 1] == '}';
@@ -366,8 +373,8 @@ static enum status tell_no_uuid(const struct expr *expr, struct eval_context *co
                              function_name_lower(expr, context->arena));
 }
 
-/* The time's highest parts come first, so that UUIDs made after each other lie beside each
- * other. */
+/* Moves the most significant parts of the UUID's timestamp to the front, so that consecutive UUIDs
+ * are adjacent in an index. */
 static void swap_in(uint8_t *bytes) {
     uint8_t low[6];
     memcpy(low, bytes, sizeof low);
@@ -376,6 +383,7 @@ static void swap_in(uint8_t *bytes) {
     memcpy(bytes + 4, low, 4);
 }
 
+/* Reverses swap_in, restoring the standard byte order of a UUID. */
 static void swap_out(uint8_t *bytes) {
     uint8_t high[4];
     memcpy(high, bytes, sizeof high);

@@ -1,7 +1,8 @@
-/* sql/function/encoding.c: ASCII to WEIGHT_STRING: the bytes and digits behind texts and numbers.
+/* encoding.c: string lengths, character codes and encodings of strings and numbers.
  *
- * Lengths and codes, HEX and BASE64 both ways, numbers in other bases, FORMAT, SOUNDEX. What is
- * made of digits is ASCII in the connection's character set; what is made of bytes is binary.
+ * The functions include LENGTH, ASCII, HEX, TO_BASE64, CONV, FORMAT, SOUNDEX and WEIGHT_STRING. A
+ * result that consists of digits is in the connection's character set. A decoded result, as from
+ * UNHEX, is a binary string.
  */
 #include "sql/expr/base64.h"
 #include "sql/function/private.h"
@@ -30,7 +31,8 @@ static enum status eval_char_length(const struct expr *expr, struct eval_context
     return STATUS_OK;
 }
 
-/* Bytes in the text's own set. */
+/* Evaluates LENGTH, the number of bytes in the string's own character set. Some character sets are
+ * held in another encoding internally, so their size must be computed. */
 static enum status eval_length(const struct expr *expr, struct eval_context *context,
                                struct value *out) {
     struct function_input in;
@@ -55,7 +57,8 @@ static enum status eval_bit_length(const struct expr *expr, struct eval_context 
     return status;
 }
 
-/* The bytes of the text's first character. */
+/* Evaluates the argument and returns in *out the bytes of its first character. *result becomes 0,
+ * or NULL for a NULL argument. */
 static enum status read_first_char(const struct expr *expr, struct eval_context *context,
                                    struct slice *out, struct value *result) {
     struct function_input in;
@@ -77,7 +80,7 @@ static enum status eval_ascii(const struct expr *expr, struct eval_context *cont
     return status;
 }
 
-/* The bytes of the first character as one number. */
+/* Evaluates ORD, which reads the bytes of the first character as one big-endian number. */
 static enum status eval_ord(const struct expr *expr, struct eval_context *context,
                             struct value *out) {
     struct slice bytes;
@@ -93,8 +96,8 @@ static enum status resolve_char(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* CHAR(n, ..): the bytes of each number, the highest first, none that is a leading 0; NULLs are
- * left out. */
+/* Evaluates CHAR(n, ...). Each number contributes its big-endian bytes without leading zeros. NULL
+ * arguments are skipped. */
 static enum status eval_char(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
     struct buffer text = buffer_of(context->arena);
@@ -117,7 +120,8 @@ static enum status eval_char(const struct expr *expr, struct eval_context *conte
 
 /* ---- HEX and BASE64 ---- */
 
-/* X'..' is a text here; a BIT column is a number. */
+/* Returns whether HEX treats the argument as a number. A BIT column is a number, but a literal such
+ * as X'41' is a string. */
 static bool is_number_arg(const struct expr *arg) {
     if (arg->type.kind == COLUMN_BIT) return arg->coercibility != COERCE_LITERAL;
     return column_kind_is_numeric(arg->type.kind) || arg->type.kind == COLUMN_YEAR;
@@ -142,7 +146,8 @@ static struct slice hex_of(struct slice bytes, struct eval_context *context) {
     return slice_of(text, bytes.size * 2);
 }
 
-/* The 64 bits of a number as CONV, HEX and BIN take it: rounded; what is negative wraps. */
+/* Converts a number to the 64 bits that HEX prints. A fraction is rounded, and a negative number
+ * becomes its two's complement. */
 static enum status bits_of(struct eval_context *context, const struct value *value,
                            uint64_t *bits_out) {
     int64_t number = 0;
@@ -211,7 +216,7 @@ static enum status tell_wrong_text(const struct expr *expr, struct eval_context 
                      function_name_lower(expr, context->arena));
 }
 
-/* An odd digit at the front is a byte of its own. */
+/* Evaluates UNHEX. If the number of digits is odd, the first digit forms a byte by itself. */
 static enum status eval_unhex(const struct expr *expr, struct eval_context *context,
                               struct value *out) {
     struct function_input in;
@@ -270,9 +275,10 @@ static enum status eval_from_base64(const struct expr *expr, struct eval_context
     return STATUS_OK;
 }
 
-/* ---- other bases ---- */
+/* ---- CONV, BIN and OCT ---- */
 
-/* A BIT column is its number, whatever the base. */
+/* Resolves CONV, BIN and OCT. They parse their argument as a string of digits, except that a BIT
+ * column is taken as its numeric value whatever the source base is. */
 static enum status resolve_conv(struct function_call *call) {
     const struct expr *arg = call->expr->args[0];
     bool is_bits = arg->type.kind == COLUMN_BIT && arg->coercibility != COERCE_LITERAL;
@@ -288,7 +294,8 @@ static int digit_of(uint8_t letter) {
     return -1;
 }
 
-/* The longest number of that base at the front of the text; clamped. */
+/* Parses the longest prefix of `text` that is a number in the given base, clamping it on overflow.
+ * A negative base means that the number is signed. */
 static uint64_t number_of(struct slice text, int64_t base) {
     size_t at = 0;
     bool is_signed = base < 0;
@@ -357,7 +364,7 @@ static enum status eval_oct(const struct expr *expr, struct eval_context *contex
 
 #define FORMAT_PLACES_MAX 30
 
-/* What stands between groups of digits, 0: nothing, and before a fraction. */
+/* The thousands separator (0 for none) and the decimal mark of each number style. */
 static const char number_marks[][2] = {
     [NUMBERS_COMMA_POINT] = {',', '.'},  [NUMBERS_POINT_COMMA] = {'.', ','},
     [NUMBERS_SPACE_COMMA] = {' ', ','},  [NUMBERS_QUOTE_COMMA] = {'\'', ','},
@@ -383,7 +390,7 @@ static enum status resolve_format(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* The number rounded, in plain digits. */
+/* Rounds the number to `places` decimal places and prints it without thousands separators. */
 static enum status plain_digits(struct eval_context *context, const struct value *number,
                                 uint8_t places, struct slice *out) {
     uint8_t *memory = arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX);
@@ -408,7 +415,8 @@ static enum status plain_digits(struct eval_context *context, const struct value
     return STATUS_OK;
 }
 
-/* Does a group end when `left` digits stand behind? */
+/* Returns whether a thousands separator follows a digit that has `left` more digits after it. The
+ * Indian style groups by two after the last three digits, as in 12,34,567. */
 static bool ends_group(enum number_style style, size_t left) {
     if (style == NUMBERS_INDIAN && left > 3) return left % 2 == 1;
     return left > 0 && left % 3 == 0;
@@ -433,7 +441,7 @@ static struct slice grouped(struct slice digits, enum number_style style, struct
     return buffer_slice(&text);
 }
 
-/* FORMAT(number, places [, locale]); a NULL locale is en_US. */
+/* Evaluates FORMAT(number, places [, locale]). A NULL locale means en_US. */
 static enum status eval_format(const struct expr *expr, struct eval_context *context,
                                struct value *out) {
     struct function_input in;
@@ -462,7 +470,8 @@ static enum status resolve_soundex(struct function_call *call) {
     return status;
 }
 
-/* A to Z: 0 is skipped and ends a run, 7 (H, W) is skipped and does not. */
+/* Returns the Soundex digit of an ASCII letter, or '0' for a letter that has none, such as a vowel.
+ */
 static char sound_of(uint8_t letter) {
     static const char sounds[] = "01230120022455012623010202";
     if (letter >= 'a' && letter <= 'z') return sounds[letter - 'a'];
@@ -470,8 +479,8 @@ static char sound_of(uint8_t letter) {
     return '0';
 }
 
-/* The first letter and the sounds behind it, as many as there are: MySQL does not stop at four.
- * Letters beyond ASCII have no sound. */
+/* Evaluates SOUNDEX: the first letter, followed by the digits of the other letters without repeats.
+ * As in MySQL, the result is not cut at four characters. Letters outside ASCII have no digit. */
 static enum status eval_soundex(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
     struct function_input in;
@@ -515,11 +524,12 @@ static enum status resolve_weight_string(struct function_call *call) {
     enum status status = is_text ? coerce_texts(call, 0, 1) : STATUS_OK;
     uint16_t collation = call->expr->collation;
     function_type_bytes(call, MIN(length * 16, (uint64_t)UINT32_MAX));
-    call->expr->collation = collation; /* the weights are this one's */
+    call->expr->collation = collation; /* The weights come from the argument's collation. */
     return status;
 }
 
-/* What the text is sorted by. Of what is no text NULL, as in MySQL. */
+/* Evaluates WEIGHT_STRING, which returns the string's sort key. As in MySQL, the result is NULL if
+ * the argument is not a string. */
 static enum status eval_weight_string(const struct expr *expr, struct eval_context *context,
                                       struct value *out) {
     struct function_input in;

@@ -1,20 +1,21 @@
-/* function/formats.c: DATE_FORMAT, TIME_FORMAT, STR_TO_DATE, GET_FORMAT: dates by a pattern.
+/* formats.c: DATE_FORMAT, TIME_FORMAT, STR_TO_DATE and GET_FORMAT.
  *
- * A pattern's letters behind % mean the same when writing and when reading. Writing is a switch
- * that appends; reading fills a struct date_scan, from which the date is put together at the end: a
- * day of the year or a week and weekday count when no month and day were given.
- *   (FUNCTION-FORMATS-1) A time (TIME_FORMAT) has no day and month: their names and weeks are NULL,
- *       their numbers 0.
+ * A format specifier such as %Y means the same in formatting and in parsing. Parsing collects the
+ * fields in a struct date_scan and assembles the date at the end. A day of the year, or a week
+ * together with a weekday, then determines the month and the day.
+ *
+ *   (FUNCTION-FORMATS-1) The argument of TIME_FORMAT has no date. Specifiers for the year, month
+ *       and day numbers print zeros, and specifiers for names and weeks make the result NULL.
  */
 #include "sql/function/private.h"
 
-/* ---- writing ---- */
+/* ---- formatting ---- */
 
 struct format_fields {
     const struct expr *expr;
     struct eval_context *context;
-    struct date_time t; /* hour: all hours of a time */
-    bool is_time;       /* FUNCTION-FORMATS-1 */
+    struct date_time t; /* For a TIME value, the hour may exceed 23. */
+    bool is_time;       /* The value is a TIME and has no date (FUNCTION-FORMATS-1). */
     bool is_negative;
 };
 
@@ -57,7 +58,8 @@ static uint32_t hour_of_twelve(uint32_t hour) { return (hour % 24 + 11) % 12 + 1
 
 static const char *half_of(uint32_t hour) { return hour % 24 < 12 ? "AM" : "PM"; }
 
-/* Letters that look at the calendar. False: the part is not there. */
+/* Appends a specifier that needs the calendar, such as a month name, weekday or week number.
+ * Returns false if the value lacks the date fields for it. */
 static bool format_calendar(const struct format_fields *fields, uint8_t letter,
                             struct buffer *out) {
     const struct date_time *t = &fields->t;
@@ -104,7 +106,7 @@ static void format_clock(const struct format_fields *fields, uint8_t letter, str
         buffer_printf(out, "%02u:%02u:%02u %s", (unsigned)hour_of_twelve(t->hour),
                       (unsigned)t->minute, (unsigned)t->second, half_of(t->hour));
         return;
-    default: /* T */
+    default: /* %T */
         buffer_printf(out, "%02u:%02u:%02u", (unsigned)t->hour, (unsigned)t->minute,
                       (unsigned)t->second);
     }
@@ -148,7 +150,7 @@ static bool format_letter(const struct format_fields *fields, uint8_t letter, st
     }
 }
 
-#define FORMAT_LETTER_CHARS_MAX 11 /* of %r */
+#define FORMAT_LETTER_CHARS_MAX 11 /* The output of %r, "hh:mm:ss AM". */
 
 bool function_format_moment(const struct expr *expr, struct eval_context *context,
                             const struct function_moment *moment, struct slice format,
@@ -169,7 +171,8 @@ bool function_format_moment(const struct expr *expr, struct eval_context *contex
     return function_fits_packet(expr, context, out->size - size);
 }
 
-/* The pattern comes into the connection's character set, in which the result is. */
+/* Converts the format string to the connection's character set, because the result is in that
+ * character set. */
 enum status function_resolve_format(struct function_call *call) {
     struct expr **args = call->expr->args;
     if (coerce_is_bytes(args[1])) args[1] = coerce_text(call->arena, args[1], COLLATION_BINARY);
@@ -213,16 +216,19 @@ static enum status eval_time_format(const struct expr *expr, struct eval_context
     return format_result(expr, context, &moment, out);
 }
 
-/* ---- reading ---- */
+/* ---- parsing ---- */
 
 struct date_scan {
     struct slice text;
     size_t at;
     struct date_time t;
-    uint32_t day_of_year, week, week_year, weekday; /* weekday from 1, Monday; 0: none of these */
-    bool has_week, has_week_year, is_iso_week;      /* iso: weeks start on Monday */
+    /* These are 0 unless the input gave them. The weekday counts from 1 for Monday. */
+    uint32_t day_of_year, week, week_year, weekday;
+    bool has_week, has_week_year, is_iso_week; /* ISO weeks start on Monday. */
     bool has_date, has_time;
-    bool has_half, is_afternoon, is_twelve; /* twelve: the hour is one of 12 */
+    /* `has_half` means that AM or PM was read. `is_twelve` means that the hour is on a 12-hour
+     * clock. */
+    bool has_half, is_afternoon, is_twelve;
 };
 
 static bool scan_number(struct date_scan *scan, uint32_t digits_max, uint32_t *out) {
@@ -249,8 +255,8 @@ static int is_letter(int letter) {
 }
 static int is_digit(int letter) { return letter >= '0' && letter <= '9'; }
 
-/* The index, from 1, of the English name that is there, or that begins with the word that is there
- * and is the only one; 0 when none is. */
+/* Reads an English month or day name, or an unambiguous prefix of one. Returns its index from 1, or
+ * 0 if no name matches. */
 static uint32_t scan_name(struct date_scan *scan, enum locale_names names, uint32_t count) {
     size_t size = 0;
     while (scan->at + size < scan->text.size && is_letter(scan->text.data[scan->at + size])) size++;
@@ -281,14 +287,15 @@ static bool scan_year(struct date_scan *scan, uint32_t digits_max, uint32_t *yea
     return true;
 }
 
-/* "1st", "22nd": the letters are not looked at. */
+/* Reads a day with an ordinal suffix, such as "22nd". The two letters are skipped without being
+ * checked. */
 static bool scan_ordinal(struct date_scan *scan) {
     bool is_there = scan_number(scan, 2, &scan->t.day);
     scan->at = MIN(scan->at + 2, scan->text.size);
     return is_there;
 }
 
-/* Only behind an hour up to 12. */
+/* Reads AM or PM, which is valid only after an hour on a 12-hour clock. */
 static bool scan_half(struct date_scan *scan) {
     if (!scan->is_twelve) return false;
     scan->has_half = true;
@@ -329,7 +336,7 @@ static bool scan_week(struct date_scan *scan, uint8_t letter) {
     case 'x': scan->has_week_year = true; return scan_number(scan, 4, &scan->week_year);
     case 'a': scan->weekday = scan_name(scan, LOCALE_DAYS_SHORT, 7); break;
     case 'W': scan->weekday = scan_name(scan, LOCALE_DAYS, 7); break;
-    default: /* w: 0 is Sunday */
+    default: /* %w counts from 0 for Sunday. */
         if (!scan_number(scan, 1, &scan->weekday)) return false;
         if (scan->weekday == 0) scan->weekday = 7;
     }
@@ -392,8 +399,8 @@ static bool scan_letter(struct date_scan *scan, uint8_t letter) {
     }
 }
 
-/* A text that ends before the pattern leaves the rest at 0. %r and %T hold patterns of their own,
- * which hold none. */
+/* Matches the input against a format string. If the input ends early, the remaining fields stay 0.
+ * %r and %T call this function again with a fixed format, so the recursion is one level deep. */
 static bool scan_pattern(struct date_scan *scan, struct slice pattern) {
     for (size_t i = 0; i < pattern.size && scan->at < scan->text.size; i++) {
         uint8_t letter = pattern.data[i];
@@ -409,17 +416,18 @@ static bool scan_pattern(struct date_scan *scan, struct slice pattern) {
     return true;
 }
 
-/* The day from a week and weekday. MySQL wants %X with %V and %x with %v, or %Y with %U and %u. */
+/* Computes the date from a week number and a weekday. The week's year comes from %X or %x if the
+ * format has one, and otherwise from %Y. */
 static bool settle_week(struct date_scan *scan) {
     uint32_t year = scan->has_week_year ? scan->week_year : scan->t.year;
     int64_t first = temporal_day_number(year, 1, 1);
-    uint32_t weekday = temporal_weekday(first); /* of January 1st, 0 is Monday */
+    uint32_t weekday = temporal_weekday(first); /* The weekday of January 1st, with 0 for Monday. */
     int64_t day;
     if (scan->is_iso_week) {
         day = first - weekday + (weekday <= 3 ? 0 : 7);
         day += ((int64_t)scan->week - 1) * 7 + scan->weekday - 1;
     } else {
-        uint32_t sunday = (weekday + 1) % 7; /* days since the last Sunday */
+        uint32_t sunday = (weekday + 1) % 7; /* The days since the last Sunday. */
         day = first - sunday + (sunday == 0 ? 0 : 7);
         day += ((int64_t)scan->week - 1) * 7 + scan->weekday % 7;
     }
@@ -444,6 +452,7 @@ static bool settle_date(struct date_scan *scan) {
     return true;
 }
 
+/* Completes the date and time from the parsed fields. Returns false if a field is out of range. */
 static bool settle(struct date_scan *scan) {
     struct date_time *t = &scan->t;
     if (scan->is_twelve || scan->has_half) {
@@ -454,7 +463,8 @@ static bool settle(struct date_scan *scan) {
     return t->month <= 12 && t->day <= 31 && t->hour <= 23 && t->minute <= 59 && t->second <= 59;
 }
 
-/* What a constant pattern asks for; without one a DATETIME(6). */
+/* Resolves STR_TO_DATE. For a constant format, the specifiers decide between DATE, TIME and
+ * DATETIME. Otherwise the result is DATETIME(6). */
 static enum status resolve_str_to_date(struct function_call *call) {
     struct expr **args = call->expr->args;
     uint16_t collation = call->connection_collation;
@@ -524,7 +534,7 @@ static enum status eval_str_to_date(const struct expr *expr, struct eval_context
     return STATUS_OK;
 }
 
-/* ---- patterns by name ---- */
+/* ---- GET_FORMAT ---- */
 
 static const struct {
     const char *type, *name, *pattern;
@@ -551,7 +561,7 @@ static enum status resolve_get_format(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* TIMESTAMP is DATETIME. */
+/* Evaluates GET_FORMAT(type, standard). The type TIMESTAMP has the same formats as DATETIME. */
 static enum status eval_get_format(const struct expr *expr, struct eval_context *context,
                                    struct value *out) {
     struct function_input in;

@@ -1,7 +1,7 @@
-/* function/function.c: which function has this name?
+/* function.c: looks up a built-in function by name.
  *
- * Each file here has a list that is sorted by name (FUNCTION-3); a name is looked for in one after
- * the other, by halves. Binding is the only time, so a few more string comparisons do not matter.
+ * Each list is sorted by name (FUNCTION-3), and the lookup bisects one list after another. A single
+ * hash table would be faster, but names are looked up only during binding.
  */
 #include "sql/function/function.h"
 

@@ -1,40 +1,47 @@
-/* sql/function/function.h: the functions that SQL can call by name: scalar, aggregate, window.
+/* sql/function/function.h: the registry of built-in scalar, aggregate and window functions.
  *
- * What a function is, and how the binder works with it, is in sql/expr/function.h. Each file of
- * this room has a list of some.
+ * Each source file in this folder defines the functions of one subject and exports them as a list.
+ * sql/expr/function.h defines struct function and explains how the binder uses it.
+ * docs/internals/adding-a-function.md shows how to add one.
  *
- *   (FUNCTION-3) Every list is ascending by name, and no name is in two lists.
- *   - Names compare without regard to case. Aliases (SUBSTR, LCASE) are entries of their own.
+ *   (FUNCTION-3) Every list is sorted by name in ascending byte order, because it is searched by
+ *       bisection. No name occurs in two lists.
+ *
+ * Names are case-insensitive. An alias, such as LCASE for LOWER, has its own entry.
  */
 #ifndef SQL_FUNCTION_FUNCTION_H
 #define SQL_FUNCTION_FUNCTION_H
 
 #include "sql/expr/function.h"
 
-/* What has a syntax of its own is called by these names, with these args (bind/call.c); a unit is a
- * BIGINT constant, enum interval_unit:
+/* Returns the built-in function with this name, or NULL.
  *
- *   DATE_ADD(date, amount, unit)       d + INTERVAL a u, ADDDATE ..; DATE_SUB likewise
- *   ADDDATE(date, days)                SUBDATE(date, days)
- *   TIMESTAMPADD(unit, amount, date)   TIMESTAMPDIFF(unit, from, to)
- *   EXTRACT(unit, date)                GET_FORMAT('DATE', name)
- *   TRIM(text), LTRIM(text), RTRIM(text), each also with (text, what)
- *   LOCATE(what, text)                 POSITION(what IN text)
- *   REGEXP_LIKE(text, pattern)         REGEXP
- *   SOUNDEX(text)                      SOUNDS LIKE
- *   CONCAT(a, ..)                      || with PIPES_AS_CONCAT
- *   CHAR(n, ..)                        CHAR(.. USING x): then converted
- *   JSON_EXTRACT(doc, path)            ->
- *   MEMBER OF(value, array)            value MEMBER OF(array)
- *   JSON_UNQUOTE(json)                 ->>
- *   WEIGHT_STRING(text)
+ * The binder (sql/bind/call.c) translates special syntax into ordinary calls with the names and
+ * arguments below. A `unit` is a BIGINT constant that holds an enum interval_unit.
  *
- * The eval of RAND(n) finds its state by expr->operation, which the binder numbers.
+ *     call                               syntax
+ *     DATE_ADD(date, amount, unit)       date + INTERVAL amount unit; likewise DATE_SUB
+ *     ADDDATE(date, days)                the same; likewise SUBDATE
+ *     TIMESTAMPADD(unit, amount, date)   the same; likewise TIMESTAMPDIFF(unit, from, to)
+ *     EXTRACT(unit, date)                EXTRACT(unit FROM date)
+ *     GET_FORMAT('DATE', name)           GET_FORMAT(DATE, name)
+ *     TRIM(string, part), LTRIM, RTRIM   TRIM(BOTH part FROM string), LEADING, TRAILING
+ *     LOCATE(part, string)               POSITION(part IN string)
+ *     REGEXP_LIKE(string, pattern)       string REGEXP pattern
+ *     SOUNDEX(a) = SOUNDEX(b)            a SOUNDS LIKE b
+ *     CONCAT(a, b)                       a || b, under PIPES_AS_CONCAT
+ *     CHAR(n, ...) inside a conversion   CHAR(n, ... USING charset)
+ *     JSON_EXTRACT(document, path)       document->path
+ *     JSON_UNQUOTE(JSON_EXTRACT(...))    document->>path
+ *     MEMBER OF(value, array)            value MEMBER OF(array)
  *
- * NULL when there is none: 1305. */
+ * The binder numbers the RAND(n) calls of a statement in expr->operation, so that each call has its
+ * own generator state.
+ */
 const struct function *function_find(struct slice name);
 
-/* A new list gets its line in function.c (FUNCTION-3). NULL past the last; for tests. */
+/* Returns the registered list with this index, or NULL after the last. Tests use it to visit all
+ * functions. A new list must be added to `lists` in function.c. */
 const struct function_list *function_list_at(size_t index);
 extern const struct function_list function_strings, function_numbers, function_times,
     function_control, function_digests, function_facts, function_aggregates, function_windows,
@@ -44,8 +51,9 @@ extern const struct function_list function_strings, function_numbers, function_t
     function_json_value, function_packs, function_servers, function_spatial_formats,
     function_spatial_measures, function_spatial_parts;
 
-/* Compiled regular expressions of one execution, for those whose pattern is the same for all
- * rows. */
+/* A cache of compiled regular expressions for one execution of a statement. It holds the patterns
+ * that are the same for all rows. regexps_close must be called, because ICU allocates outside the
+ * arena. */
 struct regexps;
 struct regexps *regexps_open(struct arena *arena);
 void regexps_close(struct regexps *regexps);

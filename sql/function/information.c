@@ -1,17 +1,18 @@
-/* sql/function/information.c: what the session, the server and the expression itself know: USER,
- * LAST_INSERT_ID, CHARSET; and the calls that wait: SLEEP, GET_LOCK.
+/* information.c: information functions such as USER and CHARSET, and functions that wait.
  *
- *   - A fact is the same for all rows of a statement, but not for two statements: it is no constant
- *     to fold.
- *   (INFORMATION-1) A call that waits is run by the executor through context->wait_call; here it
- *       only gets its args' values.
+ * A function such as USER or LAST_INSERT_ID has the same value for all rows of a statement, but may
+ * differ between executions. It must not be folded into a constant, because plans are cached and
+ * shared.
+ *
+ *   (FUNCTION-FACTS-1) The session executes the functions that wait, such as SLEEP and GET_LOCK,
+ *       through context->wait_call. This file only evaluates their arguments.
  */
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
 
-#define NAME_CHARS_MAX 288 /* user@host */
+#define NAME_CHARS_MAX 288 /* The maximum length of user@host. */
 
-/* ---- facts ---- */
+/* ---- information about the session and the server ---- */
 
 static enum status resolve_name(struct function_call *call) {
     function_set_text(call, NAME_CHARS_MAX, COLLATION_UTF8MB3_GENERAL_CI, COERCE_SYSTEM);
@@ -86,7 +87,8 @@ static enum status eval_row_count(const struct expr *expr, struct eval_context *
     return STATUS_OK;
 }
 
-/* LAST_INSERT_ID(x) gives x, and makes it what the next call and the client's OK packet show. */
+/* Resolves LAST_INSERT_ID. With an argument, the function returns that value and also stores it for
+ * later calls and for the client's OK packet. That side effect must not be folded away. */
 static enum status resolve_last_insert_id(struct function_call *call) {
     if (call->expr->arg_count == 1) call->expr->flags |= EXPR_NOT_DETERMINISTIC;
     return resolve_unsigned(call);
@@ -115,7 +117,7 @@ static enum status eval_last_insert_id(const struct expr *expr, struct eval_cont
     return STATUS_OK;
 }
 
-/* ---- about an expression; known at binding, so the call becomes a constant ---- */
+/* ---- CHARSET, COLLATION and COERCIBILITY, which become constants during binding ---- */
 
 static enum status become_name(struct function_call *call, const char *name) {
     struct column_type type = coerce_text_type(64, COLLATION_UTF8MB3_GENERAL_CI);
@@ -124,7 +126,8 @@ static enum status become_name(struct function_call *call, const char *name) {
     return STATUS_OK;
 }
 
-/* Numbers' texts are in the connection's character set. */
+/* Returns the collation that CHARSET and COLLATION report for their argument. JSON is always
+ * utf8mb4_bin. */
 static uint16_t collation_of(const struct function_call *call) {
     const struct expr *arg = call->expr->args[0];
     if (arg->type.kind == COLUMN_JSON) return COLLATION_UTF8MB4_BIN;
@@ -147,7 +150,7 @@ static enum status resolve_coercibility(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* ---- calls that wait (INFORMATION-1) ---- */
+/* ---- functions that wait (FUNCTION-FACTS-1) ---- */
 
 static enum status eval_waiting(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
@@ -165,8 +168,8 @@ static enum status eval_waiting(const struct expr *expr, struct eval_context *co
     return context->wait_call(context->session, &call, out);
 }
 
-/* BENCHMARK(n, expression): evaluates it n times, 0 is the answer. It gives way after so many, or
- * after one that made something large. */
+/* BENCHMARK(n, expression) evaluates the expression n times and returns 0. It yields to other
+ * fibers after this many evaluations, or after one that allocated more than this many bytes. */
 #define BENCHMARK_COUNT_A_TURN 64
 #define BENCHMARK_BYTES_A_TURN (64 * KIB)
 static enum status eval_benchmark(const struct expr *expr, struct eval_context *context,
@@ -180,6 +183,7 @@ static enum status eval_benchmark(const struct expr *expr, struct eval_context *
     if (status != STATUS_OK) return status;
     *out = value_is_null(&count) || times < 0 ? value_null() : value_of_int(0);
     const struct arena_mark mark = arena_mark(context->arena);
+    /* Temporaries can be freed after each evaluation, unless warnings live in the same arena. */
     bool may_forget = context->diagnostics->arena != context->arena;
     for (int64_t i = 0; i < times && status == STATUS_OK; i++) {
         if (arena_over_budget(context->arena)) break;

@@ -1,19 +1,19 @@
-/* function/json.c: JSON_ARRAY to JSON_VALID: making documents, and looking at them.
+/* json.c: functions that build and inspect JSON documents, such as JSON_OBJECT and JSON_EXTRACT.
  *
- * What args and results are is said in json/args.h. Changing: function/json_changes.c; looking for
- * values: function/json_searches.c; texts: function/json_texts.c.
+ * sql/expr/json/args.h describes how SQL values become JSON arguments and results. Further JSON
+ * functions are in json_changes.c, json_merges.c, json_searches.c and json_texts.c.
  */
 #include "sql/expr/json/args.h"
 #include "sql/function/private.h"
 
-/* ---- results ---- */
+/* ---- result types ---- */
 
 static enum status resolve_json_type(struct function_call *call) {
     function_set_text(call, 51, call->connection_collation, COERCE_IMPLICIT);
     return STATUS_OK;
 }
 
-/* ---- looking ---- */
+/* ---- inspecting documents ---- */
 
 static enum status eval_valid(const struct expr *expr, struct eval_context *context,
                               struct value *out) {
@@ -36,7 +36,8 @@ static enum status eval_valid(const struct expr *expr, struct eval_context *cont
 static uint32_t depth_of(const struct json *json) {
     uint32_t deepest = 0;
     for (uint32_t i = 0; i < json->count; i++) {
-        uint32_t depth = depth_of(&json->items[i]); /* once: MAX evaluates an arg twice */
+        /* This is a separate line because MAX evaluates its arguments twice. */
+        uint32_t depth = depth_of(&json->items[i]);
         deepest = MAX(deepest, depth);
     }
     return deepest + 1;
@@ -101,7 +102,7 @@ static enum status eval_length(const struct expr *expr, struct eval_context *con
         status = json_search_path(expr, context, 1, &search);
     if (status != STATUS_OK || search.is_null || (has_path && search.places.count == 0))
         return status;
-    if (search.is_wild) { /* the length of the array that JSON_EXTRACT would return */
+    if (search.is_wild) { /* Count the matches, as JSON_EXTRACT would list them. */
         *out = value_of_int(search.places.count);
         return STATUS_OK;
     }
@@ -145,7 +146,7 @@ static enum status eval_contains_path(const struct expr *expr, struct eval_conte
     return STATUS_OK;
 }
 
-/* ---- making ---- */
+/* ---- building documents ---- */
 
 static enum status eval_array(const struct expr *expr, struct eval_context *context,
                               struct value *out) {

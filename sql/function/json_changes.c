@@ -1,8 +1,8 @@
-/* function/json_changes.c: JSON_ARRAY_APPEND to JSON_SET: a document with other parts.
+/* json_changes.c: functions that modify a JSON document, such as JSON_SET and JSON_REMOVE.
  *
- * Each has pairs of a path and a value; one pair works on what the pair before has left. A path
- * that names nothing changes nothing, but for SET and INSERT, which make a member or an item where
- * there is a place for it.
+ * The paths are applied from left to right, and each one sees the result of the previous change. A
+ * path that matches nothing has no effect, except that JSON_SET and JSON_INSERT add the member or
+ * element if its parent exists.
  */
 #include "sql/expr/json/args.h"
 
@@ -14,7 +14,8 @@ enum json_change {
     CHANGE_ARRAY_INSERT
 };
 
-/* Finds by a mark of its own; NULL: there is nothing. */
+/* Returns the first value that the path matches, or NULL. Each search uses a new mark, because
+ * json_path_find skips the values that already carry the current one. */
 static struct json *find_again(struct json *document, const struct json_path *path,
                                struct json_places *places) {
     places->count = 0;
@@ -23,9 +24,9 @@ static struct json *find_again(struct json *document, const struct json_path *pa
     return places->count > 0 ? places->items[0] : NULL;
 }
 
-#define MOVED_ITEMS 64 /* move while one is looked at */
+#define MOVED_ITEMS 64 /* Moving this many array elements counts as much work as visiting one. */
 
-/* Puts a part before the item `at`. */
+/* Inserts `part` into an array or object before position `at`. */
 static void insert_part(struct json *list, uint32_t at, const struct json *part,
                         struct json_places *places) {
     places->walk.since_yield += (list->count - at) / MOVED_ITEMS;
@@ -38,7 +39,7 @@ static void remove_part(struct json *list, uint32_t at, struct json_places *plac
     memmove(&list->items[at], &list->items[at + 1], (list->count - at) * sizeof *list->items);
 }
 
-/* What is no array becomes one of itself. */
+/* Wraps a value in a one-element array, unless it already is an array. */
 static void make_list(struct json *place, struct json_places *places) {
     if (place->kind == JSON_ARRAY) return;
     struct json item = *place;
@@ -46,8 +47,8 @@ static void make_list(struct json *place, struct json_places *places) {
     insert_part(place, 0, &item, places);
 }
 
-/* A member that is not there, or what is behind the end of an array; a value that is none becomes
- * one. */
+/* Adds a missing member to an object, or appends an element to an array. If the path step is an
+ * array index and the parent is not an array, the parent is first wrapped in one. */
 static void add_part(struct json *parent, const struct json_leg *leg, const struct json *part,
                      struct json_places *places) {
     if (leg->kind == JSON_LEG_MEMBER && parent->kind == JSON_OBJECT) {
@@ -60,7 +61,8 @@ static void add_part(struct json *parent, const struct json_leg *leg, const stru
     }
 }
 
-/* What is there moves on; behind the end there are no gaps. */
+/* Inserts an element for JSON_ARRAY_INSERT, shifting later elements up. An index beyond the end
+ * appends the element. */
 static void insert_item(struct json *list, const struct json_leg *leg, const struct json *part,
                         struct json_places *places) {
     if (list->kind != JSON_ARRAY) return;
@@ -106,7 +108,8 @@ static void change_place(struct json *document, const struct json_path *path,
     if (place != NULL) add_part(place, &path->legs[parent.count], part, places);
 }
 
-/* May the path stand there? */
+/* Checks that the path is allowed for this change. Wildcards never are, and the path of
+ * JSON_ARRAY_INSERT must end in an array index. */
 static enum status check_path(struct eval_context *context, const struct json_path *path,
                               enum json_change change) {
     if (path->is_wild)
@@ -186,7 +189,7 @@ static enum status eval_remove(const struct expr *expr, struct eval_context *con
         struct json *parent = place;
         while (place != NULL && parent == place && path.count > 0 &&
                places.walk.status == STATUS_OK) {
-            path.count--; /* more than once: [0] of what is no array is itself */
+            path.count--; /* This may repeat, because [0] of a non-array is the value itself. */
             parent = find_again(&document, &path, &places);
         }
         status = places.walk.status;

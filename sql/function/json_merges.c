@@ -1,15 +1,17 @@
-/* function/json_merges.c: JSON_MERGE to JSON_MERGE_PRESERVE: one document of several.
+/* json_merges.c: JSON_MERGE_PRESERVE, its alias JSON_MERGE, and JSON_MERGE_PATCH (RFC 7396).
  *
- *                two objects                           else
- *   PRESERVE     all members; equal names are merged   arrays joined; others are arrays of one
- *   PATCH        the later member counts, merged if    the later one
- *                both are objects; null takes it away
+ *                two objects                            any other pair
+ *     PRESERVE   all members are kept, and members      concatenated as arrays, where a
+ *                with the same key are merged           non-array counts as one element
+ *     PATCH      the later member wins, is merged if    the later value wins
+ *                it is an object, and deletes if null
  *
- * Members stand in one order in every document, so that two objects merge in one walk.
+ * The members of every object are sorted by key, so two objects are merged in one pass.
  */
 #include "base/work_budget.h"
 #include "sql/expr/json/args.h"
 
+/* Concatenates two values as arrays. A value that is not an array counts as one element. */
 static struct json joined(const struct json *left, const struct json *right, struct arena *arena) {
     const struct json *parts[2] = {left, right};
     struct json list = {.kind = JSON_ARRAY, .key = left->key};
@@ -27,7 +29,8 @@ static struct json joined(const struct json *left, const struct json *right, str
 
 enum merge_kind { MERGE_PRESERVE, MERGE_PATCH };
 
-/* `left` may be NULL: there is no member of that name. */
+/* Returns the merge of two values. `left` is NULL if the earlier object has no member with this
+ * key. */
 static struct json merged(enum merge_kind kind, const struct json *left, const struct json *right,
                           struct arena *arena);
 
@@ -65,7 +68,8 @@ static struct json merged(enum merge_kind kind, const struct json *left, const s
     return are_objects ? merged_objects(kind, left, right, arena) : joined(left, right, arena);
 }
 
-/* Each merge copies the members that the result has so far, which counts as work (WAIT-7). */
+/* Merges `next` into `whole`. Each merge copies the members that the result has so far, so the
+ * copied bytes count toward the fiber's work budget (WAIT-7). */
 static enum status merge_into(enum merge_kind kind, struct json *whole, const struct json *next,
                               struct eval_context *context) {
     const size_t used_bytes = context->arena->used_bytes;
@@ -89,7 +93,8 @@ static enum status eval_preserve(const struct expr *expr, struct eval_context *c
     return status == STATUS_OK && !is_null ? json_give(&whole, context, out) : status;
 }
 
-/* What is no object replaces all before it, NULL too. */
+/* Evaluates JSON_MERGE_PATCH. An argument that is not an object replaces the whole result so far,
+ * even if that result is SQL NULL. */
 static enum status eval_patch(const struct expr *expr, struct eval_context *context,
                               struct value *out) {
     struct json whole, next;

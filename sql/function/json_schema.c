@@ -1,12 +1,11 @@
-/* function/json_schema.c: JSON_SCHEMA_VALID, JSON_SCHEMA_VALIDATION_REPORT: is a document as a
- * schema (draft 4) wants it?
+/* json_schema.c: JSON_SCHEMA_VALID and JSON_SCHEMA_VALIDATION_REPORT, for JSON Schema draft 4.
  *
- * The schema and the document are walked together; each keyword of the schema is a line in a table
- * with what it asks. The first requirement that fails is reported with both places, but what fails
- * inside NOT, ANYOF and ONEOF is only a try.
+ * The validator descends the schema and the document together. It reports the first keyword that
+ * fails, with its location in both. The subschemas of allOf, anyOf, oneOf and not are checked
+ * tentatively, so a failure inside them is reported as a failure of the combining keyword.
  *
- *   (JSON-SCHEMA-1) $ref may lead round in a circle: a walk has a depth, and every check counts, so
- *       that others run and a KILL ends it.
+ *   (JSON-SCHEMA-1) $ref can form a cycle, so the depth of the recursion is limited. Every check
+ *       also counts as work, so that the fiber yields and KILL can stop it.
  */
 #include <math.h>
 
@@ -15,17 +14,20 @@
 #include "sql/function/private.h"
 
 #define WALK_DEPTH_MAX 200
-#define PATTERN_ITEMS  64 /* a pattern takes as long as so many items */
+/* Matching one pattern counts as much work as visiting this many values. */
+#define PATTERN_ITEMS 64
 
 struct walk {
     struct json_walk items;
     const struct json *root;
     struct buffer schema_path, document_path;
-    const char *keyword; /* that failed; NULL: none yet */
+    const char *keyword; /* The first keyword that failed, or NULL. */
     struct slice failed_schema, failed_document;
+    /* `trying` counts the enclosing tentative checks. Failures are recorded only while it is 0. */
     uint32_t depth, trying;
 };
 
+/* A part of the document, and the subschema that it must satisfy. */
 struct place {
     const struct json *schema, *document;
 };
@@ -56,9 +58,10 @@ static double number_of(const struct json *json) {
     }
 }
 
-/* ---- places ---- */
+/* ---- locations and failures ---- */
 
-/* Below a place for a while: #/properties/a. */
+/* Appends one escaped step to a JSON Pointer (RFC 6901) such as #/properties/a. Returns the
+ * previous size, to which the caller truncates the path afterwards. */
 static size_t path_push(struct buffer *path, struct slice name) {
     size_t size = path->size;
     buffer_append_byte(path, '/');
@@ -77,6 +80,8 @@ static struct slice number_text(struct walk *walk, uint32_t number) {
     return word(arena_printf(walk->items.context->arena, "%u", number));
 }
 
+/* Records the keyword and both locations if this is the first definite failure. Always returns
+ * false. */
 static bool fails(struct walk *walk, const char *keyword) {
     if (walk->trying > 0 || walk->keyword != NULL) return false;
     struct arena *arena = walk->items.context->arena;
@@ -86,7 +91,9 @@ static bool fails(struct walk *walk, const char *keyword) {
     return false;
 }
 
-/* The document, or its part of that name, under a part of the schema. */
+/* Validates `place` with the two locations temporarily extended. The schema's location gains
+ * `keyword` and `schema_name`, and the document's gains `document_name`. Empty names are left out.
+ */
 static bool holds_below(struct walk *walk, struct place place, const char *keyword,
                         struct slice schema_name, struct slice document_name) {
     size_t schema_size = path_push(&walk->schema_path, word(keyword));
@@ -99,6 +106,7 @@ static bool holds_below(struct walk *walk, struct place place, const char *keywo
     return holds;
 }
 
+/* Validates `place` without recording a failure. */
 static bool tries(struct walk *walk, struct place place, const char *keyword) {
     walk->trying++;
     bool holds = holds_below(walk, place, keyword, SLICE_EMPTY, SLICE_EMPTY);
@@ -106,14 +114,15 @@ static bool tries(struct walk *walk, struct place place, const char *keyword) {
     return holds;
 }
 
-/* ---- any value ---- */
+/* ---- keywords for values of any type ---- */
 
 static bool is_of_type(const struct json *document, struct slice type) {
     static const char *const names[] = {
         [JSON_NULL] = "null",      [JSON_FALSE] = "boolean", [JSON_TRUE] = "boolean",
         [JSON_INT] = "integer",    [JSON_UINT] = "integer",  [JSON_DOUBLE] = "number",
         [JSON_DECIMAL] = "number", [JSON_ARRAY] = "array",   [JSON_OBJECT] = "object"};
-    /* MySQL validates the text of a document, in which a date is a string and DECIMAL 7 is 7. */
+    /* MySQL validates the text form of a document, in which a date is a string and the DECIMAL 7 is
+     * an integer. */
     if (json_kind_is_quoted(document->kind)) return slice_equal(type, SLICE_LITERAL("string"));
     if (document->kind == JSON_DECIMAL && slice_equal(type, SLICE_LITERAL("integer")))
         return memchr(document->text.data, '.', document->text.size) == NULL;
@@ -138,7 +147,7 @@ static bool is_among(struct walk *walk, const struct json *list, const struct js
     return list->kind != JSON_ARRAY;
 }
 
-/* How many of a list of schemas hold; ALLOF tells the first that does not. */
+/* Returns how many of the schemas in `list` the document satisfies. */
 static uint32_t count_holding(struct walk *walk, const struct json *list,
                               const struct json *document, const char *keyword) {
     uint32_t count = 0;
@@ -195,7 +204,8 @@ static bool holds_number(struct walk *walk, struct place place) {
     return fabs(parts - nearbyint(parts)) <= allowed || fails(walk, "multipleOf");
 }
 
-/* Between the two limits, if there are any? */
+/* Checks `size` against the schema's optional lower and upper limit. `names` holds the two
+ * keywords, such as minItems and maxItems. */
 static bool has_size(struct walk *walk, const struct json *schema, size_t size,
                      const char *const names[2]) {
     const struct json *least = keyword_of(schema, names[0]), *most = keyword_of(schema, names[1]);
@@ -277,7 +287,8 @@ static bool holds_array(struct walk *walk, struct place place) {
 
 /* ---- objects ---- */
 
-/* Under `properties`, `patternProperties`, and what is in neither under `additionalProperties`. */
+/* Validates one member of an object against `properties` and `patternProperties`. A member that
+ * neither of them covers is validated against `additionalProperties`. */
 static bool holds_member(struct walk *walk, struct place place, const struct json *member) {
     const struct json *named = keyword_of(place.schema, "properties");
     const struct json *patterns = keyword_of(place.schema, "patternProperties");
@@ -310,7 +321,8 @@ static bool has_names(struct walk *walk, const struct json *object, const struct
     return true;
 }
 
-/* A member that asks for others, or for a schema of the whole. */
+/* Checks `dependencies`. The presence of a member can require other members, or require the whole
+ * object to satisfy another schema. */
 static bool holds_dependencies(struct walk *walk, struct place place) {
     const struct json *list = keyword_of(place.schema, "dependencies");
     for (uint32_t i = 0; list != NULL && list->kind == JSON_OBJECT && i < list->count; i++) {
@@ -335,9 +347,10 @@ static bool holds_object(struct walk *walk, struct place place) {
     return holds_dependencies(walk, place);
 }
 
-/* ---- the whole ---- */
+/* ---- references and dispatch ---- */
 
-/* #/definitions/x; NULL: it is nowhere, or in another document. */
+/* Resolves a $ref such as #/definitions/x. Returns NULL if the target does not exist or is in
+ * another document. */
 static const struct json *referred(const struct walk *walk, struct slice name) {
     const struct json *at = walk->root;
     if (name.size == 0 || name.data[0] != '#') return NULL;
@@ -370,7 +383,8 @@ static bool holds_kind(struct walk *walk, struct place place) {
 }
 
 static bool holds_all(struct walk *walk, struct place place) {
-    if (json_goes_on(&walk->items) && walk->depth == WALK_DEPTH_MAX) /* JSON-SCHEMA-1 */
+    /* $ref can form a cycle (JSON-SCHEMA-1). */
+    if (json_goes_on(&walk->items) && walk->depth == WALK_DEPTH_MAX)
         walk->items.status =
             diagnostics_error(walk->items.context->diagnostics, ER_JSON_DOCUMENT_TOO_DEEP);
     if (walk->items.status != STATUS_OK || place.schema->kind != JSON_OBJECT) return true;

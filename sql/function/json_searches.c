@@ -1,13 +1,15 @@
-/* function/json_searches.c: JSON_CONTAINS to MEMBER OF: is this value in the document, and where?
+/* json_searches.c: JSON_CONTAINS, JSON_OVERLAPS, JSON_SEARCH and MEMBER OF.
  *
- * Lists are compared item by item: what takes long for long lists gives way.
+ * Arrays are compared with nested loops, which takes quadratic time. The loops therefore count
+ * their work, so that the fiber yields and KILL can stop it.
  */
 #include "sql/expr/json/args.h"
 
 /* ---- JSON_CONTAINS ---- */
 
-/* An object contains one with some of its members, an array each of what it has, everything what
- * equals it. */
+/* Returns whether `whole` contains `part`. An object contains another if it contains each of the
+ * other's members. An array contains a value if one of its elements does, and another array if it
+ * contains each of that array's elements. Other values must be equal. */
 static bool contains(struct json_walk *walk, const struct json *whole, const struct json *part);
 
 static bool array_contains(struct json_walk *walk, const struct json *whole,
@@ -59,7 +61,8 @@ static bool has_item(struct json_walk *walk, const struct json *list, const stru
     return false;
 }
 
-/* Two arrays with an item in common, two objects with a member; a value is an array of itself. */
+/* Returns whether two arrays share an element, or two objects share a member. A value that is
+ * compared with an array counts as a one-element array. Other values must be equal. */
 static bool overlaps(struct json_walk *walk, const struct json *a, const struct json *b) {
     if (a->kind == JSON_ARRAY && b->kind != JSON_ARRAY) return has_item(walk, a, b);
     if (b->kind == JSON_ARRAY && a->kind != JSON_ARRAY) return has_item(walk, b, a);
@@ -67,7 +70,7 @@ static bool overlaps(struct json_walk *walk, const struct json *a, const struct 
     for (uint32_t i = 0; i < a->count && json_goes_on(walk); i++) {
         const struct json *item = &a->items[i];
         if (a->kind == JSON_ARRAY && has_item(walk, b, item)) return true;
-        const struct json *member = json_member(b, item->key); /* NULL of an array */
+        const struct json *member = json_member(b, item->key); /* This is NULL if b is an array. */
         if (member != NULL && json_compare(member, item) == 0) return true;
     }
     return false;
@@ -87,7 +90,7 @@ static enum status eval_overlaps(const struct expr *expr, struct eval_context *c
     return walk.status;
 }
 
-/* What is no array has itself as its only member. */
+/* Evaluates MEMBER OF. A document that is not an array counts as a one-element array. */
 static enum status eval_member_of(const struct expr *expr, struct eval_context *context,
                                   struct value *out) {
     struct value value;
@@ -114,9 +117,11 @@ struct text_search {
     struct slice pattern;
     uint32_t escape;
     bool wants_one;
-    uint32_t inside;    /* so many places that were asked for are around the one at hand */
-    struct buffer path; /* of the place at hand */
-    struct json *found; /* paths */
+    /* The number of enclosing values that a path argument selected. Strings are searched only while
+     * it is positive. */
+    uint32_t inside;
+    struct buffer path; /* The path of the value that is being visited. */
+    struct json *found; /* The paths of the matching strings. */
     uint32_t count, capacity;
 };
 
@@ -144,8 +149,8 @@ static bool is_like(struct text_search *search, struct slice text) {
     return matches;
 }
 
-/* Looks below the place, whose path is in `path`, for strings that are in some place that was asked
- * for. */
+/* Searches `place` and its descendants for matching strings within the selected paths. search->path
+ * must hold the path of `place`. */
 static void search_below(struct text_search *search, const struct json *place) {
     bool is_asked = place->place >= JSON_MARK_FIRST;
     size_t size = search->path.size;
@@ -164,7 +169,8 @@ static void search_below(struct text_search *search, const struct json *place) {
     search->inside -= is_asked;
 }
 
-/* The character of the fourth arg; NULL and none are a backslash. */
+/* Reads the escape character from the fourth argument. It is a backslash if the argument is absent,
+ * NULL or empty. */
 static enum status read_escape(const struct expr *expr, struct eval_context *context,
                                uint32_t *out) {
     struct slice text = SLICE_EMPTY;
@@ -206,7 +212,8 @@ static enum status eval_search(const struct expr *expr, struct eval_context *con
         if (status != STATUS_OK || places.is_null) return status;
     }
     buffer_append_byte(&search.path, '$');
-    search.inside = expr->arg_count <= 4; /* without paths all was asked for */
+    /* Without path arguments, the whole document is searched. */
+    search.inside = expr->arg_count <= 4;
     search_below(&search, &places.document);
     if (search.walk.status != STATUS_OK || search.count == 0) return search.walk.status;
     struct json list = {.kind = JSON_ARRAY, .count = search.count, .items = search.found};

@@ -1,4 +1,4 @@
-/* function/json_texts.c: JSON_PRETTY to JSON_UNQUOTE: documents as texts, and how long they are. */
+/* json_texts.c: JSON_PRETTY, JSON_QUOTE, JSON_UNQUOTE and the JSON storage size functions. */
 #include "sql/expr/json/args.h"
 
 static enum status resolve_text(struct function_call *call) {
@@ -71,13 +71,16 @@ static enum status eval_pretty(const struct expr *expr, struct eval_context *con
 
 /* ---- sizes ---- */
 
-/* How long a document is in the binary format of MySQL, which applications compare with limits:
+/* JSON_STORAGE_SIZE reports the size that a document would have in MySQL's binary format, because
+ * applications compare it with MySQL's limits. Tessera itself stores JSON as text.
  *
- *   type | value            a string: its length in bytes of 7 bits, then itself
- *   | count | size | key entries | value entries | keys | values |
+ *     document:         | type | value |
+ *     string:           | length, 7 bits per byte | bytes |
+ *     array or object:  | count | size | key entries | value entries | keys | values |
  *
- * Counts, sizes and places have 2 bytes, or 4 when the whole is above 64 KiB. Literals and short
- * integers stand in their value entries. */
+ * Counts, sizes and offsets take 2 bytes, or 4 if the array or object exceeds 64 KiB. Literals and
+ * small integers are inlined in their value entries.
+ */
 static uint64_t bytes_of_text(uint64_t size) {
     uint64_t bytes = size + 1;
     for (uint64_t left = size >> 7; left > 0; left >>= 7) bytes++;
@@ -90,7 +93,8 @@ static uint64_t bytes_of_integer(const struct json *json) {
     return json->i == (int32_t)json->i || json->i == (uint32_t)json->i ? 4 : 8;
 }
 
-/* Four digits of base 64 stand for three bytes. */
+/* Returns the binary size of an opaque value. Tessera holds it in base64, where four digits stand
+ * for three bytes. */
 static uint64_t bytes_of_opaque(const struct json *json) {
     struct slice digits;
     uint64_t count = 0;
@@ -102,7 +106,8 @@ static uint64_t bytes_of_opaque(const struct json *json) {
 
 static uint64_t bytes_of(const struct json *json);
 
-/* Both forms in one walk: each item is looked at once. */
+/* Returns the binary size of an array or object. The sizes with 2-byte and 4-byte offsets are
+ * summed together, because visiting each element twice would take exponential time in the depth. */
 static uint64_t bytes_of_list(const struct json *json) {
     uint64_t small = 4, large = 8, entries = json->kind == JSON_OBJECT ? 2 : 1;
     for (uint32_t i = 0; i < json->count; i++) {
@@ -116,7 +121,7 @@ static uint64_t bytes_of_list(const struct json *json) {
     return small <= UINT16_MAX ? small : large;
 }
 
-/* Without its type. */
+/* Returns the size of a value in MySQL's binary format, without its type byte. */
 static uint64_t bytes_of(const struct json *json) {
     switch ((enum json_kind)json->kind) {
     case JSON_NULL:
@@ -148,7 +153,8 @@ static enum status eval_storage_size(const struct expr *expr, struct eval_contex
     return status;
 }
 
-/* A changed document is written anew, so it never has room to spare. */
+/* Evaluates JSON_STORAGE_FREE. The result is always 0, because Tessera never updates a document in
+ * place. */
 static enum status eval_storage_free(const struct expr *expr, struct eval_context *context,
                                      struct value *out) {
     struct json json;

@@ -1,13 +1,15 @@
-/* function/json_value.c: JSON_VALUE: one place of a document in an SQL type.
+/* json_value.c: JSON_VALUE, which extracts one value from a document as a SQL type.
  *
- * The binder (bind/json.c) has read path, type and what is given instead; see json/column.h. A text
- * that is no document is an error that ON ERROR answers, too.
+ * The binder (sql/bind/json.c) has already stored the path, the RETURNING type and the ON EMPTY and
+ * ON ERROR clauses in expr->json_column (sql/expr/json/column.h). ON ERROR also applies if the
+ * argument is a string that is not valid JSON.
  */
 #include "sql/expr/json/args.h"
 #include "sql/expr/json/column.h"
 #include "sql/expr/json/table.h"
 
-/* The document of the first arg; *is_answered_out: *out is what ON ERROR gives instead. */
+/* Reads the first argument into *document. Sets *is_answered_out if *out already holds the result,
+ * because the argument is NULL or because ON ERROR has supplied a value for invalid JSON. */
 static enum status read_document(const struct expr *expr, struct eval_context *context,
                                  struct json *document, bool *is_answered_out, struct value *out) {
     struct value value;
@@ -35,7 +37,8 @@ static enum status eval_value(const struct expr *expr, struct eval_context *cont
     return json_column_read(expr->json_column, &document, JSON_MARK_FIRST, context, out);
 }
 
-/* The binder says the type. */
+/* Only checks the argument count, because the binder sets the result type from the RETURNING
+ * clause. */
 static enum status resolve_value(struct function_call *call) {
     return call->expr->arg_count == 2 ? STATUS_OK : STATUS_INVALID;
 }
@@ -45,7 +48,7 @@ static const struct function functions[] = {
 };
 const struct function_list function_json_value = {functions, ARRAY_COUNT(functions)};
 
-/* Has no place in a list: it stands in FROM alone. */
+/* JSON_TABLE is not in any list of functions, because it may appear only in a FROM clause. */
 static const struct function table = {
     "JSON_TABLE", FUNCTION_SCALAR, 1, 1, FUNCTION_ALWAYS_NULLABLE, resolve_value, NULL, 0};
 const struct function *json_table_function(void) { return &table; }

@@ -1,12 +1,11 @@
-/* sql/function/monitoring.c: FORMAT_BYTES to VALIDATE_PASSWORD_STRENGTH: what tools that watch a
- * server ask. */
+/* monitoring.c: functions for monitoring and administration tools, such as FORMAT_BYTES. */
 #include <math.h>
 
 #include <unicode/uversion.h>
 
 #include "sql/function/private.h"
 
-/* ---- sizes and times for people ---- */
+/* ---- human-readable sizes and durations ---- */
 
 struct unit {
     double size;
@@ -18,7 +17,8 @@ static enum status resolve_shown(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* The largest unit of which there is one; below the second the number itself. */
+/* Formats the argument in the largest of `units` that does not exceed it. Values in the smallest
+ * unit are printed without decimals. */
 static enum status show(const struct expr *expr, struct eval_context *context,
                         const struct unit *units, uint32_t count, struct value *out) {
     struct function_input in;
@@ -61,7 +61,8 @@ static enum status eval_icu_version(const struct expr *expr, struct eval_context
     return STATUS_OK;
 }
 
-/* No file of the server may be read: secure_file_priv is NULL. */
+/* Resolves LOAD_FILE, which always returns NULL. Clients may not read the server's files, as in
+ * MySQL with secure_file_priv set to NULL. */
 static enum status resolve_load_file(struct function_call *call) {
     function_type_bytes(call, UINT32_MAX);
     return STATUS_OK;
@@ -74,7 +75,7 @@ static enum status eval_load_file(const struct expr *expr, struct eval_context *
     return status;
 }
 
-/* A thread is a connection. */
+/* Evaluates PS_CURRENT_THREAD_ID. Tessera reports the connection id as the thread id. */
 static enum status eval_current_thread(const struct expr *expr, struct eval_context *context,
                                        struct value *out) {
     (void)expr;
@@ -89,7 +90,8 @@ static enum status eval_thread(const struct expr *expr, struct eval_context *con
     return status;
 }
 
-/* 0, as where the component that measures passwords is not installed. */
+/* Evaluates VALIDATE_PASSWORD_STRENGTH. It returns 0, as MySQL does without the validate_password
+ * component. */
 static enum status eval_password_strength(const struct expr *expr, struct eval_context *context,
                                           struct value *out) {
     struct function_input in;

@@ -1,8 +1,8 @@
-/* function/networks.c: INET_ATON to IS_IPV6: addresses as text, numbers and bytes.
+/* networks.c: IP address functions, such as INET_ATON, INET6_NTOA and IS_IPV6.
  *
- * An IPv4 address is four bytes, an IPv6 address sixteen, the highest first. IPv6 texts are written
- * in the shortest form (RFC 5952): the longest run of zero groups, two at least, is "::";
- * compatible and mapped IPv4 addresses end dotted.
+ * In binary form, an IPv4 address has 4 bytes and an IPv6 address has 16, in network byte order.
+ * IPv6 addresses are printed in the shortest form (RFC 5952), in which "::" replaces the longest
+ * run of two or more zero groups. IPv4-compatible and IPv4-mapped addresses end in dotted notation.
  */
 #include "sql/function/private.h"
 
@@ -37,7 +37,8 @@ static enum status resolve_is(struct function_call *call) {
     return function_resolve_bool(call);
 }
 
-/* What is no address is NULL and warning 1411. */
+/* Reports an invalid address as the warning ER_WRONG_VALUE_FOR_TYPE (1411). The function's result
+ * stays NULL. */
 static enum status tell_no_address(const struct expr *expr, struct eval_context *context,
                                    struct slice text) {
     return expr_tell(context, ER_WRONG_VALUE_FOR_TYPE, "string",
@@ -45,9 +46,9 @@ static enum status tell_no_address(const struct expr *expr, struct eval_context 
                      function_name_lower(expr, context->arena));
 }
 
-/* ---- texts ---- */
+/* ---- parsing and printing ---- */
 
-/* Four numbers of one to three digits. */
+/* Parses a dotted IPv4 address, which has four numbers of one to three digits each. */
 static bool ipv4_parse(struct slice text, uint8_t *bytes) {
     size_t at = 0;
     for (uint32_t i = 0; i < IPV4_BYTES; i++) {
@@ -73,8 +74,8 @@ struct ipv6_scan {
     struct slice text;
     size_t at;
     uint8_t bytes[IPV6_BYTES];
-    uint32_t size; /* bytes read */
-    int32_t gap;   /* where "::" stands, in bytes; -1: nowhere */
+    uint32_t size; /* The number of address bytes read so far. */
+    int32_t gap;   /* The byte offset of "::" in the address, or -1 if it has not occurred. */
 };
 
 static bool scan_gap(struct ipv6_scan *scan) {
@@ -86,7 +87,7 @@ static bool scan_gap(struct ipv6_scan *scan) {
     return true;
 }
 
-/* One group, or a dotted IPv4 address that ends the text. */
+/* Reads one group of hexadecimal digits, or a dotted IPv4 address at the end of the string. */
 static bool scan_group(struct ipv6_scan *scan) {
     struct slice rest = slice_part(scan->text, scan->at, scan->text.size);
     uint32_t number = 0, digits = 0;
@@ -142,15 +143,17 @@ static bool is_mapped(const uint8_t *bytes) {
     return is_zero(bytes, 10) && bytes[10] == 0xff && bytes[11] == 0xff;
 }
 
-/* ::1 and :: are no IPv4 addresses. */
+/* Returns whether the address is IPv4-compatible (::a.b.c.d). Addresses such as :: and ::1 are not.
+ */
 static bool is_compatible(const uint8_t *bytes) {
     return is_zero(bytes, 12) && load_be32(bytes + 12) > UINT16_MAX;
 }
 
-/* The longest run of zero groups, the first of equal ones. */
+/* Returns the start of the longest run of zero groups, preferring the first of equal runs.
+ * *size_out is its length, or 0 if no run has at least two groups. */
 static uint32_t longest_gap(const uint16_t *groups, uint32_t *size_out) {
     uint32_t best = 0, size = 0;
-    *size_out = 1; /* one group alone is written */
+    *size_out = 1; /* A single zero group is not abbreviated. */
     for (uint32_t i = 0; i < IPV6_GROUPS; i++) {
         size = groups[i] == 0 ? size + 1 : 0;
         if (size <= *size_out) continue;
@@ -184,7 +187,8 @@ static struct slice ipv6_print(const uint8_t *bytes, struct arena *arena) {
 
 /* ---- functions ---- */
 
-/* 1 to 4 numbers: what lacks is 0 before the last one ('127.1' is 127.0.0.1). */
+/* Evaluates INET_ATON. The address may have fewer than four numbers, in which case zeros are
+ * inserted before the last one: '127.1' means 127.0.0.1. */
 static enum status eval_aton(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
     struct function_input in;

@@ -1,9 +1,12 @@
-/* function/numbers.c: ABS to TRUNCATE: functions of numbers.
+/* numbers.c: mathematical functions, such as ABS, ROUND, LOG and RAND, and GREATEST and LEAST.
  *
- * Result types follow the manual, chapter "Mathematical Functions": ABS, CEIL, FLOOR, ROUND,
- * TRUNCATE, MOD, GREATEST and LEAST keep exact numbers exact; everything from analysis is DOUBLE.
- *   (FUNCTION-NUMBERS-1) A DOUBLE result that is not finite is error 1690; a domain error
- *       (SQRT(-1), LOG(0)) is NULL, with warning 3020 for logarithms.
+ * Result types follow the MySQL manual's section "Mathematical Functions". ABS, CEIL, FLOOR, ROUND,
+ * TRUNCATE, GREATEST and LEAST keep integers and decimals exact. Roots, logarithms and
+ * trigonometric functions return DOUBLE.
+ *
+ *   (FUNCTION-NUMBERS-1) A DOUBLE result that is not finite fails with ER_DATA_OUT_OF_RANGE (1690).
+ *       An argument outside the domain, as in SQRT(-1), gives NULL. Logarithms then also raise the
+ *       warning ER_INVALID_ARGUMENT_FOR_LOGARITHM (3020).
  */
 #include <math.h>
 
@@ -27,7 +30,8 @@ static enum status resolve_bigint(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* Integers stay BIGINT, DECIMAL stays itself, all else is DOUBLE. */
+/* Derives the result type from the first argument. Integers give BIGINT, a DECIMAL keeps its type,
+ * and everything else gives DOUBLE. */
 static enum status resolve_like_arg(struct function_call *call) {
     struct expr *expr = call->expr;
     const struct column_type *type = &expr->args[0]->type;
@@ -44,7 +48,7 @@ static enum status resolve_like_arg(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* CEIL and FLOOR: a DECIMAL of up to 18 digits becomes BIGINT. */
+/* Resolves CEIL and FLOOR. A DECIMAL with up to 18 integer digits gives a BIGINT result. */
 static enum status resolve_whole(struct function_call *call) {
     enum status status = resolve_like_arg(call);
     struct column_type *type = &call->expr->type;
@@ -55,8 +59,8 @@ static enum status resolve_whole(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* ROUND and TRUNCATE of a DECIMAL: the places are known when they are a constant, and are never
- * more than the number has. */
+/* Resolves ROUND and TRUNCATE. For a DECIMAL argument and a constant number of places, the result's
+ * scale is that number, but never more than the argument's scale. */
 static enum status resolve_round(struct function_call *call) {
     enum status status = resolve_like_arg(call);
     struct expr *expr = call->expr;
@@ -79,7 +83,8 @@ static enum status resolve_round(struct function_call *call) {
 
 /* ---- doubles ---- */
 
-/* FUNCTION-NUMBERS-1 */
+/* Returns `number` as the result, or fails with ER_DATA_OUT_OF_RANGE (1690) if it is not finite
+ * (FUNCTION-NUMBERS-1). */
 static enum status double_result(const struct expr *expr, struct eval_context *context,
                                  double number, struct value *out) {
     if (!isfinite(number)) return expr_report_overflow(expr, context);
@@ -87,7 +92,7 @@ static enum status double_result(const struct expr *expr, struct eval_context *c
     return STATUS_OK;
 }
 
-/* The args as doubles; *is_null_out: the result is NULL already. */
+/* Evaluates the arguments as doubles. Sets *is_null_out if one of them is NULL. */
 static enum status double_args(const struct expr *expr, struct eval_context *context,
                                double *numbers, bool *is_null_out) {
     struct value args[2];
@@ -99,8 +104,8 @@ static enum status double_args(const struct expr *expr, struct eval_context *con
     return status;
 }
 
-/* One function of libm for one function of SQL; whatever it makes of bad input is NULL
- * or (FUNCTION-NUMBERS-1). */
+/* Defines eval_NAME for a function of libm. `expression` computes the result from the first
+ * argument x. The result is NULL unless `is_defined` holds (FUNCTION-NUMBERS-1). */
 #define DOUBLE_FUNCTION(name, expression, is_defined)                                              \
     static enum status eval_##name(const struct expr *expr, struct eval_context *context,          \
                                    struct value *out) {                                            \
@@ -132,7 +137,7 @@ static enum status eval_pi(const struct expr *expr, struct eval_context *context
     (void)expr;
     (void)context;
     *out = value_of_double(M_PI);
-    out->scale = 6; /* what MySQL shows of it */
+    out->scale = 6; /* MySQL displays PI() with six decimal places. */
     return STATUS_OK;
 }
 
@@ -140,7 +145,7 @@ static enum status no_logarithm(struct eval_context *context) {
     return expr_tell(context, ER_INVALID_ARGUMENT_FOR_LOGARITHM);
 }
 
-/* LN, LOG2, LOG10, LOG(x), LOG(base, x). */
+/* Evaluates LN, LOG2, LOG10 and LOG. In LOG(base, x), the first argument overrides `base`. */
 static enum status logarithm(const struct expr *expr, struct eval_context *context, double base,
                              struct value *out) {
     double numbers[2];
@@ -171,9 +176,10 @@ static enum status eval_log10(const struct expr *expr, struct eval_context *cont
     return logarithm(expr, context, 10, out);
 }
 
-/* ---- numbers that keep their kind ---- */
+/* ---- functions that preserve the numeric type ---- */
 
-/* Strings and temporal values become what the result type says; numbers stay, and bits are one. */
+/* Makes the argument numeric in place. A BIT value becomes an unsigned integer. A string or
+ * temporal value becomes a double if the result type is DOUBLE. */
 static enum status number_arg(const struct expr *expr, struct eval_context *context,
                               struct value *arg) {
     if (arg->kind == VALUE_BIT) *arg = value_of_uint(arg->u);
@@ -216,7 +222,8 @@ static enum status eval_sign(const struct expr *expr, struct eval_context *conte
 
 enum direction { DOWN = -1, UP = 1 };
 
-/* Toward zero, then one step on when that went the wrong way. */
+/* Rounds an integer or decimal up or down to a whole number. It truncates first, and then adds one
+ * step if truncation went in the other direction. */
 static enum status exact_whole(const struct value *arg, struct eval_context *context,
                                enum direction direction, struct value *out) {
     enum status status = value_round(arg, 0, DECIMAL_TOWARD_ZERO, context->arena, out);
@@ -284,7 +291,7 @@ static enum status eval_truncate(const struct expr *expr, struct eval_context *c
     return rounded(expr, context, DECIMAL_TOWARD_ZERO, out);
 }
 
-/* ---- bits, chance, checksums ---- */
+/* ---- BIT_COUNT and RAND ---- */
 
 static enum status eval_bit_count(const struct expr *expr, struct eval_context *context,
                                   struct value *out) {
@@ -308,8 +315,8 @@ static enum status eval_bit_count(const struct expr *expr, struct eval_context *
     return status;
 }
 
-/* RAND(n): a sequence of its own that starts anew with n at each execution; RAND(): the
- * session's. */
+/* Evaluates RAND. Without an argument, it draws from the session's generator. RAND(n) has its own
+ * sequence, which is seeded with n at each execution, or at each row if n is not constant. */
 static enum status eval_rand(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
     if (expr->arg_count == 0) {
@@ -322,7 +329,8 @@ static enum status eval_rand(const struct expr *expr, struct eval_context *conte
     enum status status = function_args(expr, context, &arg, &is_null);
     if (status == STATUS_OK && !is_null) status = function_int(context, &arg, &seed);
     if (status != STATUS_OK) return status;
-    /* The generator that the manual shows: two 30-bit numbers. */
+    /* This is MySQL's generator, with two 30-bit words of state, so that a seed gives the same
+     * sequence as in MySQL. */
     static const uint64_t modulus = 0x3FFFFFFF;
     uint64_t *state = &context->rand_states[2 * expr->operation];
     bool is_first = state[0] == 0 && state[1] == 0;
@@ -338,9 +346,10 @@ static enum status eval_rand(const struct expr *expr, struct eval_context *conte
     return STATUS_OK;
 }
 
-/* ---- the largest and the smallest ---- */
+/* ---- GREATEST and LEAST ---- */
 
-/* Dates beside texts are compared as dates. */
+/* Resolves GREATEST and LEAST. If the arguments mix only dates and strings, all of them are
+ * compared as dates. */
 static enum status resolve_extreme(struct function_call *call) {
     struct expr **args = call->expr->args;
     struct column_type type = {.collation = COLLATION_BINARY};
@@ -361,6 +370,8 @@ static enum status resolve_extreme(struct function_call *call) {
     return coerce_function_common(call);
 }
 
+/* Returns the greatest argument if `wanted` is 1, and the least if it is -1. Any NULL argument
+ * makes the result NULL. */
 static enum status extreme(const struct expr *expr, struct eval_context *context, int wanted,
                            struct value *out) {
     *out = value_null();

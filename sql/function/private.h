@@ -1,6 +1,6 @@
-/* sql/function/private.h: what functions of dates, times and patterns share.
+/* sql/function/private.h: helpers that the files of this folder share, mostly for dates and times.
  *
- * What all functions share is in sql/expr/function_read.h.
+ * The helpers for reading ordinary arguments are in sql/expr/function_read.h.
  */
 #ifndef SQL_FUNCTION_PRIVATE_H
 #define SQL_FUNCTION_PRIVATE_H
@@ -10,60 +10,70 @@
 #include "sql/expr/locale.h"
 #include "sql/function/function.h"
 
-/* Does the pattern match somewhere? Both are utf8mb4. */
+/* Sets *finds_out to whether the regular expression matches anywhere in `text`. Both strings must
+ * be utf8mb4. */
 MUST_USE enum status function_regexp_finds(struct eval_context *context, struct slice pattern,
                                            struct slice text, bool *finds_out);
 
 /* ---- dates and times ---- */
 
-/* What of a date may be zero. */
+/* Says which zero fields a function accepts in a date argument. */
 enum function_date_need {
-    DATE_AS_IT_IS, /* month and day may be 0: YEAR() and its like only look */
-    DATE_BY_MODE,  /* what sql_mode allows */
-    DATE_WHOLE,    /* a real day: there is no counting from another */
+    DATE_AS_IT_IS, /* The month and day may be 0, as for YEAR, which only extracts a field. */
+    DATE_BY_MODE,  /* sql_mode decides which zero fields are allowed. */
+    DATE_WHOLE,    /* The date must be a real day, because the function counts days from it. */
 };
-/* A point in time, or a time of its own where that was read. */
+/* A temporal argument, which is either a date-time or a TIME without a date. */
 struct function_moment {
-    int64_t packed; /* temporal_pack */
-    int64_t us;     /* TIME, when is_time */
-    uint8_t fsp;    /* digits of a fraction that were given */
-    bool has_time;  /* a time was given */
-    bool is_time;   /* and no date */
+    int64_t packed; /* The date-time, in the form of temporal_pack. */
+    int64_t us;     /* The TIME in microseconds, if is_time is set. */
+    uint8_t fsp;    /* The number of fractional digits that the argument had. */
+    bool has_time;  /* The argument included a time of day. */
+    bool is_time;   /* The argument is a TIME and has no date. */
 };
-/* A value that is not NULL as a date-time. False, and warning 1292: it is none. */
+/* Converts a non-NULL value to a date-time. Returns false if that fails. A string or number then
+ * also raises the warning ER_TRUNCATED_WRONG_VALUE (1292). */
 bool function_moment_of(struct eval_context *context, const struct value *value,
                         enum function_date_need need, struct function_moment *out);
-/* Of DATE_FORMAT and its kin: args[1] is a pattern, the result a text. */
+/* Resolves a function such as DATE_FORMAT, whose second argument is a format string and whose
+ * result is a string. */
 MUST_USE enum status function_resolve_format(struct function_call *call);
-/* One arg as a date-time; a TIME is one of today. What is none is NULL and warning 1292. */
+/* Evaluates an argument as a date-time. A TIME is placed on the current day. An invalid date counts
+ * as NULL and raises the warning ER_TRUNCATED_WRONG_VALUE (1292). */
 MUST_USE enum status function_read_moment(const struct expr *arg, struct eval_context *context,
                                           enum function_date_need need, struct function_moment *out,
                                           bool *is_null_out);
-/* One arg as a time of day or length of time, microseconds; a date-time's time counts. */
+/* Evaluates an argument as a time of day or a duration, in microseconds. A date-time contributes
+ * only its time of day. */
 MUST_USE enum status function_read_time(const struct expr *arg, struct eval_context *context,
                                         int64_t *us_out, bool *is_null_out);
-/* As the one or the other: what has a date is a date-time. */
+/* Evaluates an argument as a date-time if it appears to have a date, and otherwise as a TIME. */
 MUST_USE enum status function_read_either(const struct expr *arg, struct eval_context *context,
                                           struct function_moment *out, bool *is_null_out);
-/* Digits of a fraction that the arg's values have at most. */
+/* Returns the maximum number of fractional second digits (fsp) that the argument's values can have.
+ */
 uint8_t function_fsp_of(const struct expr *arg);
-/* Result type DATE, TIME(fsp), DATETIME(fsp). */
+/* Sets the result type to DATE, TIME(fsp) or DATETIME(fsp). */
 void function_type_temporal(struct function_call *call, enum column_kind kind, uint8_t fsp);
-/* The value in the expression's type, cut to its fsp; a TIME out of range is clamped with warning
- * 1292. */
+/* Returns a packed date-time as a value of the call's result type, truncated to that type's
+ * precision. */
 struct value function_date_time_result(const struct expr *expr, int64_t packed);
+/* Returns microseconds as a TIME of the call's precision. A value out of range is clamped, with the
+ * warning ER_TRUNCATED_WRONG_VALUE (1292). */
 struct value function_time_result(const struct expr *expr, struct eval_context *context,
                                   int64_t us);
-/* `packed` or `us` (TIME_FORMAT) as the format says; false: a part that is asked for is not there,
- * NULL. The text is appended. */
+/* Appends the date-time or TIME to `out` according to a DATE_FORMAT format string. Returns false if
+ * the result must be NULL, because the value lacks a requested field or the output is too long. */
 bool function_format_moment(const struct expr *expr, struct eval_context *context,
                             const struct function_moment *moment, struct slice format,
                             struct buffer *out);
-/* A name of the session's locale in the result's character set. */
+/* Returns a month or day name in the session's locale, converted to the character set of the call's
+ * result. */
 struct slice function_locale_name(const struct expr *expr, struct eval_context *context,
                                   enum locale_names names, uint32_t index);
 
-/* As function_text_result, for a part of an argument (strings.c). */
+/* Works like function_text_result for a substring of an argument. A long substring is copied, so
+ * that it counts against the statement's memory budget. */
 struct value function_text_part(const struct expr *expr, struct eval_context *context,
                                 struct slice part);
 

@@ -1,24 +1,28 @@
-/* function/regexps.c: REGEXP_INSTR, _LIKE, _REPLACE, _SUBSTR: regular expressions, ICU's.
+/* regexps.c: REGEXP_LIKE, REGEXP_INSTR, REGEXP_SUBSTR and REGEXP_REPLACE, implemented with ICU.
  *
- * Text and pattern become UTF-16 in the context's arena, in which ICU searches; places that it
- * tells in UTF-16 units are counted back into characters. Case counts as the collation says, unless
- * the match type ('c', 'i') says otherwise.
- *   (FUNCTION-REGEXPS-1) What ICU takes is given back before the call returns, on every path:
- *       with_pattern opens and closes. But patterns that are the same for all rows are compiled
- *       once and kept until the execution ends (regexps_close).
- *   (FUNCTION-REGEXPS-2) ICU calls back while it searches: then others run, and KILL ends it.
- *   (FUNCTION-REGEXPS-3) It does not while it compiles, which may take seconds: 10 ms for one set
- *       like [\p{Any}] without regard to case, and the square of the length for (a|b)*(a|b)*..
- *       So only small patterns are compiled here, and the others aside (base/wait.h).
+ * The subject string and the pattern are converted to UTF-16 in the context's arena. ICU reports
+ * positions in UTF-16 code units, which are converted back to characters. The collation decides
+ * whether case matters, unless the match type 'c' or 'i' overrides it. A search has MySQL's default
+ * limits on steps and on stack, and fails with ER_REGEXP_TIME_OUT (3699) or
+ * ER_REGEXP_STACK_OVERFLOW (3698) beyond them.
+ *
+ *   (FUNCTION-REGEXPS-1) with_pattern frees ICU's objects on every path before the call returns.
+ *       The exception is a pattern that is the same for all rows, which is compiled once and cached
+ *       until the execution ends (regexps_close).
+ *   (FUNCTION-REGEXPS-2) ICU calls back during a search. The callbacks yield to other fibers, and
+ *       stop the search after KILL.
+ *   (FUNCTION-REGEXPS-3) ICU does not call back during compilation, which can take seconds. One
+ *       case-insensitive set such as [\p{Any}] takes about 10 ms, and (a|b)*(a|b)*... takes
+ *       quadratic time. So only small patterns are compiled on the fiber, and all others on a
+ *       helper thread (base/wait.h).
  *   (FUNCTION-REGEXPS-4) ICU allocates with malloc, partly on another thread, so its memory is
- *       charged to the connection by estimate: the compiled pattern before it is compiled, and the
- *       backtracking stack as the search takes steps.
- *   (FUNCTION-REGEXPS-5) One step of ICU, such as a back reference, can read the whole text,
- *       and ICU calls back only after 10,000 steps. So it gets a long text in chunks, and others
- *       run when it moves to another chunk. After KILL, every move forward ends at the end of the
- *       text. ICU then reaches its callback soon, and a match that it reports is discarded.
- *   - A search has a bounded number of steps and a bounded stack (regexp_time_limit,
- *     regexp_stack_limit of MySQL): errors 3699 and 3698.
+ *       charged to the connection by estimate. The compiled pattern is charged before compilation,
+ *       and the backtracking stack as the search proceeds.
+ *   (FUNCTION-REGEXPS-5) One step of ICU, such as a back reference, can read the whole subject, and
+ *       ICU calls back only after 10,000 steps. So ICU receives a long subject in chunks, and the
+ *       fiber can yield whenever ICU moves to another chunk. After KILL, every forward move lands
+ *       at the end of the subject. ICU then soon reaches its callback, and any match that it
+ *       reports is discarded.
  */
 #include "base/meter.h"
 #include "base/wait.h"
@@ -29,19 +33,20 @@
 #include <unicode/ustring.h>
 #include <unicode/utext.h>
 
-#define REGEXP_TIME_LIMIT   32
-#define REGEXP_STACK_BYTES  8000000
-#define REGEXP_UNITS_MAX    (INT32_MAX / 4)
-#define PATTERN_UNITS_MAX   (512 * 1024)
-#define PATTERN_SETS_MAX    1024 /* wide ones */
+#define REGEXP_TIME_LIMIT  32
+#define REGEXP_STACK_BYTES 8000000
+#define REGEXP_UNITS_MAX   (INT32_MAX / 4)
+#define PATTERN_UNITS_MAX  (512 * 1024)
+/* The limit on character sets that may include non-ASCII characters. */
+#define PATTERN_SETS_MAX    1024
 #define PATTERN_UNITS_SMALL 1024
 #define PATTERN_UNIT_WORK   256
-#define PATTERN_UNIT_BYTES  64 /* FUNCTION-REGEXPS-4 */
+#define PATTERN_UNIT_BYTES  64 /* Estimated memory (FUNCTION-REGEXPS-4). */
 #define PATTERN_SET_BYTES   16384
 #define STACK_STEP_BYTES    (REGEXP_STACK_BYTES / 8)
-#define MATCH_CHARS         8 /* are copied in the time that a match takes */
+#define MATCH_CHARS         8 /* One match counts as much work as copying this many characters. */
 
-/* UTF-16 in the arena. */
+/* A UTF-16 string, allocated in the arena. */
 struct wide {
     UChar *units;
     int32_t size;
@@ -58,8 +63,12 @@ struct search {
     struct eval_context *context;
     struct wide text, pattern, replacement;
     URegularExpression *regex;
-    struct charge own_charge, *charge;      /* The charge of a kept pattern is in struct regexps. */
-    int64_t place, occurrence, returns_end; /* of the args; place in units from 0 */
+    /* The memory charge of the pattern. For a cached pattern, `charge` points into struct regexps.
+     */
+    struct charge own_charge, *charge;
+    /* The optional arguments pos, occurrence and return_option. The position is in UTF-16 code
+     * units from 0. */
+    int64_t place, occurrence, returns_end;
     uint32_t flags;
 };
 
@@ -86,6 +95,7 @@ static const struct {
     {U_REGEX_INVALID_CAPTURE_GROUP_NAME, ER_REGEXP_INVALID_CAPTURE_GROUP_NAME},
 };
 
+/* Sets the MySQL error that corresponds to an ICU error code. */
 static enum status tell(const struct search *search, UErrorCode code, const UParseError *where) {
     struct diagnostics *diagnostics = search->context->diagnostics;
     if (code == U_REGEX_STOPPED_BY_CALLER) return diagnostics_status(diagnostics, STATUS_CANCELLED);
@@ -99,7 +109,7 @@ static enum status tell(const struct search *search, UErrorCode code, const UPar
                              has_place ? (unsigned)where->offset : 0u);
 }
 
-/* ---- texts ---- */
+/* ---- conversion to and from UTF-16 ---- */
 
 static enum status to_wide(const struct search *search, struct slice text, struct wide *out) {
     struct arena *arena = search->context->arena;
@@ -113,7 +123,8 @@ static enum status to_wide(const struct search *search, struct slice text, struc
         UErrorCode code = U_ZERO_ERROR;
         enum status status = charset_convert(charset, CHARSET_UTF8MB4, piece, arena, &utf8);
         CHECK(status == STATUS_OK || status == STATUS_TRUNCATED || status == STATUS_INVALID);
-        if (charset == CHARSET_BINARY) utf8 = piece; /* a '?' would mean something in a pattern */
+        /* Conversion could introduce '?', which is an operator in a pattern. */
+        if (charset == CHARSET_BINARY) utf8 = piece;
         u_strFromUTF8WithSub(out->units + out->size, left, &size, (const char *)utf8.data,
                              (int32_t)utf8.size, 0xfffd, NULL, &code);
         CHECK(U_SUCCESS(code));
@@ -124,7 +135,8 @@ static enum status to_wide(const struct search *search, struct slice text, struc
 
 #define UNITS_A_TURN 262144
 
-/* So many units that others need not wait for them; no pair is cut. */
+/* Returns how many code units to process before the next yield. It never splits a surrogate pair.
+ */
 static int32_t piece_of(const UChar *units, int32_t size) {
     if (size <= UNITS_A_TURN) return size;
     return U16_IS_LEAD(units[UNITS_A_TURN - 1]) ? UNITS_A_TURN - 1 : UNITS_A_TURN;
@@ -153,8 +165,8 @@ static struct slice to_text(const struct search *search, const UChar *units, int
     return own;
 }
 
-/* Character `place` (from 1) in units from 0; the end when there are fewer. False: below 1 or
- * beyond the end. */
+/* Converts a character position, counted from 1, to a code unit offset. The position just after the
+ * last character is valid. Returns false for any position outside that range. */
 static bool to_units(const struct search *search, int64_t place, int64_t *units_out) {
     const struct wide *text = &search->text;
     int32_t at = 0;
@@ -170,7 +182,8 @@ static bool to_units(const struct search *search, int64_t place, int64_t *units_
 
 /* ---- flags ---- */
 
-/* Later letters win over earlier ones. */
+/* Applies the letters of the match_type argument. If letters contradict each other, the last one
+ * wins. */
 static enum status read_flags(struct search *search, struct slice letters) {
     for (size_t i = 0; i < letters.size; i++) {
         switch (letters.data[i]) {
@@ -196,7 +209,8 @@ static uint32_t flags_of_collation(uint16_t collation) {
 
 typedef enum status search_function(struct search *search, struct value *out);
 
-/* After some thousand steps of a match; false ends it. */
+/* ICU calls this after every 10,000 steps of a match. It charges for stack growth and yields.
+ * Returning false stops the search. */
 static UBool U_CALLCONV on_match_steps(const void *context, int32_t steps) {
     (void)steps;
     const struct search *search = context;
@@ -208,7 +222,8 @@ static UBool U_CALLCONV on_match_steps(const void *context, int32_t steps) {
     return waiter == NULL || waiter_wait(waiter, WAIT_YIELD) == WAIT_WOKEN;
 }
 
-/* After each place where nothing matches. A run of letters is one step, however long. */
+/* ICU calls this after each start position that did not match. The work is counted by the pattern's
+ * length, because ICU counts a literal string of any length as one step. */
 static UBool U_CALLCONV on_next_place(const void *context, int64_t place) {
     const struct search *search = context;
     struct waiter *waiter = search->context->waiter;
@@ -217,7 +232,7 @@ static UBool U_CALLCONV on_next_place(const void *context, int64_t place) {
     return waiter == NULL || waiter->cancel == CANCEL_NOT;
 }
 
-/* (FUNCTION-REGEXPS-2) */
+/* Installs the callbacks through which a search yields and can be killed (FUNCTION-REGEXPS-2). */
 static void take_turns(const struct search *search) {
     UErrorCode code = U_ZERO_ERROR;
     uregex_setMatchCallback(search->regex, on_match_steps, search, &code);
@@ -225,12 +240,12 @@ static void take_turns(const struct search *search) {
     CHECK(U_SUCCESS(code));
 }
 
-/* ---- long texts (FUNCTION-REGEXPS-5) ---- */
+/* ---- long subjects (FUNCTION-REGEXPS-5) ---- */
 
 #define CHUNK_UNITS 2048
 
-/* The following is a provider of ICU's UText. `context` is the units, `a` is their count, and `p`
- * is the waiter. */
+/* The chunks_ functions implement ICU's UText interface over a UTF-16 array. In the UText,
+ * `context` points to the code units, `a` is their count, and `p` is the fiber's waiter. */
 static int64_t U_CALLCONV chunks_length(UText *text) { return text->a; }
 
 static UBool U_CALLCONV chunks_access(UText *text, int64_t index, UBool is_forward) {
@@ -239,7 +254,7 @@ static UBool U_CALLCONV chunks_access(UText *text, int64_t index, UBool is_forwa
     waiter_count(waiter, CHUNK_UNITS);
     index = is_forward && waiter_must_stop(waiter) ? text->a : MAX(0, MIN(index, text->a));
     int64_t start = MAX(0, index - CHUNK_UNITS / 2), limit = MIN(text->a, index + CHUNK_UNITS / 2);
-    if (start > 0 && U16_IS_TRAIL(units[start])) start--; /* No surrogate pair is divided. */
+    if (start > 0 && U16_IS_TRAIL(units[start])) start--; /* Never split a surrogate pair. */
     if (limit < text->a && U16_IS_TRAIL(units[limit])) limit++;
     text->chunkContents = units + start;
     text->chunkNativeStart = start;
@@ -249,7 +264,7 @@ static UBool U_CALLCONV chunks_access(UText *text, int64_t index, UBool is_forwa
     return is_forward ? index < text->a : index > 0;
 }
 
-/* shape fixed by ICU */
+/* Copies a range of the subject to `to` (shape fixed by ICU). */
 static int32_t U_CALLCONV chunks_extract(UText *text, int64_t start, int64_t limit, UChar *to,
                                          int32_t capacity, UErrorCode *code) {
     UText whole = UTEXT_INITIALIZER;
@@ -260,7 +275,8 @@ static int32_t U_CALLCONV chunks_extract(UText *text, int64_t start, int64_t lim
     return size;
 }
 
-/* The units are never copied, because they outlive the search. */
+/* Makes a shallow clone of the UText. The code units need no copy, because they outlive the search.
+ */
 static UText *U_CALLCONV chunks_clone(UText *to, const UText *from, UBool is_deep,
                                       UErrorCode *code) {
     if (is_deep) *code = U_UNSUPPORTED_ERROR;
@@ -314,8 +330,8 @@ static void compilation_run(void *bytes) {
 
 static void compilation_drop(void *bytes) { uregex_close(((struct compilation *)bytes)->regex); }
 
-/* At least as many as it has sets with more than ASCII in them. Only escapes, names and such
- * characters themselves bring these into brackets. */
+/* Returns an upper bound on the pattern's character sets that include non-ASCII characters, which
+ * are slow to compile. A pattern without escapes, class names and non-ASCII characters has none. */
 static uint32_t wide_set_count(struct wide pattern) {
     uint32_t brackets = 0, properties = 0;
     bool is_ascii = true;
@@ -370,7 +386,7 @@ static enum status open_regex(struct search *search) {
     return U_FAILURE(code) ? tell(search, code, NULL) : set_text(search);
 }
 
-/* ---- patterns that are kept ---- */
+/* ---- the cache of compiled patterns ---- */
 
 #define REGEXPS_KEPT_MAX 8
 
@@ -393,7 +409,7 @@ void regexps_close(struct regexps *regexps) {
     regexps->count = 0;
 }
 
-/* Does only the text differ from row to row? */
+/* Returns whether all arguments except the subject string are the same for every row. */
 static bool is_constant(const struct expr *expr) {
     for (uint32_t i = 1; i < expr->arg_count; i++) {
         bool is_same = expr->args[i]->kind == EXPR_CONSTANT ||
@@ -403,6 +419,8 @@ static bool is_constant(const struct expr *expr) {
     return true;
 }
 
+/* Prepares the search with the call's cached pattern, or compiles the pattern if it is not cached.
+ */
 static enum status take_kept(struct search *search, bool *is_kept_out) {
     struct regexps *regexps = search->context->regexps;
     *is_kept_out = false;
@@ -417,7 +435,8 @@ static enum status take_kept(struct search *search, bool *is_kept_out) {
     return open_regex(search);
 }
 
-/* False: it is to be closed. */
+/* Adds the compiled pattern to the cache if it is constant and the cache has room. If this returns
+ * false, the caller must close the pattern. */
 static bool keep_regex(struct search *search) {
     struct regexps *regexps = search->context->regexps;
     bool may_keep =
@@ -429,7 +448,8 @@ static bool keep_regex(struct search *search) {
     return true;
 }
 
-/* FUNCTION-REGEXPS-1 */
+/* Runs `function` with the compiled pattern, and then either caches the pattern or frees it
+ * (FUNCTION-REGEXPS-1). */
 static enum status with_pattern(struct search *search, search_function *function,
                                 struct value *out) {
     bool is_kept;
@@ -440,14 +460,15 @@ static enum status with_pattern(struct search *search, search_function *function
     return status;
 }
 
-/* (FUNCTION-REGEXPS-5) Returns ICU's answer to a search, unless the statement has been killed. */
+/* Returns whether ICU found a match. After KILL, it sets an error code and returns false, because
+ * ICU may have skipped a part of the subject (FUNCTION-REGEXPS-5). */
 static bool has_found(const struct search *search, UBool answer, UErrorCode *code) {
     if (!waiter_must_stop(search->context->waiter)) return answer != 0;
     *code = U_REGEX_STOPPED_BY_CALLER;
     return false;
 }
 
-/* The n-th match from the place on. */
+/* Finds the requested occurrence of the pattern, starting at the requested position. */
 static enum status find(struct search *search, bool *is_found_out) {
     UErrorCode code = U_ZERO_ERROR;
     *is_found_out =
@@ -516,7 +537,8 @@ static enum status search_substr(struct search *search, struct value *out) {
     return STATUS_OK;
 }
 
-/* $1 and ${name} stand for groups, \ takes the meaning off. */
+/* Appends the text before the current match and then the replacement. In the replacement, $1 and
+ * ${name} refer to capture groups, and a backslash escapes the next character. */
 static enum status append_match(struct search *search, struct wide *made, int32_t capacity,
                                 int32_t *needed_out) {
     UErrorCode code = U_ZERO_ERROR;
@@ -529,7 +551,8 @@ static enum status append_match(struct search *search, struct wide *made, int32_
     return STATUS_OK;
 }
 
-/* The text between two places as it is, so far as there is room. Returns what it needs. */
+/* Appends the subject's code units in [from, to) unchanged, as far as they fit. Returns the length
+ * of the whole range. */
 static int32_t append_kept(const struct search *search, struct wide *made, int32_t capacity,
                            int32_t from, int32_t to) {
     int32_t fitting = MIN(to - from, capacity - made->size);
@@ -539,8 +562,9 @@ static int32_t append_kept(const struct search *search, struct wide *made, int32
     return to - from;
 }
 
-/* One pass with so much room; *needed_out counts on when it is too small. Occurrence 0 replaces
- * all. */
+/* Performs the replacement into a buffer of `capacity` code units. *needed_out is the size of the
+ * full result, so the caller can retry if the buffer was too small. Occurrence 0 replaces all
+ * matches. */
 static enum status replace_once(struct search *search, struct wide *made, int32_t capacity,
                                 int64_t *needed_out) {
     UErrorCode code = U_ZERO_ERROR;
@@ -549,12 +573,13 @@ static enum status replace_once(struct search *search, struct wide *made, int32_
     *needed_out = 0;
     uregex_reset(search->regex, 0, &code);
     uregex_setRegion(search->regex, (int32_t)search->place, search->text.size, &code);
-    uregex_useAnchoringBounds(search->regex, 0, &code); /* ^ is where the text begins */
+    /* ^ must match only at the start of the subject, not at the start position. */
+    uregex_useAnchoringBounds(search->regex, 0, &code);
     uregex_useTransparentBounds(search->regex, 1, &code);
     for (int64_t number = 1; has_found(search, uregex_findNext(search->regex, &code), &code);
          number++) {
         function_count(search->context, &count, MATCH_CHARS + (size_t)more);
-        int32_t from = copied; /* ICU copies from the last match's end only */
+        int32_t from = copied; /* ICU copies only from the end of the previous match. */
         copied = uregex_end(search->regex, 0, &code);
         if (search->occurrence != 0 && number != search->occurrence) {
             *needed_out += append_kept(search, made, capacity, from, copied);
@@ -588,11 +613,12 @@ static enum status search_replace(struct search *search, struct value *out) {
     return STATUS_OK;
 }
 
-/* ---- the calls ---- */
+/* ---- evaluation ---- */
 
-/* Where the optional args stand; 0: the function has no such arg. */
+/* The positions of a function's arguments. A position of 0 means that the function lacks that
+ * argument. */
 struct regexp_shape {
-    const char *shape; /* of function_read */
+    const char *shape; /* The argument types, as function_read takes them. */
     uint8_t replacement, place, occurrence, returns_end, flags;
     search_function *search;
 };
@@ -603,7 +629,8 @@ static enum status check_place(struct search *search, const struct function_inpu
     bool has_place = shape->place != 0 && shape->place < expr->arg_count;
     bool is_inside = !has_place || to_units(search, in->args[shape->place].i, &search->place);
     if (!is_inside) return tell(search, U_INDEX_OUTOFBOUNDS_ERROR, NULL);
-    search->occurrence = expr->function->name[7] == 'R' ? 0 : 1; /* REGEXP_REPLACE: all */
+    /* REGEXP_REPLACE defaults to all occurrences. */
+    search->occurrence = expr->function->name[7] == 'R' ? 0 : 1;
     if (shape->occurrence != 0 && shape->occurrence < expr->arg_count) {
         int64_t least = search->occurrence;
         search->occurrence = MAX(in->args[shape->occurrence].i, least);
@@ -672,8 +699,8 @@ static enum status eval_replace(const struct expr *expr, struct eval_context *co
 
 /* ---- types ---- */
 
-/* Binary strings beside a character set are refused, as MySQL does (3995): there are no characters
- * to speak of. */
+/* Converts the first `count` arguments to strings of a common collation, by the rules for
+ * comparisons. */
 static enum status resolve_texts(struct function_call *call, uint32_t count) {
     return coerce_texts_to_compare(call, 0, count);
 }

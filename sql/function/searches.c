@@ -1,17 +1,18 @@
-/* function/searches.c: FIELD to SUBSTRING_INDEX: where is one text in another, and how do two
- * compare?
+/* searches.c: functions that search and compare strings, such as LOCATE, FIELD and STRCMP.
  *
- * Places are in characters, from 1; 0 is nowhere.
- *   (FUNCTION-SEARCHES-1) A text is found where as many bytes of the other are equal to it under
- *       the collation: what MySQL does for multi-byte character sets. So a match is as long as what
- *       was searched for.
+ * Positions count characters from 1, and 0 means "not found".
+ *
+ *   (FUNCTION-SEARCHES-1) A substring matches where an equally long run of bytes compares equal to
+ *       it under the collation. MySQL does the same for multi-byte character sets. A match
+ *       therefore always has the byte length of the substring.
  */
 #include "base/work_budget.h"
 #include "sql/function/private.h"
 
 /* ---- finding ---- */
 
-/* (FUNCTION-SEARCHES-1) SIZE_MAX: it is nowhere. */
+/* Sets *found_out to the byte offset of the first match of `what` in `text`, or to SIZE_MAX if
+ * there is none (FUNCTION-SEARCHES-1). */
 static enum status search(const struct expr *expr, struct eval_context *context, struct slice text,
                           struct slice what, size_t *found_out) {
     struct collation_search search;
@@ -26,7 +27,8 @@ static enum status search(const struct expr *expr, struct eval_context *context,
     return STATUS_OK;
 }
 
-/* The place at or behind character `from` (from 1), 0 for none. */
+/* Finds texts[1] in texts[0], starting at character `from`. *place_out is the character position of
+ * the match, counted from 1, or 0 if there is none. */
 static enum status find(const struct expr *expr, struct eval_context *context,
                         const struct slice texts[2], int64_t from, int64_t *place_out) {
     struct slice text = texts[0], what = texts[1];
@@ -63,7 +65,7 @@ static enum status eval_instr(const struct expr *expr, struct eval_context *cont
     return status;
 }
 
-/* LOCATE(what, text, from). */
+/* Evaluates LOCATE(substring, string [, start]) and POSITION. */
 static enum status eval_locate(const struct expr *expr, struct eval_context *context,
                                struct value *out) {
     struct function_input in;
@@ -78,7 +80,7 @@ static enum status eval_locate(const struct expr *expr, struct eval_context *con
 
 /* ---- lists ---- */
 
-#define ITEM_CHARS 8 /* how many are looked at in the time that one item takes */
+#define ITEM_CHARS 8 /* Each list item counts as much extra work as reading this many characters. */
 
 static enum status eval_find_in_set(const struct expr *expr, struct eval_context *context,
                                     struct value *out) {
@@ -104,7 +106,8 @@ static enum status eval_find_in_set(const struct expr *expr, struct eval_context
     }
 }
 
-/* FIELD compares all as texts when all are, all as numbers when all are, else as doubles. */
+/* Resolves FIELD. The arguments are compared as strings if all are strings, as numbers if all are
+ * numbers, and otherwise as doubles. */
 static enum status resolve_field(struct function_call *call) {
     struct expr *expr = call->expr;
     struct column_type number = column_type_double();
@@ -158,7 +161,7 @@ static enum status eval_strcmp(const struct expr *expr, struct eval_context *con
     return STATUS_OK;
 }
 
-/* ---- up to a delimiter ---- */
+/* ---- SUBSTRING_INDEX ---- */
 
 static enum status resolve_substring_index(struct function_call *call) {
     uint32_t length = coerce_text_length(call->expr->args[0]);
@@ -169,8 +172,8 @@ static enum status resolve_substring_index(struct function_call *call) {
     return status;
 }
 
-/* Where the delimiter is for the count-th time, by bytes; SIZE_MAX when it is not so often there.
- * *count_io: less what was found. */
+/* Returns the byte offset of the *count_io-th occurrence of the delimiter, or SIZE_MAX if there are
+ * fewer. *count_io is decremented for each occurrence found. */
 static size_t nth_place(struct eval_context *context, struct slice text, struct slice mark,
                         int64_t *count_io) {
     size_t at = 0, count = 0;
@@ -183,8 +186,9 @@ static size_t nth_place(struct eval_context *context, struct slice text, struct 
     }
 }
 
-/* Up to the count-th delimiter, or from behind it when the count is negative: then delimiters are
- * counted from the left, too, as MySQL does. */
+/* Returns the part of `text` before the count-th delimiter. For a negative count, returns the part
+ * after the -count-th delimiter from the end. Delimiters are matched from the left in both cases,
+ * as in MySQL, which matters if they overlap. */
 static struct slice cut_at(struct eval_context *context, struct slice text, struct slice mark,
                            int64_t count) {
     if (mark.size == 0 || count == 0) return SLICE_EMPTY;

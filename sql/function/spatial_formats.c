@@ -18,7 +18,8 @@ static struct slice trimmed(struct slice text) {
     return text;
 }
 
-/* Returns the text before the first separator. *text_io becomes the text after it. */
+/* Returns the trimmed text before the first separator, and advances *text_io past that separator.
+ */
 static struct slice split(struct slice *text_io, uint8_t separator) {
     size_t size = 0;
     while (size < text_io->size && text_io->data[size] != separator) size++;
@@ -27,7 +28,8 @@ static struct slice split(struct slice *text_io, uint8_t separator) {
     return trimmed(head);
 }
 
-/* Reads the options in argument `arg`, if there is one, and says whether the axes are swapped. */
+/* Parses the options string in argument number `arg`, if the call has one. Sets *swaps_out to
+ * whether the external format has its axes in the opposite order from the stored value. */
 static enum status read_axis_order(struct spatial_call *call, uint32_t arg, bool *swaps_out) {
     struct diagnostics *diagnostics = call->context->diagnostics;
     struct arena *arena = call->context->arena;
@@ -61,8 +63,8 @@ static enum status read_axis_order(struct spatial_call *call, uint32_t arg, bool
 
 /* ---- from WKT and WKB ---- */
 
-/* The name of a function such as ST_PolyFromText says which type it accepts. The type is kept in
- * the node's `operation`. */
+/* Resolves a function such as ST_PolyFromText, whose name says which geometry type it accepts. The
+ * type is stored in the node's `operation`. */
 static enum status resolve_from(struct function_call *call) {
     static const struct {
         const char *prefix;
@@ -169,7 +171,8 @@ static enum status eval_as_wkb(const struct expr *expr, struct eval_context *con
 
 /* ---- GeoJSON ---- */
 
-/* The second argument of ST_GeomFromGeoJSON: 1 refuses a third coordinate, and 2 to 4 drop it. */
+/* The second argument of ST_GeomFromGeoJSON says how to treat a third coordinate. The value 1
+ * rejects it, and the values 2 to 4 discard it. */
 #define DIMENSIONS_REFUSED    1
 #define DIMENSIONS_OPTION_MAX 4
 

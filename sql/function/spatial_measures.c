@@ -1,6 +1,6 @@
-/* function/spatial_measures.c: the functions that measure geometries and relate them.
+/* spatial_measures.c: spatial measurements and predicates, such as ST_Distance and ST_Contains.
  *
- * MySQL's spatial functions that we lack are listed here too, so that they raise
+ * The spatial functions of MySQL that Tessera lacks are also listed here, so that they raise
  * ER_NOT_SUPPORTED_YET (1235) and do not look like a missing stored function.
  */
 #include <math.h>
@@ -10,7 +10,7 @@
 #include "sql/expr/geometry/relate.h"
 #include "sql/function/private.h"
 
-#define SPHERE_RADIUS_M 6370986.0 /* MySQL's default for SRID 0 */
+#define SPHERE_RADIUS_M 6370986.0 /* MySQL's default radius of the Earth for SRID 0. */
 
 static enum status resolve_missing(struct function_call *call) {
     return diagnostics_unsupported(call->diagnostics,
@@ -31,11 +31,12 @@ static enum status convert_unit(const struct spatial_call *call, uint32_t arg, d
     if (metres == 0)
         return diagnostics_error(diagnostics, ER_UNIT_NOT_FOUND,
                                  expr_text_shown(call->context->arena, unit));
-    *length_io *= 1 / metres; /* rounds as MySQL does */
+    *length_io *= 1 / metres; /* Multiplying by the reciprocal rounds as MySQL does. */
     return STATUS_OK;
 }
 
-/* `what` names the number in the error for an overflow. */
+/* Returns a measurement as the result, or fails if it is not finite. `what` names the measurement
+ * in that error. */
 static enum status give_number(const struct spatial_call *call, double number, const char *what,
                                struct value *out) {
     if (call->work.status != STATUS_OK) return spatial_status(call);
@@ -94,7 +95,8 @@ static enum status eval_distance(const struct expr *expr, struct eval_context *c
     return status == STATUS_OK ? give_number(&call, distance, "Distance", out) : status;
 }
 
-/* Points with SRID 0 are read as degrees, so their range has not been checked yet. */
+/* Checks an argument of ST_Distance_Sphere. Points with SRID 0 are interpreted as degrees here, so
+ * their range must be checked now. */
 static enum status check_on_sphere(struct spatial_call *call, const struct spatial_value *given) {
     bool has_points =
         given->geometry.type == GEOMETRY_POINT || given->geometry.type == GEOMETRY_MULTIPOINT;
@@ -139,7 +141,7 @@ static enum status eval_distance_sphere(const struct expr *expr, struct eval_con
 
 /* ---- envelopes and centroids, which MySQL defines only in a plane ---- */
 
-/* A box without width or height is a line or a point. */
+/* Returns a bounding box as a polygon. A box without width or height becomes a line or a point. */
 static enum status give_box(struct spatial_call *call, const struct box *box, uint32_t srid,
                             struct value *out) {
     struct coordinate corners[] = {
@@ -179,7 +181,7 @@ static enum status eval_make_envelope(const struct expr *expr, struct eval_conte
         return diagnostics_error(context->diagnostics, ER_WRONG_ARGUMENTS, spatial_name(&call));
     if (srs_is_geographic(call.values[0].srs)) return spatial_not_implemented(&call, 2);
     const struct box box = edge_box(call.values[0].srs, &(struct edge){a->points[0], b->points[0]});
-    return give_box(&call, &box, 0, out); /* MySQL drops the SRID here */
+    return give_box(&call, &box, 0, out); /* MySQL also drops the SRID here. */
 }
 
 static enum status resolve_centroid(struct function_call *call) {
@@ -227,7 +229,8 @@ static enum status resolve_predicate(struct function_call *call) {
     return function_resolve_bool(call);
 }
 
-/* The dimensions are those of the two geometries. */
+/* Decides a spatial predicate from the relation between two geometries and from their dimensions (0
+ * for points, 1 for lines, 2 for areas). */
 static bool predicate_holds(enum predicate predicate, const struct spatial_relation *relation,
                             int first_dimension, int second_dimension) {
     const bool shares = relation->shared_dimension >= 0;
@@ -251,7 +254,8 @@ static bool predicate_holds(enum predicate predicate, const struct spatial_relat
     UNREACHABLE();
 }
 
-/* Only equality is defined for an empty geometry. */
+/* Returns the result of a predicate when a geometry is empty. Only equality is defined then, and
+ * all other predicates give NULL. */
 static struct value predicate_of_empty(const struct spatial_call *call) {
     if (call->expr->operation != PREDICATE_EQUALS) return value_null();
     return value_of_int(call->values[0].paths.count == call->values[1].paths.count);

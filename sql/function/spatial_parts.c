@@ -25,7 +25,8 @@ static enum status eval_point(const struct expr *expr, struct eval_context *cont
         &call, &(struct geometry){.type = GEOMETRY_POINT, .count = 1, .points = &point}, 0, out);
 }
 
-/* A constructor is named after the type that it builds, which is kept in the node's `operation`. */
+/* Resolves a constructor such as MultiPoint. The function's name gives the geometry type, which is
+ * stored in the node's `operation`. */
 static enum status resolve_from_parts(struct function_call *call) {
     struct expr *expr = call->expr;
     uint8_t type = GEOMETRY_LINESTRING;
@@ -61,7 +62,8 @@ static enum status add_part(struct spatial_call *call, const struct value *value
     return STATUS_OK;
 }
 
-/* As in MySQL, the result has SRID 0 whatever the SRIDs of the parts are. */
+/* Evaluates a geometry constructor. As in MySQL, the result has SRID 0 whatever the SRIDs of the
+ * parts are. */
 static enum status eval_from_parts(const struct expr *expr, struct eval_context *context,
                                    struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
@@ -225,7 +227,8 @@ static enum status resolve_part(struct function_call *call) {
     return spatial_resolve(call);
 }
 
-/* Returns the index of a point or part, or -1 if there is none. `number` counts from 1. */
+/* Returns the array index of the requested point, ring or member of `whole`, or -1 if there is
+ * none. `number` counts from 1. */
 static int64_t index_of(enum part part, const struct geometry *whole, int64_t number) {
     if (number < 1 || number > whole->count) return -1;
     switch (part) {

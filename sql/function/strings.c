@@ -1,21 +1,23 @@
-/* function/strings.c: CONCAT to UPPER: functions that make a text of texts.
+/* strings.c: functions that build strings from strings, such as CONCAT, SUBSTRING and REPLACE.
  *
- * All count in characters of the derived collation's character set: coerce_texts brings every text
- * arg into it, so that the code below cuts and joins bytes. A result that is a part of an arg
- * borrows it.
+ * The resolvers convert all string arguments to the character set of the result (coerce_texts), so
+ * the evaluators can cut and join plain bytes. Positions and lengths count characters of that set.
+ * A result that is a short substring of an argument points into the argument and is not copied.
  */
 #include "base/yielding_copy.h"
 #include "sql/function/private.h"
 
-/* ---- types ---- */
+/* ---- result types ---- */
 
+/* Returns the sum of the maximum lengths, in characters, of `count` arguments starting at `from`.
+ */
 static uint64_t lengths(const struct function_call *call, uint32_t from, uint32_t count) {
     uint64_t sum = 0;
     for (uint32_t i = from; i < from + count; i++) sum += coerce_text_length(call->expr->args[i]);
     return sum;
 }
 
-/* As long as the first arg, which is the only text. */
+/* Resolves a function whose only string argument is the first, and whose result is equally long. */
 static enum status resolve_like_first(struct function_call *call) {
     uint64_t length = lengths(call, 0, 1);
     enum status status = coerce_texts(call, 0, 1);
@@ -40,7 +42,8 @@ static enum status resolve_concat_ws(struct function_call *call) {
     return status;
 }
 
-/* TRIM and its like: what is trimmed off is text, too. */
+/* Resolves TRIM, LTRIM and RTRIM. The string to remove is converted to the first argument's
+ * collation. */
 static enum status resolve_trim(struct function_call *call) {
     uint64_t length = lengths(call, 0, 1);
     enum status status = coerce_texts_of_first(call, call->expr->arg_count);
@@ -48,7 +51,8 @@ static enum status resolve_trim(struct function_call *call) {
     return status;
 }
 
-/* LEFT, RIGHT, SUBSTR(text, place, length): no longer than a constant length says. */
+/* Resolves LEFT, RIGHT, SUBSTRING and MID. A constant length argument bounds the length of the
+ * result type. */
 static enum status resolve_part(struct function_call *call) {
     struct expr *expr = call->expr;
     uint64_t length = lengths(call, 0, 1);
@@ -88,8 +92,8 @@ static enum status resolve_space(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* LPAD and RPAD: texts are args 0 and 2; the length stands between them, so it changes places for a
- * moment. */
+/* Resolves LPAD and RPAD. The strings are arguments 0 and 2, but coerce_texts_of_first needs them
+ * adjacent, so arguments 1 and 2 are swapped temporarily. */
 static enum status resolve_pad(struct function_call *call) {
     struct expr **args = call->expr->args, *length = args[1];
     args[1] = args[2];
@@ -101,7 +105,8 @@ static enum status resolve_pad(struct function_call *call) {
     return status;
 }
 
-/* INSERT(text, place, length, new). */
+/* Resolves INSERT(string, position, length, new). The new string is moved next to the first one
+ * temporarily, because coerce_texts_of_first needs them adjacent. */
 static enum status resolve_insert(struct function_call *call) {
     struct expr **args = call->expr->args, *place = args[1];
     uint64_t length = lengths(call, 0, 1) + lengths(call, 3, 1);
@@ -129,7 +134,8 @@ static enum status resolve_quote(struct function_call *call) {
     return status;
 }
 
-/* ELT and MAKE_SET: the longest, or all with commas. */
+/* Resolves ELT and MAKE_SET. The result of ELT is as long as the longest string, and that of
+ * MAKE_SET as long as all strings joined with commas. */
 static enum status resolve_chosen(struct function_call *call) {
     uint32_t count = call->expr->arg_count - 1;
     uint64_t length = 0;
@@ -154,9 +160,10 @@ static enum status resolve_export_set(struct function_call *call) {
 
 /* ---- joining ---- */
 
-#define FILLED_A_TURN (2 * MIB) /* bytes of a long text that are made in one go */
+#define FILLED_A_TURN (2 * MIB) /* The fiber yields after producing this many bytes of a result. */
 
-/* Appends the arg; the text gets too large: false. Others run at each FILLED_A_TURN of it. */
+/* Appends `part`, yielding periodically. Returns false if the result would exceed
+ * max_allowed_packet or the statement's memory budget. */
 static bool append_fits(const struct expr *expr, struct eval_context *context, struct buffer *text,
                         struct slice part) {
     if (!function_fits_packet(expr, context, (uint64_t)text->size + part.size)) return false;
@@ -185,7 +192,8 @@ static enum status eval_concat(const struct expr *expr, struct eval_context *con
     return STATUS_OK;
 }
 
-/* Joins args[1 ..] that are not NULL: all, or those whose bit is set. */
+/* Joins the non-NULL arguments after the first with a separator. If `bits` is not NULL, only the
+ * arguments whose bit is set are included. */
 static enum status join(const struct expr *expr, struct eval_context *context, const uint64_t *bits,
                         struct slice separator, struct value *out) {
     struct buffer text = buffer_of(context->arena);
@@ -264,12 +272,13 @@ static enum status eval_elt(const struct expr *expr, struct eval_context *contex
     return status;
 }
 
-/* ---- parts ---- */
+/* ---- substrings ---- */
 
 #define SHARED_PART_BYTES_MAX 4096
 
-/* A long part is copied, so that it is charged now. Operators copy a row without asking for room,
- * and thousands of different parts of one text would be free until then. */
+/* A long substring is copied so that its memory is charged now. Operators later copy a row without
+ * checking the budget, and until then thousands of substrings of one long string would appear to
+ * cost nothing. */
 struct value function_text_part(const struct expr *expr, struct eval_context *context,
                                 struct slice part) {
     if (part.size > SHARED_PART_BYTES_MAX)
@@ -302,7 +311,8 @@ static enum status eval_right(const struct expr *expr, struct eval_context *cont
     return STATUS_OK;
 }
 
-/* The part from the place on, from 1, or counted from the end when negative; 0 is nowhere. */
+/* Returns `count` characters starting at position `place`. Positions count from 1, or from the end
+ * if negative. Position 0 gives an empty string. */
 static struct slice substring(struct eval_context *context, uint8_t charset, struct slice text,
                               int64_t place, int64_t count) {
     if (place < 0) {
@@ -328,7 +338,8 @@ static enum status eval_substr(const struct expr *expr, struct eval_context *con
     return STATUS_OK;
 }
 
-/* The new text in place of the part; a place outside leaves the text as it is. */
+/* Evaluates INSERT(string, position, length, new), which replaces a substring. A position outside
+ * the string leaves it unchanged. */
 static enum status eval_insert(const struct expr *expr, struct eval_context *context,
                                struct value *out) {
     struct function_input in;
@@ -367,7 +378,8 @@ static bool ends_with(struct slice text, struct slice what) {
            memcmp(text.data + text.size - what.size, what.data, what.size) == 0;
 }
 
-/* A whole character's bytes begin no other one's middle, so bytes are compared. */
+/* Removes repeated occurrences of `what` from the chosen ends of `text`. Comparing bytes suffices,
+ * because one character's encoding never starts in the middle of another's. */
 static struct slice trimmed(struct eval_context *context, struct slice text, struct slice what,
                             uint32_t sides) {
     size_t count = 0;
@@ -409,13 +421,14 @@ static enum status eval_rtrim(const struct expr *expr, struct eval_context *cont
 
 /* ---- padding and repeating ---- */
 
-/* The text again and again, until `size` bytes are full. */
+/* Fills `size` bytes with repetitions of `text`, by copying the already filled part onto the rest.
+ */
 static enum status fill_with(struct eval_context *context, uint8_t *memory, size_t size,
                              struct slice text) {
     size_t done = MIN(text.size, size);
     if (done > 0) memcpy(memory, text.data, done);
     for (size_t more; done < size; done += more) {
-        /* whole texts, so that the next piece goes on where this one ends */
+        /* Copy only whole repetitions, so that the next piece continues the pattern. */
         size_t most = done <= FILLED_A_TURN ? done : FILLED_A_TURN / text.size * text.size;
         more = MIN(MAX(most, text.size), size - done);
         memcpy(memory + done, memory, more);
@@ -472,7 +485,8 @@ static enum status eval_rpad(const struct expr *expr, struct eval_context *conte
     return pad(expr, context, TRIM_RIGHT, out);
 }
 
-/* `count` times the text; (FUNCTION-READ-2). */
+/* Returns `text` repeated `count` times. The size is checked against the limits before anything is
+ * allocated (FUNCTION-READ-2). */
 static enum status repeated(const struct expr *expr, struct eval_context *context,
                             struct slice text, int64_t count, struct value *out) {
     uint64_t times = (uint64_t)MAX(count, INT64_C(0));
@@ -503,7 +517,7 @@ static enum status eval_space(const struct expr *expr, struct eval_context *cont
     return repeated(expr, context, SLICE_LITERAL(" "), in.args[0].i, out);
 }
 
-/* ---- changing ---- */
+/* ---- transforming ---- */
 
 static enum status change_case(const struct expr *expr, struct eval_context *context,
                                enum letter_case to, struct value *out) {
@@ -514,7 +528,7 @@ static enum status change_case(const struct expr *expr, struct eval_context *con
     size_t at = 0;
     piece = function_piece(context, function_charset(expr), text, &at);
     struct slice changed = collation_change_case(expr->collation, piece, to, context->arena);
-    if (at == text.size) { /* nearly always */
+    if (at == text.size) { /* The string fits in one piece, which is the usual case. */
         *out = function_text_result(expr, changed);
         return STATUS_OK;
     }
@@ -556,7 +570,7 @@ static enum status eval_reverse(const struct expr *expr, struct eval_context *co
     return STATUS_OK;
 }
 
-/* Case counts whatever the collation. */
+/* Evaluates REPLACE. As in MySQL, the search is case-sensitive whatever the collation is. */
 static enum status eval_replace(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
     struct function_input in;
@@ -577,7 +591,8 @@ static enum status eval_replace(const struct expr *expr, struct eval_context *co
     return STATUS_OK;
 }
 
-/* As a literal that reads back: quotes around, \ before ' \ NUL and control-Z. NULL is the word. */
+/* Evaluates QUOTE, which returns a SQL string literal. Quotes, backslashes, NUL and Control-Z are
+ * escaped with a backslash. A NULL argument gives the unquoted word NULL. */
 static enum status eval_quote(const struct expr *expr, struct eval_context *context,
                               struct value *out) {
     struct function_input in;

@@ -1,7 +1,7 @@
-/* function/times.c: DATE to YEARWEEK: the parts of dates and times, and dates and times of parts.
+/* times.c: functions that extract fields from dates and times, or build them from fields.
  *
- * Parts that are only looked at may be zero ('2024-00-00' has a year); what counts days wants a
- * real one.
+ * A function that only extracts a field accepts zero fields, so YEAR('2024-00-00') is 2024. A
+ * function that counts days, such as WEEKDAY, needs a real date and otherwise returns NULL.
  */
 #include "sql/function/private.h"
 
@@ -20,7 +20,8 @@ static enum status resolve_number(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* One of these for each function: the number, or NULL below 0. */
+/* Computes one numeric field of a date. `mode` is the week mode, which only the week functions use.
+ */
 typedef int64_t date_part_function(const struct date_time *t, int64_t mode);
 
 struct date_part {
@@ -75,14 +76,16 @@ static int64_t part_week_of_year(const struct date_time *t, int64_t mode) {
     (void)mode;
     return part_week(t, 3);
 }
-/* The year must be the week's: bit 1 of the mode. */
+/* Computes YEARWEEK. Bit 1 of the mode is forced on, so that the first days of January belong to
+ * the previous year's last week and not to week 0. */
 static int64_t part_year_week(const struct date_time *t, int64_t mode) {
     uint32_t year;
     uint32_t week = temporal_week(t, ((uint32_t)mode & 7) | 2, &year);
     return (int64_t)year * 100 + week;
 }
 
-/* The second argument, or `mode`. */
+/* Evaluates a function that extracts `part` from a date. The week mode is the call's second
+ * argument if it has one, and otherwise `mode`. */
 static enum status date_part_mode(const struct expr *expr, struct eval_context *context,
                                   const struct date_part *part, int64_t mode, struct value *out) {
     struct function_moment moment;
@@ -165,7 +168,7 @@ static enum status eval_year_week(const struct expr *expr, struct eval_context *
     return date_part(expr, context, &part, out);
 }
 
-/* ---- names ---- */
+/* ---- names of days and months ---- */
 
 static enum status resolve_name(struct function_call *call) {
     function_type_ascii(call, LOCALE_NAME_CHARS_MAX);
@@ -242,9 +245,10 @@ static enum status eval_time_to_sec(const struct expr *expr, struct eval_context
     return status;
 }
 
-/* ---- EXTRACT(unit, moment) ---- */
+/* ---- EXTRACT(unit FROM value) ---- */
 
-/* Composite units are their parts' digits in a row: 2 for each, 6 for microseconds. */
+/* Returns the field that `unit` names. A composite unit such as HOUR_MINUTE concatenates the digits
+ * of its fields, with two digits per field and six for microseconds. */
 static int64_t extract(enum interval_unit unit, const struct date_time *t) {
     int64_t hm = (int64_t)t->hour * 100 + t->minute, ms = (int64_t)t->minute * 100 + t->second;
     int64_t hms = hm * 100 + t->second, us = t->microsecond, day = t->day;
@@ -402,7 +406,8 @@ static enum status eval_make_date(const struct expr *expr, struct eval_context *
     return STATUS_OK;
 }
 
-/* Seconds with their fraction in microseconds; INT64_MAX when there are too many. */
+/* Converts a number of seconds to microseconds. On overflow, the result is INT64_MAX with the sign
+ * of the input. */
 static enum status micros_of(struct eval_context *context, const struct value *seconds,
                              int64_t *us_out) {
     struct decimal decimal, million = decimal_from_uint(US_PER_SECOND, 0);

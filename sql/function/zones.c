@@ -1,8 +1,8 @@
-/* function/zones.c: CONVERT_TZ, FROM_UNIXTIME, UNIX_TIMESTAMP: local clocks and seconds since 1970.
+/* zones.c: CONVERT_TZ, FROM_UNIXTIME and UNIX_TIMESTAMP.
  *
- * Seconds since 1970 go up to the end of 3001-01-18 UTC, as in MySQL since 8.0.28. A zone is named
- * by its offset, or by the name that the session finds (context->find_zone); SYSTEM is the
- * machine's.
+ * Unix time is supported up to the end of 3001-01-18 UTC, as in MySQL since 8.0.28. A time zone is
+ * either a numeric offset or a name that the session resolves (context->find_zone). The name SYSTEM
+ * means the host's time zone.
  */
 #include "sql/function/private.h"
 
@@ -11,7 +11,7 @@
 
 #define UNIX_SECONDS_MAX INT64_C(32536771199)
 
-/* ---- from and to seconds ---- */
+/* ---- Unix time ---- */
 
 static enum status resolve_from_unix(struct function_call *call) {
     if (call->expr->arg_count == 2) return function_resolve_format(call);
@@ -19,7 +19,8 @@ static enum status resolve_from_unix(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* A date-time's microseconds since 1970; negative or too large: false. */
+/* Converts Unix time in seconds to microseconds. *us_out is negative if the argument is negative or
+ * too large. */
 static enum status micros_of(struct eval_context *context, const struct value *seconds,
                              int64_t *us_out) {
     struct decimal decimal, million = decimal_from_uint(US_PER_SECOND, 0);
@@ -66,7 +67,7 @@ static enum status resolve_unix(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* As a number with the places of the result's type. */
+/* Returns microseconds as a number of seconds with the scale of the call's result type. */
 static struct value seconds_of(const struct expr *expr, struct eval_context *context, int64_t us) {
     uint8_t places = expr->type.kind == COLUMN_DECIMAL ? expr->type.scale : 0;
     if (places == 0) return value_of_int(us / US_PER_SECOND);
@@ -76,7 +77,8 @@ static struct value seconds_of(const struct expr *expr, struct eval_context *con
     return value_of_decimal(&decimal, context->arena);
 }
 
-/* 0 outside of the range, and of what is no date. */
+/* Evaluates UNIX_TIMESTAMP. The result is 0 if the argument is not a valid date or is outside the
+ * supported range. */
 static enum status eval_unix(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
     struct function_moment moment;
@@ -86,7 +88,8 @@ static enum status eval_unix(const struct expr *expr, struct eval_context *conte
     }
     const struct expr *arg = expr->args[0];
     if (arg->eval == expr_eval_timestamp && context->slots[arg->slot].kind == VALUE_TIMESTAMP) {
-        /* Not by way of the clock, which shows an hour twice in autumn. */
+        /* Use the stored UTC value of a TIMESTAMP column directly. Local time is ambiguous for one
+         * hour when daylight saving time ends. */
         *out = seconds_of(expr, context, context->slots[arg->slot].i);
         return STATUS_OK;
     }
@@ -103,14 +106,15 @@ static enum status eval_unix(const struct expr *expr, struct eval_context *conte
     return STATUS_OK;
 }
 
-/* ---- between zones ---- */
+/* ---- CONVERT_TZ ---- */
 
 static enum status resolve_convert(struct function_call *call) {
     function_type_temporal(call, COLUMN_DATETIME, function_fsp_of(call->expr->args[0]));
     return STATUS_OK;
 }
 
-/* False: there is no such zone. */
+/* Finds a time zone by offset or by name, and returns false if there is none. *out is NULL for UTC.
+ */
 static bool find_zone(struct eval_context *context, struct slice name,
                       const struct time_zone **out) {
     *out = NULL;
@@ -121,7 +125,8 @@ static bool find_zone(struct eval_context *context, struct slice name,
     return context->find_zone(context->session, name, context->arena, out) == STATUS_OK;
 }
 
-/* A moment outside of TIMESTAMP's range stays as it is. */
+/* Evaluates CONVERT_TZ. As in MySQL, a date-time outside the range of Unix time is returned
+ * unchanged. */
 static enum status eval_convert(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
     struct function_moment moment;
