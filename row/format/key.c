@@ -1,11 +1,13 @@
-/* key.c: memcmp-ordered keys, ranges of them, and buckets.
+/* key.c: order-preserving index keys, key ranges and hash buckets.
  *
- * A part is written as its own order-preserving bytes; a descending part is written the same way
- * and then inverted in place, NULL mark included, so NULL sorts last there, as MySQL has it.
+ * Each part is written in an order-preserving encoding. A descending part is written the same way
+ * and then inverted in place. The inversion includes the NULL marker, so NULL sorts last in
+ * descending order, as in MySQL.
  *
- *   - No part is a prefix of another value's: fixed widths agree, strings end by rule COLLATION-2
- *     of collation.c. So keys compare part by part, and a key of fewer parts is a prefix.
- *   (KEY-1) Equal values have equal parts, and only they: keys stand for their values in hashes.
+ *   - No part is a prefix of another value's part. Fixed-width parts have equal lengths, and
+ *     strings have a terminator (COLLATION-2 in collation.c). So keys compare part by part.
+ *   (KEY-1) Two values have identical parts if and only if they compare equal. So a hash table can
+ *       use the key in place of the values.
  */
 #include "row/format/key.h"
 
@@ -83,7 +85,8 @@ struct key_layout *key_layout_of_partition(const struct table_definition *table,
 
 /* --- parts --- */
 
-/* There is room for 8 bytes, whatever the width. */
+/* Writes an integer big endian, with the sign bit flipped if it is signed. It always stores 8
+ * bytes, so `at` needs that much space whatever the column's width. */
 static void put_integer(const struct row_column *column, uint64_t integer, uint8_t *at) {
     uint32_t width = column->width;
     if (row_read_is_signed(column->read)) integer ^= UINT64_C(1) << (8 * width - 1);
@@ -92,7 +95,7 @@ static void put_integer(const struct row_column *column, uint64_t integer, uint8
 
 static void put_double(double number, uint8_t *at) {
     uint64_t bits;
-    number += 0.0; /* -0 becomes 0 (KEY-1) */
+    number += 0.0; /* -0 becomes 0, since they are equal (KEY-1) */
     memcpy(&bits, &number, sizeof(bits));
     store_be64(at, bits & SIGN_BIT ? ~bits : bits | SIGN_BIT);
 }
@@ -164,12 +167,13 @@ void key_of_row(const struct key_layout *layout, struct slice row, struct buffer
     }
 }
 
-/* NULL may stand for a NOT NULL column's value nowhere: there is no mark for it. */
+/* Returns whether a value can be encoded as a key part of the column. NULL cannot be encoded for a
+ * NOT NULL column, because such a part has no NULL marker. */
 static bool part_value_legal(const struct row_column *column, const struct value *value) {
     if (value->kind == VALUE_NULL) return column->is_nullable;
     if (column->read == READ_NULL) return false;
     if (column->read == READ_BINARY || column->read == READ_STRING) {
-        return value->kind == VALUE_STRING; /* longer than the column is legal in a bound */
+        return value->kind == VALUE_STRING; /* A range bound may be longer than the column. */
     }
     return value_fits(value, &column->type);
 }
@@ -203,7 +207,7 @@ enum status key_append_value(const struct column_type *type, const struct value 
     return STATUS_OK;
 }
 
-/* --- marks --- */
+/* --- NULL markers --- */
 
 static const struct row_column *part_column(const struct key_layout *layout, uint32_t part) {
     CHECK(part < layout->part_count);
@@ -248,7 +252,7 @@ struct key_range key_range_prefix(struct slice prefix, struct arena *arena) {
     return (struct key_range){.lower = prefix, .upper = key_successor(prefix, arena)};
 }
 
-/* The next part of a range, and what a bound's bytes begin with. */
+/* The index column on which a range has bounds, and the equality prefix that precedes it. */
 struct range_part {
     const struct row_column *column;
     const struct key_part *part;
@@ -256,7 +260,7 @@ struct range_part {
     struct arena *arena;
 };
 
-/* One end of the range: before all keys of the value, or after them. */
+/* Whether a range bound lies before or after all keys that have the bound's value. */
 enum range_place { BEFORE_VALUE, AFTER_VALUE };
 static enum status range_end(const struct range_part *range, const struct value *value,
                              enum range_place place, struct slice *out) {
@@ -271,7 +275,8 @@ static enum status range_end(const struct range_part *range, const struct value 
     return STATUS_OK;
 }
 
-/* The equal parts and one more byte: beyond (ascending) or before (descending) NULLs. */
+/* Returns the bound that excludes NULLs in the range's column. NULLs sort first in an ascending
+ * column, so it is a lower bound there and an upper bound in a descending one. */
 static struct slice beside_nulls(const struct range_part *range) {
     bool descending = (range->part->flags & INDEX_PART_DESCENDING) != 0;
     struct buffer key = buffer_of(range->arena);
@@ -292,7 +297,7 @@ enum status key_range_between(const struct key_layout *layout, const struct key_
     const struct row_column *column = &layout->row->columns[part->column];
     struct range_part range = {column, part, equal, arena};
     bool descending = (part->flags & INDEX_PART_DESCENDING) != 0;
-    /* A cut value also stands for longer ones: its own key can never be left out. */
+    /* In a prefix index one key also stands for longer values, so both bounds must be inclusive. */
     bool is_cut = part->prefix_chars != 0;
     bool low_inclusive = bounds->low_kind == KEY_BOUND_INCLUSIVE || is_cut;
     bool high_inclusive = bounds->high_kind == KEY_BOUND_INCLUSIVE || is_cut;
@@ -308,7 +313,8 @@ enum status key_range_between(const struct key_layout *layout, const struct key_
     }
     bool has_lower = descending ? !high_open : !low_open;
     if (status == STATUS_OK && has_lower && out->lower.size == 0) {
-        out->lower = out->upper = SLICE_LITERAL("\xff"); /* above the greatest key: nothing */
+        /* The lower bound is above every possible key, so the range is empty. */
+        out->lower = out->upper = SLICE_LITERAL("\xff");
     }
     return status;
 }
@@ -335,7 +341,7 @@ enum status key_range_like(const struct key_layout *layout, const struct key_equ
 
 uint64_t key_hash(struct slice key) { return hash_bytes(key); }
 
-/* By the high half; hash indexes use the low bits. */
+/* The bucket comes from the high 32 bits of the hash, because hash indexes use the low bits. */
 uint32_t key_bucket(struct slice partition_key) {
     return (uint32_t)((hash_bytes(partition_key) >> 32) * BUCKET_COUNT >> 32);
 }

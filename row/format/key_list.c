@@ -1,4 +1,4 @@
-/* key_list.c: reading and writing lists of keys. */
+/* key_list.c: reading and writing the key lists of full-text and multi-valued indexes. */
 #include "row/format/key_list.h"
 
 #include "row/format/row_private.h"
@@ -10,7 +10,7 @@ bool key_list_next(struct key_list_reader *list, struct key_list_item *item_out)
     size_t size = item_out->key.size;
     bool is_sound = !list->bytes.failed && size > 0 && size <= KEY_LIST_KEY_BYTES_MAX &&
                     slice_compare(list->last, item_out->key) < 0;
-    if (!is_sound) reader_fail(&list->bytes); /* KEY-LIST-1 */
+    if (!is_sound) reader_fail(&list->bytes); /* Stop for good at a malformed item (KEY-LIST-1). */
     list->last = item_out->key;
     return is_sound;
 }

@@ -1,17 +1,22 @@
-/* row.c: rows as bytes: where each column is, and how it is written, read and checked.
+/* row.c: encoding, decoding and validation of rows.
  *
- *   | u16 count, top bit: wide | null bits | fixed part | ends | variable part |
- *     0                          2           f            e      v
+ *   | u16 count, top bit: wide | null bitmap | fixed part | end offsets | variable part |
+ *   0                          2             f            e             v
  *
- *   f = 2 + bytes(null_before[count]), e = f + fixed_before[count], v = e + size of an end *
- *   variable_before[count]: three sums that the layout keeps for every count, so an old row that
- *   ends before columns added later is read by the same code.
+ *   f = 2 + bytes for null_before[count] bits
+ *   e = f + fixed_before[count]
+ *   v = e + variable_before[count] * the size of an end offset
  *
- *   (ROW-1) One row, one encoding: trailing columns that equal their absent_value are left out,
- *       NULLs have zeroed bytes or empty ones, `wide` is set only when the variable part is above
+ * The layout keeps these three prefix sums for every column count. So the same code reads an old
+ * row that ends before the columns that were added later.
+ *
+ *   (ROW-1) The encoding is canonical. Trailing columns that equal their absent_value are omitted.
+ *       A NULL has zeroed or no bytes. The wide flag is set only if the variable part exceeds
  *       65,535 bytes.
- *   (ROW-2) Leading columns that have no absent value, being NOT NULL, are always stored.
- *   (ROW-3) row_value trusts its bytes: they come from row_encode or went through row_verify.
+ *   (ROW-2) A NOT NULL column without an absent_value is always stored, and so are all columns
+ *       before it.
+ *   (ROW-3) The reading functions trust a row, which must come from row_encode or have passed
+ *       row_verify.
  */
 #include "row/format/row.h"
 
@@ -100,7 +105,7 @@ static struct row_layout *layout_new(uint32_t count, struct arena *arena,
     return layout;
 }
 
-/* The sums before each column, once all are known. */
+/* Computes the prefix sums that locate each column. Call it after all columns are set. */
 static void layout_finish(struct row_layout *layout, struct row_column *columns) {
     struct row_column *column = columns;
     for (uint32_t i = 0; i < layout->column_count; i++, column++) {
@@ -109,7 +114,7 @@ static void layout_finish(struct row_layout *layout, struct row_column *columns)
         column[1].variable_before = (uint16_t)(column->variable_before + is_variable);
         column[1].fixed_before = column->fixed_before + (is_variable ? 0u : column->width);
         bool must_store = !column->is_nullable && column->absent_value.kind == VALUE_NULL;
-        if (must_store) layout->stored_count_min = i + 1; /* ROW-2 */
+        if (must_store) layout->stored_count_min = i + 1; /* see ROW-2 */
     }
     layout->null_count = column->null_before;
     layout->variable_count = column->variable_before;
@@ -182,7 +187,7 @@ static int64_t sign_extended(uint64_t integer, uint32_t width) {
     return (int64_t)(integer << shift) >> shift;
 }
 
-/* The value of a stored integer; the inverse of row_stored_integer. */
+/* Converts a stored integer back to a value. This is the inverse of row_stored_integer. */
 static struct value integer_value(const struct row_column *column, uint64_t integer) {
     struct value value = {.scale = column->scale, .u = integer};
     switch ((enum row_read)column->read) {
@@ -232,7 +237,8 @@ static struct value integer_value(const struct row_column *column, uint64_t inte
     UNREACHABLE();
 }
 
-/* Of a large decimal's place. False: the coefficient is not that of an inline one (VALUE-2). */
+/* Reads the coefficient of a wide DECIMAL column if it is below 10^18 and so belongs inline in a
+ * value (VALUE-2). Returns false if it is larger. */
 static bool small_coefficient(const uint8_t *at, uint32_t width, int64_t *out) {
     const int64_t limit = INT64_C(1000000000000000000);
     *out = (int64_t)load_le64(at);
@@ -266,7 +272,7 @@ struct value row_fixed_value(const struct row_column *column, const uint8_t *at,
         if (small_coefficient(at, column->width, &value.i)) return value;
         struct decimal decimal;
         enum status status = decimal_load(at, column->width, column->scale, &decimal);
-        CHECK(status == STATUS_OK); /* ROW-3 */
+        CHECK(status == STATUS_OK); /* the row is trusted (ROW-3) */
         return value_of_decimal(&decimal, arena);
     }
     case READ_BINARY: return value_of_string(slice_of(at, column->width), column->collation);
@@ -275,7 +281,8 @@ struct value row_fixed_value(const struct row_column *column, const uint8_t *at,
     }
 }
 
-/* Most columns are a few bytes, for which a call costs more than the copy. */
+/* Copies bytes like memcpy, but inline for up to 8 bytes. Most columns are that short, and for them
+ * the call would cost more than the copy. */
 static inline void copy_short(uint8_t *to, const uint8_t *from, size_t size) {
     if (size > 8) {
         memcpy(to, from, size);
@@ -375,9 +382,10 @@ bool row_stored_bytes(const struct row_layout *layout, struct slice row, uint32_
     return true;
 }
 
-/* --- checking foreign bytes --- */
+/* --- validating untrusted bytes --- */
 
-/* Lengths and ends; the parts are good to read afterwards. */
+/* Validates a row's header, size, end offsets and unused null bits. `marks` lists the extra header
+ * flags that are allowed. If it returns true, *parts is safe to read. */
 static bool row_shape_legal(const struct row_layout *layout, struct slice row, uint32_t marks,
                             struct row_parts *parts) {
     if (row.size < ROW_HEADER_BYTES || row.size > ROW_BYTES_MAX) return false;
@@ -390,7 +398,8 @@ static bool row_shape_legal(const struct row_layout *layout, struct slice row, u
     if (row.size < head) return false;
     *parts = row_open(layout, row.data);
     size_t variable_size = row.size - head;
-    if (parts->wide != (variable_size > ROW_NARROW_BYTES_MAX)) return false; /* ROW-1 */
+    /* The wide flag must be set exactly when it is needed (ROW-1). */
+    if (parts->wide != (variable_size > ROW_NARROW_BYTES_MAX)) return false;
     uint32_t before = 0;
     for (uint32_t i = 0; i < sums->variable_before; i++) {
         uint32_t end = row_end(parts, i);
@@ -471,12 +480,15 @@ size_t row_size_max(const struct row_layout *layout, const struct value *values)
     return size + end_bytes * layout->variable_count + variable;
 }
 
+/* Returns whether a value has a size but no bytes. The encoder reserves space for such a value, and
+ * the caller fills it in later (stub.h). */
 static bool is_hole(const struct row_column *column, const struct value *value) {
     return row_read_is_variable(column->read) && value->kind != VALUE_NULL && value->size > 0 &&
            value->bytes == NULL;
 }
 
-/* ROW-1: how many columns are stored. */
+/* Returns how many columns the row stores. Trailing columns that equal their absent_value are
+ * omitted (ROW-1). */
 static uint32_t stored_count(const struct row_layout *layout, const struct value *values) {
     uint32_t count = layout->column_count;
     while (count > layout->stored_count_min) {
@@ -512,7 +524,8 @@ struct slice row_encode_fitting(const struct row_layout *layout, const struct va
     size_t size_max = row_size_max(layout, values);
     buffer_reserve(out, size_max);
     uint8_t *data = out->data + out->size;
-    size_t variable_max = size_max; /* decides nothing but an upper bound */
+    /* An upper bound, which spares short rows the exact sum below. */
+    size_t variable_max = size_max;
     bool wide = false;
     if (variable_max > ROW_NARROW_BYTES_MAX) {
         size_t variable = 0;
@@ -571,8 +584,9 @@ enum status row_encode_passing(const struct row_layout *layout, const struct val
     return STATUS_OK;
 }
 
-/* A projection as a copy of stored bytes. False, and nothing is appended, when ROW-1 may ask for
- * more: a column is absent, the last one is NULL, or the result is wide. */
+/* Tries to project a row by copying stored bytes, without decoding values. It returns false and
+ * appends nothing if that might not give the canonical encoding (ROW-1): if a source column is not
+ * stored, the last column is NULL, or the result needs wide offsets. */
 static bool project_bytes(const struct row_layout *layout, const struct row_parts *parts,
                           const uint16_t *columns, const struct row_layout *projected,
                           struct buffer *out) {

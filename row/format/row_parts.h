@@ -1,7 +1,8 @@
-/* row/format/row_parts.h: where the parts of a row are (row.c), found once for many of its columns.
+/* row_parts.h: inline column access for the files of row/.
  *
- * For the files of row/. Inline, since a scan spends much of its time here: the commonest types
- * are read without a call.
+ * row_open locates the sections of a row once, and row_read then reads any number of its columns.
+ * Scans spend much of their time here, so the most common types are decoded without a function
+ * call.
  */
 #ifndef ROW_FORMAT_ROW_PARTS_H
 #define ROW_FORMAT_ROW_PARTS_H
@@ -47,7 +48,7 @@ static inline bool null_bit(const struct row_column *column, const uint8_t *null
            (nulls[column->null_before / 8] >> column->null_before % 8 & 1) != 0;
 }
 
-/* The value of any fixed-width column at its place. */
+/* Decodes the value of any fixed-width column from its bytes at `at`. */
 struct value row_fixed_value(const struct row_column *column, const uint8_t *at,
                              struct arena *arena);
 
@@ -55,7 +56,8 @@ static inline void row_read_fixed(const struct row_column *column, const uint8_t
                                   struct arena *arena, struct value *out) {
     uint32_t width = column->width;
     if ((column->read == READ_INT || column->read == READ_DECIMAL) && width >= 4) {
-        /* Two loads that may overlap; the upper one has the sign. */
+        /* Read 4 to 8 bytes with two 32-bit loads, which may overlap. The upper load is
+         * sign-extended. */
         uint64_t high = (uint64_t)(int64_t)(int32_t)load_le32(at + width - 4) << 8 * (width - 4);
         uint64_t head = column->read == READ_INT ? value_head_of(VALUE_INT, 0)
                                                  : value_head_of(VALUE_DECIMAL, column->scale);

@@ -10,28 +10,28 @@
 
 enum row_read {
     READ_NULL,
-    /* integers of `width` bytes, signed */
+    /* These are stored as signed integers of `width` bytes. */
     READ_INT,
-    READ_DECIMAL, /* precision 18 at most */
+    READ_DECIMAL, /* the coefficient, for a precision of at most 18 */
     READ_TIME_S,  /* seconds */
     READ_TIME_US,
-    /* integers of `width` bytes, unsigned */
+    /* These are stored as unsigned integers of `width` bytes. */
     READ_UINT,
     READ_DATE,       /* temporal_pack >> 41 */
     READ_DATETIME_S, /* temporal_pack >> 24 */
     READ_DATETIME_US,
     READ_TIMESTAMP_S, /* seconds */
     READ_TIMESTAMP_US,
-    READ_YEAR, /* less 1900, 0 for 0 */
+    READ_YEAR, /* the year minus 1900, or 0 for the year 0 */
     READ_BIT,
     READ_ENUM,
     READ_SET,
-    /* other forms */
+    /* These have a fixed width but are not integers. */
     READ_FLOAT,
     READ_DOUBLE,
     READ_DECIMAL_LARGE,
     READ_BINARY,
-    /* in the variable part */
+    /* These are stored in the variable part of the row. */
     READ_STRING,
     READ_JSON,
 };
@@ -58,7 +58,7 @@ static inline uint64_t row_load_uint(const uint8_t *p, uint32_t width) {
     UNREACHABLE();
 }
 
-/* LEB128, as reader_varint reads it. */
+/* Appends an unsigned LEB128 number, which reader_varint decodes. */
 static inline void put_varint(struct buffer *out, uint64_t number) {
     uint8_t memory[10];
     struct writer writer = writer_of(memory, sizeof(memory));
@@ -67,19 +67,19 @@ static inline void put_varint(struct buffer *out, uint64_t number) {
     buffer_append(out, writer_written(&writer));
 }
 
-/* row_encode_passing of values that are known to fit. One that has a size and no bytes leaves a
- * hole. */
+/* Encodes a row from values that are known to fit their columns, and returns it. For a value with a
+ * size but a NULL `bytes` pointer, it only reserves the space. */
 struct slice row_encode_fitting(const struct row_layout *layout, const struct value *values,
                                 struct waiter *waiter, struct buffer *out);
-/* row_verify of one that may have these marks in its header. */
+/* Works like row_verify, but allows the header flags in `marks`, such as ROW_STUB. */
 MUST_USE enum status row_verify_marked(const struct row_layout *layout, struct slice row,
                                        uint32_t marks);
 
-/* Sets all but the sums and the absent value. */
+/* Initialises a column from its type. The caller sets the prefix sums and absent_value. */
 void row_column_of_type(struct row_column *column, const struct column_type *type);
-/* The integer that the column stores for the value, which fits it. */
+/* Returns the integer that the column stores for a value. The value must fit the column. */
 uint64_t row_stored_integer(const struct row_column *column, const struct value *value);
-/* Two values that fit the column are stored alike. */
+/* Returns whether two values, which must fit the column, would be stored as the same bytes. */
 bool row_stored_alike(const struct row_column *column, const struct value *a,
                       const struct value *b);
 

@@ -1,18 +1,19 @@
-/* stub.c: how does a long row come apart, and together again?
+/* stub.c: splitting a long row into a stub and parts, and reassembling it.
  *
- *   row --cut values--> stub            stub --cut values at their lengths--> a row with holes
- *       '--their bytes--> parts         parts --------------------------------> into the holes
+ *   row --truncate long values--> stub     stub --restore the sizes--> a row with holes
+ *       '--copy their bytes-----> parts    parts --------------------> copied into the holes
  *
- * Each value has parts of its own, from its first byte on: who reads one column fetches no other.
- * Both ways go through values and the one encoder, so the row comes back byte for byte (ROW-1).
+ * Each long value has its own parts, which start at its first byte, so reading one column fetches
+ * no other. Both directions use the ordinary row encoder. Its encoding is canonical (ROW-1), so the
+ * reassembled row equals the original byte for byte.
  */
 #include "row/format/stub.h"
 
 #include "row/format/row_parts.h"
 
 #define CUT_BYTES  6
-#define TAIL_BYTES 14 /* tag, part size, count of cuts */
-/* Each value has a last part beside its full ones. */
+#define TAIL_BYTES 14 /* the tag, the part size and the count of cuts */
+/* The most full-size parts of a row. Every column may also have one shorter last part. */
 #define FULL_PARTS_MAX (STUB_PARTS_MAX - TABLE_COLUMN_COUNT_MAX)
 
 static_assert(STUB_PARTS_MAX <= UINT16_MAX, "numbers of parts are 16 bits");
@@ -32,7 +33,7 @@ static struct cut cut_at(const struct stub *stub, uint32_t place) {
     return (struct cut){load_le16(at), load_le32(at + 2)};
 }
 
-/* ---- making ---- */
+/* ---- creating stubs ---- */
 
 static bool is_long(const struct value *value) {
     bool has_bytes = value->kind == VALUE_STRING || value->kind == VALUE_JSON;
@@ -47,7 +48,8 @@ static bool is_key_list(const struct table_definition *table, uint32_t column) {
     return false;
 }
 
-/* The row is the last `size` bytes. */
+/* Turns the row in the last `size` bytes of the buffer into a stub: appends the trailer and sets
+ * ROW_STUB in the header. */
 static struct slice mark_stub(struct buffer *bytes, size_t size, struct slice behind) {
     buffer_append(bytes, behind);
     uint8_t *stub = bytes->data + bytes->size - behind.size - size;
@@ -64,7 +66,8 @@ struct slice stub_of_row(const struct stub_recipe *recipe, struct slice row, str
     uint16_t count = 0;
     row_values(layout, row, arena, values);
     for (uint32_t i = 0; i < stored_count; i++) {
-        if (!is_long(&values[i]) || is_key_list(recipe->table, i)) continue; /* STUB-1 */
+        /* Indexes need the whole key list (STUB-1). */
+        if (!is_long(&values[i]) || is_key_list(recipe->table, i)) continue;
         writer_u16(&behind, (uint16_t)i);
         writer_u32(&behind, values[i].size);
         values[i].size = STUB_KEPT_BYTES;

@@ -13,17 +13,19 @@
 #include "row/type/value.h"
 
 #define BLOOM_FILTER_BYTES_MIN 64
-#define BLOOM_FILTER_BYTES_MAX 16384 /* it goes along with each request of a scan */
+/* kept small because every request of a scan carries the filter */
+#define BLOOM_FILTER_BYTES_MAX 16384
 #define BLOOM_FILTER_KEYS_MAX  (BLOOM_FILTER_BYTES_MAX * 2u)
 
-/* A power of two, about 8 bits a key; fewer when there are many. */
+/* Returns the filter size in bytes for `key_count` keys. It is a power of two with at least 8 bits
+ * per key, up to the maximum size. */
 static inline uint32_t bloom_filter_bytes(uint32_t key_count) {
     uint32_t bytes = BLOOM_FILTER_BYTES_MIN;
     while (bytes < key_count && bytes < BLOOM_FILTER_BYTES_MAX) bytes *= 2;
     return bytes;
 }
 
-/* The three bits of a number, as places in `bytes` bytes. */
+/* The positions of the three filter bits of one key. */
 struct bloom_filter_places {
     uint32_t bits[3];
 };

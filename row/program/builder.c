@@ -1,8 +1,8 @@
-/* program/builder.c: a planner's expressions become the bytes of a program.
+/* builder.c: the assembler for pushed-down programs.
  *
- * Every emitted expression gets a register of its own; they are many and small, and the interpreter
- * clears only those that a program has. Limits are remembered, not answered at once, so a planner
- * emits without looking and asks once, at the end.
+ * Every expression gets a new register, because registers are small and the interpreter clears only
+ * as many as a program uses. The builder records an exceeded limit instead of returning an error.
+ * So the planner emits without checking, and checks once when it calls program_builder_finish.
  */
 #include "row/program/private.h"
 
@@ -67,7 +67,7 @@ static void emit(struct program_builder *builder, struct program_code code) {
     builder->section_end[builder->section] = code_count(builder);
 }
 
-/* An instruction with a fresh result. */
+/* Emits an instruction that writes to a new register, and returns that register. */
 static program_operand emit_result(struct program_builder *builder, struct program_code code) {
     code.dst = program_new_register(builder);
     emit(builder, code);
@@ -144,7 +144,7 @@ program_operand program_emit_text(struct program_builder *builder,
                                                       .d = text->d});
 }
 
-/* The type's number; equal types are kept once. */
+/* Returns the index of a type in the program's type list, adding the type if it is new. */
 static uint16_t type_number(struct program_builder *builder, const struct column_type *type) {
     uint32_t count = (uint32_t)(builder->types.size / sizeof(*type));
     for (uint32_t i = 0; i < count; i++) {
@@ -243,7 +243,7 @@ void program_set_limit(struct program_builder *builder, program_operand param) {
     builder->limit = param;
 }
 
-/* --- bytes --- */
+/* --- serialisation --- */
 
 static void put_u16(struct buffer *out, uint32_t number) {
     uint8_t bytes[2];

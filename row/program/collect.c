@@ -1,18 +1,21 @@
-/* program/collect.c: rows that are kept: groups with their aggregates, and the first n in an order.
+/* collect.c: hash aggregation and top-n sorting for pushed-down programs.
  *
- * Groups are in a hash table by their key bytes (memcmp keys, so collations decide what is one
- * group), and in a list in order of their first row. Ordered rows are in an array that is a heap
- * with the greatest key on top once a limit is reached: a row that does not beat the top costs one
- * key.
+ * Groups are in a hash table that is keyed by order-preserving key bytes (key.h), so strings that
+ * are equal under their collation form one group. A list keeps the groups in the order of their
+ * first rows.
  *
- *   (PROGRAM-COLLECT-1) What is collected is copied into the run's arena: the scratch arena may be
- *       reset between rows.
- *   (PROGRAM-COLLECT-2) A kept row's memory is used again by the row that replaces it, if it is
- *       large enough; an aggregate's string likewise. So a long scan with a small limit takes
- *       little memory.
- *   (PROGRAM-COLLECT-3) A partial result is the output row itself: counts, sums, least and greatest
- *       merge by columns.
- *   (PROGRAM-COLLECT-4) A row's texts are paid for before anything is kept of it.
+ * Sorted rows are in an array. Once the array reaches the limit, it becomes a binary max-heap. A
+ * row that does not beat the heap's top is then dropped after one key comparison.
+ *
+ *   (PROGRAM-COLLECT-1) Collected values are copied into the run's arena, because the caller may
+ *       reset the scratch arena between rows.
+ *   (PROGRAM-COLLECT-2) A row that replaces another in the heap reuses its memory if that is large
+ *       enough, and so does the string of a MIN or MAX. A long scan with a small limit therefore
+ *       needs little memory.
+ *   (PROGRAM-COLLECT-3) A partial result is an ordinary output row. Counts, sums, minimums and
+ *       maximums are merged column by column.
+ *   (PROGRAM-COLLECT-4) A row's strings are charged to the work budget before any state changes, so
+ *       a row that exceeds the budget leaves no trace.
  */
 #include <math.h>
 
@@ -24,10 +27,12 @@
 #define ROW_COUNT_FIRST  64
 
 struct accumulator {
-    uint64_t count;     /* values that were not NULL; of COUNT: the count */
-    struct value value; /* MIN, MAX, FIRST, bits */
-    uint32_t capacity;  /* bytes that value.bytes may grow to (PROGRAM-COLLECT-2) */
-    int64_t small; /* SUM: integers and inline decimals of scale `scale` since the last flush */
+    uint64_t count;     /* the non-NULL values seen, which is also the result of COUNT */
+    struct value value; /* the current result of MIN, MAX, FIRST or a bit function */
+    uint32_t capacity;  /* size of the reusable memory at value.bytes (PROGRAM-COLLECT-2) */
+    /* SUM adds integers and small decimals of scale `scale` here, because 64-bit addition is fast.
+     * sum_flush moves this part into `exact`. */
+    int64_t small;
     uint8_t scale;
     double approximate;
     struct decimal exact;
@@ -42,7 +47,7 @@ struct group {
 };
 
 struct kept_row {
-    uint8_t *data; /* key, then row */
+    uint8_t *data; /* the sort key, followed by the row */
     uint32_t key_size, row_size, capacity;
 };
 
@@ -50,13 +55,16 @@ struct collected {
     struct group **slots;
     uint32_t slot_count, group_count;
     struct group *first, **last;
-    struct group *recent[VALUE_FINGERPRINTS]; /* found without making a key */
+    /* A cache of recent groups by fingerprint. A hit avoids building the group key. */
+    struct group *recent[VALUE_FINGERPRINTS];
     struct kept_row **rows;
     uint64_t row_count, row_capacity;
-    uint64_t next; /* of program_next */
+    uint64_t next; /* the index of the row that program_next returns next */
     bool is_heap;
-    bool is_alone; /* one row, which needs no key: that of a long text is longer */
-    struct buffer scratch_key, scratch_row; /* in the run's arena, used again for each row */
+    /* The run has a single row, so no key is built. The key of a long string would be even longer
+     * than the string. */
+    bool is_alone;
+    struct buffer scratch_key, scratch_row; /* reused for each row; in the run's arena */
 };
 
 static struct collected *collected_of(struct program_run *run) {
@@ -96,7 +104,8 @@ static struct group *group_new(struct program_run *run, struct slice key, uint64
     group->key = arena_copy(run->arena, key);
     group->keys = arena_array(run->arena, struct value, program->group_count);
     for (uint32_t i = 0; i < program->group_count; i++) {
-        group->keys[i] = value_keep(run, &run->output_values[i]); /* PROGRAM-COLLECT-1 */
+        /* The copy outlives the scratch arena (PROGRAM-COLLECT-1). */
+        group->keys[i] = value_keep(run, &run->output_values[i]);
     }
     group->accumulators =
         arena_alloc_zeroed(run->arena, program->aggregate_count * sizeof(struct accumulator));
@@ -109,7 +118,7 @@ static struct group *group_new(struct program_run *run, struct slice key, uint64
     return group;
 }
 
-/* The group of the key values that are in run->output_values. */
+/* Finds or creates the group for the key values in run->output_values. */
 static enum status group_find(struct program_run *run, struct group **out) {
     struct collected *c = collected_of(run);
     const struct program *program = run->program;
@@ -118,7 +127,7 @@ static enum status group_find(struct program_run *run, struct group **out) {
         const struct column_type *type = program_type(program, program->outputs[i].type);
         const struct value *value = &run->output_values[i];
         bool is_too_long = value->kind == VALUE_STRING && value->size > MESSAGE_BYTES_MAX;
-        if (is_too_long) return STATUS_TOO_LARGE; /* its key could be gigabytes */
+        if (is_too_long) return STATUS_TOO_LARGE; /* Its group key could take gigabytes. */
         enum status status = key_append_value(type, value, 0, &c->scratch_key);
         if (status != STATUS_OK) return status;
     }
@@ -139,7 +148,8 @@ static enum status group_find(struct program_run *run, struct group **out) {
 
 /* --- aggregates --- */
 
-/* PROGRAM-COLLECT-2 */
+/* Stores a copy of `value` in the accumulator. A string reuses the memory of the previous one if it
+ * fits (PROGRAM-COLLECT-2). */
 static void accumulator_keep(struct accumulator *a, const struct value *value,
                              const struct program_run *run) {
     bool has_bytes = value->kind == VALUE_STRING || value->kind == VALUE_JSON;
@@ -148,13 +158,14 @@ static void accumulator_keep(struct accumulator *a, const struct value *value,
         a->capacity = has_bytes ? value->size : 0;
         return;
     }
-    uint8_t *memory = (uint8_t *)(uintptr_t)a->value.bytes; /* our own copy */
+    /* The accumulator owns these bytes, so it may overwrite them. */
+    uint8_t *memory = (uint8_t *)(uintptr_t)a->value.bytes;
     if (value->size > 0) memcpy(memory, value->bytes, value->size);
     a->value = *value;
     a->value.bytes = memory;
 }
 
-/* Adds `small` to the exact sum. */
+/* Adds the 64-bit partial sum to the decimal sum and resets the partial sum. */
 static enum status sum_flush(struct accumulator *a) {
     struct decimal small = decimal_from_int(a->small, a->scale);
     a->small = 0;
@@ -205,7 +216,7 @@ static enum status accumulate_bits(enum aggregate_function function, struct accu
     return value_arithmetic(ops[function], &so_far, &bits, NULL, &a->value);
 }
 
-/* One more value that is not NULL. */
+/* Adds a non-NULL value to an aggregate. */
 static enum status accumulate(struct program_run *run, const struct program_aggregate *item,
                               struct accumulator *a, const struct value *value) {
     const struct column_type *type = program_type(run->program, item->type);
@@ -244,7 +255,8 @@ static enum status accumulate(struct program_run *run, const struct program_aggr
     UNREACHABLE();
 }
 
-/* The group of the row at hand. Keys that are identical with a group's fit their types already. */
+/* Finds or creates the group of the current row. If the key values are identical to those of a
+ * recently used group, it skips the type conversion and the hash lookup. */
 static enum status group_of_row(struct program_run *run, struct group **out) {
     const struct program *program = run->program;
     struct value *keys = run->output_values;
@@ -267,7 +279,8 @@ static enum status group_of_row(struct program_run *run, struct group **out) {
     return status;
 }
 
-/* PROGRAM-COLLECT-4 */
+/* Returns the work of reading the current row's group keys and aggregate arguments, which is
+ * charged in advance (PROGRAM-COLLECT-4). */
 static uint64_t group_work(struct program_run *run) {
     const struct program *program = run->program;
     struct value place;
@@ -304,13 +317,15 @@ static enum status collect_group(struct program_run *run, struct slice row) {
     return status;
 }
 
-/* A column of a partial result goes into the accumulator (PROGRAM-COLLECT-3). */
+/* Merges one column of a partial result into an accumulator (PROGRAM-COLLECT-3). Counts are added,
+ * and any other partial result is treated like an input value. */
 static enum status merge_value(struct program_run *run, const struct program_aggregate *item,
                                struct accumulator *a, const struct value *value) {
     bool is_count = item->function == AGGREGATE_COUNT || item->function == AGGREGATE_COUNT_ROWS;
     if (value->kind == VALUE_NULL) return STATUS_OK;
     if (!is_count) return accumulate(run, item, a, value);
-    uint64_t count = value->u; /* BIGINT, signed or not: never negative */
+    /* A count is a BIGINT, signed or unsigned, and must not be negative. */
+    uint64_t count = value->u;
     if (value->kind == VALUE_INT && value->i < 0) return STATUS_CORRUPT;
     a->count += count;
     return STATUS_OK;
@@ -331,7 +346,7 @@ static enum status merge_group(struct program_run *run, struct slice row) {
     return status;
 }
 
-/* The aggregate's value as its column holds it. */
+/* Computes the value of an aggregate in the type of its output column. */
 static enum status accumulator_result(struct program_run *run, const struct program_aggregate *item,
                                       struct accumulator *a, struct value *out) {
     const struct column_type *type = program_type(run->program, item->type);
@@ -443,7 +458,7 @@ static void keep_row(struct program_run *run, struct slice row, uint64_t limit) 
     heap_sink(c->rows, c->row_count, 0);
 }
 
-/* Merges two sorted runs of rows[] into `to`. */
+/* Merges the sorted runs rows[0, middle) and rows[middle, end) into `to`. */
 static void merge_runs(struct kept_row **rows, struct kept_row **to, uint64_t middle,
                        uint64_t end) {
     uint64_t left = 0, right = middle;
@@ -455,7 +470,7 @@ static void merge_runs(struct kept_row **rows, struct kept_row **to, uint64_t mi
     }
 }
 
-/* Bottom up, stable. */
+/* Sorts the collected rows by key with a stable bottom-up merge sort. */
 static void rows_sort(struct collected *c, struct arena *arena) {
     struct kept_row **from = c->rows, **to = arena_array(arena, struct kept_row *, c->row_count);
     for (uint64_t width = 1; width < c->row_count; width *= 2) {
@@ -471,9 +486,10 @@ static void rows_sort(struct collected *c, struct arena *arena) {
     c->rows = from;
 }
 
-/* --- the whole --- */
+/* --- entry points --- */
 
-/* (PROGRAM-COLLECT-4) Of the output row's key. */
+/* Returns the work of building an output row's sort key, which is charged in advance
+ * (PROGRAM-COLLECT-4). */
 static uint64_t order_work(struct program_run *run, struct slice output) {
     const struct key_layout *order = run->program->order;
     uint64_t work_budget = 0;
@@ -547,7 +563,8 @@ enum status program_finish(struct program_run *run, enum program_finish_kind kin
     bool has_groups = program_has_groups(program);
     uint64_t limit = kind == FINISH_FINAL ? run->limit : UINT64_MAX;
     if (has_groups && program->group_count == 0 && c->first == NULL) {
-        struct group *all = NULL; /* aggregates of nothing */
+        /* Aggregates without GROUP BY give one row even for empty input. */
+        struct group *all = NULL;
         enum status status = group_find(run, &all);
         if (status != STATUS_OK) return status;
     }

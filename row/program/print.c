@@ -1,11 +1,12 @@
-/* program/print.c: a program as text, for EXPLAIN and traces.
+/* print.c: the disassembler for pushed-down programs, for EXPLAIN and traces.
  *
- * Straight code becomes expressions again: each register's text is kept while the section is
- * walked. Code with jumps (CASE, IF) is listed instruction by instruction instead.
+ * Code without jumps is printed as expressions, by remembering the text of each register while
+ * walking the section. Code with jumps, as from CASE or IF, is listed one instruction at a time.
  */
 #include "row/program/private.h"
 
-/* Longer ones stay a register's name, so that nested use cannot grow without bound. */
+/* A longer expression prints as its register's name. Otherwise nested reuse of a register could
+ * grow the text exponentially. */
 #define REGISTER_TEXT_BYTES_MAX 1000
 
 struct printer {
@@ -13,7 +14,7 @@ struct printer {
     const struct table_definition *table;
     const struct value *params;
     struct buffer *out;
-    struct slice *registers; /* texts */
+    struct slice *registers; /* the expression text of each register */
 };
 
 static const char *op_name(uint8_t op) {
@@ -99,7 +100,7 @@ static void print_call(struct printer *printer, struct buffer *out,
     buffer_printf(out, ")");
 }
 
-/* The text of what the instruction computes. */
+/* Returns the SQL text of the expression that an instruction computes. */
 static struct slice expression_text(struct printer *printer, const struct program_code *code) {
     struct buffer text = buffer_of(printer->out->arena);
     const char *sign = op_sign(code->op);
@@ -172,7 +173,8 @@ static void print_listing(struct printer *printer, enum program_section section)
     buffer_printf(printer->out, "} ");
 }
 
-/* Walks the section, so that registers have their texts; assignments are printed on the way. */
+/* Records the expression text of each register that a section writes, and prints the section's
+ * assignments. A section with jumps is printed as a listing instead. */
 static void print_section(struct printer *printer, enum program_section section) {
     struct program_section_range range = printer->program->sections[section];
     uint32_t count = printer->program->register_count;

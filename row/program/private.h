@@ -1,6 +1,6 @@
-/* row/program/private.h: the inside of a program, for the files that build, open, run and collect.
+/* private.h: the serialised and in-memory forms of a pushed-down program.
  *
- * Bytes of a program, all numbers little endian:
+ * A serialised program has these fields, with all numbers little endian:
  *
  *   version u8 | 0 u8 | registers u16 | params u16 | filter u16 | limit u16 |
  *   three sections: start u16, end u16 |
@@ -20,7 +20,7 @@
 
 struct program_code {
     uint8_t op;  /* enum program_op */
-    uint8_t aux; /* ARITHMETIC: enum arithmetic_op */
+    uint8_t aux; /* for PROGRAM_ARITHMETIC: enum arithmetic_op */
     uint16_t dst;
     uint16_t a, b, c, d;
 };
@@ -52,17 +52,20 @@ struct program {
     uint16_t code_count, type_count, output_count, group_count, aggregate_count, order_count;
     const struct program_code *code;
     const struct column_type *types;
-    const struct program_output_item *outputs; /* outputs, or groups: never both */
+    /* the outputs or the group keys; a program never has both */
+    const struct program_output_item *outputs;
     const struct program_aggregate *aggregates;
-    const struct key_layout *order; /* of output rows; NULL: none */
-    const uint16_t *plain_columns;  /* outputs that only copy columns; NULL: expressions */
+    const struct key_layout *order; /* the sort key of output rows, or NULL */
+    /* If every output just copies a column, these are the columns. Otherwise NULL. */
+    const uint16_t *plain_columns;
     const uint16_t *assigned;
     uint32_t assigned_count;
-    uint32_t work_costs[SECTION_COUNT]; /* of a row, but for texts and IN lists */
-    bool collects_long_texts;           /* may a group key or an aggregate be of one? */
+    /* The fixed work per row of each section. Strings and IN lists are charged separately. */
+    uint32_t work_costs[SECTION_COUNT];
+    bool collects_long_texts; /* whether a group key or aggregate argument can be a long string */
 };
 
-struct collected; /* groups and ordered rows; program/collect.c */
+struct collected; /* the groups and sorted rows (collect.c) */
 
 struct program_run {
     const struct program *program;
@@ -71,23 +74,24 @@ struct program_run {
     struct work_budget work_budget;
     struct convert_options options;
     struct value *registers;
-    struct value *row_values;    /* SECTION_ASSIGN works on these instead of the row; else NULL */
-    struct value *output_values; /* one for each column of the output */
+    /* During SECTION_ASSIGN: the row's decoded values, which assignments modify. Otherwise NULL. */
+    struct value *row_values;
+    struct value *output_values; /* one value for each output column */
     struct row_parts row;
     struct collected *collected;
     uint64_t limit;
     uint32_t warning_count;
     enum status warning_first;
-    bool strict;         /* ASSIGN_STRICT: warnings are errors */
-    uint16_t bad_column; /* of the STORE that failed */
+    bool strict;         /* set during ASSIGN_STRICT, where warnings are errors */
+    uint16_t bad_column; /* the column of the latest STORE, for reporting its failure */
 };
 
-/* Runs the code of a section on the row; registers hold the results. */
+/* Runs one section of the program on a row and leaves the results in the registers. */
 MUST_USE enum status program_run_section(struct program_run *run, enum program_section section,
                                          struct slice row);
 const struct value *program_column_value(struct program_run *run, uint32_t column,
                                          struct value *place);
-/* The operand's value after that; *place may be used for it. */
+/* Returns the value of an operand for the current row. A column may be decoded into *place. */
 static inline const struct value *
 program_operand_value(struct program_run *run, program_operand operand, struct value *place) {
     uint32_t index = operand & 0x3fff;
@@ -95,14 +99,15 @@ program_operand_value(struct program_run *run, program_operand operand, struct v
     if (operand < OPERAND_COLUMN) return &run->params[index];
     return program_column_value(run, index, place);
 }
-/* The value as the type stores it, converted when it is not already. NULL passes. */
+/* Converts a value to `type` unless it already fits. NULL stays NULL. */
 MUST_USE enum status program_value_as(struct program_run *run, const struct column_type *type,
                                       const struct value *value, struct value *out);
-/* Of reading all of it. */
+/* Returns the work of reading a whole value: its size for a string or JSON document, and otherwise
+ * 0. */
 static inline uint64_t program_value_work(const struct value *value) {
     return value->kind == VALUE_STRING || value->kind == VALUE_JSON ? value->size : 0;
 }
-/* OK, or BUSY. */
+/* Charges work to the run's budget. Returns BUSY if that exceeds the budget's limit. */
 MUST_USE static inline enum status program_spend(struct program_run *run, uint64_t work_budget) {
     return work_budget == 0 || work_budget_spend(&run->work_budget, work_budget) ? STATUS_OK
                                                                                  : STATUS_BUSY;

@@ -1,13 +1,16 @@
-/* program.c: opening a program: every byte is distrusted once, here, and never again.
+/* program.c: the verifier for pushed-down programs.
  *
- *   (PROGRAM-1) An operand names a register, parameter or column that exists.
- *   (PROGRAM-2) Jumps go forward and stay in their section, so a section of n instructions runs at
- *       most n.
- *   (PROGRAM-3) Collations and types are known; STOREs are in SECTION_ASSIGN and only there.
- *   (PROGRAM-4) Outputs and groups are not both there; orders name columns of the output row.
+ * A program arrives as untrusted bytes. program_open verifies them once, so that the interpreter
+ * needs no bounds checks.
  *
- * What is not proved here, because it depends on values (kinds of operands), the operations check
- * when they run.
+ *   (PROGRAM-1) Every operand names a register, parameter or column that exists.
+ *   (PROGRAM-2) Jumps go forward and stay in their section, so a section of n instructions executes
+ *       at most n.
+ *   (PROGRAM-3) Every collation and type is known. STORE appears only in SECTION_ASSIGN.
+ *   (PROGRAM-4) A program does not have both outputs and groups. Its sort order names only columns
+ *       of the output row.
+ *
+ * The kinds of the operands depend on the values, so the instructions check them at run time.
  */
 #include "row/program/private.h"
 
@@ -15,14 +18,14 @@ static struct slice take_items(struct reader *reader, size_t count, size_t size)
     return reader_take(reader, count * size);
 }
 
-/* A copy that is aligned for its type. */
+/* Copies an array out of the serialised program, where it may be misaligned. */
 static const void *copy_items(struct arena *arena, struct slice bytes) {
     void *copy = arena_alloc(arena, bytes.size);
     if (bytes.size > 0) memcpy(copy, bytes.data, bytes.size);
     return copy;
 }
 
-struct lists { /* of the bytes, before they are checked */
+struct lists { /* the parsed but still unverified lists that struct program does not keep */
     const struct program_order *orders;
 };
 
@@ -70,9 +73,9 @@ static bool read_program(struct reader *reader, struct program *program, struct 
     return !reader->failed && reader_left(reader) == 0;
 }
 
-/* --- checking --- */
+/* --- verification --- */
 
-/* PROGRAM-1 */
+/* Returns whether an operand names an existing register, parameter or column (PROGRAM-1). */
 static bool operand_legal(const struct program *program, program_operand operand) {
     uint32_t index = operand & 0x3fff;
     switch (operand & 0xc000) {
@@ -97,7 +100,7 @@ static bool in_legal(const struct program *program, const struct program_code *c
            first + code->d <= program->param_count;
 }
 
-/* `place` is the instruction's own. */
+/* Verifies the instruction at index `place`, which belongs to `section`. */
 static bool code_legal(const struct program *program, uint32_t place,
                        enum program_section section) {
     const struct program_code *code = &program->code[place];
@@ -148,9 +151,9 @@ static bool code_legal(const struct program *program, uint32_t place,
     case PROGRAM_JUMP_IF_FALSE:
     case PROGRAM_JUMP_UNLESS_TRUE:
     case PROGRAM_JUMP_IF_NULL:
-    case PROGRAM_JUMP_IF_NOT_NULL: /* PROGRAM-2 */
+    case PROGRAM_JUMP_IF_NOT_NULL: /* Jumps go forward within the section (PROGRAM-2). */
         return a_legal && code->d > place && code->d <= program->sections[section].end;
-    case PROGRAM_STORE: /* PROGRAM-3 */
+    case PROGRAM_STORE: /* see PROGRAM-3 */
         return a_legal && section == SECTION_ASSIGN && code->d < program->input->column_count;
     }
     return false;
@@ -194,7 +197,7 @@ static bool aggregate_legal(const struct program *program, const struct program_
 
 static bool lists_legal(const struct program *program) {
     bool has_groups = program->group_count > 0 || program->aggregate_count > 0;
-    if (program->output_count > 0 && has_groups) return false; /* PROGRAM-4 */
+    if (program->output_count > 0 && has_groups) return false; /* see PROGRAM-4 */
     uint32_t items = MAX(program->output_count, program->group_count);
     for (uint32_t i = 0; i < items; i++) {
         const struct program_output_item *item = &program->outputs[i];
@@ -212,7 +215,7 @@ static bool lists_legal(const struct program *program) {
     return filter_legal && limit_legal;
 }
 
-/* --- what is derived --- */
+/* --- derived data --- */
 
 static void derive_output(struct program *program, struct arena *arena) {
     uint32_t items = MAX(program->output_count, program->group_count);
@@ -236,7 +239,8 @@ static void derive_output(struct program *program, struct arena *arena) {
     if (plain) program->plain_columns = columns;
 }
 
-/* False when an order names no column of the output (PROGRAM-4). */
+/* Builds the sort key layout of the output rows. Returns false if the order has an unknown flag or
+ * names a column that the output lacks (PROGRAM-4). */
 static bool derive_order(struct program *program, const struct lists *lists, struct arena *arena) {
     if (program->order_count == 0) return true;
     struct key_part *parts = arena_array(arena, struct key_part, program->order_count);
@@ -266,7 +270,8 @@ static void derive_assigned(struct program *program, struct arena *arena) {
     program->assigned_count = count;
 }
 
-/* A column by its own type; what is computed by the type that is made of it. */
+/* Returns whether an operand can be a long string. A column is judged by its own type, and a
+ * computed value by the result type with index `made`. */
 static bool may_be_long(const struct program *program, program_operand operand, uint16_t made) {
     if (operand == OPERAND_NONE) return false;
     bool is_column = (operand & 0xc000) == OPERAND_COLUMN;
@@ -310,7 +315,7 @@ enum status program_open(struct slice bytes, const struct row_layout *input, str
     return STATUS_OK;
 }
 
-/* --- asking --- */
+/* --- inspection --- */
 
 bool program_has_filter(const struct program *program) { return program->filter != OPERAND_NONE; }
 bool program_has_assignments(const struct program *program) { return program->assigned_count > 0; }
@@ -337,7 +342,8 @@ const uint16_t *program_assigned_columns(const struct program *program, uint32_t
     return program->assigned;
 }
 
-/* Fields that are no operands may look like one: then the answer errs on the safe side. */
+/* Returns whether an instruction reads or assigns a column's value. A field that is not an operand
+ * may look like one, which errs on the safe side. */
 static bool code_uses_value(const struct program_code *code, uint32_t column) {
     const program_operand operand = operand_column(column);
     bool asks_null = code->op == PROGRAM_IS_NULL || code->op == PROGRAM_IS_NOT_NULL ||

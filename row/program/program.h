@@ -1,22 +1,26 @@
-/* row/program/program.h: what SQL pushes down to the rows: filter, outputs, assignments, groups,
- * order, limit.
+/* program.h: bytecode programs that the planner pushes down to the shards.
  *
- * A program is bytes that the planner builds once per plan. Constants are parameters and travel
- * beside it, so a cached plan's bytes never change. It is opened against the layout of its input
- * rows; program_open checks every operand, jump, type and list, so running an opened program on
- * verified rows never leaves its memory and always ends (jumps only go forward).
+ * A program filters rows and then projects, updates, aggregates or orders them. The planner builds
+ * it once for a plan. Constants are parameters that are sent beside the program, so the bytes of a
+ * cached plan never change.
  *
- * Per input row: the filter decides; then one of
- *   outputs      a row of expressions (program_output)
- *   assignments  the row with some columns replaced (program_assign)
- *   groups       aggregates by group keys, collected (program_collect): partial results as rows
- * and outputs may be collected too, in an order and up to a limit (top-n).
+ * program_open verifies every operand, jump, type and list against the layout of the input rows. A
+ * verified program that runs on valid rows is therefore memory-safe. It also always terminates,
+ * because jumps only go forward.
  *
- * An operand is a column of the input row, a parameter or a register. Three-valued logic: NULL,
- * 0, 1. Comparisons follow value_compare; sql casts both sides to one kind first.
+ * For each input row, the filter runs first (program_accepts). One of these follows:
+ *   - program_output computes a row of output expressions.
+ *   - program_assign computes the row with some columns replaced, for UPDATE.
+ *   - program_collect adds the row to its group's aggregates, or to the first n rows in an order
+ *     (top-n). The partial results are returned as rows.
  *
- * A run counts its effort (base/work_budget.h). Where that has a limit, a row for which it does not
- * suffice is given up with BUSY; nothing is collected of it then, and no output is whole. */
+ * An operand is a column of the input row, a parameter or a register. Conditions use SQL's
+ * three-valued logic, with the values NULL, 0 and 1. Comparisons follow value_compare, so the
+ * planner casts both sides to comparable kinds.
+ *
+ * A run charges its work to a work budget. If the budget has a limit and a row exceeds it, the
+ * function returns BUSY. Nothing of that row has been collected then, and its output is incomplete.
+ */
 #ifndef ROW_PROGRAM_PROGRAM_H
 #define ROW_PROGRAM_PROGRAM_H
 
@@ -28,9 +32,11 @@
 #define PROGRAM_REGISTER_COUNT_MAX 1024
 #define PROGRAM_PARAM_COUNT_MAX    16384
 #define PROGRAM_CODE_COUNT_MAX     32768
-#define PROGRAM_LIST_COUNT_MAX     4096 /* outputs, assignments, groups, aggregates, types */
+/* the limit for each list: outputs, groups, aggregates, orders, types */
+#define PROGRAM_LIST_COUNT_MAX 4096
 
-/* Top two bits: source; the rest: index. */
+/* An instruction's operand. The top two bits select a register, a parameter or a column, and the
+ * other bits are its index. */
 typedef uint16_t program_operand;
 #define OPERAND_REGISTER 0x0000u
 #define OPERAND_PARAM    0x4000u
@@ -45,10 +51,11 @@ static inline program_operand operand_column(uint32_t index) {
     return (program_operand)(OPERAND_COLUMN | index);
 }
 
-/* The numbers travel in messages: they never change. */
+/* The opcodes. Their numbers are sent in messages, so they never change. The letters name the
+ * fields of an instruction, and `c` is always a collation. */
 #define PROGRAM_OP_LIST(O)                                                                         \
     O(MOVE, 0) /* dst = a */                                                                       \
-    O(EQ, 1)   /* dst = a = b under collation c; NULL when one is NULL */                          \
+    O(EQ, 1)   /* dst = (a = b); NULL if either is NULL */                                         \
     O(NE, 2)                                                                                       \
     O(LT, 3)                                                                                       \
     O(LE, 4)                                                                                       \
@@ -63,27 +70,26 @@ static inline program_operand operand_column(uint32_t index) {
     O(IS_NOT_NULL, 13)                                                                             \
     O(IS_TRUE, 14)                                                                                 \
     O(IS_FALSE, 15)                                                                                \
-    O(IN, 16)         /* dst = a IN (params b .. b + d - 1), collation c */                        \
-    O(LIKE, 17)       /* dst = a LIKE b ESCAPE d, collation c; d 0: no escape */                   \
+    O(IN, 16)         /* dst = a IN (params b .. b + d - 1) */                                     \
+    O(LIKE, 17)       /* dst = a LIKE b ESCAPE d; d is 0 for no escape */                          \
     O(ARITHMETIC, 18) /* dst = a aux b, aux: enum arithmetic_op */                                 \
     O(NEGATE, 19)                                                                                  \
     O(BIT_NOT, 20)                                                                                 \
-    O(CAST, 21)             /* dst = a as types[d] by value_convert; problems are warnings */      \
-    O(JUMP, 22)             /* to d */                                                             \
-    O(JUMP_IF_TRUE, 23)     /* a is true */                                                        \
-    O(JUMP_IF_FALSE, 24)    /* a is false, not NULL */                                             \
-    O(JUMP_UNLESS_TRUE, 25) /* a is false or NULL */                                               \
+    O(CAST, 21)             /* dst = a converted to types[d], with warnings */                     \
+    O(JUMP, 22)             /* go to instruction d */                                              \
+    O(JUMP_IF_TRUE, 23)     /* jump if a is true */                                                \
+    O(JUMP_IF_FALSE, 24)    /* jump if a is false, but not if NULL */                              \
+    O(JUMP_UNLESS_TRUE, 25) /* jump if a is false or NULL */                                       \
     O(JUMP_IF_NULL, 26)                                                                            \
     O(JUMP_IF_NOT_NULL, 27)                                                                        \
-    O(STORE, 28) /* column d = a, converted; in SECTION_ASSIGN only */                             \
-    O(IN_BLOOM_FILTER,                                                                             \
-      29) /* dst = a, a whole number, is perhaps in the sieve b (row/program/bloom_filter.h) */    \
-    O(LEFT, 30)      /* dst = the first b characters of the text a, collation c */                 \
-    O(RIGHT, 31)     /* the last b */                                                              \
-    O(SUBSTRING, 32) /* those from the b-th on, from behind when negative; at most d, if any */    \
+    O(STORE, 28)           /* column d = a, converted; only in SECTION_ASSIGN */                   \
+    O(IN_BLOOM_FILTER, 29) /* dst = Bloom filter b may contain a */                                \
+    O(LEFT, 30)            /* dst = LEFT(a, b) */                                                  \
+    O(RIGHT, 31)           /* dst = RIGHT(a, b) */                                                 \
+    O(SUBSTRING, 32)       /* dst = SUBSTRING(a, b, d); d is optional */                           \
     O(LOWER, 33)                                                                                   \
     O(UPPER, 34)                                                                                   \
-    O(YEAR, 35) /* dst = that part of a, a DATE or DATETIME */                                     \
+    O(YEAR, 35) /* dst = YEAR(a), for a DATE or DATETIME */                                        \
     O(QUARTER, 36)                                                                                 \
     O(MONTH, 37)                                                                                   \
     O(DAY, 38)                                                                                     \
@@ -94,39 +100,40 @@ enum program_op { PROGRAM_OP_LIST(PROGRAM_OP_ENUM) };
 #undef PROGRAM_OP_ENUM
 #define PROGRAM_OP_COUNT 40
 
-/* The list of what is computed when; each has its own stretch of code. */
+/* The sections of a program. Each has its own range of instructions and runs separately. */
 enum program_section {
     SECTION_FILTER = 0,
-    SECTION_OUTPUT = 1, /* outputs, or group keys and arguments of aggregates */
+    SECTION_OUTPUT = 1, /* computes the outputs, or the group keys and aggregate arguments */
     SECTION_ASSIGN = 2,
 };
 #define SECTION_COUNT 3
 
 enum aggregate_function {
-    AGGREGATE_COUNT_ROWS = 0, /* COUNT(*): operand OPERAND_NONE */
-    AGGREGATE_COUNT = 1,      /* of values that are not NULL */
-    AGGREGATE_SUM = 2,        /* NULL without values; AVG is SUM and COUNT, divided by sql */
+    AGGREGATE_COUNT_ROWS = 0, /* COUNT(*), whose operand is OPERAND_NONE */
+    AGGREGATE_COUNT = 1,      /* counts the non-NULL values */
+    /* NULL if there are no values. The SQL layer computes AVG from SUM and COUNT. */
+    AGGREGATE_SUM = 2,
     AGGREGATE_MIN = 3,
     AGGREGATE_MAX = 4,
     AGGREGATE_BIT_AND = 5,
     AGGREGATE_BIT_OR = 6,
     AGGREGATE_BIT_XOR = 7,
-    AGGREGATE_FIRST = 8, /* any one value: columns that depend on the group key */
+    AGGREGATE_FIRST = 8, /* ANY_VALUE, for columns that depend on the group key */
 };
 #define AGGREGATE_FUNCTION_COUNT 9
 
-/* --- building (the planner) ---
- * Sections are begun in their order, each at most once; emitters append to the one begun last and
- * return the register that holds the result. Passing a limit is remembered and told by
- * program_builder_finish. */
+/* --- building, for the planner ---
+ * Begin the sections in order, each at most once. The emit functions append to the current section
+ * and return the register that holds their result. They do not report an exceeded limit;
+ * program_builder_finish does. */
 
 struct program_builder {
     struct arena *arena;
     struct buffer code, types, outputs, groups, aggregates, orders;
-    uint32_t column_count; /* columns of the input layout that operands may name */
+    uint32_t column_count; /* the number of columns in the input rows */
     uint32_t register_count, param_count;
     uint32_t section_start[SECTION_COUNT], section_end[SECTION_COUNT];
-    uint32_t section; /* begun last; SECTION_COUNT: none */
+    uint32_t section; /* the current section, or SECTION_COUNT before the first */
     program_operand filter, limit;
     bool too_large;
 };
@@ -137,91 +144,101 @@ void program_begin(struct program_builder *builder, enum program_section section
 
 program_operand program_emit_compare(struct program_builder *builder, enum program_op op,
                                      program_operand a, program_operand b, uint16_t collation);
-/* AND, OR, XOR. */
+/* Emits AND, OR or XOR. */
 program_operand program_emit_logic(struct program_builder *builder, enum program_op op,
                                    program_operand a, program_operand b);
-/* NOT, IS_*, NEGATE, BIT_NOT, YEAR to DATE. */
+/* Emits NOT, an IS test, NEGATE, BIT_NOT, or one of the date functions from YEAR to DATE. */
 program_operand program_emit_unary(struct program_builder *builder, enum program_op op,
                                    program_operand a);
 program_operand program_emit_arithmetic(struct program_builder *builder, enum arithmetic_op op,
                                         program_operand a, program_operand b);
-/* The list is the parameters first_param .. first_param + count - 1. */
+/* The values of an IN list, which are `count` consecutive parameters starting at first_param. */
 struct program_in_list {
     uint32_t first_param, count;
     uint16_t collation;
 };
 program_operand program_emit_in(struct program_builder *builder, program_operand a,
                                 const struct program_in_list *list);
-/* `escape` is a code point below 65536, 0 for none. */
+/* Emits LIKE. `escape` is a code point below 65536, or 0 for no escape character. */
 program_operand program_emit_like(struct program_builder *builder, program_operand a,
                                   program_operand pattern, uint16_t collation, uint16_t escape);
 program_operand program_emit_in_bloom_filter(struct program_builder *builder, program_operand a,
                                              program_operand bloom_filter);
-/* LEFT to UPPER; b and d are OPERAND_NONE where the operation, or this use of it, has none. */
+/* A call of LEFT, RIGHT, SUBSTRING, LOWER or UPPER on the string `a`. `b` and `d` are the further
+ * arguments, or OPERAND_NONE where the call has none. */
 struct program_text {
     enum program_op op;
     program_operand a, b, d;
-    uint16_t collation; /* of the result, in whose character set the text is */
+    uint16_t collation; /* the result's collation; `a` must be in its character set */
 };
 program_operand program_emit_text(struct program_builder *builder, const struct program_text *text);
 program_operand program_emit_cast(struct program_builder *builder, program_operand a,
                                   const struct column_type *type);
 
-/* For CASE, IF, COALESCE, and short-circuit logic: a register of one's own, moves into it, and
- * jumps to a place that comes later. */
+/* Allocates a register. Together with moves and forward jumps, this implements CASE, IF, COALESCE
+ * and short-circuit logic. */
 program_operand program_new_register(struct program_builder *builder);
 void program_emit_move(struct program_builder *builder, program_operand to, program_operand from);
-/* JUMP*; `a` is OPERAND_NONE for JUMP. The jump's name, for program_land. */
+/* Emits a jump without a target and returns its handle for program_land. `a` is the condition, or
+ * OPERAND_NONE for PROGRAM_JUMP. */
 uint32_t program_emit_jump(struct program_builder *builder, enum program_op op, program_operand a);
-/* The next instruction emitted is where the jump goes. */
+/* Makes the next instruction that is emitted the target of `jump`. */
 void program_land(struct program_builder *builder, uint32_t jump);
 
 void program_set_filter(struct program_builder *builder, program_operand condition);
-/* Outputs and groups are exclusive; with groups, the output row is the group keys, then the
- * aggregates. */
+/* Adds a column to the output row. A program has either outputs or groups and aggregates. In the
+ * second case, the output row is the group keys followed by the aggregates. */
 void program_add_output(struct program_builder *builder, program_operand operand,
                         const struct column_type *type);
 void program_add_assignment(struct program_builder *builder, uint32_t column,
                             program_operand operand);
 void program_add_group(struct program_builder *builder, program_operand operand,
                        const struct column_type *type);
-/* `type` is that of the result: BIGINT for COUNT, BIGINT UNSIGNED for BIT_AND, DECIMAL or DOUBLE
- * for SUM, the operand's for MIN. */
+/* Adds an aggregate. `type` is its result type: BIGINT for COUNT, BIGINT UNSIGNED for the bit
+ * functions, DECIMAL or DOUBLE for SUM, and the operand's type for the others. */
 void program_add_aggregate(struct program_builder *builder, enum aggregate_function function,
                            program_operand operand, const struct column_type *type);
-/* Order of collected rows, by a column of the output row; flags: enum index_part_flag. */
+/* Adds a column of the output row to the sort order of the collected rows. `flags` is 0 or
+ * INDEX_PART_DESCENDING. */
 void program_add_order(struct program_builder *builder, uint32_t output_column, uint16_t flags);
-/* At most this many collected rows (a parameter: a non-negative integer, offset included). */
+/* Limits the number of collected rows. `param` is a parameter that holds a non-negative integer,
+ * which must include any OFFSET. */
 void program_set_limit(struct program_builder *builder, program_operand param);
-/* Appends the program; TOO_LARGE when a limit above was passed. */
+/* Appends the serialised program to `out`. Returns TOO_LARGE if it exceeds one of the PROGRAM_*_MAX
+ * limits. */
 MUST_USE enum status program_builder_finish(struct program_builder *builder, struct buffer *out);
 
-/* --- opening and asking --- */
+/* --- opening and inspecting --- */
 
 struct program;
 
-/* The bytes are copied. CORRUPT for anything but a program for rows of this layout. */
+/* Verifies a serialised program and copies it into `arena`. Returns CORRUPT unless it is a valid
+ * program for rows of the layout `input`. */
 MUST_USE enum status program_open(struct slice bytes, const struct row_layout *input,
                                   struct arena *arena, struct program **out);
 bool program_has_filter(const struct program *program);
 bool program_has_assignments(const struct program *program);
-/* Outputs that are no plain copy of the input, or groups. */
-bool program_has_groups(const struct program *program); /* group keys or aggregates */
-/* Collected rather than streamed: groups or an order. */
+/* Returns whether the program has group keys or aggregates. */
+bool program_has_groups(const struct program *program);
+/* Returns whether the program groups or sorts rows, so that they go to program_collect instead of
+ * program_output. */
 bool program_is_collected(const struct program *program);
-/* All that it wants to know of rows is how many there are: program_count may take them unseen. */
+/* Returns whether the program is just COUNT(*), without a filter or groups. The caller may then use
+ * program_count and skip reading the rows. */
 bool program_only_counts(const struct program *program);
 uint32_t program_param_count(const struct program *program);
-/* Of output rows; the input's layout when there are no outputs. */
+/* Returns the layout of the output rows. This is the input layout if the program has no outputs,
+ * groups or aggregates. */
 const struct row_layout *program_output_layout(const struct program *program);
-/* The columns that assignments change, ascending; *count_out of them. */
+/* Returns the columns that the program assigns, in ascending order, and stores their number in
+ * *count_out. */
 const uint16_t *program_assigned_columns(const struct program *program, uint32_t *count_out);
-/* May the section look at, give out or set that column's value? To ask whether it is NULL is none
- * of these. */
+/* Returns whether the section may read, output or assign the value of a column. Testing the column
+ * for NULL does not count. */
 bool program_uses_value(const struct program *program, enum program_section section,
                         uint32_t column);
-/* For EXPLAIN and traces. Columns are printed as names of `table` (NULL: c0, c1), parameters as
- * their values (NULL: ?). */
+/* Prints a program for EXPLAIN and traces. Columns get their names from `table`, or print as c0, c1
+ * if it is NULL. Parameters print as their values, or as ?1, ?2 if `params` is NULL. */
 void program_print(const struct program *program, const struct table_definition *table,
                    const struct value *params, struct buffer *out);
 
@@ -229,56 +246,64 @@ void program_print(const struct program *program, const struct table_definition 
 
 struct program_run;
 
-/* INVALID when there are fewer parameters than the program names. params, program and arena outlive
- * the run; what is collected lives in the arena. */
+/* Starts a run of a program over a series of rows. The program, the parameters and the arena must
+ * outlive the run, and collected rows are allocated in the arena. Returns INVALID if parameters are
+ * missing or the limit is not a non-negative integer. */
 MUST_USE enum status program_start(const struct program *program, const struct value *params,
                                    uint32_t param_count, struct arena *arena,
                                    struct program_run **out);
-/* Temporary values (large decimals, cast strings) go here and may be forgotten between rows: the
- * caller resets it. The run's own arena serves until another is given. */
+/* Sets the arena for temporary values, such as large decimals and cast strings. The caller may
+ * reset it between rows. By default the run's own arena is used. */
 void program_set_scratch(struct program_run *run, struct arena *scratch);
 struct work_budget;
-/* Of all rows so far. Who runs the program sets its limit, or on a fiber its waiter. */
+/* Returns the run's work budget, which accumulates over all rows. A shard sets its limit. A caller
+ * on a fiber sets its waiter instead, so that the run yields. */
 struct work_budget *program_work(struct program_run *run);
-/* UINT64_MAX without a limit. */
+/* Returns the run's row limit, or UINT64_MAX if it has none. */
 uint64_t program_limit(const struct program_run *run);
-/* Warnings so far (division by zero, truncated casts) and the first one's status. */
+/* Returns the number of warnings so far, such as divisions by zero and truncating casts, and stores
+ * the status of the first one in *first_out. */
 uint32_t program_warnings(const struct program_run *run, enum status *first_out);
 
-/* Errors of evaluation: OUT_OF_RANGE (1690), INVALID for values that do not compare. */
+/* Evaluates the filter on a row. Returns OUT_OF_RANGE for an arithmetic overflow, which is
+ * ER_DATA_OUT_OF_RANGE (1690), and INVALID for values that cannot be compared. */
 MUST_USE enum status program_accepts(struct program_run *run, struct slice row, bool *accepts_out);
-/* Appends the output row to `out`; a plain copy when the program has no outputs. */
+/* Appends the output row to `out` and points *row_out at it. A program without outputs copies the
+ * input row. */
 MUST_USE enum status program_output(struct program_run *run, struct slice row, struct buffer *out,
                                     struct slice *row_out);
 
 enum assign_mode {
-    ASSIGN_STRICT,  /* a value that does not fit is an error: its convert.h status */
-    ASSIGN_LENIENT, /* it is adjusted and counted as a warning */
+    ASSIGN_STRICT,  /* a value that does not fit fails with the status from value_convert */
+    ASSIGN_LENIENT, /* a value that does not fit is adjusted, with a warning */
 };
-/* Appends the changed row to `out`. *bad_column_out is the column when the status is an error of
- * one; a NULL for a NOT NULL column is INVALID (strict) or its zero. Assignments see the values of
- * earlier ones, as in MySQL. Generated columns are sql's. */
+/* The result of program_assign. */
 struct assign_result {
     struct slice row;
-    bool changed;        /* some column differs */
-    uint16_t bad_column; /* when an error */
+    bool changed;        /* whether any column's value changed */
+    uint16_t bad_column; /* on failure, the last column that the program tried to assign */
 };
+/* Applies the assignments to a row and appends the new row to `out`. As in MySQL, an assignment
+ * sees the values of earlier ones. Assigning NULL to a NOT NULL column returns INVALID in strict
+ * mode, and stores the type's zero value otherwise. Generated columns are not recomputed. */
 MUST_USE enum status program_assign(struct program_run *run, struct slice row,
                                     enum assign_mode mode, struct buffer *out,
                                     struct assign_result *result_out);
 
-/* Adds an accepted row to the groups, or to the top-n. */
+/* Adds a row that passed the filter to its group, or to the top-n rows. */
 MUST_USE enum status program_collect(struct program_run *run, struct slice row);
-/* The same for so many rows at once, where program_only_counts. */
+/* Counts `row_count` rows at once without reading them. It requires program_only_counts. */
 void program_count(struct program_run *run, uint64_t row_count);
-/* The same for the only row of a run with groups, whatever the length of its keys. */
+/* Works like program_collect for a run with groups that gets only this one row. No group key is
+ * built, so the grouping values may have any length. */
 MUST_USE enum status program_collect_alone(struct program_run *run, struct slice row);
-/* Adds a row that another run of the same program collected: partial aggregates are merged. The row
- * is verified here against the output layout: CORRUPT. */
+/* Merges an output row from another run of the same program, combining partial aggregates. Returns
+ * CORRUPT if the row is not valid in the output layout. */
 MUST_USE enum status program_merge(struct program_run *run, struct slice output_row);
-/* Orders what was collected; then program_next gives it row by row, END at last. A program without
- * group keys but with aggregates gives one row even for no input. PARTIAL groups are not ordered
- * nor limited, since others may still be merged into them; a partial top-n is cut to the limit. */
+/* program_finish ends the collection. program_next then returns one result row per call, and END
+ * after the last. A program with aggregates but no group keys gives one row even without input.
+ * With FINISH_PARTIAL, groups are neither sorted nor limited, because more rows may be merged into
+ * them later. Top-n rows are always sorted and limited. */
 enum program_finish_kind { FINISH_PARTIAL, FINISH_FINAL };
 MUST_USE enum status program_finish(struct program_run *run, enum program_finish_kind kind);
 MUST_USE enum status program_next(struct program_run *run, struct slice *row_out);

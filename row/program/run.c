@@ -1,14 +1,15 @@
-/* program/run.c: the interpreter: filter, outputs and assignments of one row.
+/* run.c: the interpreter for pushed-down programs.
  *
- * Instructions are 12 bytes with three operands that may name columns and parameters directly, so
- * the usual filter is one instruction. Registers are cleared before each section: one that was not
- * written is NULL, and none points into an earlier row.
+ * This is a register machine with 12-byte instructions. An operand can name a column or a parameter
+ * directly, so a typical filter is a single instruction. The registers are cleared before each
+ * section. An unwritten register is therefore NULL, and no register points into an earlier row.
  *
- * Truth in registers is INT 1, INT 0 or NULL. A warning is counted and remembered (the first one's
- * status); in a strict assignment it ends the row.
+ * A truth value is the integer 1, the integer 0 or NULL. The run counts warnings and remembers the
+ * status of the first. In a strict assignment, a warning is an error.
  *
- *   (PROGRAM-RUN-1) An instruction pays for a text before it reads it: for all of it, or, where it
- *       may need little (comparisons, LIKE, LEFT), piece by piece.
+ *   (PROGRAM-RUN-1) An instruction charges a string to the work budget before it reads the string.
+ *       Most instructions charge the whole string. Comparisons, LIKE and LEFT may need only a
+ *       little of it, so they charge for the part that they read.
  */
 #include "base/yielding_copy.h"
 #include "row/program/bloom_filter.h"
@@ -37,7 +38,7 @@ enum status program_value_as(struct program_run *run, const struct column_type *
 
 /* --- operations --- */
 
-/* 0 or 1 */
+/* Returns a SQL truth value. `is_true` must be 0 or 1. */
 static struct value truth(int is_true) {
     struct value value;
     value_put(&value, value_head_of(VALUE_INT, 0), (uint64_t)is_true);
@@ -71,7 +72,8 @@ static uint16_t known_collation(const struct program_code *code) {
     return code->c == COLLATION_NONE ? COLLATION_BINARY : code->c;
 }
 
-/* Of what is neither an integer nor a short text. */
+/* Compares two values on the slow path, which charges the work budget. This covers long strings,
+ * JSON and values of different kinds. */
 static enum status order_of_others(struct program_run *run, uint16_t collation,
                                    const struct value *a, const struct value *b, int *order_out) {
     *order_out = 0;
@@ -88,7 +90,7 @@ static enum status order_of_others(struct program_run *run, uint16_t collation,
     return STATUS_OK;
 }
 
-/* Neither is NULL. */
+/* Compares two non-NULL values, with inline fast paths for integers and short strings. */
 static inline enum status order_of(struct program_run *run, const struct program_code *code,
                                    const struct value *a, const struct value *b, int *order_out) {
     if (value_orders_by_int(a, b))
@@ -100,7 +102,7 @@ static inline enum status order_of(struct program_run *run, const struct program
     return STATUS_OK;
 }
 
-/* *truth_out: 1, 0, or -1 for NULL. */
+/* Executes a comparison and stores 1 for true, 0 for false or -1 for NULL in *truth_out. */
 static enum status compare(struct program_run *run, const struct program_code *code,
                            int *truth_out) {
     struct value a_place, b_place;
@@ -167,7 +169,8 @@ static enum status like(struct program_run *run, const struct program_code *code
     return work_budget_is_exhausted(&run->work_budget) ? STATUS_BUSY : STATUS_OK;
 }
 
-/* Errors pass; warnings are counted, or are errors in a strict assignment. */
+/* Handles the status of an arithmetic operation. An error is returned. A warning is counted and
+ * becomes OK, except in a strict assignment, where it is returned too. */
 static enum status settle(struct program_run *run, enum status status) {
     if (status == STATUS_OK || status == STATUS_OUT_OF_RANGE) return status;
     bool is_warning =
@@ -215,9 +218,9 @@ static struct value in_bloom_filter(const struct value *a, const struct value *b
     return truth(!is_asked || bloom_filter_may_contain(value_slice(bloom_filter), a));
 }
 
-/* --- texts made of one --- */
+/* --- string functions --- */
 
-/* False: there is no number. */
+/* Reads an integer argument, clamped to INT64_MAX. Returns false if the value is not an integer. */
 static bool number_of(const struct value *value, int64_t *out) {
     if (value->kind == VALUE_UINT) {
         *out = (int64_t)MIN(value->u, (uint64_t)INT64_MAX);
@@ -229,7 +232,8 @@ static bool number_of(const struct value *value, int64_t *out) {
     return true;
 }
 
-/* `count` characters from the place on, which is 1 for the first; places below are nowhere. */
+/* Returns up to `count` characters, starting at the 1-based position `place`. A position below 1
+ * gives the empty string. */
 static struct slice part_from(uint8_t charset, struct slice text, int64_t place, int64_t count) {
     if (place <= 0 || count <= 0) return SLICE_EMPTY;
     size_t from = charset_offset(charset, text, (size_t)place - 1);
@@ -238,7 +242,8 @@ static struct slice part_from(uint8_t charset, struct slice text, int64_t place,
     return rest;
 }
 
-/* LEFT, RIGHT, SUBSTRING, by their first number. */
+/* Computes LEFT, RIGHT or SUBSTRING. `b` is the function's second argument, and `count` is the
+ * third argument of SUBSTRING. */
 static struct slice part_by(uint8_t op, uint8_t charset, struct slice text, int64_t b,
                             int64_t count) {
     if (op == PROGRAM_LEFT) return part_from(charset, text, 1, b);
@@ -264,7 +269,8 @@ static struct value text_part(struct program_run *run, const struct program_code
 
 #define CASE_PIECE_BYTES 65536
 
-/* On a fiber others run between the pieces of a long text. */
+/* Converts a string to upper or lower case. A long string is converted in pieces, so that a fiber
+ * can yield between them. */
 static struct slice in_case(struct program_run *run, uint16_t collation, struct slice text,
                             enum letter_case to) {
     if (text.size <= CASE_PIECE_BYTES)
@@ -291,7 +297,7 @@ static struct value changed_text(struct program_run *run, const struct program_c
     return value_of_string(in_case(run, collation, value_slice(a), to), collation);
 }
 
-/* --- parts of dates --- */
+/* --- date functions --- */
 
 static struct value date_part(uint8_t op, const struct value *a) {
     if (a->kind != VALUE_DATE && a->kind != VALUE_DATETIME) return value_null();
@@ -317,7 +323,8 @@ static bool jumps(uint8_t op, const struct value *a) {
     }
 }
 
-/* (PROGRAM-RUN-1) Of an instruction whose first operand is a text. */
+/* Returns the work to charge in advance for an instruction's string operand `a` (PROGRAM-RUN-1). It
+ * is 0 for instructions that do not read the bytes or that charge as they read. */
 static uint64_t text_work(struct program_run *run, const struct program_code *code,
                           const struct value *a) {
     struct value place;
@@ -343,7 +350,7 @@ static inline enum status pay_for(struct program_run *run, const struct program_
     return program_spend(run, text_work(run, code, operand));
 }
 
-/* Everything but comparisons and jumps. */
+/* Executes any instruction other than a comparison or a jump. */
 static enum status operate(struct program_run *run, const struct program_code *code) {
     struct value a_place, b_place, *dst = &run->registers[code->dst];
     const struct value *a = program_operand_value(run, code->a, &a_place), *b;
@@ -427,7 +434,8 @@ enum status program_run_section(struct program_run *run, enum program_section se
             int is_true;
             status = compare(run, code, &is_true);
             run->registers[code->dst] = truth_of(is_true);
-            /* Most of a filter is such pairs: the jump need not wait for the register. */
+            /* Most filters consist of comparisons that are each followed by this jump. Executing
+             * the pair together saves a dispatch and a register load. */
             if (next < end && next->op == PROGRAM_JUMP_UNLESS_TRUE && next->a == code->dst)
                 next = is_true > 0 ? next + 1 : first + next->d;
         } else if (code->op == PROGRAM_JUMP) {
@@ -444,7 +452,7 @@ enum status program_run_section(struct program_run *run, enum program_section se
     return status;
 }
 
-/* --- a run --- */
+/* --- entry points --- */
 
 static enum status limit_of(const struct program *program, const struct value *params,
                             uint64_t *limit_out) {
@@ -496,7 +504,8 @@ enum status program_accepts(struct program_run *run, struct slice row, bool *acc
     return status;
 }
 
-/* An expression's value need not have its column's exact form: 1 as DECIMAL(3,1) is 1.0. */
+/* Converts each output expression to the type of its output column. For example, 1 becomes 1.0 in a
+ * DECIMAL(3,1) column. */
 static enum status output_values(struct program_run *run) {
     const struct program *program = run->program;
     for (uint32_t i = 0; i < program->output_count; i++) {

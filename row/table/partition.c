@@ -1,11 +1,12 @@
-/* partition.c: see partition.h.
+/* partition.c: mapping rows to partitions (PARTITION BY), and partition pruning.
  *
- *   values of a partition --> key --> bound: | "" | ... | \xff.. above all |
+ * The values in a RANGE or LIST definition are encoded as keys once, when the rule is built. A
+ * row's key is then located among these bounds by binary search.
  *
- *   (ROW-PARTITION-1) An expression's value may be compared with a number that the column cannot
- *       hold: then its bound is below all keys, or above them.
- *   (ROW-PARTITION-2) NULL is below all values (its mark comes first), so a RANGE has it in its
- *       first partition, whatever the bound.
+ *   (ROW-PARTITION-1) A RANGE bound may be a number that the partitioning column cannot hold. Such
+ *       a bound has no key, so it is placed below or above the keys of all values.
+ *   (ROW-PARTITION-2) NULL sorts below all values. So RANGE puts NULL in the first partition,
+ *       whatever that partition's bound is.
  */
 #include "row/table/partition.h"
 
@@ -63,8 +64,9 @@ static bool is_negative(const struct value *value) {
     return value->kind == VALUE_INT && value->i < 0;
 }
 
-/* The partition's values as the columns have them: a date may be kept as text, and a number has one
- * kind with a sign and one without. What does not fit stays as it is. */
+/* Converts the values in a partition's definition to the types of the partitioning columns. The
+ * definition may hold a date as a string, or a number with the other signedness. A value that does
+ * not fit its column is left unchanged. */
 static const struct value *values_of(const struct key_layout *key,
                                      const struct partition_definition *partition,
                                      struct arena *arena) {
@@ -79,7 +81,9 @@ static const struct value *values_of(const struct key_layout *key,
     return values;
 }
 
-/* ROW-PARTITION-1, ROW-PARTITION-2 */
+/* Returns the bound for a number outside the column's range (ROW-PARTITION-1). A negative number
+ * sorts below all values but above NULL (ROW-PARTITION-2), and any other number sorts above all
+ * values. */
 static struct partition_bound bound_beside(const struct row_column *column,
                                            const struct value *value) {
     if (!is_negative(value)) return (struct partition_bound){.is_above_all = true};
@@ -87,7 +91,7 @@ static struct partition_bound bound_beside(const struct row_column *column,
                                         column->is_nullable ? SLICE_LITERAL("\x01") : SLICE_EMPTY};
 }
 
-/* The first key behind a RANGE's rows. */
+/* Returns the exclusive upper bound of a RANGE partition as a key. */
 static struct partition_bound bound_of_range(const struct key_layout *key,
                                              const struct partition_definition *partition,
                                              struct arena *arena) {
@@ -101,7 +105,7 @@ static struct partition_bound bound_of_range(const struct key_layout *key,
     if (status != STATUS_OK) return (struct partition_bound){.is_above_all = true};
     struct partition_bound bound = {.key = buffer_slice(&bytes)};
     if (partition->value_count == key->part_count) return bound;
-    bound.key = key_successor(bound.key, arena); /* MAXVALUE in the other columns */
+    bound.key = key_successor(bound.key, arena); /* The remaining columns are MAXVALUE. */
     bound.is_above_all = bound.key.size == 0;
     return bound;
 }
@@ -123,7 +127,7 @@ static void add_bounds(struct partition_rule *rule, uint32_t place, struct parti
     const struct value *values = values_of(rule->key, partition, arena);
     for (uint32_t i = 0; i + width <= partition->value_count; i += width) {
         struct buffer bytes = buffer_of(arena);
-        /* no row has a value that the column cannot hold */
+        /* Skip a value that the column cannot hold, since no row can have it. */
         if (key_of_values(rule->key, &values[i], width, &bytes) != STATUS_OK) continue;
         bounds[rule->bound_count++] =
             (struct partition_bound){.key = buffer_slice(&bytes), .place = place};
@@ -161,7 +165,8 @@ const struct partition_rule *partition_rule_of(const struct table_definition *ta
     return rule;
 }
 
-/* Numbers that the column cannot hold are compared as numbers: they have no keys. */
+/* Returns whether RANGE bound `at` is greater than the previous one. Numbers are compared by value,
+ * because a number outside the column's range has no key. */
 static bool bound_rises(const struct partition_rule *rule, uint32_t at) {
     const struct partition_bound *low = &rule->bounds[at - 1], *high = &rule->bounds[at];
     const struct partition_definition *below = &rule->partitioning->items[low->place];
@@ -186,9 +191,9 @@ bool partition_rule_is_clear(const struct partition_rule *rule) {
     return true;
 }
 
-/* ---- places ---- */
+/* ---- finding a row's partition ---- */
 
-/* The number whose key it is; of NULL 0. */
+/* Decodes the key of an integer or YEAR column back to its number. NULL gives 0. */
 static uint64_t number_of_key(const struct row_column *column, struct slice key) {
     if (column->is_nullable) key = slice_part(key, 1, key.size);
     uint64_t number = 0;
@@ -196,10 +201,11 @@ static uint64_t number_of_key(const struct row_column *column, struct slice key)
     if (key.size == 0) return 0;
     if (column->read == READ_YEAR) return number == 0 ? 0 : number + 1900;
     if (!row_read_is_signed(column->read)) return number;
-    return number - (UINT64_C(1) << (8 * column->width - 1)); /* its sign bit was flipped */
+    return number - (UINT64_C(1) << (8 * column->width - 1)); /* undo the sign flip */
 }
 
-/* Not by bits that say where the row is in its fragment, or in which bucket. */
+/* Hashes a key for PARTITION BY KEY. The hash is mixed again so that the partition does not
+ * correlate with the row's bucket or with its slot in the hash index. */
 static uint64_t hash_of_key(struct slice key) {
     return key_hash(key) * UINT64_C(0x9e3779b97f4a7c15) >> 32;
 }
@@ -223,7 +229,8 @@ static int32_t place_of_number(const struct partition_rule *rule, struct slice k
 }
 
 enum bound_side { BOUND_ABOVE, BOUND_AT_LEAST };
-/* The first bound that is above the key, or at least the key. */
+/* Returns the index of the first bound that is greater than the key (BOUND_ABOVE), or not less than
+ * it (BOUND_AT_LEAST). */
 static uint32_t bound_find(const struct partition_rule *rule, struct slice key,
                            enum bound_side side) {
     uint32_t low = 0, high = rule->bound_count;
@@ -266,9 +273,11 @@ int32_t partition_of_row(const struct partition_rule *rule, struct slice row, st
     return place + partition_of_key(rule->sub, buffer_slice(&sub_key));
 }
 
-/* ---- keys of indexes ---- */
+/* ---- finding the partition from an index key ---- */
 
-/* Parts of fixed width stand at fixed places, and so does the first text. */
+/* Finds the offset and size of a column in the keys of an index. All earlier parts must be NOT NULL
+ * and of fixed width. The column must be NOT NULL, ascending and not a prefix, and a string must be
+ * the last part. Returns false otherwise. */
 static bool piece_find(const struct key_layout *index, uint16_t column, uint32_t *at_out,
                        uint32_t *size_out) {
     uint32_t at = 0;
@@ -305,7 +314,7 @@ int32_t partition_of_index_key(const struct partition_rule *rule,
                                const struct partition_pieces *pieces, struct slice key,
                                struct arena *arena) {
     struct buffer chosen = buffer_of(arena);
-    size_t first_size = 0; /* of the partition's key; the subpartition's follows */
+    size_t first_size = 0; /* the size of the partition key; the subpartition key follows it */
     for (uint32_t i = 0; i < pieces->count; i++) {
         size_t at = MIN((size_t)pieces->items[i].at, key.size);
         size_t size = pieces->items[i].size == 0 ? key.size - at : pieces->items[i].size;
@@ -318,7 +327,7 @@ int32_t partition_of_index_key(const struct partition_rule *rule,
     return place + partition_of_key(rule->sub, slice_part(both, first_size, both.size));
 }
 
-/* ---- sets ---- */
+/* ---- pruning ---- */
 
 void partition_mark(const struct partition_rule *rule, const struct slice lower,
                     const struct slice *upper, uint8_t *marks) {
@@ -334,7 +343,8 @@ void partition_mark(const struct partition_rule *rule, const struct slice lower,
     bool is_range = rule->partitioning->kind == PARTITION_BY_RANGE;
     uint32_t at = bound_find(rule, lower, is_range ? BOUND_ABOVE : BOUND_AT_LEAST);
     uint32_t end = upper->size == 0 ? rule->bound_count : bound_find(rule, *upper, BOUND_AT_LEAST);
-    if (is_range) end = MIN(end + 1, rule->bound_count); /* what is below that bound is its own */
+    /* The partition with bound `end` also holds keys below that bound. */
+    if (is_range) end = MIN(end + 1, rule->bound_count);
     for (; at < end; at++) marks[rule->bounds[at].place] = 1;
 }
 

@@ -1,15 +1,17 @@
-/* row/table/partition.h: which partition of a table has a row?
+/* partition.h: mapping rows to partitions (PARTITION BY), and partition pruning.
  *
- * Partitions are chosen by the key (row/format/key.h) of some columns, so a row is placed, and a
- * range of rows looked for, by comparing bytes:
- *   RANGE  bounds rise; a row is in the first partition whose bound is above its key
- *   LIST   each value's key has one partition
- *   HASH   the number modulo the count of partitions, LINEAR by its lowest bits; NULL is 0
- *   KEY    the same with a hash of the key
+ * A row's partition depends on the order-preserving key (key.h) of the partitioning columns. So
+ * placing a row and pruning for a range both come down to comparing bytes:
  *
- * Subpartitions have a rule of their own. A place is one among the table's items
- * (row/table/table.h): the first rule gives that of a partition's first subpartition, the second
- * what is added to it. */
+ *   RANGE  a row belongs to the first partition whose bound is greater than its key
+ *   LIST   each listed value's key maps to one partition
+ *   HASH   the number modulo the partition count, or its low bits if LINEAR; NULL counts as 0
+ *   KEY    like HASH, applied to a hash of the key
+ *
+ * Partitions are identified by their index in partitioning->items (table.h). With subpartitions,
+ * that array lists the subpartitions. The first rule then gives the index of a partition's first
+ * subpartition, and a second rule gives the offset to add.
+ */
 #ifndef ROW_TABLE_PARTITION_H
 #define ROW_TABLE_PARTITION_H
 
@@ -18,62 +20,72 @@
 struct partition_bound;
 struct partition_rule {
     const struct partitioning *partitioning;
-    const struct key_layout *key; /* of its columns */
-    /* RANGE: by partition. LIST: by key, as many as there are values */
+    const struct key_layout *key; /* the key layout of the partitioning columns */
+    /* RANGE has one bound for each partition, in partition order. LIST has one for each listed
+     * value, sorted by key. */
     const struct partition_bound *bounds;
     uint32_t bound_count;
-    const struct partition_rule *sub; /* NULL: there are no subpartitions */
+    const struct partition_rule *sub; /* the rule for subpartitions, or NULL */
 };
-/* NULL for a table without partitions. */
+/* Builds the rule that maps a table's rows to partitions and subpartitions. Returns NULL if the
+ * table is not partitioned. */
 const struct partition_rule *partition_rule_of(const struct table_definition *table,
                                                const struct row_layout *row, struct arena *arena);
-/* Without that of its subpartitions. */
+/* Builds the rule for one level of partitioning, ignoring its subpartitions. */
 struct partition_rule *partition_rule_of_level(const struct partitioning *partitioning,
                                                const struct row_layout *row, struct arena *arena);
 
-/* RANGE: bounds rise. LIST: no value is there twice. */
+/* Returns whether a rule is unambiguous: RANGE bounds must strictly increase, and no LIST value may
+ * appear twice. */
 bool partition_rule_is_clear(const struct partition_rule *rule);
 
 #define PARTITION_NONE (-1)
-/* The place of the partition, or PARTITION_NONE. Some bytes are taken from the arena. */
+/* Returns the index of the row's partition or subpartition, or PARTITION_NONE if none accepts the
+ * row. It allocates temporary keys in `arena`. */
 int32_t partition_of_row(const struct partition_rule *rule, struct slice row, struct arena *arena);
-/* By this rule alone. */
+/* Works like partition_of_row for the key of the partitioning columns, and ignores subpartitions.
+ */
 int32_t partition_of_key(const struct partition_rule *rule, struct slice key);
 
-/* Where the columns that choose a partition stand in the keys of an index. */
+/* The byte ranges of the partitioning columns within the keys of an index. */
 struct partition_pieces {
     struct {
-        uint32_t at, size;             /* size 0: all that follows */
-    } items[2 * INDEX_PART_COUNT_MAX]; /* the partition's, then the subpartition's */
+        uint32_t at, size; /* size 0 means up to the end of the key */
+        /* The partitioning columns come first, then the subpartitioning columns. */
+    } items[2 * INDEX_PART_COUNT_MAX];
     uint32_t count;
 };
-/* false: it cannot be told from a key. */
+/* Locates the partitioning columns within the keys of an index. Returns false if such a key does
+ * not reveal the partition, for example because a column is missing or has no fixed offset. */
 bool partition_pieces_of(const struct partition_rule *rule, const struct key_layout *index,
                          struct partition_pieces *out);
+/* Works like partition_of_row for an index key. `pieces` comes from partition_pieces_of. */
 int32_t partition_of_index_key(const struct partition_rule *rule,
                                const struct partition_pieces *pieces, struct slice key,
                                struct arena *arena);
 
-/* Partitions by their places, rising. */
+/* A set of partitions, as ascending indexes into partitioning->items. */
 struct partition_set {
     const uint16_t *places;
     uint32_t count;
 };
-/* Marks (a byte a place) what partition_of_key may give for keys of the range; of a single whole
- * key, `upper` is NULL. */
+/* Sets marks[i] for each partition i that may hold a key from `lower` up to but not including
+ * *upper. An empty *upper is unbounded. If `upper` is NULL, `lower` is a single complete key. */
 void partition_mark(const struct partition_rule *rule, const struct slice lower,
                     const struct slice *upper, uint8_t *marks);
-/* NULL marks: all. */
+/* Returns the set of partitions whose byte in `marks` is non-zero, or all of them if `marks` is
+ * NULL. */
 struct partition_set partition_set_of(const struct partitioning *partitioning, const uint8_t *marks,
                                       struct arena *arena);
-/* The place of the partition, or of its first subpartition; or PARTITION_NONE. Names are without
- * regard to case. */
+/* Returns the index of the named partition, or of its first subpartition, or PARTITION_NONE. Names
+ * are case-insensitive. partition_find_sub does the same for a subpartition's name. */
 int32_t partition_find(const struct partitioning *partitioning, struct slice name);
 int32_t partition_find_sub(const struct partitioning *partitioning, struct slice name);
-/* Marks the places of the partition or subpartition of this name. false: there is none. */
+/* Sets the bytes in `marks` that belong to the named partition or subpartition. Returns false if
+ * the name is unknown. */
 bool partition_mark_name(const struct partitioning *partitioning, struct slice name,
                          uint8_t *marks);
-/* As EXPLAIN has it: p0, p0_s1. */
+/* Returns a partition's name as EXPLAIN shows it, such as p0, or p0_s1 for a subpartition. */
 struct slice partition_full_name(const struct partition_definition *item, struct arena *arena);
 
 #endif

@@ -1,7 +1,7 @@
-/* table.c: looking things up in a table definition, making hidden columns and tables, and checking.
+/* table.c: lookups in a table definition, its hidden columns and index tables, and validation.
  *
- * table_check is the one place that says what a definition may be; whatever it lets pass is safe
- * for row layouts, key layouts and everything above them, wherever its bytes came from.
+ * table_check alone defines which definitions are legal. A definition that passes it is safe for
+ * building row and key layouts, even if it was decoded from untrusted bytes.
  */
 #include "row/table/table.h"
 
@@ -16,7 +16,8 @@ int32_t table_find_column(const struct table_definition *table, struct slice nam
         if (column->options & COLUMN_HIDDEN) continue;
         if (slice_equal_nocase(column->name, name)) return (int32_t)i;
     }
-    for (uint32_t i = 0; i < table->column_count; i++) { /* letters beyond ASCII */
+    /* Retry with the slower comparison that also folds non-ASCII letters. */
+    for (uint32_t i = 0; i < table->column_count; i++) {
         const struct column_definition *column = &table->columns[i];
         if (column->options & COLUMN_HIDDEN) continue;
         if (collation_equal(COLLATION_UTF8MB3_GENERAL_CI, column->name, name)) return (int32_t)i;
@@ -61,7 +62,7 @@ bool partitioning_has_column(const struct partitioning *partitioning, uint32_t c
     return false;
 }
 
-/* --- making --- */
+/* --- building definitions --- */
 
 static struct slice numbered_name(struct slice table, const char *infix, uint32_t ordinal,
                                   struct arena *arena) {
@@ -170,7 +171,8 @@ static bool is_listed(const uint16_t *columns, uint16_t count, uint16_t column) 
     return false;
 }
 
-/* The columns of the hidden table: the index's, then those of the base's primary key. */
+/* Lists the base columns of a unique index's index table and returns their count. The index's
+ * columns come first, then the remaining primary key columns. */
 static uint16_t unique_columns(const struct table_definition *table, uint32_t index,
                                uint16_t *columns) {
     if (index_is_multi_valued(&table->indexes[index])) {
@@ -188,7 +190,8 @@ static uint16_t unique_columns(const struct table_definition *table, uint32_t in
     return count;
 }
 
-/* The hidden table's primary key; `base` as unique_columns gives it. */
+/* Builds the primary key of a unique index's index table. `base` is the column list from
+ * unique_columns. */
 static struct index_definition *unique_primary(const struct index_definition *unique,
                                                const uint16_t *base, uint16_t count,
                                                struct arena *arena) {
@@ -219,7 +222,7 @@ struct table_definition *table_of_unique_index(const struct table_definition *ta
     for (uint16_t i = 0; i < count; i++) {
         const struct column_definition *from = &table->columns[base[i]];
         columns[i] = (struct column_definition){.name = from->name, .type = from->type};
-        columns[i].type.flags |= COLUMN_NOT_NULL; /* a key with a NULL has no entry */
+        columns[i].type.flags |= COLUMN_NOT_NULL; /* keys with a NULL are not stored */
     }
     const struct index_definition *primary = unique_primary(unique, base, count, arena);
     *base_columns_out = base;
@@ -244,7 +247,7 @@ struct table_definition *table_of_unique_index(const struct table_definition *ta
     return hidden;
 }
 
-/* --- checking --- */
+/* --- validation --- */
 
 static bool name_legal(struct slice name) {
     if (name.size == 0 || name.size > IDENTIFIER_BYTES_MAX) return false;
@@ -256,7 +259,8 @@ static bool text_legal(struct slice text) {
     return charset_check(CHARSET_UTF8MB4, text) == text.size;
 }
 
-/* A default or absent value: NULL in a NOT NULL column only means "none". */
+/* Returns whether a default or absent value is legal for the column. NULL always is, because in a
+ * NOT NULL column it means that there is no such value. */
 static bool column_value_legal(const struct column_definition *column, const struct value *value) {
     return value->kind == VALUE_NULL || value_fits(value, &column->type);
 }
@@ -315,7 +319,8 @@ static bool index_legal(const struct table_definition *table, uint32_t place) {
     return text_legal(index->comment);
 }
 
-/* The primary key stays the first one in table_with_spatial_keys, because the id is not 0. */
+/* Validates a SPATIAL key. Its id must not be 0, or table_with_spatial_keys would put it before the
+ * primary key. */
 static bool spatial_key_legal(const struct table_definition *table,
                               const struct index_definition *key) {
     if (key->kind != INDEX_SPATIAL || key->id == 0 || key->part_count != 1) return false;
@@ -324,7 +329,8 @@ static bool spatial_key_legal(const struct table_definition *table,
     return column < table->column_count && column_type_is_spatial(&table->columns[column].type);
 }
 
-/* A made name may be longer than others: the table has been renamed since. */
+/* Validates a CHECK constraint. A generated name is exempt from the length limit, because it grows
+ * when the table is renamed. */
 static bool check_legal(const struct check_definition *check) {
     bool is_named = check->ordinal != 0 || name_legal(check->name);
     if (check->is_enforced > 1 || check->state > CONSTRAINT_UNPROVEN) return false;
@@ -347,7 +353,8 @@ static bool foreign_key_legal(const struct table_definition *table,
            foreign_key->on_update <= FOREIGN_KEY_SET_NULL;
 }
 
-/* HASH needs a number; RANGE and LIST of an expression have one. */
+/* Returns whether a column may be a partitioning column. HASH needs an integer or YEAR, and the
+ * other methods accept every type except JSON. */
 static bool partition_column_legal(const struct table_definition *table,
                                    const struct partitioning *level, uint16_t place) {
     if (place >= table->column_count) return false;

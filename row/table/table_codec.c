@@ -1,21 +1,24 @@
-/* table_codec.c: table definitions as bytes, for the dictionary and for messages.
+/* table_codec.c: serialisation of table definitions, for the dictionary and for messages.
  *
- *   version u8 | table fields | constraints | columns | indexes with their parts | partitions
+ *   | format | table fields | constraints | columns | indexes and their parts | partitions |
  *
- * Numbers are LEB128, texts and values carry their sizes. A decoder reads any bytes without harm:
- * the reader stops at the end, counts are bounded before memory is taken for them, and the
- * definition passes table_check before anybody sees it. A later version that adds fields raises the
- * number and reads the older ones.
+ * Numbers are LEB128 varints, and strings and values carry their sizes. The decoder is safe on
+ * untrusted bytes. It never reads past the end, it bounds every count before allocating memory, and
+ * it returns only definitions that pass table_check. A change that adds fields raises the format
+ * number and keeps reading the older formats.
  */
 #include "row/format/row_private.h"
 
-/* 4: without storage options, and still written for a table that has none;
- * 3: without partitions; 2: without constraints, too; 1: without born_version, too */
+/* The newest format number. Format 5 added storage options, and a table without them is still
+ * written in format 4. Format 4 added partitions, format 3 constraints, and format 2 born_version.
+ */
 #define TABLE_FORMAT 5
-/* Among the flags of a partitioning: that of its subpartitions follows. Then each item has a second
- * name, and the first of a partition alone its name and values. */
+/* This bit in the serialised partitioning flags says that a subpartitioning clause follows. Each
+ * item then has a subpartition name, and only a partition's first item has the partition's name and
+ * values. */
 #define HAS_SUBPARTITIONS 128u
-/* A constraint's state stands above its is_enforced or on_delete, in the same number. */
+/* A constraint's state shares one varint with is_enforced or on_delete: state * STATE_UNIT + that
+ * field. */
 #define STATE_UNIT 16u
 
 /* --- writing --- */
@@ -148,7 +151,7 @@ struct decoder {
     struct arena *arena;
 };
 
-/* A number up to `max`; a larger one fails the reader. */
+/* Reads a varint. A value above `max` marks the reader as failed and gives 0. */
 static uint64_t take_number(struct decoder *decoder, uint64_t max) {
     uint64_t number = reader_varint(&decoder->reader);
     if (number <= max) return number;
@@ -156,7 +159,8 @@ static uint64_t take_number(struct decoder *decoder, uint64_t max) {
     return 0;
 }
 
-/* A count of things that take a byte each at least. */
+/* Reads the element count of a list. Every element takes at least one byte, so a count above the
+ * remaining input marks the reader as failed. */
 static uint16_t take_count(struct decoder *decoder, uint16_t max) {
     uint64_t count = take_number(decoder, max);
     if (count <= reader_left(&decoder->reader)) return (uint16_t)count;
@@ -275,7 +279,8 @@ static void take_partition(struct decoder *decoder, const struct table_definitio
     partition->values = values;
 }
 
-/* NULL: there is none. */
+/* Reads a PARTITION BY or SUBPARTITION BY clause without its items. Returns NULL if the table has
+ * none. */
 static struct partitioning *take_level(struct decoder *decoder) {
     uint16_t count = take_count(decoder, PARTITION_COUNT_MAX);
     if (count == 0) return NULL;
@@ -307,7 +312,8 @@ static void take_partitioning(struct decoder *decoder, struct table_definition *
         take_partition(decoder, table, items, i);
 }
 
-/* The field is last and is written only when it is not 0, so other tables keep their bytes. */
+/* Reads the optional AUTO_ID_CACHE field. It comes last and is written only if it is not 0, so it
+ * does not change the encoding of other tables. */
 static void take_auto_id_cache(struct decoder *decoder, struct table_definition *table) {
     if (reader_left(&decoder->reader) == 0) return;
     table->auto_id_cache = (uint32_t)take_number(decoder, UINT32_MAX);
@@ -341,7 +347,7 @@ enum status table_read_head(struct slice bytes, struct table_head *head_out) {
     for (int skipped = format >= 2 ? 4 : 3; skipped > 0; skipped--) (void)reader_varint(&reader);
     head_out->database = reader_slice(&reader);
     head_out->name = reader_slice(&reader);
-    (void)reader_slice(&reader); /* comment */
+    (void)reader_slice(&reader); /* skip the table's comment */
     (void)reader_varint(&reader);
     (void)reader_varint(&reader);
     head_out->options = (uint32_t)reader_varint(&reader);
@@ -383,7 +389,7 @@ enum status table_decode(struct slice bytes, struct arena *arena, struct table_d
         take_index(&decoder, &indexes[i]);
     }
     while (table->index_count > 0 && indexes[table->index_count - 1].kind == INDEX_SPATIAL) {
-        table->index_count--; /* the SPATIAL keys end the list */
+        table->index_count--; /* SPATIAL keys are serialised after all other indexes. */
         table->spatial_key_count++;
     }
     table->indexes = indexes;

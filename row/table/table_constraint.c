@@ -1,10 +1,12 @@
-/* table_constraint.c: what is a table before, and behind, the ALTER that adds constraints to it?
+/* table_constraint.c: committing or rolling back the pending constraints of a table definition.
  *
- * One definition says both: what is coming has a state (row/table/table.h), and all else is as
- * before.
+ * While ALTER TABLE adds constraints, one definition describes both the old and the new table. The
+ * pending constraints have a state other than public (table.h), and everything else is unchanged.
  *
- *   a new CHECK or FOREIGN KEY     without: not there        with: public
- *   a CHECK that is enforced now   without: NOT ENFORCED     with: ENFORCED */
+ *   pending change                 rolled back       committed
+ *   a new CHECK or FOREIGN KEY     absent            public
+ *   ALTER CHECK .. ENFORCED        NOT ENFORCED      ENFORCED
+ */
 #include "row/table/table.h"
 
 bool table_has_constraint(const struct table_definition *table, enum constraint_state state) {

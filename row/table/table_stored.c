@@ -1,9 +1,9 @@
-/* table_stored.c: which tables do the shards have of one definition?
+/* table_stored.c: the physical tables that the shards store for one table definition.
  *
- *   definition --> itself | $unique .. | partition 1 | its $unique .. | partition 2 | ..
+ *   definition --> the table | its index tables | partition 1 | its index tables | partition 2 ..
  *
- * All have the definition's columns and indexes, so they are derived from it whenever somebody
- * needs one; stored are their numbers alone.
+ * Each unique index has an index table. The definitions of all physical tables follow from the
+ * table's columns and indexes, so they are derived on demand. The dictionary stores only their ids.
  */
 #include "row/table/table.h"
 
@@ -39,7 +39,8 @@ uint32_t table_stored_count(const struct table_definition *table) {
     return of_one * (1 + (table->partitioning == NULL ? 0u : table->partitioning->count));
 }
 
-/* The partition as a table without any. */
+/* Derives the definition of one partition as a separate internal table. The caller clears its
+ * partitioning. */
 static struct table_definition *table_of_partition(const struct table_definition *table,
                                                    uint32_t place, struct arena *arena) {
     const struct partition_definition *partition = &table->partitioning->items[place];
@@ -74,9 +75,11 @@ struct table_definition *table_of_stored(const struct table_definition *table,
     return stored->index == 0 ? own : table_of_unique_index(own, stored->index, arena, &columns);
 }
 
-/* ---- two definitions ---- */
+/* ---- comparing the storage formats of two tables ---- */
 
-/* All that says what stored rows and entries mean, and which conditions they are known to meet. */
+/* Serialises the parts of a definition that determine the meaning of stored rows and index entries,
+ * and the CHECK constraints that the rows satisfy. Column names, comments and table ids are left
+ * out. */
 static struct slice stored_form(const struct table_definition *table, struct arena *arena) {
     struct table_definition form = {.collation_weights_version = table->collation_weights_version,
                                     .bucket_map_version = table->bucket_map_version,
@@ -111,7 +114,8 @@ static struct slice stored_form(const struct table_definition *table, struct are
     return buffer_slice(&bytes);
 }
 
-/* Row ids are unique within the table that drew them, and no further. */
+/* Tables with a hidden $row_id never match, because row ids are unique only within the table that
+ * generated them. */
 bool table_stored_alike(const struct table_definition *a, const struct table_definition *b,
                         struct arena *arena) {
     return table_row_id_column(a) < 0 && table_row_id_column(b) < 0 &&
