@@ -1,12 +1,15 @@
-/* charset.c: character sets: names, lengths, checking, conversion, upper and lower case.
+/* charset.c: character sets: their names, string lengths, validation, conversion and case mapping.
  *
- * binary, ascii, utf8mb3, utf8mb4, sets of one byte a character, whose upper halves are in
- * single_byte.def, and those that are kept as UTF-8 (charset_codes.c): for them binary stands
- * for their own bytes. Everything goes through code points; pairs whose bytes agree (ascii into
- * anything, utf8mb3 into utf8mb4, all-ASCII texts) are passed through.
+ * There are three groups of character sets. binary, ascii, utf8mb3 and utf8mb4 need no tables. The
+ * single-byte sets have the code points of their upper halves in single_byte.def. The recoded sets,
+ * such as utf16, gbk and sjis, are held as UTF-8 internally (charset_codes.c), and converting them
+ * to or from binary produces or reads their native bytes.
  *
- * Well-formed UTF-8 by the Unicode standard's table: no overlong forms, no surrogates, nothing
- * above U+10FFFF; utf8mb3 has nothing above U+FFFF.
+ * Conversion goes through Unicode code points. It returns the input unchanged where the bytes would
+ * be the same, as for pure ASCII or from utf8mb3 to utf8mb4.
+ *
+ * Well-formed UTF-8 is as the Unicode standard defines it: no overlong forms, no surrogates, and
+ * nothing above U+10FFFF. utf8mb3 also excludes everything above U+FFFF.
  */
 #include <unicode/uchar.h>
 
@@ -155,7 +158,7 @@ size_t charset_size(uint8_t charset, struct slice text) {
     return own_size;
 }
 
-/* Bytes at the front below 0x80. */
+/* Returns the length of the string's ASCII prefix. */
 static size_t ascii_size(struct slice text) {
     size_t at = 0;
     while (at + 8 <= text.size && (load_le64(text.data + at) & UINT64_C(0x8080808080808080)) == 0) {
@@ -181,10 +184,11 @@ size_t charset_check(uint8_t charset, struct slice text) {
 
 /* --- conversion --- */
 
-/* Bytes of a set by their code points: those whose last six bits are equal are a list. */
+/* Encodes code points in the character set `charset`. For a single-byte set it holds a chained hash
+ * table from code point to byte, indexed by the low six bits of the code point. */
 struct encoder {
     uint8_t charset, from;
-    uint8_t first[64], next[128]; /* a byte above 80, or 0 */
+    uint8_t first[64], next[128]; /* chain heads and links: a byte from 0x80 up, or 0 for none */
 };
 
 static void encoder_open(struct encoder *encoder, uint8_t charset) {
@@ -199,7 +203,8 @@ static void encoder_open(struct encoder *encoder, uint8_t charset) {
     }
 }
 
-/* Appends the character; false when the set does not have it. */
+/* Appends a character in the encoder's character set. Returns false if that set lacks the
+ * character. */
 static bool char_encode(const struct encoder *encoder, uint32_t code_point, struct buffer *out) {
     uint8_t bytes[UTF8_BYTES_MAX], charset = encoder->charset;
     uint32_t code_point_max = charset == CHARSET_UTF8MB4   ? 0x10ffff
@@ -221,9 +226,10 @@ static bool char_encode(const struct encoder *encoder, uint32_t code_point, stru
     return byte != 0;
 }
 
-#define READ_BYTES 262144u /* at once */
+#define READ_BYTES 262144u /* the input that is converted between two yields */
 
-/* Of a first unit that is cut the bytes before are 0. */
+/* Decodes the first code unit of a ucs2, utf16 or utf32 string whose length is not a multiple of
+ * the unit size, padding it on the left with zeros. Returns the number of bytes consumed. */
 static size_t read_cut_unit(uint8_t charset, struct slice bytes, struct buffer *out) {
     uint32_t unit = charset_unit(charset), size;
     size_t there = bytes.size % unit;
@@ -275,14 +281,16 @@ static struct slice own_bytes_of_text(uint8_t charset, struct slice text, struct
     return buffer_slice(&bytes);
 }
 
-/* Appends the character at `at`, or '?'. */
+/* Converts the character at `at` and appends it. Appends '?' and returns TRUNCATED if the target
+ * set lacks the character. Returns INVALID for an ill-formed byte. */
 static enum status char_convert(const struct encoder *encoder, const uint8_t *at,
                                 const uint8_t *end, uint32_t *size_out, struct buffer *out) {
     uint8_t from = encoder->from;
     uint32_t code_point = char_at(from, at, end, size_out);
     bool is_stray = *size_out == 1 && *at >= 0x80 && code_point == CODE_POINT_STRAY;
     if (is_stray && charset_is_utf8(from) && charset_is_recoded(encoder->charset)) {
-        kept_append(out, kept_at(at, end, size_out)); /* a literal's, for charset_check to find */
+        /* Preserve an ill-formed byte from a literal, so that charset_check can report it. */
+        kept_append(out, kept_at(at, end, size_out));
         return STATUS_INVALID;
     }
     if (charset_is_recoded(from)) code_point = point_of_kept(from, code_point);
@@ -292,7 +300,7 @@ static enum status char_convert(const struct encoder *encoder, const uint8_t *at
     return is_stray ? STATUS_INVALID : STATUS_TRUNCATED;
 }
 
-/* Is the text the same in both, whatever they are? */
+/* Returns whether the string is known to have the same internal bytes in both character sets. */
 static bool is_same_text(uint8_t from, uint8_t to, struct slice text) {
     if (from == to || text.size == 0) return true;
     if (from == CHARSET_BINARY && charset_is_recoded(to)) return false;
@@ -309,7 +317,8 @@ enum status charset_convert(uint8_t from, uint8_t to, struct slice text, struct 
                                     : text_of_own_bytes(to, text, arena);
         return STATUS_OK;
     }
-    if (from == CHARSET_BINARY) from = to; /* bytes are taken as text of the target */
+    /* Binary input is taken to be in the target character set. */
+    if (from == CHARSET_BINARY) from = to;
     if (charset_check(from, text) == text.size &&
         (from == to || (from == CHARSET_UTF8MB3 && to == CHARSET_UTF8MB4))) {
         return STATUS_OK;
@@ -330,7 +339,7 @@ enum status charset_convert(uint8_t from, uint8_t to, struct slice text, struct 
     return status;
 }
 
-/* --- long texts --- */
+/* --- long strings --- */
 
 struct slice charset_piece(uint8_t charset, struct slice text, size_t at, size_t size) {
     size_t end = MIN(at + size, text.size);
@@ -348,7 +357,8 @@ size_t charset_check_passing(uint8_t charset, struct slice text, struct waiter *
     }
 }
 
-/* Where characters begin in such bytes is known only from their first one on. */
+/* Decodes the native bytes of a recoded character set, yielding between pieces. The input cannot be
+ * split in advance, because its character boundaries are found only by decoding from the start. */
 static struct slice read_passing(uint8_t charset, struct slice bytes, struct charset_work work) {
     struct buffer text = buffer_of(work.arena);
     buffer_reserve(&text, bytes.size);
@@ -357,7 +367,8 @@ static struct slice read_passing(uint8_t charset, struct slice bytes, struct cha
     return buffer_slice(&text);
 }
 
-/* What is made of it is in `room`, which serves all pieces. */
+/* Converts one piece of a long string. If its bytes change, *piece_io then points into `room`, a
+ * buffer that is reused for every piece. */
 static enum status piece_convert(uint8_t from, uint8_t to, struct slice *piece_io,
                                  struct buffer *room) {
     struct arena scratch;
@@ -373,7 +384,8 @@ static enum status piece_convert(uint8_t from, uint8_t to, struct slice *piece_i
     return status;
 }
 
-/* `made` stays empty as long as the pieces are the same bytes in both. */
+/* Appends a converted piece to the result `made`. The result stays empty until a piece differs from
+ * its input, so a string that needs no change is never copied. */
 static void piece_keep(struct slice before, struct slice piece, struct slice converted,
                        struct buffer *made, struct waiter *waiter) {
     if (made->size == 0 && converted.data == piece.data && converted.size == piece.size) return;
@@ -395,7 +407,7 @@ enum status charset_convert_passing(uint8_t from, uint8_t to, struct slice text,
         struct slice piece = charset_piece(read_as, text, at, READ_BYTES), one = piece;
         enum status met = piece_convert(from, to, &one, &converted);
         if (met == STATUS_INVALID || status == STATUS_OK) status = met;
-        if (made.size + one.size > UINT32_MAX) { /* no value holds that */
+        if (made.size + one.size > UINT32_MAX) { /* A value's size has only 32 bits. */
             *out = SLICE_EMPTY;
             return STATUS_TOO_LARGE;
         }
@@ -406,7 +418,7 @@ enum status charset_convert_passing(uint8_t from, uint8_t to, struct slice text,
     return status;
 }
 
-/* --- case --- */
+/* --- case mapping --- */
 
 static bool ascii_has_case(struct slice text, enum letter_case to) {
     uint8_t first = to == LETTER_UPPER ? 'a' : 'A';

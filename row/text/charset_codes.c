@@ -1,16 +1,21 @@
-/* charset_codes.c: which bytes has a character in ucs2, gbk, sjis and their kin?
+/* charset_codes.c: the native encodings of ucs2, utf16, utf32, swe7 and the East Asian sets.
  *
- * Texts of these sets are kept as UTF-8, so that whatever works on text need not know them. Their
- * own bytes are made where bytes matter: for clients, for LENGTH and HEX, on the way to binary.
- * There and back nothing is lost:
+ * Strings in these character sets are held as UTF-8, so string functions need no code for them. The
+ * native bytes are produced only where they are visible: for clients, for LENGTH and HEX, and in
+ * conversions to binary. The round trip is lossless, because every native byte sequence has an
+ * internal code point:
  *
- *   own bytes                                   kept as
- *   a character that Unicode has                its code point
- *   a second code of it, or one without any     U+F0000 + the code, free in sets of the BMP alone
- *   no character                                U+DC00 + the byte: never in a text that was checked
+ *   native bytes                                     internal code point
+ *   a character that Unicode has                     its Unicode code point
+ *   a duplicate of one, or a code Unicode lacks      U+F0000 + the native code
+ *   an ill-formed byte                               U+DC00 + the byte
  *
- * A code is a character's bytes as a number; charset_tables.py has the tables, and says how three
- * bytes become a code of two.
+ * The second form is used only in character sets that are limited to the Basic Multilingual Plane,
+ * where U+F0000 and above are free. The third form never occurs in a string that passed
+ * charset_check.
+ *
+ * A native code is a character's bytes read as a 16-bit number. charset_tables.py generates the
+ * tables and explains how a three-byte character fits into 16 bits.
  */
 #include "row/text/charset_codes.h"
 
@@ -20,7 +25,8 @@
 #define KEPT_STRAY 0xdc00u
 
 struct code_table {
-    const uint16_t *points, *codes; /* places of pages, by code and by code point */
+    /* The page indexes of two lookup tables: from native code to code point, and the reverse. */
+    const uint16_t *points, *codes;
 };
 #define CODE_TABLE(id, name) [CHARSET_##id] = {name##_points, name##_codes},
 static const struct code_table tables[CHARSET_COUNT] = {CODE_TABLES(CODE_TABLE)};
@@ -30,7 +36,7 @@ static uint32_t number_at(const uint16_t *places, uint32_t at) {
     return code_pages[(size_t)places[at / CODE_PAGE] * CODE_PAGE + at % CODE_PAGE];
 }
 
-/* --- what is kept --- */
+/* --- internal code points as UTF-8 --- */
 
 static bool is_stray(uint32_t kept) { return kept >= KEPT_STRAY && kept < KEPT_STRAY + 0x100; }
 
@@ -56,7 +62,7 @@ uint32_t kept_at(const uint8_t *at, const uint8_t *end, uint32_t *size_out) {
     return 0xd000u | (uint32_t)(at[1] & 0x3f) << 6 | (at[2] & 0x3f);
 }
 
-/* --- Unicode's own --- */
+/* --- ucs2, utf16 and utf32 --- */
 
 static uint32_t unit_at(uint8_t charset, const uint8_t *at) {
     if (charset == CHARSET_UTF32) return load_be32(at);
@@ -101,7 +107,7 @@ static uint32_t wide_char_put(uint8_t charset, uint32_t kept, uint8_t *to) {
     return 4;
 }
 
-/* --- swe7: seven bits, nine of them Swedish letters --- */
+/* --- swe7: ASCII with ten symbols replaced by Swedish letters --- */
 
 static const struct {
     uint8_t byte;
@@ -116,7 +122,7 @@ static uint32_t swedish_point(uint8_t byte) {
     return byte < 0x80 ? byte : KEPT_STRAY + byte;
 }
 
-/* POINT_NONE: there is none. */
+/* Returns the swe7 byte for a code point, or POINT_NONE if swe7 lacks the character. */
 static uint32_t swedish_byte(uint32_t point) {
     for (size_t i = 0; i < ARRAY_COUNT(swedish); i++) {
         if (swedish[i].point == point) return swedish[i].byte;
@@ -125,15 +131,16 @@ static uint32_t swedish_byte(uint32_t point) {
     return point < 0x80 ? point : POINT_NONE;
 }
 
-/* --- four bytes of gb18030 --- */
+/* --- the four-byte codes of gb18030 --- */
 
-#define FOUR_BYTES_ASTRAL 189000u /* of U+10000 */
+#define FOUR_BYTES_ASTRAL 189000u /* the index of the four-byte code for U+10000 */
 
 static bool is_between(uint8_t byte, uint8_t first, uint8_t last) {
     return byte >= first && byte <= last;
 }
 
-/* The last range that begins at or before `number`. */
+/* Returns the last gb18030 range that starts at or before `number`. `column` is 0 to search by code
+ * index and 1 to search by code point. */
 static const uint16_t *range_of(uint32_t number, uint32_t column) {
     uint32_t low = 0, high = GB18030_RANGE_COUNT;
     while (high - low > 1) {
@@ -146,7 +153,7 @@ static const uint16_t *range_of(uint32_t number, uint32_t column) {
     return gb18030_ranges[low];
 }
 
-/* POINT_NONE: they are no character. */
+/* Decodes a four-byte gb18030 character. Returns POINT_NONE if the bytes are not one. */
 static uint32_t point_of_four(const uint8_t *at) {
     bool are_four = is_between(at[0], 0x81, 0xfe) && is_between(at[1], '0', '9') &&
                     is_between(at[2], 0x81, 0xfe) && is_between(at[3], '0', '9');
@@ -172,9 +179,9 @@ static void put_four(uint32_t point, uint8_t *to) {
     to[0] = (uint8_t)(0x81 + place / 12600);
 }
 
-/* --- one, two and three bytes --- */
+/* --- codes of one, two and three bytes --- */
 
-/* Which bytes begin a character of two, and which may be its second. */
+/* The ranges of the lead bytes and trail bytes of a character set's two-byte characters. */
 struct form {
     uint8_t first[2][2], second[3][2];
 };
@@ -205,7 +212,8 @@ static bool is_japanese_euc(uint8_t charset) {
     return charset == CHARSET_UJIS || charset == CHARSET_EUCJPMS;
 }
 
-/* The code at `at`, of *size_out bytes; 0: no character begins there. */
+/* Returns the native code of the non-ASCII character at `at` and stores its size in *size_out.
+ * Returns 0 if the bytes are ill-formed. */
 static uint32_t code_at(uint8_t charset, const uint8_t *at, const uint8_t *end,
                         uint32_t *size_out) {
     const struct form *form = &forms[charset];
@@ -239,7 +247,8 @@ static uint32_t put_code(uint8_t charset, uint32_t code, uint8_t *to) {
     return size + 2;
 }
 
-/* 0: it has none, or one of four bytes. */
+/* Returns the native code for a code point. Returns 0 if the set lacks the character or encodes it
+ * in four bytes. */
 static uint32_t code_of_point(uint8_t charset, uint32_t point) {
     return point < 0x10000 ? number_at(tables[charset].codes, point) : 0;
 }
@@ -250,7 +259,7 @@ uint32_t kept_code(uint8_t charset, uint32_t kept) {
                : code_of_point(charset, kept);
 }
 
-/* --- all of them --- */
+/* --- entry points --- */
 
 uint32_t own_char_at(uint8_t charset, const uint8_t *at, const uint8_t *end, uint32_t *size_out) {
     if (charset_unit(charset) > 1) return wide_char_at(charset, at, end, size_out);
@@ -285,7 +294,8 @@ uint32_t own_char_put(uint8_t charset, uint32_t kept, uint8_t *to) {
     return put_code(charset, code == 0 ? '?' : code, to);
 }
 
-/* In sets of the BMP alone. */
+/* Returns whether an internal code point has the form U+F0000 + native code. Only character sets
+ * that are limited to the Basic Multilingual Plane use that form. */
 static bool is_code(uint8_t charset, uint32_t kept) {
     bool has_codes =
         charset == CHARSET_UCS2 || (tables[charset].points != NULL && charset != CHARSET_GB18030);

@@ -1,28 +1,33 @@
-/* collation.c: how strings are ordered, hashed and made into memcmp keys.
+/* collation.c: comparison, hashing and sort keys of strings under a collation.
  *
- * Every collation turns a string into weights: bytes, bytes through a table, one weight per
- * character (general), or collation elements (DUCET; up to three levels, a level's weights after
- * the whole level before). A struct cursor yields the weights of one level. Everything else is made
- * from it:
+ * Every collation maps a string to a sequence of weights. The weights are the bytes themselves, the
+ * bytes mapped through a table, one weight per character, or the collation elements of the Unicode
+ * Collation Algorithm (Unicode Technical Standard #10). That algorithm has up to three levels
+ * (letters, accents, case), and compares all weights of one level before the next.
  *
- *   compare  skips the bytes that are equal (weights depend on no neighbour), then compares weights
- *   head     is the first weights, 64 bits of them
- *   hash     hashes weights by the chunk
- *   key      writes weights, big endian, with an end that sorts below any weight
+ * A struct cursor produces the weights of one level. All operations use it, so they agree with each
+ * other:
  *
- *   (COLLATION-1) PAD SPACE: a string stands for itself and endless spaces. Compare gives the
- *       exhausted side the weight of the space. A key writes each run of spaces inside as: space,
- *       LESS | GREATER (how the next weight stands to the space), count; and its end as: space,
- *       END. LESS < END < GREATER, so a key ends as the endless run would. Counts rise under LESS
- *       and are inverted under GREATER.
- *   (COLLATION-2) No key is a prefix of another: NO PAD bytes escape 00 as 00 ff and end with 00
- *       00; DUCET levels end with 0000, no weight being 0; PAD SPACE ends with space, END.
- *   (COLLATION-3) Ignorable characters (weight 0 at a level) yield nothing on it.
- *   (COLLATION-4) A language may give several characters side by side elements of their own. So
- *       where there is a tailoring what is skipped, and the key of a prefix, end before what could
- *       begin such a sequence.
- *   (COLLATION-5) A cursor with an effort pays for each piece of the text before it reads it. When
- *       that is refused, the text ends there for it, and its caller's result is void.
+ *   compare          skips the common prefix of the bytes, then compares weights
+ *   abbreviated key  takes the first 64 bits of weights
+ *   hash             hashes the weights in chunks
+ *   sort key         writes the weights big endian, followed by a terminator
+ *
+ *   (COLLATION-1) Under PAD SPACE, a string compares as if infinitely many spaces followed it. A
+ *       sort key encodes each inner run of spaces as: space, LESS or GREATER, count. LESS means
+ *       that the weight after the run is less than that of a space. The key ends with: space, END.
+ *       Since LESS < END < GREATER, the end sorts like an infinite run. The count is inverted after
+ *       GREATER, because there a longer run sorts first.
+ *   (COLLATION-2) No sort key is a prefix of another. NO PAD byte strings escape 00 as 00 ff and
+ *       end with 00 00. Each Unicode level ends with 0000, which is not a weight. PAD SPACE keys
+ *       end with: space, END.
+ *   (COLLATION-3) A character whose weight at a level is 0 is ignored at that level.
+ *   (COLLATION-4) A language's tailoring may define contractions, which are sequences of characters
+ *       with their own weights, such as Czech "ch". So a skipped common prefix, and the key of a
+ *       LIKE prefix, must end before any character that could begin a contraction.
+ *   (COLLATION-5) A cursor with a work budget charges each piece of the string before reading it.
+ *       If the budget is exceeded, the cursor reports the end of the string, and the caller must
+ *       discard its result.
  */
 #include "row/text/collation.h"
 
@@ -32,10 +37,10 @@
 
 #define WEIGHT_END (-1)
 enum { RUN_LESS = 1, RUN_END = 2, RUN_GREATER = 3 };
-#define RUN_COUNT_LONG 255 /* then the count follows in four bytes */
+#define RUN_COUNT_LONG 255 /* marks a run whose length follows in four bytes */
 #define ALIKE_BYTES    256
 #define HASH_CHUNK     128
-#define WEIGHTS_BYTES  262144 /* of a text, at once */
+#define WEIGHTS_BYTES  262144 /* the input that is processed in one piece */
 
 static const struct collation *collation_known(uint16_t id) {
     const struct collation *collation = collation_find(id);
@@ -51,12 +56,14 @@ const struct charset *collation_charset(uint16_t id) {
 
 struct cursor {
     const uint8_t *at, *end;
-    const uint8_t *paid; /* up to here (COLLATION-5); without an effort the end */
+    /* The end of the bytes already charged to the work budget (COLLATION-5). Without a budget it
+     * equals `end`. */
+    const uint8_t *paid;
     struct work_budget *work_budget;
     const struct collation *collation;
-    uint32_t level; /* 1 to 3 */
+    uint32_t level; /* the weight level, 1 to 3 */
     uint32_t pending_count;
-    const uint32_t *pending; /* elements of the character before `at`, still to come */
+    const uint32_t *pending; /* the unread collation elements of the previous character */
     uint32_t made[4];
 };
 
@@ -69,7 +76,8 @@ static void cursor_open(struct cursor *cursor, const struct collation *collation
     cursor->pending_count = 0;
 }
 
-/* COLLATION-5; NULL changes nothing. */
+/* Makes the cursor charge what it reads to a work budget (COLLATION-5), unless the budget is NULL.
+ */
 static void cursor_charge(struct cursor *cursor, struct work_budget *work_budget) {
     cursor->work_budget = work_budget;
     if (work_budget != NULL) cursor->paid = cursor->at;
@@ -92,13 +100,13 @@ static int32_t cursor_next_ducet(struct cursor *cursor) {
         while (cursor->pending_count > 0) {
             cursor->pending_count--;
             uint32_t weight = element_weight(*cursor->pending++, cursor->level);
-            if (weight != 0) return (int32_t)weight; /* COLLATION-3 */
+            if (weight != 0) return (int32_t)weight; /* Zero weights are ignored (COLLATION-3). */
         }
         const struct collation *collation = cursor->collation;
         if (cursor_is_done(cursor)) return WEIGHT_END;
         bool is_plain = cursor->level == 1 && *cursor->at < 0x80 && collation->tailoring == NULL;
         if (is_plain && collation->ducet->ascii[*cursor->at] != 0)
-            return collation->ducet->ascii[*cursor->at++]; /* most of most texts */
+            return collation->ducet->ascii[*cursor->at++]; /* the fast path for ASCII */
         uint32_t size;
         uint32_t code_point = char_at(collation->charset, cursor->at, cursor->end, &size);
         cursor->at += size;
@@ -151,7 +159,8 @@ static int32_t cursor_next(struct cursor *cursor) {
     UNREACHABLE();
 }
 
-/* The weight of the space for PAD SPACE, WEIGHT_END for NO PAD. */
+/* Returns the weight that follows the end of a string: that of a space under PAD SPACE, and
+ * WEIGHT_END under NO PAD. */
 static int32_t pad_weight(const struct collation *collation) {
     if (!collation->pad_space) return WEIGHT_END;
     return collation->order == COLLATION_ORDER_DUCET ? collation->ducet->ascii[' '] : ' ';
@@ -163,13 +172,15 @@ static uint32_t weight_bytes(const struct collation *collation) {
                : 1;
 }
 
-/* Whether the tables alone say what a character weighs, whatever stands beside it. */
+/* Returns whether the collation uses Unicode weights without a tailoring. A character's weights
+ * then do not depend on its neighbours. */
 static bool is_plain_ducet(const struct collation *collation) {
     return collation->order == COLLATION_ORDER_DUCET && collation->tailoring == NULL;
 }
 
-/* Eight bytes none of which is ignorable or begins something longer: all from 20 to 7e. Each byte
- * is tested where it does not touch its neighbours: below 80 its top bit is free. */
+/* Returns whether eight bytes are all printable ASCII (0x20 to 0x7e), so that none is ignorable or
+ * part of a longer character. The bytes are tested in parallel in one word. All are below 0x80 by
+ * then, so the additions cannot carry between them. */
 static bool are_plain_ascii(const uint8_t *at) {
     const uint64_t tops = UINT64_C(0x8080808080808080), ones = UINT64_C(0x0101010101010101);
     uint64_t bytes = load_le64(at);
@@ -180,7 +191,8 @@ static bool are_plain_ascii(const uint8_t *at) {
 
 /* --- compare --- */
 
-/* `weight` and what follows it against endless spaces (COLLATION-1). */
+/* Compares the rest of the longer string, starting with `weight`, with the padding of the shorter
+ * one (COLLATION-1). Under NO PAD, the longer string is greater. */
 static int compare_to_pad(struct cursor *cursor, int32_t weight, int32_t pad) {
     if (pad == WEIGHT_END) return 1;
     for (; weight != WEIGHT_END; weight = cursor_next(cursor)) {
@@ -209,7 +221,7 @@ static int compare_level(const struct collation *collation, struct slice a, stru
     }
 }
 
-/* Bytes at the front that are equal. */
+/* Returns the length of the common prefix of two byte strings. */
 static size_t common_size(struct slice a, struct slice b) {
     size_t size = MIN(a.size, b.size), at = 0;
     while (at + 8 <= size) {
@@ -221,8 +233,9 @@ static size_t common_size(struct slice a, struct slice b) {
     return at;
 }
 
-/* Back to the start of a character, so that both tails decode as they would in the whole.
- * Ill-formed bytes are no starts but decode one by one; then all is decoded. */
+/* Moves an offset in a UTF-8 string back to a character boundary, so that decoding from there gives
+ * the same characters as decoding from the start. Returns 0 if ill-formed bytes hide the boundary.
+ */
 static size_t back_to_character(struct slice text, size_t at) {
     for (size_t back = 0; back <= 3 && back <= at; back++) {
         if (at - back == 0 || (text.data[at - back - 1] & 0x80) == 0) return at - back;
@@ -231,7 +244,8 @@ static size_t back_to_character(struct slice text, size_t at) {
     return 0;
 }
 
-/* An ASCII character that begins no sequence of several, with those that follow it here. */
+/* Returns whether the byte at `at` is an ASCII character that does not begin a contraction in this
+ * string. */
 static bool stands_alone(const struct collation *collation, struct slice text, size_t at) {
     const uint8_t *next = text.data + at + 1, *behind = next;
     const uint32_t *elements;
@@ -240,7 +254,9 @@ static bool stands_alone(const struct collation *collation, struct slice text, s
     return behind == next;
 }
 
-/* COLLATION-4: back to behind so many characters that stand alone, that no sequence reaches on. */
+/* Shortens a common prefix of `at` bytes so that no contraction crosses its end (COLLATION-4). A
+ * contraction has at most four characters, so the prefix may end after three that begin none.
+ * Returns 0 if there is no such point within 64 bytes. */
 static size_t back_to_settled(const struct collation *collation, struct slice a, struct slice b,
                               size_t at) {
     const size_t enough = ARRAY_COUNT(collation->tailoring->entries->points) - 1, looks_max = 64;
@@ -253,7 +269,7 @@ static size_t back_to_settled(const struct collation *collation, struct slice a,
     return 0;
 }
 
-/* The first weight of a text; 0: it takes a cursor to tell. */
+/* Returns the first weight of a string if a table lookup is enough to find it, and otherwise 0. */
 static uint32_t first_weight(const struct collation *collation, struct slice text) {
     uint32_t size;
     if (text.size == 0) return 0;
@@ -264,7 +280,8 @@ static uint32_t first_weight(const struct collation *collation, struct slice tex
     return ducet_first_weight(collation->ducet, char_at(collation->charset, text.data, end, &size));
 }
 
-/* Bytes at the front that are ASCII and weigh the same on the first level. */
+/* Returns the length of the common prefix in which both strings are ASCII and have equal
+ * first-level weights. */
 static size_t alike_size(const uint16_t *weights, struct slice a, struct slice b) {
     size_t size = MIN(a.size, b.size), at = 0;
     while (at < size && (a.data[at] | b.data[at]) < 0x80 &&
@@ -276,7 +293,8 @@ static size_t alike_size(const uint16_t *weights, struct slice a, struct slice b
     return at;
 }
 
-/* The same, paid for piece by piece (COLLATION-5). */
+/* Works like alike_size, but charges the work budget for each piece and stops when it is exceeded
+ * (COLLATION-5). */
 static size_t alike_size_paid(const uint16_t *weights, struct slice a, struct slice b,
                               struct work_budget *work_budget) {
     size_t alike = 0, more;
@@ -289,7 +307,8 @@ static size_t alike_size_paid(const uint16_t *weights, struct slice a, struct sl
     return alike;
 }
 
-/* The first `same` bytes are equal. Not inline: its cursors would weigh on the short ways. */
+/* Compares two strings whose first `same` bytes are equal. It is not inlined, because setting up
+ * its cursors would slow down the callers' fast paths. */
 __attribute__((noinline)) static int compare_behind(const struct collation *collation,
                                                     struct slice a, struct slice b, size_t same,
                                                     struct work_budget *work_budget) {
@@ -320,7 +339,7 @@ int collation_compare(uint16_t id, struct slice a, struct slice b) {
     if (same == a.size && same == b.size) return 0;
     if (is_plain_ducet(collation) && same < a.size && same < b.size &&
         (a.data[same] | b.data[same]) < 0x80) {
-        /* Mostly the first byte that differs decides. */
+        /* Usually the first differing byte decides the order. */
         int v = collation->ducet->ascii[a.data[same]], w = collation->ducet->ascii[b.data[same]];
         if (v != 0 && w != 0 && v != w) return (v > w) - (v < w);
     }
@@ -354,7 +373,8 @@ uint64_t collation_head(uint16_t id, struct slice text, struct work_budget *work
                (uint64_t)weights[text.data[2]] << 16 | weights[text.data[3]];
     }
     const uint32_t bits = 8 * weight_bytes(collation);
-    const int32_t behind = MAX(pad_weight(collation), 0); /* COLLATION-1 */
+    /* Pad a short string as the comparison does (COLLATION-1). */
+    const int32_t behind = MAX(pad_weight(collation), 0);
     struct cursor cursor;
     cursor_open(&cursor, collation, text, 1);
     cursor_charge(&cursor, work_budget);
@@ -368,17 +388,17 @@ uint64_t collation_head(uint16_t id, struct slice text, struct work_budget *work
 
 /* --- hash --- */
 
-/* Of a longer text these weights of each level are hashed: equal texts have them in common, too,
- * and nobody waits for the rest. */
+/* The hash covers only this many weights of each level, which bounds its cost. Equal strings have
+ * equal leading weights, so they still get the same hash. */
 #define HASH_WEIGHTS_MAX 131072
 
 struct slice_hash {
     uint64_t hash;
-    uint32_t count, left; /* left: of this level */
+    uint32_t count, left; /* weights in the buffer; weights still allowed at this level */
     uint16_t weights[HASH_CHUNK];
 };
 
-/* So many more weights were written. */
+/* Accounts for `count` new weights in the buffer, and hashes the buffer when it is full. */
 static void hash_count(struct slice_hash *h, uint32_t count) {
     h->left -= count;
     h->count += count;
@@ -393,12 +413,12 @@ static void hash_weight(struct slice_hash *h, int32_t weight) {
     hash_count(h, 1);
 }
 
-/* First level: the ASCII characters at the front up to one that may not count; returns how many
- * those were. */
+/* Hashes the first-level weights of the string's ASCII prefix and returns the bytes consumed. Under
+ * PAD SPACE it stops at a space, which may turn out to be trailing. */
 static size_t hash_ascii(struct slice_hash *h, const uint16_t *weights, struct slice text,
                          int32_t pad) {
     size_t at = 0;
-    CHECK(h->count == 0); /* so eights fill a chunk */
+    CHECK(h->count == 0); /* Groups of eight weights then fill the buffer exactly. */
     for (; pad == WEIGHT_END && at + 8 <= text.size && h->left >= 8 &&
            are_plain_ascii(text.data + at);
          at += 8) {
@@ -408,7 +428,7 @@ static size_t hash_ascii(struct slice_hash *h, const uint16_t *weights, struct s
     for (; at < text.size && text.data[at] < 0x80 && h->left > 0; at++) {
         uint16_t weight = weights[text.data[at]];
         if (weight == pad) break;
-        if (weight != 0) hash_weight(h, weight); /* COLLATION-3 */
+        if (weight != 0) hash_weight(h, weight); /* Zero weights are ignored (COLLATION-3). */
     }
     return at;
 }
@@ -421,7 +441,7 @@ static void hash_level(struct slice_hash *h, const struct collation *collation, 
     bool is_simple = level == 1 && is_plain_ducet(collation);
     size_t ascii = is_simple ? hash_ascii(h, collation->ducet->ascii, text, pad) : 0;
     cursor_open(&cursor, collation, slice_part(text, ascii, text.size), level);
-    uint64_t run = 0; /* spaces that count only when something follows */
+    uint64_t run = 0; /* pending spaces, which are hashed only if another weight follows */
     while (h->left > 0 && (weight = cursor_next(&cursor)) != WEIGHT_END) {
         if (weight == pad) {
             run++;
@@ -452,14 +472,14 @@ uint64_t collation_hash(uint16_t id, struct slice text, uint64_t seed) {
     return hash_bytes_seeded(slice_of(h.weights, h.count * sizeof(h.weights[0])), h.hash);
 }
 
-/* --- keys --- */
+/* --- sort keys --- */
 
 static void key_put_weight(struct buffer *out, int32_t weight, uint32_t bytes) {
     if (bytes == 2) buffer_append_byte(out, (uint8_t)(weight >> 8));
     buffer_append_byte(out, (uint8_t)weight);
 }
 
-/* COLLATION-1 */
+/* Appends the marker and the length of an inner run of spaces in a PAD SPACE key (COLLATION-1). */
 static void key_put_run(struct buffer *out, uint32_t run, uint8_t side) {
     uint8_t bytes[6];
     uint32_t size = 2;
@@ -512,16 +532,17 @@ static void key_of_bytes(struct slice text, enum key_end end, struct buffer *out
     if (end == KEY_ENDS) buffer_append(out, slice_of("\0", 2));
 }
 
-/* Their weights, 16 bytes. */
+/* Writes the weights of eight printable ASCII characters, which take 16 bytes. */
 static void key_put_plain(const uint16_t *weights, const uint8_t *at, uint8_t *to) {
     uint16_t __attribute__((vector_size(16)))
     eight = {weights[at[0]], weights[at[1]], weights[at[2]], weights[at[3]],
              weights[at[4]], weights[at[5]], weights[at[6]], weights[at[7]]};
-    eight = eight << 8 | eight >> 8; /* big endian */
+    eight = eight << 8 | eight >> 8; /* swap to big endian */
     memcpy(to, &eight, sizeof eight);
 }
 
-/* The weights of the ASCII characters at the front; returns how many bytes those were. */
+/* Appends the first-level weights of the string's ASCII prefix and returns the length of that
+ * prefix. */
 static size_t key_of_ascii(const uint16_t *weights, struct slice text, struct buffer *out) {
     buffer_reserve(out, text.size * 2 + 2);
     uint8_t *to = out->data + out->size;
@@ -531,7 +552,7 @@ static size_t key_of_ascii(const uint16_t *weights, struct slice text, struct bu
     for (; at < text.size && text.data[at] < 0x80; at++) {
         uint16_t weight = weights[text.data[at]];
         store_be16(to, weight);
-        to += weight == 0 ? 0 : 2; /* COLLATION-3 */
+        to += weight == 0 ? 0 : 2; /* A zero weight is overwritten by the next one (COLLATION-3). */
     }
     out->size = (size_t)(to - out->data);
     return at;
@@ -567,7 +588,8 @@ void collation_sort_key(uint16_t id, struct slice text, struct buffer *out) {
     key_of_text(id, text, KEY_ENDS, out);
 }
 
-/* Of ucs2_bin and kin MySQL shows code points, in two or three bytes. */
+/* Implements WEIGHT_STRING for the _bin collations of ucs2, utf16 and utf32. MySQL shows their code
+ * points, in two bytes for ucs2 and in three otherwise. */
 static bool code_point_weights(struct weights_reader *reader, uint8_t charset, struct buffer *out) {
     const uint8_t *end = reader->text.data + reader->text.size;
     size_t enough = MIN(reader->at + WEIGHTS_BYTES, reader->text.size);
@@ -590,7 +612,8 @@ bool collation_weights(struct weights_reader *reader, struct buffer *out) {
     cursor_open(&cursor, collation, rest, reader->level + 1);
     if (reader->level > 0 && reader->at == 0) key_put_weight(out, 0, 2);
     for (;;) {
-        if (cursor.at >= enough) cursor.end = cursor.paid = cursor.at; /* what is pending comes */
+        /* Stop reading input, but still drain the pending weights of the last character. */
+        if (cursor.at >= enough) cursor.end = cursor.paid = cursor.at;
         int32_t weight = cursor_next(&cursor);
         if (weight == WEIGHT_END) break;
         key_put_weight(out, weight, weight_bytes(collation));
@@ -601,7 +624,8 @@ bool collation_weights(struct weights_reader *reader, struct buffer *out) {
     return ++reader->level < collation->levels;
 }
 
-/* COLLATION-4: without the last characters that a sequence could begin with. */
+/* Removes the trailing characters of a LIKE prefix that could begin a contraction, because their
+ * weights depend on the characters that follow (COLLATION-4). */
 static struct slice settled_prefix(const struct collation *collation, struct slice prefix) {
     const struct tailoring *tailoring = collation->tailoring;
     size_t settled = 0;

@@ -1,21 +1,22 @@
-/* row/text/collation.h: character sets and collations: order, equality, hash, sort keys, LIKE,
- * case.
+/* collation.h: character sets and collations: comparison, hashing, sort keys, LIKE and search.
  *
- * Ids and names are MySQL's, because clients send and read them. Text is stored in its column's
- * character set, always well-formed (charset_check at the border); these functions still bear any
- * bytes.
+ * Ids and names are MySQL's, because clients send and receive them. A string is stored in its
+ * column's character set, except that the recoded sets (charset_is_recoded) are held as UTF-8.
+ * Strings are validated on input by charset_check, but these functions tolerate any bytes.
  *
- * Orders (docs/MYSQL.md lists the same):
- *   utf8mb4_0900_*        DUCET 13 (MySQL: 9), no contractions; NO PAD
- *   utf8mb4_sv_0900_* ..  the same with what the language orders otherwise, contractions too
- *   utf8mb4_unicode_ci    primary weights of DUCET 4, no contractions; PAD SPACE
- *   utf8mb4_unicode_520_ci the same of DUCET 5.2
- *   utf8mb4_polish_ci ..  DUCET 4 with what the language orders otherwise
- *   *_general_ci          upper-case base letter of each character, with exceptions; PAD SPACE
- *   latin1_swedish_ci, cp1251_general_ci ..    a weight a byte, as in MySQL; PAD SPACE
- *   gbk_chinese_ci, sjis_japanese_ci ..        a character's bytes; PAD SPACE
- *   *_bin                 code points, or bytes; PAD SPACE but for utf8mb4_0900_bin
- *   binary                bytes; NO PAD
+ * DUCET is the default weight table of the Unicode Collation Algorithm (Unicode Technical Standard
+ * #10). The collations order strings as follows; see also docs/reference/mysql-compatibility.md.
+ *
+ *   utf8mb4_0900_*             DUCET 13 (MySQL uses 9) without contractions; NO PAD
+ *   utf8mb4_sv_0900_* ..       the same with a language's tailoring and contractions
+ *   utf8mb4_unicode_ci         primary weights of DUCET 4 without contractions; PAD SPACE
+ *   utf8mb4_unicode_520_ci     the same with DUCET 5.2
+ *   utf8mb4_polish_ci ..       DUCET 4 with a language's tailoring
+ *   *_general_ci (Unicode)     each character's upper-case base letter, with exceptions; PAD SPACE
+ *   latin1_swedish_ci ..       one weight per byte from a table, as in MySQL; PAD SPACE
+ *   sjis_japanese_ci ..        a character's native bytes (collation_codes.c); PAD SPACE
+ *   *_bin                      code points or bytes; PAD SPACE, except utf8mb4_0900_bin
+ *   binary                     bytes; NO PAD
  */
 #ifndef ROW_COLLATION_H
 #define ROW_COLLATION_H
@@ -44,16 +45,18 @@ enum collation_id {
     COLLATION_UTF8MB4_0900_BIN = 309,
 };
 #define COLLATION_DEFAULT COLLATION_UTF8MB4_0900_AI_CI
-/* Version of the weights behind sort keys: one more with each change; the dictionary records it. */
+/* The version of the collation weights, which each table definition records. Increase it whenever a
+ * weight changes, because stored index keys contain the weights. */
 #define COLLATION_WEIGHTS_VERSION 14
 
 enum charset_id {
     CHARSET_BINARY,
     CHARSET_ASCII,
-    CHARSET_LATIN1, /* MySQL's latin1 is cp1252 with its five holes kept */
+    /* cp1252, in which the five undefined bytes are control characters, as in MySQL */
+    CHARSET_LATIN1,
     CHARSET_UTF8MB3,
     CHARSET_UTF8MB4,
-    /* kept as UTF-8: row/text/charset_codes.c */
+    /* These sets, up to swe7, are recoded: they are held as UTF-8 (charset_codes.c). */
     CHARSET_UCS2,
     CHARSET_UTF16,
     CHARSET_UTF16LE,
@@ -68,7 +71,7 @@ enum charset_id {
     CHARSET_SJIS,
     CHARSET_UJIS,
     CHARSET_SWE7,
-    /* one byte a character: row/text/single_byte.def */
+    /* The remaining sets have one byte per character (single_byte.def). */
     CHARSET_ARMSCII8,
     CHARSET_CP1250,
     CHARSET_CP1251,
@@ -93,51 +96,54 @@ enum charset_id {
     CHARSET_TIS620,
     CHARSET_COUNT
 };
-/* Are texts kept as UTF-8 and not by the bytes that the set has for them? Those are made by
- * charset_convert into CHARSET_BINARY, and read by one from there. */
+/* Returns whether strings in this character set are held as UTF-8 instead of in their native
+ * encoding. charset_convert to CHARSET_BINARY produces the native bytes, and charset_convert from
+ * CHARSET_BINARY reads them. */
 static inline bool charset_is_recoded(uint8_t charset) {
     return charset >= CHARSET_UCS2 && charset <= CHARSET_SWE7;
 }
-/* Bytes of its smallest character. */
+/* Returns the size in bytes of the character set's smallest character. */
 static inline uint32_t charset_unit(uint8_t charset) {
     return charset == CHARSET_UTF32                             ? 4
            : charset >= CHARSET_UCS2 && charset < CHARSET_UTF32 ? 2
                                                                 : 1;
 }
-/* Texts of the others are not what their bytes in utf8mb4 would be. */
+/* Returns whether a string in this character set can be used as utf8mb4 without converting its
+ * bytes. */
 static inline bool charset_is_part_of_utf8mb4(uint8_t charset) {
     return charset == CHARSET_BINARY || charset == CHARSET_ASCII || charset == CHARSET_UTF8MB3 ||
            charset == CHARSET_UTF8MB4;
 }
 
-enum collation_order { /* how weights are made */
-                       COLLATION_ORDER_BYTES,
-                       COLLATION_ORDER_TABLE8, /* one byte, one weight */
-                       COLLATION_ORDER_GENERAL,
-                       COLLATION_ORDER_DUCET,
-                       COLLATION_ORDER_CODES, /* by the set's own bytes: collation_codes.c */
+/* The ways in which a collation derives weights from a string. */
+enum collation_order {
+    COLLATION_ORDER_BYTES,
+    COLLATION_ORDER_TABLE8, /* a table gives one weight for each byte */
+    COLLATION_ORDER_GENERAL,
+    COLLATION_ORDER_DUCET,
+    COLLATION_ORDER_CODES, /* the character's native bytes (collation_codes.c) */
 };
-/* What of them is not in the order of bytes. */
+/* How a COLLATION_ORDER_CODES collation departs from the order of the native bytes. */
 enum collation_codes {
     CODES_AS_THEY_ARE,
-    CODES_NOCASE, /* a as A; no letters but ASCII's */
+    CODES_NOCASE, /* ASCII letters are case-insensitive, and no other letters are */
     CODES_SWEDISH,
-    CODES_PINYIN, /* Chinese characters by their reading, behind all others */
+    CODES_PINYIN, /* Chinese characters sort by their pinyin reading, after all others */
 };
 
 struct collation {
     uint16_t id;
     uint8_t charset; /* enum charset_id */
     uint8_t order;   /* enum collation_order */
-    uint8_t levels;  /* DUCET: 1, 2 or 3 */
-    bool pad_space;  /* trailing spaces do not count */
-    bool is_default; /* of its character set */
-    bool is_binary;  /* *_bin and binary: case and accents count */
+    uint8_t levels;  /* weight levels compared: 1 (letters), 2 (and accents) or 3 (and case) */
+    bool pad_space;  /* PAD SPACE: trailing spaces are ignored */
+    bool is_default; /* the default collation of its character set */
+    bool is_binary;  /* binary or a *_bin collation */
     const char *name;
-    const uint8_t *table8;             /* TABLE8: 256 weights */
-    const struct ducet *ducet;         /* DUCET: its weights */
-    const struct tailoring *tailoring; /* DUCET: a language's; or NULL */
-    uint8_t codes;                     /* CODES: enum collation_codes */
+    const uint8_t *table8;             /* for COLLATION_ORDER_TABLE8: 256 weights */
+    const struct ducet *ducet;         /* for COLLATION_ORDER_DUCET: the weight table */
+    const struct tailoring *tailoring; /* a language's changes to `ducet`, or NULL */
+    uint8_t codes;                     /* for COLLATION_ORDER_CODES: enum collation_codes */
 };
 struct charset {
     uint8_t id;
@@ -147,129 +153,151 @@ struct charset {
     const char *name, *description;
 };
 
-/* NULL when the id or name is not known here (MySQL 1273, 1115). Names without regard to case;
- * "utf8" is utf8mb3. */
+/* The find functions return NULL for an unknown id or name, for which MySQL raises
+ * ER_UNKNOWN_COLLATION (1273) or ER_UNKNOWN_CHARACTER_SET (1115). Names are case-insensitive, and
+ * "utf8" means utf8mb3. */
 const struct collation *collation_find(uint32_t id);
 const struct collation *collation_find_name(struct slice name);
-/* For SHOW COLLATION: the n-th, NULL past the last. */
+/* Returns the collation at `index` in the list of all collations, or NULL past its end. SHOW
+ * COLLATION uses this. */
 const struct collation *collation_at(size_t index);
 const struct charset *charset_find(uint8_t id);
 const struct charset *charset_find_name(struct slice name);
-/* Of a collation id that is known. */
+/* Returns the character set of a collation. The id must be known. */
 const struct charset *collation_charset(uint16_t id);
 
-/* --- order; ids must be known ones (collation_find), any bytes do --- */
+/* --- comparison: the collation id must be known, but the strings may hold any bytes --- */
 
 int collation_compare(uint16_t id, struct slice a, struct slice b);
-#define COLLATION_BYTES_SHORT 256 /* a shorter text is not worth counting (base/work_budget.h) */
+#define COLLATION_BYTES_SHORT 256 /* Work on a shorter string is not charged to the work budget. */
 struct work_budget;
 struct waiter;
-/* The same for texts of any length, at the cost of what is read of them. The result says nothing
- * when the effort is over its limit afterwards. */
+/* Works like collation_compare, but charges the bytes that it reads to a work budget. If the budget
+ * is exceeded afterwards, the result is meaningless. */
 int collation_compare_long(uint16_t id, struct slice a, struct slice b,
                            struct work_budget *work_budget);
 bool collation_equal(uint16_t id, struct slice a, struct slice b);
-/* Equal strings hash equally. */
+/* Hashes a string so that strings that are equal under the collation get the same hash. */
 uint64_t collation_hash(uint16_t id, struct slice text, uint64_t seed);
-/* Appends a key whose memcmp order is the collation's order, also when more bytes follow both keys
- * (no key is a prefix of another). Equal strings have equal keys. */
+/* Appends a sort key whose memcmp order is the collation's order. Equal strings have identical
+ * keys. No key is a prefix of another, so more key parts may follow it. */
 void collation_sort_key(uint16_t id, struct slice text, struct buffer *out);
-/* The first weights as a number that rises with the text, but not strictly (base/head_sort.h).
- * `work_budget` may be NULL; it has no limit. */
+/* Returns the abbreviated key of a string, which is the first 64 bits of its weights. A smaller
+ * abbreviated key implies a smaller string, but equal ones need a full comparison. The work budget
+ * may be NULL and must have no limit. */
 uint64_t collation_head(uint16_t id, struct slice text, struct work_budget *work_budget);
-/* The weights alone, as WEIGHT_STRING shows them; between two levels stands 0. Each call appends
- * those of some 256 KiB of text; false: they were the last. Begins with the first two fields. */
+/* The state of collation_weights, which implements WEIGHT_STRING. Set `text` and `collation`, and
+ * zero the other fields. */
 struct weights_reader {
     struct slice text;
     uint16_t collation;
-    uint32_t level; /* done so far */
-    size_t at;      /* of the next one */
+    uint32_t level; /* the number of completed weight levels */
+    size_t at;      /* the input offset within the current level */
 };
+/* Appends the weights of about 256 KiB of input, with a zero weight between levels. Returns false
+ * after the last weights. */
 bool collation_weights(struct weights_reader *reader, struct buffer *out);
-/* Appends bytes that start the key of every string that starts with `prefix` (for LIKE 'abc%'; keys
- * of other strings may start with them too). */
+/* Appends a common prefix of the sort keys of all strings that start with `prefix`, for an index
+ * range on LIKE 'abc%'. The keys of other strings may have this prefix too. */
 void collation_prefix_key(uint16_t id, struct slice prefix, struct buffer *out);
 
-/* The escape character that `text` is: a code point, or a byte of a set of one byte a character; 0
- * for none. False when it is more than one. */
+/* Decodes the ESCAPE argument of LIKE into a code point, or into a byte if the collation works on
+ * bytes. An empty string gives 0. Returns false if the string has more than one character. */
 bool collation_escape(uint16_t id, struct slice text, uint32_t *escape_out);
-/* `escape` as collation_escape gives it. */
+/* Returns whether `text` matches a LIKE pattern. `escape` comes from collation_escape. */
 bool collation_like(uint16_t id, struct slice text, struct slice pattern, uint32_t escape);
-/* The same at the cost of what is read, as collation_compare_long. */
+/* Works like collation_like, but charges the bytes that it reads to a work budget. If the budget is
+ * exceeded afterwards, the result is meaningless. */
 bool collation_like_long(uint16_t id, struct slice text, struct slice pattern, uint32_t escape,
                          struct work_budget *work_budget);
-/* The same in steps, for who may stop in between: BUSY until the answer is there. */
+/* A LIKE match that runs in bounded steps, so that the caller can yield or give up between them.
+ * collation_like_step returns BUSY until the result is known. */
 struct like_search;
 struct like_search *collation_like_open(uint16_t id, struct slice text, struct slice pattern,
                                         uint32_t escape, struct arena *arena);
-/* Others run within a step, too: one reads as much of the pattern as there is. */
+/* Lets the match also yield within a step. One step may read an arbitrarily long part of the
+ * pattern. */
 void collation_like_pace(struct like_search *search, struct waiter *waiter);
 MUST_USE enum status collation_like_step(struct like_search *search, bool *matches_out);
-/* Whether a match may take as many steps as text and pattern together multiplied: one with _ in a
- * long part between two %. */
+/* Returns whether matching may take time proportional to the text length times the pattern length.
+ * That happens if a long segment between two % contains _. A pattern above 64 KiB always counts as
+ * slow. */
 bool collation_like_is_slow(uint16_t id, struct slice pattern, uint32_t escape);
-/* The literal prefix before the first wildcard, unescaped into the arena. */
+/* Returns the literal prefix of a LIKE pattern, up to its first wildcard. It is unescaped into
+ * `arena`. */
 struct slice collation_like_prefix(uint16_t id, struct slice pattern, uint32_t escape,
                                    struct arena *arena);
 
-/* --- where is a text in another? --- */
+/* --- substring search --- */
 
-/* Sums of weights, each multiplied by a power of its place (search.c). */
+/* A rolling polynomial hash over the weights of a string's prefix (search.c). */
 struct weight_sums {
-    uint64_t sums[3], powers[3]; /* by level */
+    uint64_t sums[3], powers[3]; /* one hash and one power for each weight level */
 };
 struct collation_search {
-    struct waiter *waiter; /* may be set: others run while a long match is made sure of */
+    struct waiter *waiter; /* if set, the fiber yields while it verifies a long match */
     uint16_t id;
     struct slice text, what;
     struct weight_sums whole, from, to;
-    size_t read, at, behind; /* of `what`; of the text: the part that is looked at */
+    /* `read` is the number of hashed bytes of the search string. The other two are the start and
+     * end of the current window in `text`. */
+    size_t read, at, behind;
 };
-#define SEARCH_BYTES_SHORT 262144 /* what is longer, memmem takes too long to get ready for */
+/* The longest search string for memmem, whose setup cannot yield and grows with that length. */
+#define SEARCH_BYTES_SHORT 262144
 void collation_search_open(struct collation_search *search, uint16_t id, struct slice text,
                            struct slice what);
-/* Some thousand characters further: BUSY. OK: the first place where as many bytes as `what` has,
- * from a character's first to another's last, are equal to it; END: nowhere. All steps together
- * take text and length, not their product. */
+/* Continues the search for a bounded number of characters. Returns BUSY if it needs another call,
+ * END if there is no match, and OK with the byte offset of the first match. A match consists of
+ * whole characters, has as many bytes as the search string, and equals it under the collation. The
+ * expected total time is linear in the two lengths. */
 MUST_USE enum status collation_search_step(struct collation_search *search, size_t *place_out);
 
 /* --- characters --- */
 
 enum letter_case { LETTER_UPPER, LETTER_LOWER };
-/* In the arena (or the text itself when nothing changes). Full Unicode mapping through ICU, root
- * locale; binary strings stay. */
+/* Converts a string to upper or lower case with ICU's simple, locale-independent mapping of each
+ * character. A binary string is not changed. The result is the input itself or is allocated in
+ * `arena`. */
 struct slice collation_change_case(uint16_t id, struct slice text, enum letter_case to,
                                    struct arena *arena);
-/* Characters of the text; each stray byte counts as one. */
+/* Returns the number of characters in a string. Each ill-formed byte counts as one. */
 size_t charset_length(uint8_t charset, struct slice text);
-/* Bytes of the first `chars` characters (all when there are fewer). */
+/* Returns the size in bytes of the first `chars` characters, or of the whole string if it has
+ * fewer. */
 size_t charset_offset(uint8_t charset, struct slice text, size_t chars);
-/* Bytes that the text has in its set. */
+/* Returns the size of a string in its native encoding. For a recoded character set this can differ
+ * from text.size. */
 size_t charset_size(uint8_t charset, struct slice text);
-/* Bytes of the text's characters at the front that have at most `size` bytes in its set. */
+/* Returns the internal size of the longest prefix of whole characters whose native encoding has at
+ * most `size` bytes. */
 size_t charset_fitting(uint8_t charset, struct slice text, size_t size);
-/* Bytes at the front that are well-formed; text.size when all are. */
+/* Returns the size of the longest well-formed prefix, which is text.size for a valid string. */
 size_t charset_check(uint8_t charset, struct slice text);
-/* From one character set into another: the text itself when the bytes are the same in both.
- * TRUNCATED when a character had no counterpart and became '?'. INVALID, with '?' too, for
- * ill-formed bytes; those of CHARSET_BINARY stay, for charset_check to find. */
+/* Converts a string between character sets. *out is the input itself if no byte changes, and is
+ * otherwise allocated in `arena`. Returns TRUNCATED if the target set lacks a character, and
+ * INVALID for ill-formed input. In both cases the character becomes '?'. Ill-formed bytes that go
+ * into a recoded set may be preserved instead, so that charset_check finds them. */
 MUST_USE enum status charset_convert(uint8_t from, uint8_t to, struct slice text,
                                      struct arena *arena, struct slice *out);
-/* Both on a fiber, a piece at a time: others run in between (base/yielding_copy.h). */
+/* The context for the two functions below. They work like charset_check and charset_convert, but
+ * process a long string in pieces and yield between them. */
 struct waiter;
 struct charset_work {
     struct arena *arena;
-    struct waiter *waiter; /* or NULL */
+    struct waiter *waiter; /* NULL means never yield */
 };
 size_t charset_check_passing(uint8_t charset, struct slice text, struct waiter *waiter);
 MUST_USE enum status charset_convert_passing(uint8_t from, uint8_t to, struct slice text,
                                              struct charset_work work, struct slice *out);
-/* The piece of a text that begins at `at`: `size` bytes, less what would cut a character. */
+/* Returns up to `size` bytes of `text`, starting at `at` and ending on a character boundary. */
 struct slice charset_piece(uint8_t charset, struct slice text, size_t at, size_t size);
-/* From CHARSET_BINARY into one that is recoded, in steps: appends the text of some 256 KiB from *at
- * on, and *at moves behind them. */
+/* Decodes the native bytes of a recoded character set incrementally. Each call appends the UTF-8
+ * for about 256 KiB of input from *at on, and advances *at. */
 void charset_read(uint8_t charset, struct slice bytes, size_t *at, struct buffer *out);
-/* Of such bytes, to which more may come: those at the front that are whole characters. */
+/* Returns the size of a prefix of native bytes that ends on a character boundary, for input that
+ * arrives in chunks. Up to three trailing bytes are held back, because they may be an incomplete
+ * character. */
 size_t charset_whole(uint8_t charset, struct slice bytes);
 
 #endif

@@ -1,29 +1,31 @@
-/* collation_codes.c: how are characters of East Asian sets, and of swe7, ordered?
+/* collation_codes.c: the collations of the East Asian character sets and of swe7.
  *
- * By the bytes that they have in their set, as MySQL compares them: so each of a character's bytes
- * is a weight. Letters of ASCII count as capitals in the _ci orders.
+ * As in MySQL, these collations order characters by their native bytes, so each byte of a character
+ * is one weight. In the _ci collations, ASCII letters have the weights of their capitals.
  *
- * Chinese characters of gbk and gb18030 stand by their readings behind all others:
+ * The pinyin collations of gbk and gb18030 put Chinese characters after all others, ordered by
+ * their reading. Their weights look like this:
  *
- *   41                  a letter
- *   a1 a1               a sign of two bytes, by its code
- *   aa 00 04 10         one of four bytes, by its code point
- *   ae 01 to ff b4      a Chinese character, by its place in the list
- *   ff ff fe 50         one that the list does not have, or of one's own: by its code
+ *   41                  an ASCII letter
+ *   a1 a1               a two-byte symbol, by its native code
+ *   aa 00 04 10         a four-byte character, by its code point
+ *   ae 01 to ff b4      a Chinese character, by its position in the pinyin list
+ *   ff ff fe 50         a user-defined or unlisted character, by its native code
  */
 #include <unicode/uchar.h>
 
 #include "row/text/charset_codes.h"
 #include "row/text/collation_private.h"
 
-#define SIGN_LAST_BYTE  0xa9u /* that the code of a sign begins with */
+#define SIGN_LAST_BYTE  0xa9u /* the highest lead byte of a two-byte symbol */
 #define FOUR_BYTES_MARK 0xaau
 #define READINGS_FIRST  0xae00u
 #define OWN_MARK        0xffu
 
 static uint8_t upper(uint8_t byte) { return byte >= 'a' && byte <= 'z' ? byte ^ 0x20 : byte; }
 
-/* gbk, gb2312 and big5 have their order of ASCII from swe7, where these signs were letters. */
+/* Returns the weight of an upper-cased ASCII byte. In gbk, gb2312 and big5, a few symbols sort like
+ * the Swedish letters that have the same bytes in swe7. */
 static uint8_t sign_weight(uint8_t charset, uint8_t byte) {
     if (charset != CHARSET_GBK && charset != CHARSET_GB2312 && charset != CHARSET_BIG5) return byte;
     switch (byte) {
@@ -36,7 +38,8 @@ static uint8_t sign_weight(uint8_t charset, uint8_t byte) {
     return byte;
 }
 
-/* E with an accent as E, U-umlaut as Y; A-ring, A-umlaut, O-umlaut behind Z. */
+/* Returns the case-insensitive weight of a swe7 byte. E-acute sorts as E and U-umlaut as Y. A-ring,
+ * A-umlaut and O-umlaut sort after Z. */
 static uint8_t swedish_weight(uint8_t byte) {
     if (byte >= 0x60 && byte < 0x7f) byte -= 0x20;
     switch (byte) {

@@ -1,18 +1,21 @@
-/* collation_elements.c: which collation elements has a character (UTS 10)?
+/* collation_elements.c: the collation elements of a character, by the Unicode Collation Algorithm.
  *
- * Those of the table; or computed ones, for Hangul syllables and for what the table lacks; or those
- * that a language gives to it, alone or with the characters behind it (COLLATION-4).
+ * The algorithm is defined in Unicode Technical Standard #10 (UTS 10). Most characters have their
+ * elements in its default table, the DUCET. The elements of Hangul syllables and of characters that
+ * the table lacks are computed. A language's tailoring overrides both, for single characters and
+ * for contractions such as Czech "ch" (COLLATION-4).
  */
 #include "row/text/collation_private.h"
 
-#define HANGUL_FIRST   0xac00u
-#define HANGUL_LAST    0xd7a3u
-#define HANGUL_VOWELS  21u
-#define HANGUL_FINALS  28u
-#define JAMO_LEADING   0x1100u
-#define JAMO_VOWEL     0x1161u
-#define JAMO_FINAL     0x11a7u
-#define ELEMENT_COMMON (0x20u << 5 | 0x2u) /* secondary and tertiary of ordinary characters */
+#define HANGUL_FIRST  0xac00u
+#define HANGUL_LAST   0xd7a3u
+#define HANGUL_VOWELS 21u
+#define HANGUL_FINALS 28u
+#define JAMO_LEADING  0x1100u
+#define JAMO_VOWEL    0x1161u
+#define JAMO_FINAL    0x11a7u
+/* The secondary and tertiary weights of an unaccented lower-case character. */
+#define ELEMENT_COMMON (0x20u << 5 | 0x2u)
 
 static bool is_core_han(uint32_t c) {
     if (c >= 0x4e00 && c <= 0x9ffc) return true;
@@ -25,7 +28,8 @@ static bool is_other_han(uint32_t c) {
            (c >= 0x30000 && c <= 0x3134a);
 }
 
-/* The two implicit weights of a code point without an entry (UTS 10, section 10.1). */
+/* Computes the two implicit collation elements of a code point that the table lacks (UTS 10,
+ * section 10.1). */
 static uint32_t implicit_elements(uint32_t c, uint32_t *made) {
     uint32_t first = 0xfbc0 + (c >> 15), second = (c & 0x7fff) | 0x8000;
     if (is_core_han(c)) {
@@ -43,12 +47,12 @@ static uint32_t implicit_elements(uint32_t c, uint32_t *made) {
         second = (c - 0x18b00) | 0x8000;
     }
     made[0] = first << 14 | ELEMENT_COMMON;
-    made[1] = second << 14; /* ignorable below the first level */
+    made[1] = second << 14; /* has only a primary weight */
     return 2;
 }
 
-/* The same in versions 4 and 5, as MySQL has them: Hangul is no exception, and version 4 ends with
- * the BMP. */
+/* Computes implicit elements for DUCET 4 and 5.2 as MySQL does. Hangul syllables get no special
+ * treatment, and in version 4 all characters above U+FFFF share one weight. */
 static uint32_t old_implicit_elements(const struct ducet *ducet, uint32_t c, uint32_t *made) {
     bool is_core = c >= 0x4e00 && c <= 0x9fa5, is_other = c >= 0x3400 && c <= 0x4db5;
     uint32_t base = is_core ? 0xfb40 : is_other ? 0xfb80 : 0xfbc0;
@@ -81,7 +85,7 @@ uint32_t ducet_elements(const struct ducet *ducet, uint32_t code_point, uint32_t
     return final == 0 ? 2 : 3;
 }
 
-/* --- what a language orders otherwise --- */
+/* --- language tailorings --- */
 
 uint32_t tailored_first(const struct tailoring *tailoring, uint32_t code_point) {
     uint32_t low = 0, high = tailoring->count;
@@ -96,7 +100,8 @@ uint32_t tailored_first(const struct tailoring *tailoring, uint32_t code_point) 
     return is_there ? low : tailoring->count;
 }
 
-/* Do the entry's other characters stand at `at`? Then *behind_out is behind them. */
+/* Returns whether the remaining characters of a contraction follow at `at`. If so, it stores the
+ * position after them. */
 static bool tailored_follows(const struct tailored *entry, uint8_t charset, const uint8_t *at,
                              const uint8_t *end, const uint8_t **behind_out) {
     for (uint32_t i = 1; i < ARRAY_COUNT(entry->points) && entry->points[i] != 0; i++) {

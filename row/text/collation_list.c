@@ -1,11 +1,11 @@
-/* collation_list.c: which collations are there, and which is the one of this number or name?
+/* collation_list.c: the table of collations, and lookup by id or name.
  *
- * The list is collation_list.def; weights of bytes are in single_byte.def, those of characters are
- * made by collation_tables.py.
+ * collation_list.def lists the collations. The weights of most single-byte collations are in
+ * single_byte.def, and collation_tables.py generates the Unicode weights.
  */
 #include "row/text/collation_private.h"
 
-/* ASCII letters to upper case, all else as it is. */
+/* The weights of ascii_general_ci. Letters map to upper case, and all other bytes to themselves. */
 static const uint8_t ascii_general_ci_weights[256] = {
     0,   1,   2,   3,   4,   5,   6,   7,   8,   9,   10,  11,  12,  13,  14,  15,  16,  17,  18,
     19,  20,  21,  22,  23,  24,  25,  26,  27,  28,  29,  30,  31,  32,  33,  34,  35,  36,  37,
@@ -22,7 +22,8 @@ static const uint8_t ascii_general_ci_weights[256] = {
     228, 229, 230, 231, 232, 233, 234, 235, 236, 237, 238, 239, 240, 241, 242, 243, 244, 245, 246,
     247, 248, 249, 250, 251, 252, 253, 254, 255,
 };
-/* Swedish: letters without their accents, then A-ring, A-umlaut, O-umlaut after Z. */
+/* The weights of latin1_swedish_ci. Case and most accents are ignored, but A-ring, A-umlaut and
+ * O-umlaut sort after Z. */
 static const uint8_t latin1_swedish_ci_weights[256] = {
     0,    1,    2,    3,    4,    5,    6,    7,    8,    9,    10,   11,   12,   13,   14,   15,
     16,   17,   18,   19,   20,   21,   22,   23,   24,   25,   26,   27,   28,   29,   30,   31,
@@ -69,7 +70,8 @@ static const struct collation collations[] = {
 };
 #undef C
 
-/* Place in collations, by id. */
+/* These build the map from a collation id to its index in `collations` plus one. 0 means that the
+ * id is unknown. */
 #define C(number, ...) PLACE_##number,
 enum place {
 #include "row/text/collation_list.def"
@@ -92,7 +94,7 @@ const struct collation *collation_find_name(struct slice name) {
     for (size_t i = 0; i < ARRAY_COUNT(collations); i++) {
         if (slice_equal_nocase(name, slice_of_text(collations[i].name))) return &collations[i];
     }
-    struct slice old = SLICE_LITERAL("utf8_"); /* utf8_bin is utf8mb3_bin */
+    struct slice old = SLICE_LITERAL("utf8_"); /* the prefix utf8_ is an alias for utf8mb3_ */
     if (name.size <= old.size || !slice_equal_nocase(slice_part(name, 0, old.size), old)) {
         return NULL;
     }

@@ -1,15 +1,17 @@
-/* like.c: LIKE: % is any text, _ any one character.
+/* like.c: LIKE pattern matching, in which % matches any string and _ matches one character.
  *
- * Characters are compared one by one, as MySQL does: two are equal when they have equal weights on
- * all levels of the collation, whatever stands beside them. Trailing spaces count, PAD SPACE or
- * not.
+ * As in MySQL, characters are compared one at a time. Two characters match if their weights are
+ * equal at all levels of the collation, whatever their neighbours are. Trailing spaces are
+ * significant even under PAD SPACE.
  *
- *   abc%def%gh     segments: the first stands at the text's begin, the last at its end, each
- *                  other one at the first place behind the one before where it matches
+ * The % signs split a pattern such as abc%def%gh into segments. The first segment must match at the
+ * start of the text and the last at its end. Each other segment takes its leftmost match after the
+ * previous one. No backtracking is needed, because the next % can absorb whatever a later match
+ * would have skipped.
  *
- * That place need never be tried again: whatever an earlier % could leave, the later one can take.
- * A long segment is found by sums of weights (search.c), so that the time is text and pattern
- * together, not their product; one with _ in it is tried at each place.
+ * A long segment is found with a rolling hash (search.c), so the expected time is linear in the
+ * lengths of the text and the pattern. A segment that is short or contains _ is tried at every
+ * position.
  */
 #include "base/work_budget.h"
 #include "row/text/collation.h"
@@ -17,14 +19,16 @@
 
 struct like {
     const struct collation *collation;
-    uint32_t escape;       /* 0: none */
-    bool is_decoded;       /* characters are code points, not bytes */
-    const uint16_t *ascii; /* weights that alone tell whether two of ASCII are equal; or NULL */
-    struct waiter *waiter; /* counts what is read of a long pattern; or NULL */
+    uint32_t escape; /* the escape character, or 0 for none */
+    bool is_decoded; /* characters are decoded to code points instead of used as bytes */
+    /* If one weight decides whether two ASCII characters match, these are the weights. Otherwise
+     * NULL. */
+    const uint16_t *ascii;
+    struct waiter *waiter; /* if not NULL, the fiber yields while it reads a long pattern */
 };
 
 struct like_char {
-    uint32_t code; /* code point; the byte itself where bytes have weights */
+    uint32_t code; /* the code point, or the byte if the collation works on bytes */
     uint32_t size;
 };
 
@@ -36,7 +40,8 @@ static inline struct like_char like_char_at(const struct like *like, const uint8
     return c;
 }
 
-/* Most characters that differ do so there. */
+/* Returns whether two characters differ in their first primary weight. This quick test rejects most
+ * unequal pairs. */
 static inline bool differ_at_once(const struct collation *collation, uint32_t a, uint32_t b) {
     if (collation->tailoring != NULL) return false;
     uint32_t v = ducet_first_weight(collation->ducet, a),
@@ -68,7 +73,8 @@ static bool code_equal(const struct collation *collation, uint32_t a, uint32_t b
     return count == code_weights(collation, b, y) && memcmp(x, y, count) == 0;
 }
 
-/* Not inline: it would keep char_equal from being so. */
+/* Returns whether two different characters have equal weights. It is kept out of line so that
+ * char_equal stays small enough to inline. */
 __attribute__((noinline)) static bool weights_equal(const struct like *like, uint32_t a,
                                                     uint32_t b) {
     switch ((enum collation_order)like->collation->order) {
@@ -92,7 +98,7 @@ enum pattern_kind { PATTERN_LITERAL, PATTERN_ONE, PATTERN_MANY };
 struct pattern_item {
     enum pattern_kind kind;
     uint32_t code;
-    uint32_t size; /* bytes of the pattern, escape included */
+    uint32_t size; /* the item's size in the pattern, including any escape character */
 };
 
 static inline struct pattern_item pattern_at(const struct like *like, const uint8_t *at,
@@ -131,12 +137,12 @@ bool collation_escape(uint16_t id, struct slice text, uint32_t *escape_out) {
 
 #define LIKE_ANY UINT32_MAX
 
-/* What stands between two %. */
+/* A part of a LIKE pattern that contains no % wildcard. */
 struct segment {
     const uint8_t *start, *end;
     uint64_t char_count;
-    uint32_t first; /* code of its first character; LIKE_ANY: _ or none */
-    bool has_one;   /* _ */
+    uint32_t first; /* its first character, or LIKE_ANY if that is _ or the segment is empty */
+    bool has_one;   /* contains the _ wildcard */
     bool is_last;
 };
 
@@ -157,7 +163,8 @@ static struct segment segment_at(const struct like *like, const uint8_t *at, con
     return segment;
 }
 
-/* Where the segment ends when it stands at `t`; NULL: it does not. */
+/* Matches a segment at the text position `t`. Returns the end of the match, or NULL if there is
+ * none. */
 static const uint8_t *match_at(const struct like *like, const struct segment *segment,
                                const uint8_t *t, const uint8_t *t_end) {
     for (const uint8_t *p = segment->start; p < segment->end;) {
@@ -174,10 +181,12 @@ static const uint8_t *match_at(const struct like *like, const struct segment *se
 struct like_search {
     struct like like;
     const uint8_t *t, *t_end, *p_end;
-    struct segment segment;             /* that is looked for from t on */
-    struct weight_sums whole, from, to; /* of a long one; the text's between t and `behind` */
+    struct segment segment; /* the segment that is being searched for, from `t` on */
+    /* The rolling hashes for a long segment: of the segment itself, and of the text up to the start
+     * and the end of the current window. */
+    struct weight_sums whole, from, to;
     const uint8_t *behind;
-    uint64_t taken; /* characters that this step has looked at */
+    uint64_t taken; /* the characters examined in the current step */
     bool has_begun;
 };
 
@@ -187,7 +196,8 @@ static bool is_long(const struct segment *segment) {
     return segment->char_count >= SEGMENT_CHARS_LONG && !segment->has_one;
 }
 
-/* The segment is sought from t on. */
+/* Prepares the search for the current segment, starting at search->t. For a long segment, it hashes
+ * the segment and the first window of the text. */
 static void segment_begin(struct like_search *search) {
     const struct segment *segment = &search->segment;
     const struct like *like = &search->like;
@@ -211,7 +221,8 @@ static void segment_begin(struct like_search *search) {
     }
 }
 
-/* To where the segment's first character stands, or so many characters; how many there were. */
+/* Advances to the next text character that matches the segment's first one, but by at most
+ * SEARCH_CHARS_A_STEP. Returns the number of characters skipped. */
 static uint64_t skip_others(struct like_search *search) {
     const struct like *like = &search->like;
     uint64_t skipped = 0;
@@ -224,7 +235,7 @@ static uint64_t skip_others(struct like_search *search) {
     return skipped;
 }
 
-/* One character further. False: the text is at its end. */
+/* Moves the search position forward by one character. Returns false at the end of the text. */
 static bool segment_advance(struct like_search *search) {
     const struct like *like = &search->like;
     if (!is_long(&search->segment)) {
@@ -238,10 +249,12 @@ static bool segment_advance(struct like_search *search) {
     return true;
 }
 
-/* OK: the first place where the segment matches, *behind_out is where it ends; END: nowhere. */
+/* Searches for the leftmost match of the current segment. Returns OK and stores the end of the
+ * match, END if there is no match, or BUSY if this step has examined enough characters. */
 static enum status segment_find(struct like_search *search, const uint8_t **behind_out) {
     const struct segment *segment = &search->segment;
-    uint64_t each = is_long(segment) ? 1 : segment->char_count + 1; /* what a place may take */
+    /* the most work that one position can take */
+    uint64_t each = is_long(segment) ? 1 : segment->char_count + 1;
     for (; search->taken < SEARCH_CHARS_A_STEP; search->taken += each) {
         if (!is_long(segment)) search->taken += skip_others(search);
         bool may_match =
@@ -255,7 +268,8 @@ static enum status segment_find(struct like_search *search, const uint8_t **behi
 
 #define CHAR_BYTES_MAX 4
 
-/* At least so many, if it has them, from where a character begins. */
+/* Returns the last `size` bytes of a string, extended to the left to a character boundary. Returns
+ * the whole string if it is shorter. */
 static struct slice last_bytes(uint8_t charset, struct slice text, uint64_t size) {
     size_t from = text.size - (size_t)MIN(size, (uint64_t)text.size);
     for (uint32_t back = 1; back < CHAR_BYTES_MAX && from > 0 && charset_is_utf8(charset); back++)
@@ -276,7 +290,8 @@ static bool ends_with(const struct like *like, const struct segment *segment, co
 }
 
 static void like_begin(struct like_search *search, struct slice text, struct slice pattern) {
-    if (text.size == 0) text = SLICE_LITERAL(""); /* NULL says that there is no match */
+    /* A NULL pointer means "no match", so an empty text needs a real address. */
+    if (text.size == 0) text = SLICE_LITERAL("");
     search->t = text.data;
     search->t_end = text.data + text.size;
     search->p_end = pattern.data + pattern.size;
@@ -284,7 +299,8 @@ static void like_begin(struct like_search *search, struct slice text, struct sli
     search->has_begun = false;
 }
 
-/* What stands before the first %, read only as far as it matches. NULL: it does not. */
+/* Matches the pattern up to its first % against the start of the text. Returns the end of the
+ * match, or NULL at the first mismatch, without reading the rest of the pattern. */
 static const uint8_t *match_begin(struct like_search *search) {
     const struct like *like = &search->like;
     const uint8_t *t = search->t, **p = &search->segment.end;
@@ -341,7 +357,8 @@ struct like_search *collation_like_open(uint16_t id, struct slice text, struct s
 
 bool collation_like_long(uint16_t id, struct slice text, struct slice pattern, uint32_t escape,
                          struct work_budget *work_budget) {
-    struct like_search search; /* what begins to count is filled when it does */
+    /* Not zeroed, to save time. Each field is set before its first use. */
+    struct like_search search;
     bool matches = false, goes_on = work_budget_spend(work_budget, pattern.size);
     search.like = like_of(id, escape);
     like_begin(&search, text, pattern);
@@ -357,13 +374,14 @@ bool collation_like(uint16_t id, struct slice text, struct slice pattern, uint32
     return collation_like_long(id, text, pattern, escape, &(struct work_budget){0});
 }
 
-#define PATTERN_BYTES_LOOKED 65536 /* a longer one counts as slow */
+#define PATTERN_BYTES_LOOKED 65536 /* A longer pattern counts as slow without being examined. */
 
 bool collation_like_is_slow(uint16_t id, struct slice pattern, uint32_t escape) {
     struct like like = like_of(id, escape);
     const uint8_t *end = pattern.data + pattern.size;
     if (pattern.size > PATTERN_BYTES_LOOKED) return true;
-    struct segment segment = segment_at(&like, pattern.data, end); /* stands at the beginning */
+    /* The first segment is anchored, so it is never searched for. */
+    struct segment segment = segment_at(&like, pattern.data, end);
     while (!segment.is_last) {
         segment = segment_at(&like, segment.end + 1, end);
         bool is_sought = !segment.is_last && segment.char_count >= SEGMENT_CHARS_LONG;
@@ -380,7 +398,7 @@ struct slice collation_like_prefix(uint16_t id, struct slice pattern, uint32_t e
     while (p < end) {
         struct pattern_item item = pattern_at(&like, p, end);
         if (item.kind != PATTERN_LITERAL) break;
-        /* The literal's bytes are the last ones of the item. */
+        /* Copy the literal without its escape character. */
         struct like_char first = like_char_at(&like, p, end);
         bool is_escaped = first.size < item.size;
         uint32_t skipped = is_escaped ? first.size : 0;

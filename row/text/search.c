@@ -1,18 +1,24 @@
-/* search.c: where in a text is another one that is equal by its collation?
+/* search.c: substring search under a collation, with the Rabin-Karp algorithm.
  *
- * Comparing at each place takes text times length. Instead each part of the text that could be it
- * has a sum: its weights, each multiplied by a power that rises from character to character.
+ * Comparing at every position would take time proportional to the product of the two lengths.
+ * Instead, a window slides over the text with a rolling hash of its collation weights (Karp and
+ * Rabin, "Efficient Randomized Pattern-Matching Algorithms", IBM Journal of Research and
+ * Development, 1987). The hash is the sum of weight[i] * SUM_BASE^i modulo 2^64.
  *
- *   text   | .. from |   part   | to .. |       sums(part) = (sums(to) - sums(from)) / power(from)
+ * One character may have any number of weights, so the search keeps the hashes of the two prefixes
+ * that end at the window's start (`from`) and end (`to`):
  *
- * Both ends move on by one character at a time, so all takes text and length together.
- *   (SEARCH-1) Equal texts have equal sums; the space that PAD SPACE adds at ends counts as
- *       nothing. So sums only leave out what cannot be equal, and what they leave is compared.
+ *   text   | ....... | window | .....        hash(window) * power(from) = hash(to) - hash(from)
+ *                   from      to
+ *
+ *   (SEARCH-1) Equal strings have equal hashes, and under PAD SPACE trailing spaces add nothing to
+ *       a hash. So the hash rejects only windows that cannot match. Every window that it accepts is
+ *       verified by a full comparison.
  */
 #include "base/work_budget.h"
 #include "row/text/collation_private.h"
 
-/* Odd, so that no weight is ever multiplied away. */
+/* The base of the rolling hash. It is odd, so that its powers never become 0 modulo 2^64. */
 #define SUM_BASE UINT64_C(0x9e3779b97f4a7c15)
 
 void weight_sums_open(struct weight_sums *sums) {
@@ -87,7 +93,8 @@ void collation_search_open(struct collation_search *search, uint16_t id, struct 
     weight_sums_open(&search->to);
 }
 
-/* Bytes are found as they are; the first one of a character is none of another's middle. */
+/* Searches with memmem under a binary collation. A UTF-8 search string that starts with a
+ * continuation byte is never found, because it would match inside a character. */
 static enum status search_bytes(const struct collation *collation, struct collation_search *search,
                                 size_t *place_out) {
     struct slice text = search->text, what = search->what;
@@ -98,7 +105,8 @@ static enum status search_bytes(const struct collation *collation, struct collat
     return STATUS_OK;
 }
 
-/* The sums of what is sought. */
+/* Continues hashing the search string, for at most *left characters, and decreases *left
+ * accordingly. */
 static void read_what(const struct collation *collation, struct collation_search *search,
                       uint32_t *left) {
     const uint8_t *what = search->what.data, *end = what + search->what.size;
@@ -130,7 +138,7 @@ enum status collation_search_step(struct collation_search *search, size_t *place
         *place_out = search->at;
         if (may_be && collation_compare_long(search->id, slice_part(text, search->at, what.size),
                                              what, &work_budget) == 0)
-            return STATUS_OK; /* SEARCH-1 */
+            return STATUS_OK; /* The full comparison confirmed the hash match (SEARCH-1). */
         search->at += weight_sums_add(&search->from, collation, text.data + search->at, end);
     }
     return STATUS_END;

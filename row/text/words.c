@@ -1,7 +1,7 @@
-/* words.c: walking a text from word to word.
+/* words.c: the tokeniser of full-text search.
  *
- * A word that is longer than what one call looks at stays open in the reader, so no text keeps its
- * reader from giving way.
+ * One call examines a bounded number of characters. The reader remembers an unfinished word between
+ * calls, so the caller can yield even within a very long word.
  */
 #include "row/text/words.h"
 
@@ -50,7 +50,8 @@ static enum status next_plain(struct word_reader *reader, struct word *word_out)
 
 static bool is_space(uint8_t byte) { return byte == ' ' || (byte >= '\t' && byte <= '\r'); }
 
-/* The n characters from there on; false: a space or the end comes first, and *at is behind it. */
+/* Reads the n-gram that starts at *at. Returns false if white space or the end of the text comes
+ * first, and then moves *at past that point. */
 static bool take_ngram(const struct word_reader *reader, size_t *at, struct word *word_out,
                        uint32_t *first_size_out) {
     const uint8_t *end = bytes_after(reader->text.data, reader->text.size);

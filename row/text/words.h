@@ -1,11 +1,11 @@
-/* row/text/words.h: where are the words of a text?
+/* words.h: the tokeniser of full-text search.
  *
- *   WORD_PARSER_PLAIN   letters, marks, digits and _ side by side, whatever the language
- *   WORD_PARSER_NGRAM   each run of n characters without a space: for languages that put none
- *                       between words
+ *   - WORD_PARSER_PLAIN: a word is a run of letters, combining marks, digits and _, in any script.
+ *   - WORD_PARSER_NGRAM: every sequence of n characters without white space is a word. This serves
+ *     languages that put no spaces between words.
  *
- * Words are found in the text's own character set and are parts of it; which of them count, and
- * which are equal, is not known here.
+ * A word is a slice of the input, in the input's character set. The caller applies stop words,
+ * length limits and the collation.
  */
 #ifndef ROW_WORDS_H
 #define ROW_WORDS_H
@@ -19,18 +19,19 @@ struct word {
     struct slice text;
     uint32_t chars;
 };
-/* Begins with the first four fields. */
+/* The state of the tokeniser. Set the first four fields and zero the others. */
 struct word_reader {
     struct slice text;
     uint8_t charset;  /* enum charset_id */
     uint8_t parser;   /* enum word_parser */
-    uint32_t ngram;   /* NGRAM: characters of each word */
-    size_t at;        /* where to look on */
-    struct word open; /* a word whose end is not reached yet */
+    uint32_t ngram;   /* for WORD_PARSER_NGRAM: the characters in each word */
+    size_t at;        /* the offset at which scanning continues */
+    struct word open; /* the word whose end has not been reached yet */
 };
-/* OK with the next word; END; BUSY after some thousand characters without one: call again. */
+/* Finds the next word. Returns OK, or END after the last word. Returns BUSY after some thousands of
+ * characters without completing a word, so that the caller can yield and call again. */
 MUST_USE enum status word_next(struct word_reader *reader, struct word *word_out);
-/* Is the character that begins there part of a word? *size_out: its bytes. */
+/* Returns whether the character at `at` can be part of a word, and stores its size in *size_out. */
 bool word_char_at(uint8_t charset, const uint8_t *at, const uint8_t *end, uint32_t *size_out);
 
 #endif
