@@ -1,12 +1,16 @@
-/* row/format/key_list.h: a column that holds several keys, for an index that finds the row by each.
+/* key_list.h: a list of index keys in one column, for full-text and multi-valued indexes.
  *
- *   list = item item ..      item = | size | key | number |      keys in rising order, each once
+ * An inverted index has one entry for each key in a row's list. The keys in a list are distinct and
+ * ascending:
  *
- * Keys compare by memcmp, and none is the beginning of another one (row/format/key.h). The number
- * belongs to whoever made the list: of a text's words it is how often the word stands there.
+ *   list = item item ..      item = | size: varint | key | number: varint |
  *
- *   (KEY-LIST-1) A reader ends before the first item that is not as it has to be, so whatever the
- *       bytes are, all who read them see the same keys, rising. */
+ * Keys compare by memcmp, and none is a prefix of another (key.h). The writer of the list defines
+ * the number. For a full-text index it is the count of the word's occurrences.
+ *
+ *   (KEY-LIST-1) A reader stops before the first malformed or out-of-order item. So all readers see
+ *       the same ascending keys, even if the bytes are corrupt.
+ */
 #ifndef ROW_FORMAT_KEY_LIST_H
 #define ROW_FORMAT_KEY_LIST_H
 
@@ -14,31 +18,35 @@
 #include "base/limits.h"
 #include "row/format/key.h"
 
-/* What an entry of an inverted index begins with; then the key, then the row's primary key. */
-enum { KEY_LIST_MARK_EMPTY = 0 /* of a row without keys */, KEY_LIST_MARK_KEY = 1 };
+/* The first byte of an inverted index entry. The key and the row's primary key follow it. A row
+ * with an empty list has a single entry with KEY_LIST_MARK_EMPTY and no key. */
+enum { KEY_LIST_MARK_EMPTY = 0 /* a row without keys */, KEY_LIST_MARK_KEY = 1 };
 
-#define KEY_LIST_KEY_BYTES_MAX (KEY_ENCODED_BYTES_MAX - 1) /* the mark takes one */
+/* The longest key in a list. An index entry needs one more byte before the key. */
+#define KEY_LIST_KEY_BYTES_MAX (KEY_ENCODED_BYTES_MAX - 1)
 
 struct key_list_item {
-    struct slice key; /* not empty */
+    struct slice key; /* never empty */
     uint64_t number;
 };
 struct key_list_reader {
     struct reader bytes;
-    struct slice last; /* the key before */
+    struct slice last; /* the previous key */
 };
 
 static inline struct key_list_reader key_list_of(struct slice list) {
     return (struct key_list_reader){.bytes = reader_of(list)};
 }
-/* False at the end. */
+/* Reads the next item. Returns false at the end of the list or at a malformed item. */
 bool key_list_next(struct key_list_reader *list, struct key_list_item *item_out);
-/* Appends an item; the keys come in their order, KEY_LIST_KEY_BYTES_MAX long at most. */
+/* Appends an item. Keys must be added in ascending order, and have at most KEY_LIST_KEY_BYTES_MAX
+ * bytes. */
 void key_list_add(struct buffer *list, const struct key_list_item *item);
 
-/* The range of entries whose keys lie in `keys`. */
+/* Converts a range of keys to the range of inverted index entries that have those keys. */
 struct key_range key_list_entries(struct key_range keys, struct arena *arena);
-/* A row's keys in a multi-valued index with this key layout; none when any part is NULL. */
+/* Returns a reader over a row's keys in a multi-valued index. The list is empty if any column of
+ * the index is NULL. */
 struct key_list_reader key_list_of_unique(const struct index_definition *index,
                                           const struct key_layout *layout, struct slice row,
                                           struct arena *arena);

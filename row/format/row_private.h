@@ -1,8 +1,8 @@
-/* row/format/row_private.h: what the files of row/ share: how the fixed part's bytes become values,
- * and numbers of any size.
+/* row_private.h: the stored representations of columns, and helpers shared within row/.
  *
- * Most kinds are stored as one integer of `width` bytes, little endian; a key has the same integer
- * big endian with its sign bit flipped. */
+ * Most types are stored as one little-endian integer of `width` bytes. An index key holds the same
+ * integer big endian, with the sign bit flipped if it is signed.
+ */
 #ifndef ROW_FORMAT_ROW_PRIVATE_H
 #define ROW_FORMAT_ROW_PRIVATE_H
 
@@ -13,14 +13,14 @@ enum row_read {
     /* These are stored as signed integers of `width` bytes. */
     READ_INT,
     READ_DECIMAL, /* the coefficient, for a precision of at most 18 */
-    READ_TIME_S,  /* seconds */
+    READ_TIME_S,  /* stored as whole seconds */
     READ_TIME_US,
     /* These are stored as unsigned integers of `width` bytes. */
     READ_UINT,
-    READ_DATE,       /* temporal_pack >> 41 */
-    READ_DATETIME_S, /* temporal_pack >> 24 */
+    READ_DATE,       /* the packed date without its time bits (temporal_pack >> 41) */
+    READ_DATETIME_S, /* the packed datetime without its microseconds (temporal_pack >> 24) */
     READ_DATETIME_US,
-    READ_TIMESTAMP_S, /* seconds */
+    READ_TIMESTAMP_S, /* stored as whole seconds since 1970 */
     READ_TIMESTAMP_US,
     READ_YEAR, /* the year minus 1900, or 0 for the year 0 */
     READ_BIT,

@@ -1,11 +1,14 @@
-/* row/program/bloom_filter.h: is a number perhaps among those that somebody looks for?
+/* bloom_filter.h: a Bloom filter on integer join keys.
  *
- * Bits in a string that travels beside a program, as one of its parameters
- * (PROGRAM_IN_BLOOM_FILTER): a Bloom filter. Who joins two tables makes it of the keys on one side,
- * so that the other side's rows that find no partner are left where they are.
- *   (BLOOM-FILTER-1) "No" is certain, "perhaps" may be wrong. An empty one says "perhaps" to
- *       everything.
- *   (BLOOM-FILTER-2) Only whole numbers of one signedness: for these = and equal bits are the same.
+ * A join builds the filter from the keys of one input and sends it to the shards as a parameter of
+ * a pushed-down program. The shards then drop the rows of the other input that cannot have a match,
+ * so these rows are never sent. The filter sets three bits for each key (Bloom, "Space/Time
+ * Trade-offs in Hash Coding with Allowable Errors", CACM 1970).
+ *
+ *   (BLOOM-FILTER-1) The filter has false positives but no false negatives. A filter of size 0
+ *       accepts every key.
+ *   (BLOOM-FILTER-2) All keys must be integers of the same signedness, because only then does SQL
+ *       equality mean equal bits.
  */
 #ifndef ROW_PROGRAM_BLOOM_FILTER_H
 #define ROW_PROGRAM_BLOOM_FILTER_H

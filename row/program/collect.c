@@ -400,7 +400,7 @@ static void kept_fill(struct kept_row *kept, struct slice key, struct slice row,
                       const struct program_run *run) {
     size_t size = key.size + row.size;
     CHECK(size <= UINT32_MAX);
-    if (size > kept->capacity) { /* PROGRAM-COLLECT-2 */
+    if (size > kept->capacity) { /* Otherwise reuse the old row's memory (PROGRAM-COLLECT-2). */
         kept->capacity = (uint32_t)size;
         kept->data = arena_alloc(run->arena, size);
     }
