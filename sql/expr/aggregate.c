@@ -1,12 +1,18 @@
-/* aggregate.c: what is the aggregate of these rows?
+/* aggregate.c: accumulation, merging and results of aggregate functions.
  *
- * Sums are exact where SQL's are: integers in 128 bits, decimals in 65 digits, doubles as they
- * come. STD and VARIANCE follow Welford: mean and sum of squared distances, both updated by each
- * value, so that large values near each other do not cancel.
+ * Integers are summed exactly in 128 bits, and decimals in 65 digits. Doubles are summed in the
+ * order of arrival.
  *
- * DISTINCT keeps an entry for each combination of values that it saw, GROUP_CONCAT one for each
- * row, in a table (sql/expr/value_table.h): the args, then the order keys. GROUP_CONCAT sorts them
- * at the end when it has an ORDER BY. Documents of many rows: aggregate_json.c.
+ * STD and VARIANCE update the mean and the sum of squared deviations with each value, which avoids
+ * catastrophic cancellation (Welford, "Note on a Method for Calculating Corrected Sums of Squares
+ * and Products", Technometrics, 1962). Two such states are combined by the pairwise formula of
+ * Chan, Golub and LeVeque ("Updating Formulae and a Pairwise Algorithm for Computing Sample
+ * Variances", Stanford report STAN-CS-79-773, 1979).
+ *
+ * DISTINCT keeps one entry for each combination of values in a hash table (sql/expr/value_table.h),
+ * and GROUP_CONCAT keeps one for each row. An entry holds the arguments and then the ORDER BY keys.
+ * GROUP_CONCAT sorts the entries when its result is read. The JSON aggregates are in
+ * aggregate_json.c.
  */
 #include "sql/expr/aggregate.h"
 
@@ -49,7 +55,7 @@ static void entries_open(const struct bound_aggregate *aggregate, struct aggrega
     value_table_pace(state->entries, state->waiter);
 }
 
-/* Was this combination here before? Otherwise it is now. */
+/* Returns whether a DISTINCT aggregate has seen these values before, and records them if not. */
 static bool is_repeated(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                         const struct value *values) {
     if (state->entries == NULL) entries_open(aggregate, state);
@@ -81,7 +87,8 @@ enum status aggregate_entries(const struct aggregate_state *state, struct yieldi
 
 /* ---- adding ---- */
 
-/* What the argument's column holds is a coefficient of its scale, nearly always a small one. */
+/* Adds a DECIMAL to a sum. Most values have a 64-bit coefficient at the column's scale, and are
+ * added as integers, which is much faster. */
 static void add_decimal(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                         const struct value *value) {
     bool is_small = value->kind == VALUE_DECIMAL && value->size == 0 &&
@@ -117,7 +124,8 @@ static void add_spread(struct aggregate_state *state, const struct value *value)
     state->squares += distance * (d - state->sum);
 }
 
-/* A value that is replaced again and again stays in the same memory. */
+/* Copies the new MIN or MAX into a buffer that is reused, so that memory does not grow with each
+ * replacement. */
 static void keep_value(struct aggregate_state *state, const struct value *value) {
     size_t size = 0;
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) size = value->size;
@@ -133,7 +141,7 @@ static void keep_value(struct aggregate_state *state, const struct value *value)
     state->value.bytes = state->memory;
 }
 
-/* Is it what MIN or MAX of both is? Of equal ones the first stays. */
+/* Returns whether `value` replaces the current MIN or MAX. Of equal values the first is kept. */
 static bool is_further(const struct bound_aggregate *aggregate, const struct value *value,
                        const struct aggregate_state *state) {
     int order =
@@ -188,7 +196,8 @@ static enum status add_bit_string(const struct bound_aggregate *aggregate,
     return STATUS_OK;
 }
 
-/* Without rows: what changes nothing. */
+/* Returns the result of BIT_AND, BIT_OR or BIT_XOR over binary strings. Without rows it is the
+ * operator's identity: all ones for AND, and otherwise zeros. */
 static struct value bit_string_result(const struct bound_aggregate *aggregate,
                                       const struct aggregate_state *state) {
     if (state->count > 0) return state->value;
@@ -229,7 +238,8 @@ static bool takes_null(enum aggregate_kind kind) {
     return kind == AGGREGATE_KIND_ANY_VALUE || kind >= AGGREGATE_KIND_JSON_ARRAY;
 }
 
-/* Args, then what they are ordered by. END: the row does not count. */
+/* Evaluates the arguments and then the ORDER BY keys into `values`. Returns STATUS_END if the row
+ * is skipped because an argument is NULL. */
 static inline enum status entry_eval(const struct bound_aggregate *aggregate,
                                      struct eval_context *context, struct value *values) {
     for (uint32_t i = 0; i < entry_width(aggregate); i++) {
@@ -283,9 +293,10 @@ void aggregate_add_unknown(const struct bound_aggregate *aggregate, struct aggre
     add_values(aggregate, state, args);
 }
 
-/* ---- merging ---- */
+/* ---- merging partial results from shards ---- */
 
-/* The sum of at most 2^63 integers: its coefficient fits. */
+/* Converts a partial sum of integers to 128 bits. It fits, because it is the sum of at most 2^63
+ * values of 64 bits. */
 static __int128 wide_of_decimal(const struct decimal *decimal) {
     unsigned __int128 size = (unsigned __int128)decimal->limbs[1] << 64 | decimal->limbs[0];
     return decimal->negative ? -(__int128)size : (__int128)size;
@@ -323,9 +334,10 @@ void aggregate_merge(const struct bound_aggregate *aggregate, struct aggregate_s
     }
 }
 
-/* ---- uniting ---- */
+/* ---- combining two states ---- */
 
-/* Chan's way: means and squares of two parts as those of the whole. */
+/* Combines the means and squared deviations of two states by the formula of Chan, Golub and
+ * LeVeque. */
 static void unite_spread(struct aggregate_state *state, const struct aggregate_state *more) {
     double distance = more->sum - state->sum;
     double count = (double)state->count, more_count = (double)more->count;
@@ -365,7 +377,7 @@ enum status aggregate_unite(const struct bound_aggregate *aggregate, struct aggr
         struct arena *arena = state->arena;
         *state = *more;
         state->arena = arena;
-        state->room = 0; /* it is the other's */
+        state->room = 0; /* The buffer belongs to `more`. */
         return status;
     }
     switch (aggregate_kind_of(aggregate)) {
@@ -403,7 +415,7 @@ static struct decimal decimal_of_wide(__int128 wide, uint8_t scale) {
     return decimal;
 }
 
-/* Of integers, or of decimals: the small ones and the others. */
+/* Returns the exact sum: the 128-bit accumulator plus the decimals that did not go into it. */
 static struct decimal exact_sum(const struct bound_aggregate *aggregate,
                                 const struct aggregate_state *state) {
     const struct column_type *type = &aggregate->args[0]->type;
@@ -471,13 +483,15 @@ static int entry_order(const void *a, const void *b, void *of) {
     return 0;
 }
 
-/* More would not reach the client. */
+/* Returns the limit of GROUP_CONCAT's result. It is capped by max_allowed_packet, because a longer
+ * value could not be sent. */
 static uint64_t concat_bytes_max(const struct eval_context *context) {
     uint64_t packet_bytes_max = MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX);
     return MIN(context->group_concat_bytes_max, packet_bytes_max);
 }
 
-/* Cut at that length, at a whole character, with warning 1260. */
+/* Truncates GROUP_CONCAT's result to its limit at a character boundary, with the warning
+ * ER_CUT_VALUE_GROUP_CONCAT (1260). */
 static struct slice concat_cut(const struct bound_aggregate *aggregate, struct buffer *text,
                                uint32_t row, struct eval_context *context) {
     uint8_t charset = collation_charset(aggregate->type.collation)->id;
@@ -523,7 +537,8 @@ static enum status concat_result(const struct bound_aggregate *aggregate,
     return STATUS_OK;
 }
 
-/* No value is infinite: what doubles add up to may be. */
+/* Raises ER_DATA_OUT_OF_RANGE (1690) for a result that overflowed to infinity, which is not an SQL
+ * value. */
 static enum status tell_endless(const struct bound_aggregate *aggregate,
                                 struct eval_context *context) {
     struct buffer text = buffer_of(context->arena);

@@ -1,14 +1,15 @@
-/* sql/expr/aggregate.h: COUNT, SUM and the others: which there are, and computing them row by row.
+/* aggregate.h: the aggregate functions (COUNT, SUM and others) and their running states.
  *
- * The executor keeps one state for each aggregate and group, adds each row of the group, asks for
- * the result once. Shards compute some of them themselves (row/program/program.h); those come by
- * aggregate_merge.
- *   - What a state keeps lives in the arena given to aggregate_open; evaluating an arg uses the
- *     context's.
- *   - NULL args are passed over, but by COUNT(*) and the JSON ones; no row at all gives NULL, COUNT
- *     0, BIT_AND all ones.
- *   - Asking for a result changes nothing: rows may be added behind it, and a result is borrowed
- *     from the state until then.
+ * The executor keeps one state for each aggregate and group. It adds each row of the group, and
+ * then reads the result. Shards can compute partial results of some aggregates, and aggregate_merge
+ * adds those to a state.
+ *
+ *   - A state allocates from the arena given to aggregate_open. Evaluating an argument uses the
+ *     context's arena.
+ *   - Rows with a NULL argument are skipped, except by ANY_VALUE and the JSON aggregates. Without
+ *     any row, COUNT, BIT_OR and BIT_XOR give 0, BIT_AND gives all ones, and the others give NULL.
+ *   - Reading the result does not change the state, so a window function can go on adding rows. The
+ *     result borrows from the state, and is valid until the next row is added.
  */
 #ifndef SQL_EXPR_AGGREGATE_H
 #define SQL_EXPR_AGGREGATE_H
@@ -17,12 +18,12 @@
 #include "sql/expr/value_table.h"
 
 struct bound_aggregate {
-    const struct function *function; /* COUNT, SUM, ... in function.h; COUNT(*): arg_count 0 */
+    const struct function *function; /* the aggregate function; COUNT(*) has no arguments */
     struct expr **args;
     uint32_t arg_count;
     uint8_t is_distinct;
     struct slice separator;
-    struct bound_order *order; /* GROUP_CONCAT */
+    struct bound_order *order; /* the ORDER BY of GROUP_CONCAT */
     uint32_t order_count;
     struct column_type type;
     uint32_t slot;
@@ -34,7 +35,7 @@ struct bound_order {
 };
 
 enum aggregate_kind {
-    AGGREGATE_KIND_COUNT, /* arg_count 0: COUNT(*) */
+    AGGREGATE_KIND_COUNT, /* COUNT(*) if there is no argument */
     AGGREGATE_KIND_SUM,
     AGGREGATE_KIND_AVG,
     AGGREGATE_KIND_MIN,
@@ -42,7 +43,8 @@ enum aggregate_kind {
     AGGREGATE_KIND_BIT_AND,
     AGGREGATE_KIND_BIT_OR,
     AGGREGATE_KIND_BIT_XOR,
-    /* the first row's; also put in by the binder for columns beside group keys */
+    /* The first row's value. The binder also uses it to carry a column that is not a group key
+     * through the grouping. */
     AGGREGATE_KIND_ANY_VALUE,
     AGGREGATE_KIND_GROUP_CONCAT,
     AGGREGATE_KIND_STD_POP,
@@ -50,9 +52,10 @@ enum aggregate_kind {
     AGGREGATE_KIND_VAR_POP,
     AGGREGATE_KIND_VAR_SAMP,
     AGGREGATE_KIND_JSON_ARRAY,
-    AGGREGATE_KIND_JSON_OBJECT, /* args: name, value */
+    AGGREGATE_KIND_JSON_OBJECT, /* The arguments are a name and a value. */
 };
-/* Functions that are no aggregates and look at the row's place in its window. */
+/* The window functions that are not aggregates. They depend on the row's position in its partition.
+ */
 enum window_kind {
     WINDOW_KIND_ROW_NUMBER,
     WINDOW_KIND_RANK,
@@ -62,48 +65,54 @@ enum window_kind {
     WINDOW_KIND_NTILE,
     WINDOW_KIND_LAG,
     WINDOW_KIND_LEAD,
-    WINDOW_KIND_FIRST_VALUE, /* from here on the frame matters */
+    WINDOW_KIND_FIRST_VALUE, /* This and the following ones use the frame. */
     WINDOW_KIND_LAST_VALUE,
     WINDOW_KIND_NTH_VALUE,
 };
 enum aggregate_kind aggregate_kind_of(const struct bound_aggregate *aggregate);
 
-/* Zeroed memory and aggregate_open make one. */
+/* The running state of one aggregate for one group. aggregate_open initializes it. */
 struct aggregate_state {
     struct arena *arena;
-    struct waiter *waiter; /* or NULL */
-    uint64_t count;        /* values so far, or rows of COUNT(*) */
+    struct waiter *waiter; /* the fiber that yields during long work, or NULL */
+    uint64_t count;        /* number of values added, or of rows for COUNT(*) */
     uint64_t bits;
-    __int128 whole;         /* SUM and AVG of integers, and of small decimals */
-    struct decimal decimal; /* of the other ones */
-    double sum, squares;    /* of doubles; STD: mean and sum of squared distances */
-    struct value value;     /* MIN, MAX, ANY_VALUE */
-    uint8_t *memory;        /* MIN, MAX: of the value */
+    __int128 whole;         /* sum of the integers, or of the coefficients of small decimals */
+    struct decimal decimal; /* sum of the decimals that are not in `whole` */
+    /* `sum` is the sum of doubles. For STD and VARIANCE it is the mean, and `squares` is the sum of
+     * squared deviations. */
+    double sum, squares;
+    struct value value; /* the current result of MIN, MAX or ANY_VALUE */
+    uint8_t *memory;    /* reusable buffer of `room` bytes for the value of MIN or MAX */
     size_t room;
-    struct value_table *entries; /* DISTINCT, GROUP_CONCAT, JSON_OBJECTAGG; NULL: none yet */
-    struct json_assembly *array; /* JSON_ARRAYAGG; NULL: none yet */
+    /* values kept for DISTINCT, GROUP_CONCAT or JSON_OBJECTAGG, or NULL */
+    struct value_table *entries;
+    struct json_assembly *array; /* the text of JSON_ARRAYAGG so far, or NULL */
 };
 
 void aggregate_open(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                     struct arena *arena, struct waiter *waiter);
-/* The row is in context->slots. */
+/* Evaluates the arguments over the row in context->slots, and adds them to the state. */
 MUST_USE enum status aggregate_add(const struct bound_aggregate *aggregate,
                                    struct aggregate_state *state, struct eval_context *context);
-/* COUNT, SUM and AVG of different values: somebody else may tell which ones are, and later. */
+/* Returns whether this is COUNT, SUM or AVG with DISTINCT. The order of their values does not
+ * matter, so the executor may spill the values, remove duplicates itself, and add them later. */
 bool aggregate_may_wait(const struct bound_aggregate *aggregate);
-/* The args of the row in context->slots. END: the state has had them, or they do not count. */
+/* Evaluates the current row's arguments into args_out without adding them. Returns STATUS_END if
+ * the state has already seen these values, or one of them is NULL. */
 MUST_USE enum status aggregate_unknown(const struct bound_aggregate *aggregate,
                                        const struct aggregate_state *state,
                                        struct eval_context *context, struct value *args_out);
-/* Such args, which will not come again; they are not remembered. */
+/* Adds values that the caller has already deduplicated. The state does not remember them. */
 void aggregate_add_unknown(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                            const struct value *args);
-/* A partial result that row/program/program.h made of some rows: COUNT, SUM, MIN, MAX or the first;
- * `count` of the values for AVG, else NULL. */
+/* Adds a partial COUNT, SUM, MIN, MAX or ANY_VALUE that a shard computed. For AVG, `partial` is a
+ * sum and `count` is its number of values. Otherwise `count` is NULL. */
 void aggregate_merge(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                      const struct value *partial, const struct value *count);
-/* What comes of the rows of both, `state`'s first. It borrows what `more` keeps; neither may be
- * added to any more. Not for what keeps a list: DISTINCT, GROUP_CONCAT, JSON. */
+/* Combines `more` into `state`, as if its rows had been added afterwards. The result borrows memory
+ * from `more`, so no row may be added to either from then on. It must not be used with DISTINCT,
+ * GROUP_CONCAT or the JSON aggregates. */
 MUST_USE enum status aggregate_unite(const struct bound_aggregate *aggregate,
                                      struct aggregate_state *state,
                                      const struct aggregate_state *more,
@@ -111,7 +120,7 @@ MUST_USE enum status aggregate_unite(const struct bound_aggregate *aggregate,
 MUST_USE enum status aggregate_result(const struct bound_aggregate *aggregate,
                                       struct aggregate_state *state, struct eval_context *context,
                                       struct value *out);
-/* The function that puts ANY_VALUE in. */
+/* Returns the ANY_VALUE aggregate that the binder inserts for ungrouped columns. */
 const struct function *aggregate_any_value(void);
 
 #endif

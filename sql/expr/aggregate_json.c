@@ -1,9 +1,9 @@
-/* aggregate_json.c: JSON_ARRAYAGG and JSON_OBJECTAGG: which document do these rows make?
+/* aggregate_json.c: the aggregates JSON_ARRAYAGG and JSON_OBJECTAGG.
  *
- * Values are JSON in normal text already (function/aggregates.c casts them), so an array is their
- * texts one behind the other, in the order of the rows. Members of an object are kept in a table by
- * their names, where a later one takes the place of an earlier one of the same name, and are put
- * into the normal text's order at the end.
+ * The values arrive as normalized JSON text, because sql/function/aggregates.c casts them. An array
+ * is therefore built by concatenating their texts in row order. The members of an object are kept
+ * in a hash table by name, where a later value replaces an earlier one. They are sorted into the
+ * normalized order when the result is read.
  */
 #include "sql/expr/aggregate_private.h"
 
@@ -11,7 +11,8 @@
 #include "base/yielding_copy.h"
 #include "sql/expr/json/args.h"
 
-/* The normal text of a document that is put together from others, and its tags. */
+/* A document that is being concatenated from others: its normalized text, and the tags that mark
+ * values such as dates and decimals. */
 struct json_assembly {
     struct buffer text, tags;
 };
@@ -28,7 +29,7 @@ static void assembly_add(struct json_assembly *assembly, const struct value *ite
     yielding_append(waiter, &assembly->text, parts.text);
 }
 
-/* A document above what a packet takes would reach nobody. */
+/* Fails if the document exceeds max_allowed_packet, because it could not be sent. */
 static enum status check_size(struct eval_context *context, uint64_t size) {
     bool fits = size <= MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX);
     return fits ? STATUS_OK : json_tell_size(context);
@@ -54,7 +55,7 @@ enum status aggregate_json_array(struct aggregate_state *state, struct eval_cont
     size_t open_size = text->size;
     buffer_append_byte(text, ']');
     enum status status = json_give_sealed(text, buffer_slice(&state->array->tags), context, out);
-    text->size = open_size; /* more items may come */
+    text->size = open_size; /* Remove the ']' again, since a window may add more items. */
     return status;
 }
 
@@ -63,7 +64,7 @@ enum status aggregate_json_array(struct aggregate_state *state, struct eval_cont
 enum status aggregate_json_key(struct eval_context *context, struct value *key) {
     struct slice name = SLICE_EMPTY;
     enum status status = json_key_of(context, key, &name);
-    *key = value_of_string(name, COLLATION_BINARY); /* 'a' and 'a ' are two names */
+    *key = value_of_string(name, COLLATION_BINARY); /* 'a' and 'a ' are different names. */
     return status;
 }
 

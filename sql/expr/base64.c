@@ -1,5 +1,4 @@
-/* base64.c: how are bytes written in 64 letters that every mail passes on?
- */
+/* base64.c: the Base64 encoder and decoder for TO_BASE64, FROM_BASE64 and binary values in JSON. */
 #include "sql/expr/base64.h"
 
 #include <ctype.h>

@@ -1,16 +1,15 @@
-/* sql/expr/base64.h: bytes as letters, as RFC 2045 has them: in lines of 76.
- */
+/* base64.h: Base64 encoding (RFC 2045), with a newline after every 76 characters. */
 #ifndef SQL_EXPR_BASE64_H
 #define SQL_EXPR_BASE64_H
 
 #include "sql/expr/expr.h"
 
-/* Letters and line ends that so many bytes take. */
+/* Returns the size of the encoding of so many bytes, including its newlines. */
 uint64_t base64_size(uint64_t bytes);
-/* In the context's arena; others run meanwhile. */
+/* Encodes bytes into the context's arena. It yields the fiber during long input. */
 struct slice base64_write(struct slice bytes, struct eval_context *context);
-/* Into `bytes`, three for each four letters of the text and three more. Spaces and line ends do not
- * count. False: no base64. */
+/* Decodes `text` into `bytes`, which needs room for text.size / 4 * 3 + 3 bytes. White space is
+ * ignored. Returns false if the text is not valid Base64. */
 MUST_USE bool base64_read(struct slice text, uint8_t *bytes, size_t *size_out,
                           struct eval_context *context);
 

@@ -1,7 +1,8 @@
-/* bits.c: what are the bits of binary strings together?
+/* bits.c: evaluation of bit operators on binary strings.
  *
- * Operands of & | ^ are equally long (3513), and so is the result. A shift moves bits over the
- * borders of bytes, the first byte being the highest; what leaves the string is gone.
+ * The operands of & | ^ must have the same length (ER_INVALID_BITWISE_OPERANDS_SIZE (3513)), which
+ * is also that of the result. A shift treats the string as a big-endian number of fixed length, and
+ * drops the bits that leave it.
  */
 #include "sql/expr/bits.h"
 
@@ -36,7 +37,7 @@ void bits_combine(enum arithmetic_op op, uint8_t *into, const uint8_t *bytes, si
     }
 }
 
-/* Both into zeroed bytes. */
+/* Shifts `from` left by `count` bits into `to`, which must be zeroed and equally long. */
 static void shift_left(struct slice from, uint64_t count, uint8_t *to) {
     size_t whole = (size_t)MIN(count / 8, (uint64_t)from.size), rest = count % 8;
     for (size_t i = whole; i < from.size; i++) {
@@ -62,7 +63,8 @@ static enum status eval_shift(const struct expr *expr, struct eval_context *cont
     enum status status = expr_eval(expr->args[1], context, &count);
     if (status != STATUS_OK || value_is_null(&count)) return status;
     status = value_to_uint(&count, &bits);
-    bool is_negative = status == STATUS_OUT_OF_RANGE; /* as a number it is larger than any string */
+    /* A negative count acts as a huge unsigned one. */
+    bool is_negative = status == STATUS_OUT_OF_RANGE;
     if (is_negative) bits = UINT64_MAX;
     uint8_t *shifted = arena_alloc_zeroed(context->arena, bytes.size);
     if (expr->operation == ARITHMETIC_SHIFT_LEFT)
@@ -73,7 +75,8 @@ static enum status eval_shift(const struct expr *expr, struct eval_context *cont
     return STATUS_OK;
 }
 
-/* *bytes_out is the context's to change. */
+/* Evaluates an operand and copies its bytes into the context's arena, so that the caller may modify
+ * them. */
 static enum status read_bytes(const struct expr *arg, struct eval_context *context,
                               struct slice *bytes_out, bool *is_null_out) {
     struct value value;

@@ -1,28 +1,30 @@
-/* expr/cast.c: a value as another type.
+/* cast.c: evaluation of explicit and implicit casts, and constant folding.
  *
- * Casts that the binder puts in keep every byte and every digit; casts that SQL writes cut to their
- * length. What a number or a date is not, becomes what MySQL makes of it, and enum cast_mode says
- * who is told:
+ * An implicit cast, which the binder inserts, never truncates to a length. An explicit CAST does. A
+ * string that is not a valid number or date converts as it does in MySQL, and enum cast_mode
+ * decides whether that is reported. The warning in this table is ER_TRUNCATED_WRONG_VALUE (1292):
  *
- *   mode       rubbish behind a number or date    no number at all       no date or time at all
- *   QUIET      the part that stands                0                      NULL
- *   WARNING    the same, warning 1292              0, warning 1292        NULL, warning 1292
- *   COMPARED   as WARNING                          -                      CAST-2, warning 1292
- *   CHECKED    as WARNING                          -                      error 1525
- *   EXPLICIT   as WARNING                          as WARNING             as WARNING
+ *     mode       garbage after a valid prefix   not a number   not a date or time
+ *     QUIET      the prefix                     0              NULL
+ *     WARNING    the prefix, warning            0, warning     NULL, warning
+ *     EXPLICIT   the prefix, warning            0, warning     NULL, warning
+ *     COMPARED   the prefix, warning            -              see CAST-2, warning
+ *     CHECKED    the prefix, warning            -              ER_WRONG_VALUE (1525)
  *
- *   An empty text is 0 to arithmetic and comparisons, without a word.
- *   Where tables are written in strict mode these warnings are errors. Whoever computes a value
- *   goes on all the same: nothing is written once the diagnostics have an error (exec_refuses).
+ * In arithmetic and comparisons, an empty string is 0 without a warning.
  *
- *   (CAST-1) CAST(.. AS UNSIGNED) of a negative integer is its complement, as in C; CAST(.. AS
- *       SIGNED) the other way round. A text gives the digits that it begins with: '1.9' and '1e3'
- *       are 1, rubbish behind.
- *   (CAST-2) Beside a date, a text that is none is the zero date. A number that is none is compared
- *       with the date's digits: it becomes the last moment whose digits are less, so that the other
- *       side stays what an index has.
- *   - A comparison takes any date that a column may hold, zero parts included, whatever sql_mode
- *     says.
+ * In a writing statement under strict mode, these warnings are errors. Evaluation may still
+ * continue, because the executor writes no row once the diagnostics hold an error.
+ *
+ *   (CAST-1) CAST(.. AS UNSIGNED) of a negative integer gives its two's complement, as in C, and
+ *       CAST(.. AS SIGNED) reverses that. A string gives its leading digits, so '1.9' and '1e3' are
+ *       both 1 followed by garbage.
+ *   (CAST-2) In a comparison with a date, a string that is not a date becomes the zero date. A
+ *       number that is not a date must compare with the date's digits (YYYYMMDDhhmmss). It becomes
+ *       the last datetime whose digits are smaller, so the column needs no cast and its index stays
+ *       usable.
+ *   - A comparison accepts any date that a column can hold, including zero parts, whatever sql_mode
+ *     is.
  */
 #include "base/yielding_copy.h"
 #include "row/json/json.h"
@@ -75,7 +77,7 @@ static enum status report_json_cast(const struct expr *cast, struct eval_context
     return STATUS_OK;
 }
 
-/* ---- texts ---- */
+/* ---- strings ---- */
 
 const char *expr_bytes_shown(struct arena *arena, uint8_t charset, struct slice text) {
     char *shown = arena_text(arena, SLICE_LITERAL("000000"));
@@ -113,7 +115,8 @@ static uint8_t charset_of(const struct expr *arg, const struct value *value) {
     }
 }
 
-/* CAST(.. AS CHAR(n)) and BINARY(n). */
+/* Applies the length of CAST(.. AS CHAR(n)) or BINARY(n). A longer value is truncated with a
+ * warning, and a shorter binary one is padded with zeros. */
 static struct slice fit_length(const struct expr *expr, struct eval_context *context,
                                struct slice text) {
     uint8_t charset = collation_charset(expr->type.collation)->id;
@@ -125,7 +128,8 @@ static struct slice fit_length(const struct expr *expr, struct eval_context *con
                          (unsigned)expr->ordinal);
         struct value whole = value_of_string(text, expr->type.collation);
         expr_tell_truncated(context, what, &whole);
-        /* The copy charges the part, which an operator may otherwise copy unchecked. */
+        /* Copying the prefix charges it to the memory budget. An operator might otherwise copy it
+         * later without a check. */
         return yielding_arena_copy(context->waiter, context->arena, slice_part(text, 0, kept));
     }
     if (charset != CHARSET_BINARY || text.size >= expr->ordinal) return text;
@@ -134,7 +138,7 @@ static struct slice fit_length(const struct expr *expr, struct eval_context *con
     return slice_of(padded, expr->ordinal);
 }
 
-/* BINARY(n) has n bytes, whatever the value has. */
+/* Returns false, with a warning, if padding to BINARY(n) would exceed max_allowed_packet. */
 static bool fits_packet(const struct expr *expr, struct eval_context *context) {
     bool is_padded = expr->type.collation == COLLATION_BINARY && mode_of(expr) == CAST_EXPLICIT &&
                      expr->ordinal != CAST_NO_LENGTH;
@@ -144,7 +148,8 @@ static bool fits_packet(const struct expr *expr, struct eval_context *context) {
     return false;
 }
 
-/* From one set into another, a piece at a time. TOO_LARGE; TRUNCATED: some became '?'. */
+/* Converts a string to another character set, and yields during a long one. *status_out is
+ * STATUS_TOO_LARGE if the result is too long, or STATUS_TRUNCATED if some character became '?'. */
 static struct slice converted(struct eval_context *context, uint8_t from, uint8_t to,
                               struct slice text, enum status *status_out) {
     *status_out = STATUS_OK;
@@ -202,8 +207,9 @@ static enum status cast_to_text(const struct expr *expr, struct eval_context *co
 
 /* ---- integers ---- */
 
-/* (CAST-1) As bits; what is too large has all of them set, what is too small is the least
- * integer. */
+/* Parses the leading integer of a string into 64 bits, with a negative number in two's complement
+ * (CAST-1). An overflow gives UINT64_MAX or INT64_MIN. Returns STATUS_TRUNCATED for an overflow or
+ * for garbage. */
 static enum status integer_of_text(struct slice text, uint64_t *out) {
     const uint8_t *at = text.data, *end = text.data + text.size;
     while (at < end && (*at == ' ' || (*at >= '\t' && *at <= '\r'))) at++;
@@ -225,7 +231,8 @@ static enum status integer_of_text(struct slice text, uint64_t *out) {
     return is_over || !is_number || at < end ? STATUS_TRUNCATED : STATUS_OK;
 }
 
-/* CAST-1 */
+/* Converts a value to a signed or unsigned BIGINT. An integer of the other signedness keeps its
+ * bits (CAST-1). */
 static enum status integer_of(const struct value *value, const struct column_type *type,
                               struct value *out) {
     int64_t i = 0;
@@ -258,7 +265,7 @@ static enum status cast_to_integer(const struct expr *expr, struct eval_context 
     return STATUS_OK;
 }
 
-/* ---- everything else ---- */
+/* ---- other types ---- */
 
 static const char *type_word(const struct expr *expr) {
     switch (expr->type.kind) {
@@ -287,20 +294,21 @@ static enum status tell_no_date(const struct expr *expr, struct eval_context *co
     return STATUS_OK;
 }
 
-/* CAST-2 */
+/* Returns the date or time that stands in for an invalid value in a comparison (CAST-2). */
 static struct value place_among_dates(const struct expr *expr, const struct value *value) {
     int64_t digits = 0, packed = 0;
     if (expr->type.kind == COLUMN_TIME) return value_of_temporal(VALUE_TIME, 0, FSP_MAX);
     if (value_is_number(value)) {
         enum status status = value_to_int(value, &digits);
-        (void)status; /* clamped */
+        (void)status; /* An overflow is clamped, which is good enough. */
         bool is_day = expr->ordinal == COLUMN_DATE && digits > 0 && digits < INT64_MAX / 1000000;
         packed = temporal_below_digits(is_day ? digits * 1000000 : digits);
     }
     return value_of_temporal(VALUE_DATETIME, packed, FSP_MAX);
 }
 
-/* Beside a date, NOW() - 3600 is a number like any other. */
+/* Returns whether a computed number, such as NOW() - 3600, is compared with a date. It causes no
+ * warning if it is not a valid date. */
 static bool is_computed_number(const struct expr *expr, const struct value *value) {
     bool is_written = expr->args[0]->kind == EXPR_CONSTANT || expr->args[0]->kind == EXPR_PARAMETER;
     return mode_of(expr) == CAST_COMPARED && value_is_number(value) && !is_written;
@@ -338,13 +346,14 @@ static struct convert_options
 options_of(const struct expr *expr, const struct eval_context *context, const struct value *value) {
     bool is_explicit = mode_of(expr) == CAST_EXPLICIT;
     struct convert_options options = {.temporal_flags = is_explicit ? context->temporal_flags : 0};
-    if (value->kind == VALUE_TIME) { /* lands on today's date */
+    if (value->kind == VALUE_TIME) { /* A TIME becomes a time of today's date. */
         options.now_epoch_us = time_zone_from_utc(context->zone, context->now_epoch_us);
     }
     return options;
 }
 
-/* A date of the session's clock as UTC, for a comparison: also where no TIMESTAMP can be. */
+/* Converts a local date or datetime to UTC, for comparison with a TIMESTAMP column. It also accepts
+ * values outside the range of TIMESTAMP. */
 static enum status cast_to_utc(const struct expr *expr, struct eval_context *context,
                                const struct value *value, struct value *out) {
     int64_t utc = 0, local = temporal_to_epoch_us(value->i);
@@ -352,9 +361,11 @@ static enum status cast_to_utc(const struct expr *expr, struct eval_context *con
         return diagnostics_unsupported(context->diagnostics, "this CAST");
     }
     if (value->i != 0) utc = time_zone_to_utc(context->zone, local);
-    /* A time that the clock skipped equals no moment and is below those behind the change. */
+    /* A local time that a daylight saving change skips must equal no timestamp, and sort just
+     * before the change. */
     if (value->i != 0 && time_zone_from_utc(context->zone, utc) != local) utc--;
-    if (value->i != 0) utc = MAX(utc, (int64_t)1); /* before 1970, and behind the zero timestamp */
+    /* A date before 1970 sorts just after the zero timestamp. */
+    if (value->i != 0) utc = MAX(utc, (int64_t)1);
     *out = value_of_temporal(VALUE_TIMESTAMP, utc, expr->type.scale);
     return STATUS_OK;
 }
@@ -376,7 +387,8 @@ static enum status cast_to_other(const struct expr *expr, struct eval_context *c
     }
     bool is_moment = value->kind == VALUE_STRING && timezone_text_has_offset(value_slice(value)) &&
                      (expr->type.kind == COLUMN_DATE || expr->type.kind == COLUMN_DATETIME);
-    if (is_moment && context->zone == NULL) return STATUS_UNSUPPORTED; /* expr_fold: not yet */
+    /* Constant folding has no time zone, so leave this for execution. */
+    if (is_moment && context->zone == NULL) return STATUS_UNSUPPORTED;
     if (is_moment) (void)timezone_of_text(context->zone, value_slice(value), &source);
     const struct column_type type = expr_cast_target(expr);
     enum status status = value_convert(&source, &type, &options, context->arena, out);
@@ -388,7 +400,9 @@ static enum status cast_to_other(const struct expr *expr, struct eval_context *c
         return expr_report_overflow(expr, context);
     bool is_number = type.kind == COLUMN_DECIMAL && mode_of(expr) == CAST_WARNING;
     if (status == STATUS_OUT_OF_RANGE && is_number && source.kind == VALUE_STRING) {
-        struct decimal whole; /* to be compared: it needs fewer places than the type has */
+        /* The number has too many integer digits for the type. It is only compared, so parse it
+         * with its own scale. */
+        struct decimal whole;
         status = decimal_from_text(value_slice(&source), &whole);
         *out = value_of_decimal(&whole, context->arena);
     }
@@ -431,7 +445,8 @@ enum status expr_eval_cast(const struct expr *expr, struct eval_context *context
                            struct value *out) {
     struct value value;
     enum status status = expr_eval(expr->args[0], context, &value);
-    if (status == STATUS_OK && arena_over_budget(context->arena)) /* Nested casts each copy. */
+    /* Each nested cast copies the value. */
+    if (status == STATUS_OK && arena_over_budget(context->arena))
         return diagnostics_over_budget(context->diagnostics);
     if (status != STATUS_OK) return status;
     if (value_is_null(&value)) {
@@ -448,11 +463,12 @@ enum status expr_eval_cast(const struct expr *expr, struct eval_context *context
     return cast_to_other(expr, context, &value, out);
 }
 
-/* ---- folding ---- */
+/* ---- constant folding ---- */
 
-#define FOLDED_BYTES_MAX 4096 /* what is longer is made when it is asked for */
+#define FOLDED_BYTES_MAX 4096 /* A longer padded value is computed at execution. */
 
-/* Would TIME_TRUNCATE_FRACTIONAL give another value? */
+/* Returns whether sql_mode TIME_TRUNCATE_FRACTIONAL would give another value. The node is then not
+ * folded. */
 static bool is_rounded_up(const struct expr *expr, struct eval_context *context,
                           const struct value *value) {
     struct value cut;
@@ -476,7 +492,7 @@ struct expr *expr_fold(struct arena *arena, struct expr *expr) {
                                    .arena = arena,
                                    .temporal_flags =
                                        TEMPORAL_NO_ZERO_DATE |
-                                       TEMPORAL_NO_ZERO_IN_DATE, /* sql_mode may say so */
+                                       TEMPORAL_NO_ZERO_IN_DATE, /* the strictest sql_mode */
                                    .diagnostics = &diagnostics,
                                    .facts = &no_facts};
     struct value value;

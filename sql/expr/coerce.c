@@ -1,10 +1,10 @@
-/* coerce.c: which common type, which casts? Rules COERCE-1 to COERCE-3 are in coerce.h. */
+/* coerce.c: MySQL's rules for comparison types and common result types (COERCE-2 and COERCE-3). */
 #include "sql/expr/coerce.h"
 
 #include "row/type/temporal.h"
 #include "sql/expr/node.h"
 
-#define DIGITS_OF_BIGINT 20 /* with its sign */
+#define DIGITS_OF_BIGINT 20 /* including the sign */
 
 bool coerce_is_text(const struct expr *arg) { return column_kind_is_string(arg->type.kind); }
 
@@ -14,7 +14,7 @@ static bool kind_is_value_kind(const struct column_type *type, const struct colu
     return column_type_value_kind(type) == column_type_value_kind(other);
 }
 
-/* Are the arg's values already what a column of the type holds? */
+/* Returns whether the values of `arg` already have the representation that `type` needs. */
 static bool needs_no_cast(const struct expr *arg, const struct column_type *type) {
     if (arg->type.kind == COLUMN_NULL && arg->kind == EXPR_CONSTANT) return true;
     bool is_same = arg->type.kind == type->kind && arg->type.collation == type->collation &&
@@ -58,19 +58,21 @@ struct expr *coerce_store(struct arena *arena, struct expr *arg, const struct co
     return cast;
 }
 
-/* Is this value of IF or CASE the text of an ENUM or SET? */
+/* Returns whether a branch of IF or CASE is an ENUM or SET that was implicitly cast to a string. */
 static bool is_member_text(const struct expr *value) {
     return value->kind == EXPR_CAST && value->operation == CAST_QUIET &&
            value->args[0]->type.member_count > 0 && coerce_is_text(value);
 }
 
-/* Values stand behind the conditions of a CASE. */
+/* Returns whether the argument at `place` of a CASE node is a THEN or ELSE value, and not a
+ * condition. */
 static bool is_value_of(const struct expr *choice, uint32_t place) {
     return place % 2 == 1 || place + 1 == choice->arg_count;
 }
 
-/* Where a number is asked of a choice, each of its values gives one: that of an ENUM is the place
- * of its member, whatever its text says. The arg itself when there is no ENUM among them. */
+/* Pushes a numeric cast into the branches of a CASE that has an ENUM or SET branch. As in MySQL,
+ * that branch then gives the member's number and not its parsed name. Returns `arg` itself in all
+ * other cases. */
 static struct expr *choice_of_numbers(struct arena *arena, struct expr *arg,
                                       const struct column_type *type) {
     bool is_choice = arg->kind == EXPR_CASE, has_member = false;
@@ -112,7 +114,8 @@ struct expr *coerce_text(struct arena *arena, struct expr *arg, uint16_t collati
     bool is_same_set =
         is_text && collation_charset(arg->type.collation)->id == collation_charset(collation)->id;
     if (is_same_set) return arg;
-    if (arg->type.kind == COLUMN_BIT && collation != COLLATION_BINARY) { /* X'41' too: bytes */
+    /* BIT values and X'41' are bytes first. */
+    if (arg->type.kind == COLUMN_BIT && collation != COLLATION_BINARY) {
         arg = coerce_text(arena, arg, COLLATION_BINARY);
         if (!charset_is_recoded(collation_charset(collation)->id)) return arg;
     }
@@ -146,7 +149,8 @@ struct column_type coerce_text_type(uint64_t length_chars, uint16_t collation) {
     return type;
 }
 
-/* The width of TINYINT(1) and of ZEROFILL says nothing of how long the numbers are. */
+/* Returns the most characters that a value takes when printed. The display width of TINYINT(1) or
+ * ZEROFILL does not limit the value, so the type's full width counts too. */
 static uint32_t shown_length(const struct column_type *type) {
     struct column_type plain = *type;
     bool has_width = type->kind == COLUMN_TINYINT || (type->flags & COLUMN_ZEROFILL) != 0;
@@ -158,7 +162,7 @@ uint32_t coerce_text_length(const struct expr *arg) {
     const struct column_type *type = &arg->type;
     bool is_counted = type->kind >= COLUMN_CHAR && type->kind <= COLUMN_VARBINARY;
     if (is_counted) return type->length;
-    if (column_kind_is_blob(type->kind)) { /* a character may be a byte */
+    if (column_kind_is_blob(type->kind)) { /* Each byte may be a character. */
         uint32_t most = UINT32_MAX / collation_charset(type->collation)->bytes_per_char_max;
         return MIN(column_type_bytes_max(type), most);
     }
@@ -170,7 +174,8 @@ uint32_t coerce_text_length(const struct expr *arg) {
     }
 }
 
-/* The length of 96 is 2, and so it is of whatever passes that on, and of YEAR() 4. */
+/* Returns whether the expression's display length has no room for a sign. That is so for a literal
+ * such as 96, whose length is 2, and for a function such as YEAR(). */
 static bool lacks_sign_place(const struct expr *arg) {
     if (arg->kind == EXPR_CONSTANT) return arg->value.kind == VALUE_INT && arg->value.i >= 0;
     return arg->type.kind == COLUMN_BIGINT && !column_type_is_unsigned(&arg->type) &&
@@ -178,7 +183,7 @@ static bool lacks_sign_place(const struct expr *arg) {
            arg->kind != EXPR_ARITHMETIC && arg->kind != EXPR_NEGATE;
 }
 
-/* With the sign, where there is one. */
+/* Returns a BIGINT type of this display length, which includes the sign. */
 static struct column_type integer_of_length(uint32_t length, uint8_t flags) {
     struct column_type type = column_type_bigint(flags);
     type.length = length;
@@ -215,7 +220,7 @@ struct column_type coerce_number_type(const struct expr *arg) {
 enum family {
     FAMILY_NULL,
     FAMILY_NUMBER,
-    FAMILY_TEXT, /* and ENUM and SET, which are texts until a number comes */
+    FAMILY_TEXT, /* includes ENUM and SET, unless they meet a number */
     FAMILY_DATE, /* DATE, DATETIME, TIMESTAMP */
     FAMILY_TIME,
     FAMILY_JSON,
@@ -255,8 +260,8 @@ static bool is_constant(const struct expr *arg) {
     return (arg->flags & EXPR_STATEMENT_CONSTANT) != 0;
 }
 
-/* Does every arg of the family DATE or TIME count as a column beside which others are
- * constants (COERCE-3)? */
+/* Returns whether all arguments outside `family` are constants. Those are then cast to the temporal
+ * type, and the temporal operands stay as they are (COERCE-3). */
 static bool others_are_constant(struct expr *const *args, uint32_t count, enum family family) {
     for (uint32_t i = 0; i < count; i++) {
         enum family own = family_of(args[i]);
@@ -265,8 +270,9 @@ static bool others_are_constant(struct expr *const *args, uint32_t count, enum f
     return true;
 }
 
-/* An integer column or a DECIMAL beside texts that are constants: '97716021308405775' has more
- * digits than a DOUBLE knows. */
+/* Returns whether an integer column or a DECIMAL is compared only with constant strings and exact
+ * numbers. The strings are then cast to DECIMAL, because a value such as '97716021308405775' has
+ * more digits than a DOUBLE holds. */
 static bool are_exact(struct expr *const *args, uint32_t count) {
     bool has_column = false;
     for (uint32_t i = 0; i < count; i++) {
@@ -295,7 +301,8 @@ static void all_to_numbers(struct function_call *call, struct expr **args, uint3
     }
 }
 
-/* They refuse what is no date; IN a list, BETWEEN and their kin take the zero date for it. */
+/* Returns whether the node is a simple comparison. That raises an error for a constant that is not
+ * a valid date, while IN lists and BETWEEN use the zero date. */
 static bool is_operator(const struct expr *expr) {
     return expr->kind == EXPR_COMPARE || (expr->kind == EXPR_IN && expr->arg_count == 2);
 }
@@ -323,8 +330,9 @@ static void all_to_temporal(struct function_call *call, struct expr **args, uint
     }
 }
 
-/* A stored TIMESTAMP beside constants: these become UTC, so that indexes and pushed-down filters
- * see what rows hold. -1: it is not that. */
+/* Returns the position of a TIMESTAMP column if all other arguments are constants, and otherwise
+ * -1. The constants are then converted to UTC, so that indexes and pushed-down filters can use the
+ * stored values. */
 static int32_t lone_timestamp(struct expr *const *args, uint32_t count) {
     int32_t place = -1;
     for (uint32_t i = 0; i < count; i++) {
@@ -360,7 +368,8 @@ static enum status all_to_texts(struct function_call *call, uint32_t from, uint3
     return coerce_texts_to_compare(call, from, count);
 }
 
-/* Only operators and IN compare JSON; BETWEEN, GREATEST and their kin take its text. */
+/* Casts JSON arguments to strings. Only the comparison operators and IN compare JSON as JSON, while
+ * BETWEEN and the others compare its text. */
 static void json_to_texts(struct function_call *call, struct expr **args, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) {
         if (args[i]->type.kind != COLUMN_JSON) continue;
@@ -368,7 +377,7 @@ static void json_to_texts(struct function_call *call, struct expr **args, uint32
     }
 }
 
-/* JSON: what is not JSON becomes it. */
+/* Casts all arguments to JSON. */
 static void all_to_json(struct function_call *call, struct expr **args, uint32_t count) {
     static const struct column_type json = {.kind = COLUMN_JSON,
                                             .collation = COLLATION_UTF8MB4_BIN};
@@ -378,7 +387,8 @@ static void all_to_json(struct function_call *call, struct expr **args, uint32_t
 static const struct column_type whole_number = {.kind = COLUMN_BIGINT,
                                                 .collation = COLLATION_BINARY};
 
-/* 2024 is 20240000, or 20240501 is 2024. */
+/* Returns `number` multiplied or divided by 10000. That turns the year 2024 into the date 20240000,
+ * or the date 20240501 into the year 2024. */
 static struct expr *year_and_day(struct arena *arena, struct expr *number, uint8_t operation) {
     struct expr *expr = expr_new(arena, EXPR_ARITHMETIC, 2);
     expr->operation = operation;
@@ -400,7 +410,8 @@ static bool is_year_beside_constants(struct expr *const *args, uint32_t count) {
     return has_year;
 }
 
-/* A constant date beside a YEAR column is the year that it lies in; false: that is not so here. */
+/* Replaces constant dates by their years if they are compared with a YEAR column. Returns false,
+ * and changes nothing, for any other comparison. */
 static bool dates_to_years(struct function_call *call, struct expr **args, uint32_t count) {
     static const struct column_type date = {.kind = COLUMN_DATE, .collation = COLLATION_BINARY};
     bool has_year = is_year_beside_constants(args, count);
@@ -413,7 +424,8 @@ static bool dates_to_years(struct function_call *call, struct expr **args, uint3
     return has_year;
 }
 
-/* Any other YEAR beside a date is the date 2024-00-00: before all days of its year. */
+/* Makes YEAR values comparable with dates. Unless a YEAR column meets only constants, the year 2024
+ * becomes the date 2024-00-00, which is before all days of that year. */
 static void years_to_dates(struct function_call *call, struct expr **args, uint32_t count) {
     static const struct column_type date = {.kind = COLUMN_DATETIME, .collation = COLLATION_BINARY};
     if (dates_to_years(call, args, count)) return;
@@ -424,7 +436,8 @@ static void years_to_dates(struct function_call *call, struct expr **args, uint3
     }
 }
 
-/* The year that a column would store for the constant; where there is none, its number. */
+/* Returns the year that a YEAR column would store for the constant, or its plain numeric value if
+ * it is not a valid year. */
 static struct expr *year_or_number(struct arena *arena, struct expr *constant) {
     static const struct column_type year = {.kind = COLUMN_YEAR, .collation = COLLATION_BINARY};
     struct expr *stored = cast_of(arena, constant, &year, CAST_QUIET);
@@ -438,7 +451,8 @@ static struct expr *year_or_number(struct arena *arena, struct expr *constant) {
     return expr_fold(arena, either);
 }
 
-/* Beside a YEAR column 24 is 2024 and '0' is 2000; not in the list of an IN, as in MySQL. */
+/* Converts constants that are compared with a YEAR column as storing them would, so 24 is 2024 and
+ * '0' is 2000. As in MySQL, IN lists are not converted. */
 static void constants_to_years(struct function_call *call, struct expr **args, uint32_t count) {
     if (call->expr->kind != EXPR_COMPARE && call->expr->kind != EXPR_BETWEEN) return;
     if (!is_year_beside_constants(args, count)) return;
@@ -483,23 +497,25 @@ enum status coerce_comparison(struct function_call *call, uint32_t from, uint32_
     return STATUS_OK;
 }
 
-/* ---- one type for several ---- */
+/* ---- common result types ---- */
 
 struct type_mix {
     struct column_type type;
-    uint32_t integer_digits; /* DECIMAL and integers */
+    uint32_t integer_digits; /* the most digits before the decimal point */
     uint32_t scale;
     uint64_t text_chars;
-    uint32_t count; /* that are not NULL */
+    uint32_t count; /* number of operands that are not of the NULL type */
 };
 
-/* As MySQL has it: IFNULL(f, 0) is a FLOAT, and a literal is a BIGINT. */
+/* Returns whether the common type of this type and FLOAT is FLOAT and not DOUBLE. MySQL counts
+ * BIGINT but not INT, so IFNULL(f, 0) is a FLOAT. */
 static bool fits_float(const struct column_type *type) {
     return type->kind == COLUMN_FLOAT || type->kind == COLUMN_YEAR ||
            (column_kind_is_integer(type->kind) && type->kind != COLUMN_INT);
 }
 
-/* The kind of two: numbers widen, like temporal kinds stay or become DATETIME, else text. */
+/* Returns the common kind of two types. Numbers widen, different temporal kinds become DATETIME,
+ * and any other mix becomes VARCHAR. */
 static uint8_t kind_of_two(const struct column_type *a, const struct column_type *b) {
     if (a->kind == b->kind && a->kind != COLUMN_ENUM && a->kind != COLUMN_SET) return a->kind;
     bool a_number = column_kind_is_numeric(a->kind), b_number = column_kind_is_numeric(b->kind);
@@ -569,7 +585,8 @@ static enum status common_text(struct function_call *call, struct expr *const *a
     return status;
 }
 
-/* Spatial args have their common spatial type, without an SRID. Other args make it bytes. */
+/* Sets *type to the common spatial type, without an SRID, if all arguments are spatial. Otherwise
+ * the type stays a binary string. */
 static void keep_spatial(struct expr *const *args, uint32_t count, struct column_type *type) {
     const struct column_type *first = NULL;
     bool is_uniform = true;
@@ -619,7 +636,7 @@ enum status coerce_common(struct function_call *call, struct expr **args, uint32
     }
     struct column_type target = expr->type;
     bool is_real = column_kind_is_real(target.kind);
-    if (is_real) target.length = 0; /* the length is for who asks, values are not cut to it */
+    if (is_real) target.length = 0; /* The length is only metadata, so do not clamp values to it. */
     for (uint32_t i = 0; i < count && mix.count > 0; i++) {
         args[i] = coerce_cast(call->arena, args[i], &target);
     }

@@ -1,81 +1,91 @@
-/* sql/expr/coerce.h: what types and collations operands get when they meet.
+/* coerce.h: implicit type conversion: common types and collations for the operands of an operation.
  *
- * Everything works on bound expressions and may wrap them in quiet casts; nothing is evaluated. A
- * call's `expr` is the node that the operands are args of: its name stands in error texts, its
- * collation and coercibility are set.
+ * These functions run at bind time. They wrap operands in casts, and fold the casts of constants.
+ * call->expr is the operation's node. It gives the name in error messages, and receives the derived
+ * collation and coercibility.
  *
- *   (COERCE-1) The collation of the operand that is bound closest to data wins: an explicit COLLATE
- *       before a column before a literal (enum coercibility). What cannot be decided is 1267.
- *   (COERCE-2) Numbers of all kinds compare with each other as they are; only what is no number is
- *       cast.
- *   (COERCE-3) A side that is the same for all rows is cast rather than a column, so that indexes
- *       stay usable.
+ *   (COERCE-1) The operand with the lowest coercibility decides the collation: an explicit COLLATE
+ *       wins over a column, and a column over a literal. An unresolvable conflict raises
+ *       ER_CANT_AGGREGATE_2COLLATIONS (1267).
+ *   (COERCE-2) Numbers of all types compare with each other directly. Only other values are cast.
+ *   (COERCE-3) A constant operand is cast rather than a column, so that indexes stay usable.
  */
 #ifndef SQL_EXPR_COERCE_H
 #define SQL_EXPR_COERCE_H
 
 #include "sql/expr/function.h"
 
-/* `arg` as `type`: quietly, without cutting texts; `arg` itself when its values are of that kind
- * already. */
+/* Returns `arg` cast to `type`, without warnings and without truncating strings. Returns `arg`
+ * itself if it needs no conversion. */
 struct expr *coerce_cast(struct arena *arena, struct expr *arg, const struct column_type *type);
-/* Converts the arg as a column of this type and name would store it. `mode` is CAST_STORED or
- * CAST_STORED_STRICT. */
+/* Returns `arg` converted as if it were stored in a column of this type and name. `mode` is
+ * CAST_STORED or CAST_STORED_STRICT. */
 struct expr *coerce_store(struct arena *arena, struct expr *arg, const struct column_type *type,
                           struct slice column, enum cast_mode mode);
-/* The same, telling of rubbish (CAST_WARNING). */
+/* Works like coerce_cast, but the cast warns about invalid values (CAST_WARNING). */
 struct expr *coerce_cast_telling(struct arena *arena, struct expr *arg,
                                  const struct column_type *type);
-/* A date in the session's zone as the UTC value that a TIMESTAMP column would store. */
+/* Returns a cast of a local date or datetime to the UTC value that a TIMESTAMP column would store.
+ */
 struct expr *coerce_to_utc(struct arena *arena, struct expr *arg);
-/* An ENUM or a SET as arithmetic takes it: its number, a DOUBLE. Others as they are. */
+/* Casts an ENUM or SET to its numeric value, a DOUBLE, for arithmetic. Other types are unchanged.
+ */
 struct expr *coerce_member_number(struct arena *arena, struct expr *arg);
-/* `arg` as text of the collation's character set, in that collation. */
+/* Returns `arg` cast to a string in this collation. A string of the same character set is returned
+ * unchanged. */
 struct expr *coerce_text(struct arena *arena, struct expr *arg, uint16_t collation);
-/* The same for a text of another character set beside the others of an operation: a character that
- * theirs lacks is error 1267, not '?'; bytes that are no text of it are 3854 (CAST_BESIDE). */
+/* Returns a checked conversion of a string to the character set of the other operands. A character
+ * that this set lacks raises ER_CANT_AGGREGATE_2COLLATIONS (1267), and invalid bytes raise
+ * ER_CANNOT_CONVERT_STRING (3854). `operation` is the name for the error message. */
 struct expr *coerce_text_beside(struct arena *arena, struct expr *arg, uint16_t collation,
                                 const char *operation);
 
-/* Derives one collation of the args from .. from + count - 1 (COERCE-1), casts those that are no
- * text or of another character set, and sets the node's collation and coercibility; its type's
- * collation too. Error 1267 and kin. */
+/* Derives a common collation for `count` arguments starting at `from` (COERCE-1), and converts them
+ * to its character set. Sets the collation of the node and of its type, and the node's
+ * coercibility. A conflict raises ER_CANT_AGGREGATE_2COLLATIONS (1267), or its variant for more
+ * operands. */
 MUST_USE enum status coerce_texts(struct function_call *call, uint32_t from, uint32_t count);
-/* The same for a text, args[0], and what is put into it or taken out: it alone says whether the
- * result is bytes. */
+/* Works like coerce_texts for a function that edits its first argument. If any argument is binary,
+ * the first alone decides whether the result is. */
 MUST_USE enum status coerce_texts_of_first(struct function_call *call, uint32_t count);
-/* The same for a comparison, which needs a decided collation: COERCE_NONE is an error as well. */
+/* Works like coerce_texts for a comparison. That needs a definite collation, so COERCE_NONE is an
+ * error too. */
 MUST_USE enum status coerce_texts_to_compare(struct function_call *call, uint32_t from,
                                              uint32_t count);
 
-/* Only the node's collation and coercibility, of args that need not be its own. */
+/* Sets the node's collation and coercibility from `args`, without casting them. They need not be
+ * the node's own arguments. */
 MUST_USE enum status coerce_collation(struct function_call *call, struct expr *const *args,
                                       uint32_t count);
 
-/* Makes all args comparable with args[0] .. (=, <, IN, BETWEEN, CASE x, NULLIF, GREATEST ...). */
+/* Casts `count` arguments starting at `from` so that they can be compared with each other, as for
+ * =, IN, BETWEEN or NULLIF. */
 MUST_USE enum status coerce_comparison(struct function_call *call, uint32_t from, uint32_t count);
-/* Are the args all numbers, or all texts, or all dates (NULL aside)? */
+/* Returns whether all arguments that are not NULL are of one family: numbers, strings, dates, times
+ * or JSON. */
 bool coerce_is_uniform(struct expr *const *args, uint32_t count);
-/* Casts the args to one type, that of IF, CASE, COALESCE, UNION; it becomes the node's, with
- * collation and coercibility. They are the node's own args or some of them. */
+/* Finds the common result type of IF, CASE, COALESCE or UNION, and casts `args` to it in place.
+ * Sets the node's type, collation and coercibility. */
 MUST_USE enum status coerce_common(struct function_call *call, struct expr **args, uint32_t count);
 
-/* The same of all args, as a function's resolve: COALESCE, GREATEST, LEAST. */
+/* Applies coerce_common to all arguments of the call. It can serve as a function's resolve
+ * callback. */
 MUST_USE enum status coerce_function_common(struct function_call *call);
 
-/* The numeric type that the expression counts as in arithmetic: strings are DOUBLE, temporal values
- * BIGINT or DECIMAL. */
+/* Returns the type that the expression has in arithmetic. Strings count as DOUBLE, and temporal
+ * values as BIGINT or DECIMAL. */
 struct column_type coerce_number_type(const struct expr *arg);
-/* Characters that the expression's text has at most. */
+/* Returns the maximum length of the expression as a string, in characters. */
 uint32_t coerce_text_length(const struct expr *arg);
-/* VARCHAR or the TEXT kind that holds so many characters; VARBINARY or BLOB under
- * COLLATION_BINARY. */
+/* Returns VARCHAR, or a TEXT type if VARCHAR cannot hold so many characters. For COLLATION_BINARY
+ * it returns VARBINARY or a BLOB type. */
 struct column_type coerce_text_type(uint64_t length_chars, uint16_t collation);
-bool coerce_is_text(const struct expr *arg);  /* its values are VALUE_STRING */
-bool coerce_is_bytes(const struct expr *arg); /* a binary string, or BIT */
-/* X'41': bytes beside texts, a number beside numbers; a BIT column is a number. */
+bool coerce_is_text(const struct expr *arg);  /* a character or binary string type */
+bool coerce_is_bytes(const struct expr *arg); /* a binary string or a BIT */
+/* Returns whether `arg` is a literal such as X'41', which acts as bytes next to strings and as a
+ * number next to numbers. A BIT column always compares as a number. */
 bool coerce_is_bit_literal(const struct expr *arg);
-/* The name for texts like 1267's: '=', 'concat'. */
+/* Returns the operation's name for error messages, such as "=" or "like". */
 const char *coerce_operation(const struct expr *expr);
 
 #endif

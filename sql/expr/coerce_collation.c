@@ -1,18 +1,19 @@
-/* coerce_collation.c: in which collation do several texts meet?
+/* coerce_collation.c: derivation of the common collation of several string operands.
  *
- * The derivation of collations is MySQL's: two operands at a time, from left to right, each a
- * (collation, coercibility):
+ * The rules are MySQL's. Operands are combined two at a time from left to right, each as a pair of
+ * collation and coercibility. A lower coercibility is stronger.
  *
- *   same collation               the smaller coercibility
- *   one is binary                binary wins, unless the other is bound closer
- *   other character sets         Unicode wins over others when it is bound as close; else the one
- *                                that is bound closer
- *   same set, other collation    the one that is bound closer; of two columns the _bin one, or none
- *                                (COERCE_NONE)
+ *     operands                     result
+ *     same collation               that collation, with the stronger coercibility
+ *     one is binary                binary, unless the other is stronger
+ *     different character sets     Unicode if it is at least as strong, else the stronger one
+ *                                  if the other is a constant, else an error
+ *     same set, other collation    the stronger one; if equal, the _bin one, else COERCE_NONE
  *
- * A BIT column is bytes here, and bound as close as any column.
- *   (COERCE-COLLATION-1) Bytes that become part of a text are checked: no result claims a character
- *       set that its bytes are not of.
+ * A BIT column counts as a binary string with the coercibility of a column.
+ *
+ *   (COERCE-COLLATION-1) Bytes that become part of a character string are validated, so no result
+ *       is invalid in its own character set.
  */
 #include "sql/expr/coerce.h"
 
@@ -21,7 +22,8 @@
 struct collation_mix {
     uint16_t collation;
     uint8_t coercibility;
-    uint8_t is_ascii; /* numbers and the like: every character set has their letters */
+    /* The operand is a number or similar, whose text exists in every character set. */
+    uint8_t is_ascii;
 };
 
 bool coerce_is_bit_literal(const struct expr *arg) {
@@ -59,7 +61,8 @@ static bool has_all_of_unicode(const struct charset *charset) {
     return is_unicode(charset) && charset->bytes_per_char_max == 4;
 }
 
-/* Can `left` keep its character set and take `right` in without loss? */
+/* Returns whether `right` can be converted to the character set of `left` without loss, and `left`
+ * is strong enough to require it. */
 static bool is_superset(const struct collation_mix *left, const struct collation_mix *right) {
     const struct charset *l = collation_charset(left->collation);
     const struct charset *r = collation_charset(right->collation);
@@ -87,7 +90,8 @@ static bool mix_sets(struct collation_mix *mix, const struct collation_mix *next
     return false;
 }
 
-/* Two collations of one character set, bound equally close. */
+/* Combines two collations of one character set that have equal coercibility. Returns false if both
+ * are explicit. */
 static bool mix_equals(struct collation_mix *mix, const struct collation_mix *next) {
     if (mix->coercibility == COERCE_EXPLICIT) return false;
     if (collation_find(mix->collation)->is_binary) return true;
@@ -100,7 +104,8 @@ static bool mix_equals(struct collation_mix *mix, const struct collation_mix *ne
     return true;
 }
 
-/* COERCE-1; false: it cannot be decided. */
+/* Combines the next operand into `mix` (COERCE-1). Returns false for an illegal mix of collations.
+ */
 static bool mix_add(struct collation_mix *mix, const struct collation_mix *next) {
     if (mix->collation == next->collation) {
         if (next->coercibility < mix->coercibility) *mix = *next;
@@ -216,7 +221,8 @@ static void take_collation(struct function_call *call, uint32_t from, uint32_t c
     expr->type.collation = mix->collation;
 }
 
-/* COERCE-COLLATION-1 */
+/* Wraps binary arguments in casts that validate them in the result's character set
+ * (COERCE-COLLATION-1). */
 static void bytes_into_text(struct function_call *call, uint32_t from, uint32_t count,
                             uint16_t collation) {
     struct expr **args = call->expr->args;

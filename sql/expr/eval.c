@@ -1,11 +1,12 @@
-/* expr/eval.c: what is the value of an expression for one row?
+/* eval.c: the tree-walking evaluator for operators, logic and variables.
  *
- * One function per kind of node; expr_new (expr.c) puts it into the node, so evaluation is a chain
- * of indirect calls without a switch. Calls of functions are in function*.c.
- *   - Three-valued logic: conditions give VALUE_INT 1, 0 or NULL.
- *   (EVAL-1) Arithmetic errors follow sql_mode: division by zero is NULL, with a warning when
- *       ERROR_FOR_DIVISION_BY_ZERO is on, and an error when the statement writes in strict mode as
- *       well.
+ * Each kind of node has one evaluation function, which expr_new stores in the node. Evaluation is
+ * therefore a chain of indirect calls without a switch. Casts are in cast.c, and named functions in
+ * sql/function/.
+ *
+ *   - Conditions use three-valued logic, and give the integer 1 or 0, or NULL.
+ *   (EVAL-1) Division by zero gives NULL. Under ERROR_FOR_DIVISION_BY_ZERO it also warns, or fails
+ *       if the statement writes in strict mode.
  */
 #include "base/meter.h"
 #include "base/work_budget.h"
@@ -45,8 +46,9 @@ static int truth_flip(const struct expr *expr, int truth) {
     return truth < 0 || !is_negated(expr) ? truth : !truth;
 }
 
-/* A function that asks for a long text is taken to read all of it (WAIT-7). It may copy the text,
- * and an expression may have thousands of such functions, so the budget is checked here. */
+/* Charges the reading of a long string to the fiber's time slice, assuming that the caller scans
+ * all of it (WAIT-7). It also checks the memory budget, because an expression may have thousands of
+ * functions that each copy the string. */
 static enum status note_long_read(struct eval_context *context, size_t size) {
     waiter_count(context->waiter, size);
     bool is_over = arena_over_budget(context->arena) || meter_is_exhausted(context->arena->source);
@@ -75,8 +77,8 @@ enum status expr_eval_slot(const struct expr *expr, struct eval_context *context
     return give(context, &context->slots[expr->slot], out);
 }
 
-/* A stored TIMESTAMP is UTC; everybody above the slot sees the session's clock. A slot that has it
- * already stays. */
+/* Reads a TIMESTAMP column, and converts it from UTC to the session's time zone. A slot that
+ * already holds a local DATETIME is returned unchanged. */
 enum status expr_eval_timestamp(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
     *out = context->slots[expr->slot];
@@ -151,7 +153,7 @@ enum status expr_eval_is_null(const struct expr *expr, struct eval_context *cont
     return status;
 }
 
-/* IS TRUE and IS FALSE: NULL is neither. */
+/* Evaluates IS TRUE and IS FALSE. NULL is neither true nor false. */
 enum status expr_eval_is_truth(const struct expr *expr, struct eval_context *context,
                                struct value *out) {
     int truth;
@@ -164,7 +166,7 @@ enum status expr_eval_is_truth(const struct expr *expr, struct eval_context *con
 
 /* ---- comparison ---- */
 
-/* The order of two values that are not NULL, in the expression's collation. */
+/* Compares two non-NULL values in the expression's collation. */
 static enum status order_of(const struct expr *expr, struct eval_context *context,
                             const struct value *a, const struct value *b, int *order_out) {
     if (value_orders_by_int(a, b)) {
@@ -249,7 +251,8 @@ enum status expr_eval_in(const struct expr *expr, struct eval_context *context, 
     return STATUS_OK;
 }
 
-/* One side of BETWEEN: 1, 0, -1 unknown. */
+/* Compares `value` with the lower (1) or upper (2) bound of BETWEEN. *truth_out is 1, 0, or -1 if
+ * the bound is NULL. */
 static enum status side_of(const struct expr *expr, struct eval_context *context,
                            const struct value *value, uint32_t bound, int *truth_out) {
     struct value limit;
@@ -281,7 +284,8 @@ enum status expr_eval_between(const struct expr *expr, struct eval_context *cont
     return STATUS_OK;
 }
 
-/* Of ESCAPE ?; NULL is a backslash, as where nothing is said. */
+/* Finds LIKE's escape character, which may be an expression such as ESCAPE ?. If that is NULL, the
+ * default escape applies. */
 static enum status like_escape(const struct expr *expr, struct eval_context *context,
                                uint32_t *escape_out) {
     struct value escape;
@@ -333,7 +337,8 @@ enum status expr_eval_like(const struct expr *expr, struct eval_context *context
 
 /* ---- numbers ---- */
 
-/* EVAL-1 */
+/* Turns the status of an arithmetic operation into a warning or an error, as sql_mode requires
+ * (EVAL-1). */
 static enum status tell_arithmetic(const struct expr *expr, struct eval_context *context,
                                    enum status status) {
     if (status == STATUS_OK || status == STATUS_TRUNCATED || status == STATUS_INVALID) {
@@ -367,14 +372,14 @@ enum status expr_tell_division(struct eval_context *context) {
     return is_told ? expr_tell(context, ER_DIVISION_BY_ZERO) : STATUS_OK;
 }
 
-/* A DOUBLE prints the places of the expression's type. */
+/* Gives a DOUBLE result the scale of the expression's type, which decides how it is printed. */
 static void fix_places(const struct expr *expr, struct value *result) {
     bool is_real = expr->type.kind == COLUMN_DOUBLE && result->kind == VALUE_DOUBLE;
     if (is_real) result->scale = expr->type.scale;
 }
 
-/* div_precision_increment above its usual value wants more digits than row/type/arithmetic.h gives.
- */
+/* Returns whether a DECIMAL division needs more places than value_arithmetic gives, because
+ * div_precision_increment is above its default. */
 static bool has_long_quotient(const struct expr *expr, const struct eval_context *context) {
     return expr->operation == ARITHMETIC_DIV && expr->type.kind == COLUMN_DECIMAL &&
            context->division_scale_increment > DECIMAL_DIV_INCREMENT;
@@ -393,7 +398,7 @@ static enum status divide_long(struct eval_context *context, const struct value 
     return status;
 }
 
-/* From left to right; a chain of + or * is one node. */
+/* Evaluates the operands from left to right. A chain such as a + b + c is a single node. */
 enum status expr_eval_arithmetic(const struct expr *expr, struct eval_context *context,
                                  struct value *out) {
     struct value result, next;
@@ -434,7 +439,7 @@ enum status expr_eval_bit_not(const struct expr *expr, struct eval_context *cont
     return tell_arithmetic(expr, context, value_bit_not(&a, out));
 }
 
-/* ---- choice ---- */
+/* ---- CASE, COALESCE, variables and stored functions ---- */
 
 enum status expr_eval_case(const struct expr *expr, struct eval_context *context,
                            struct value *out) {
@@ -459,7 +464,8 @@ enum status expr_eval_coalesce(const struct expr *expr, struct eval_context *con
     return STATUS_OK;
 }
 
-/* Its type is that of binding; another statement may have set it to something else since. */
+/* Casts a user variable's value to the type that it had at bind time. An assignment may have
+ * changed its type since then. */
 static enum status variable_as(const struct expr *expr, struct eval_context *context,
                                struct value *value) {
     bool is_as_bound =

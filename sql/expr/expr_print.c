@@ -41,7 +41,7 @@ static void print_list(const struct expr *expr, uint32_t from, const char *betwe
     }
 }
 
-/* Names in lower case, as MySQL's messages have them. */
+/* Prints name(arguments), with the name in lower case as in MySQL's messages. */
 static void print_call(const char *name, const struct expr *expr, struct printer *printer) {
     for (; *name != '\0'; name++) {
         buffer_append_byte(printer->out,
@@ -52,7 +52,7 @@ static void print_call(const char *name, const struct expr *expr, struct printer
     buffer_append_byte(printer->out, ')');
 }
 
-/* Its first arg is the row's words. */
+/* Prints a MATCH call without its first argument, which is the hidden word list. */
 static void print_match(const struct expr *expr, struct printer *printer) {
     print_text(printer, "(match ");
     print_list(expr, 1, ",", printer);
@@ -74,7 +74,7 @@ static void print_case(const struct expr *expr, struct printer *printer) {
     print_text(printer, " end)");
 }
 
-/* `schema`.`alias`.`column`; a slot that is no column is <n>. */
+/* Prints a column as `schema`.`alias`.`column`, and any other slot as <n>. */
 static void print_slot(const struct expr *expr, struct printer *printer) {
     const struct expr_name *name = expr->kind == EXPR_COLUMN ? expr->column_name : NULL;
     if (name == NULL) {
@@ -112,7 +112,7 @@ static void print_test(const char *text, const struct expr *expr, struct printer
     buffer_append_byte(printer->out, ')');
 }
 
-/* IN and BETWEEN: the operand, the word, the rest. */
+/* Prints IN or BETWEEN. */
 static void print_range(const struct expr *expr, struct printer *printer) {
     bool is_in = expr->kind == EXPR_IN;
     buffer_append_byte(printer->out, '(');
@@ -123,7 +123,8 @@ static void print_range(const struct expr *expr, struct printer *printer) {
     print_text(printer, is_in ? "))" : ")");
 }
 
-/* MySQL reads -1 as the negation of 1, and prints it so. */
+/* Prints a constant for an error message. MySQL parses -1 as the negation of 1, and prints it as
+ * -(1). */
 static void print_written_value(struct value value, struct printer *printer) {
     if (value.kind == VALUE_INT && value.i < 0) {
         buffer_printf(printer->out, "-(%llu)", 0 - (unsigned long long)value.u);
@@ -147,7 +148,8 @@ static void print_written_cast(const struct expr *expr, struct printer *printer)
     print_text(printer, ")");
 }
 
-/* Returns false if the node is printed in a message as it is in a plan. */
+/* Prints a node in the form that the client wrote. Returns false, and prints nothing, if that is
+ * the same as its form in EXPLAIN. */
 static bool print_written(const struct expr *expr, struct printer *printer) {
     const struct eval_context *context = printer->context;
     bool is_lifted = expr->kind == EXPR_PARAMETER && expr->operation != 0 &&

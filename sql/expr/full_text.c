@@ -1,10 +1,11 @@
-/* full_text.c: the rules of a full-text index, and FULL_TEXT_KEYS, which makes a row's words.
+/* full_text.c: the word rules of a FULLTEXT index, and the functions FULL_TEXT_KEYS and MATCH.
  *
- *   FULL_TEXT_KEYS('plain 3 84 a about ..', title, body)
- *     --words--> table of different ones, with counts --sort keys, in order--> list
+ * FULL_TEXT_KEYS('plain 3 84 a about ..', title, body) splits the texts into words, and counts the
+ * distinct ones in a hash table. It returns their collation sort keys in ascending order, each with
+ * its count. A NULL text adds no words.
  *
- * It stands in the expression of a hidden generated column and nowhere else: no statement can name
- * it. NULL adds no words.
+ * The function occurs only in the definition of an index's hidden generated column. A statement
+ * cannot call it.
  */
 #include "sql/expr/full_text.h"
 
@@ -28,7 +29,7 @@ void full_text_rules_print(const struct full_text_rules *rules, struct buffer *o
     buffer_append(out, rules->stop_words);
 }
 
-/* What stands before the next space; the rest begins with it. */
+/* Skips spaces, and then removes and returns the next word of *rest. */
 static struct slice take_word(struct slice *rest) {
     while (rest->size > 0 && rest->data[0] == ' ') *rest = slice_part(*rest, 1, rest->size);
     const uint8_t *end = rest->size == 0 ? NULL : memchr(rest->data, ' ', rest->size);
@@ -64,7 +65,7 @@ bool full_text_rules_of(struct slice expression, struct full_text_rules *out) {
     return true;
 }
 
-/* ---- which words count ---- */
+/* ---- word lengths and stop words ---- */
 
 static struct value text_value(const struct full_text_filter *filter, struct slice text) {
     return value_of_string(text, filter->collation);
@@ -93,7 +94,7 @@ void full_text_filter_open(struct full_text_filter *filter, const struct full_te
     }
 }
 
-/* InnoDB leaves out what has a stop word anywhere in its n characters. */
+/* Returns whether an n-gram contains a stop word anywhere. InnoDB does not index such n-grams. */
 static bool has_stop(const struct full_text_filter *filter, const struct word *word) {
     uint8_t charset = collation_charset(filter->collation)->id;
     for (uint32_t from = 0; from < word->chars; from++) {
@@ -123,7 +124,8 @@ struct word_reader full_text_reader(const struct full_text_filter *filter, struc
 
 /* ---- FULL_TEXT_KEYS ---- */
 
-/* Counts the text's words; the note of a row of `words` is a uint64_t. */
+/* Adds the indexed words of a text to the hash table `words`. Each entry's note is a uint64_t that
+ * counts its occurrences. */
 static enum status count_words(struct eval_context *context, const struct full_text_filter *filter,
                                struct slice text, struct value_table *words) {
     struct word_reader reader = full_text_reader(filter, text);
@@ -151,7 +153,8 @@ static int item_order(const void *a, const void *b) {
     return slice_compare(left->key, right->key);
 }
 
-/* Runs of KEYS_A_TURN are sorted; the smallest of their heads comes next. */
+/* Appends the items to `list` in key order. It sorts short runs and then merges them, so that it
+ * can yield the fiber in between. */
 static void put_rising(struct eval_context *context, struct key_list_item *items, uint32_t count,
                        struct buffer *list) {
     uint32_t heads[FULL_TEXT_KEYS_MAX / KEYS_A_TURN + 1];
@@ -177,7 +180,8 @@ static void put_rising(struct eval_context *context, struct key_list_item *items
     }
 }
 
-/* Words whose keys are too long for an index are left out, as those of too many characters are. */
+/* Builds a row's sorted word list. A word whose sort key is too long for an index is left out, like
+ * a word with too many characters. */
 static void put_list(struct eval_context *context, const struct full_text_filter *filter,
                      const struct value_table *words, struct buffer *list) {
     struct key_list_item *items = arena_array(context->arena, struct key_list_item, words->count);
@@ -225,7 +229,8 @@ static enum status resolve_keys(struct function_call *call) {
 
 /* ---- MATCH ---- */
 
-/* Args: the list, then the texts. A row that an outer join made up has neither. */
+/* Evaluates MATCH. The arguments are the row's word list and then its text columns. A null-extended
+ * row of an outer join has no list, and gets the relevance 0. */
 static enum status eval_match(const struct expr *expr, struct eval_context *context,
                               struct value *out) {
     struct match_query *query = match_query_of(expr, context);

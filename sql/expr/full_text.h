@@ -1,14 +1,16 @@
-/* sql/expr/full_text.h: which words of a text does a full-text index have, and which rows does a
- * search find?
+/* full_text.h: word extraction for FULLTEXT indexes, and parsing and ranking of MATCH searches.
  *
- * A row has its words in a hidden column, a list of keys (row/format/key_list.h) that
- * FULL_TEXT_KEYS makes when the row is written: each word's sort key and how often it stands there.
- * MATCH reads that list; the texts themselves only for phrases. See NOTES: Full-text search.
+ * Each row stores its words in a hidden generated column, as a sorted list of each word's sort key
+ * and number of occurrences. The internal function FULL_TEXT_KEYS builds that list when the row is
+ * written. MATCH reads the list, and needs the text columns only for phrases and some prefixes.
+ * sql/expr/README.md describes the design.
  *
- *   (FULL-TEXT-1) What an index takes (parser, sizes, stop words) is fixed when it is made and
- *       stands in its definition, so all SQL daemons agree, whatever they are set to.
- *   (FULL-TEXT-2) Searches are parsed once an execution, before it reads any row
- *       (sql/exec/match.c), and found by the number that the binder gave the MATCH. */
+ *   (FULL-TEXT-1) An index's parser, word lengths and stop words are fixed when it is created and
+ *       are stored in its definition. All SQL daemons therefore agree on them, whatever their own
+ *       settings are.
+ *   (FULL-TEXT-2) Searches are parsed once per execution, before any row is read
+ *       (sql/exec/match.c). A MATCH node finds its search by the number that the binder gave it.
+ */
 #ifndef SQL_EXPR_FULL_TEXT_H
 #define SQL_EXPR_FULL_TEXT_H
 
@@ -17,26 +19,30 @@
 #include "sql/expr/function.h"
 #include "sql/expr/value_table.h"
 
-#define FULL_TEXT_KEYS_MAX   65536 /* different words of one row: a shard takes them in one step */
-#define FULL_TEXT_CHARS_MAX  84    /* of a word */
-#define FULL_TEXT_PHRASE_MAX 128   /* words of a phrase */
+/* The most distinct words in one row. A shard indexes them all without yielding. */
+#define FULL_TEXT_KEYS_MAX   65536
+#define FULL_TEXT_CHARS_MAX  84  /* the most characters in a word */
+#define FULL_TEXT_PHRASE_MAX 128 /* the most words in a phrase */
 #define FULL_TEXT_FUNCTION   "FULL_TEXT_KEYS"
 
 /* ---- rules ---- */
 
-/* Written as "plain 3 84 a about an ..": parser, sizes, stop words. No quote is in it. */
+/* An index's rules for splitting text into words. They are stored as a string such as "plain 3 84 a
+ * about an": the parser, the least and greatest word length, and the stop words. That string never
+ * contains a quote. */
 struct full_text_rules {
     enum word_parser parser;
-    uint32_t chars_min, chars_max; /* NGRAM: both are n */
-    struct slice stop_words;       /* each with a space before it */
+    uint32_t chars_min, chars_max; /* word lengths; both are n for the ngram parser */
+    struct slice stop_words;       /* each preceded by a space */
 };
 void full_text_rules_print(const struct full_text_rules *rules, struct buffer *out);
-/* Of a hidden column's expression; false: it is none of an index's. */
+/* Extracts the rules from the stored expression of a hidden column. Returns false if it is not a
+ * call of FULL_TEXT_KEYS. */
 bool full_text_rules_of(struct slice expression, struct full_text_rules *out);
-/* innodb_ft_default_stopword, as stop_words has them. */
+/* InnoDB's default stop words, in the format of full_text_rules.stop_words. */
 extern const char *const full_text_stop_words;
 
-/* Which words count. */
+/* The test whether a word is indexed: the rules, with the stop words in a hash table. */
 struct full_text_filter {
     struct full_text_rules rules;
     uint16_t collation;
@@ -51,14 +57,14 @@ struct word_reader full_text_reader(const struct full_text_filter *filter, struc
 
 enum match_mode { MATCH_NATURAL, MATCH_BOOLEAN };
 
-/* A word of the search, each once. */
+/* One distinct word or prefix of a search. */
 struct match_term {
-    struct slice key;  /* of the index; of a prefix what the keys of its words begin with */
-    struct slice text; /* of the search */
+    struct slice key;  /* the word's index key, or the start of the keys that a prefix matches */
+    struct slice text; /* the word as it appears in the search string */
     uint32_t chars;
-    uint8_t is_prefix; /* word* */
-    uint64_t rows;     /* that have it */
-    double weight;     /* log10(all rows / rows) */
+    uint8_t is_prefix; /* The term was written as word*. */
+    uint64_t rows;     /* number of rows that contain the term */
+    double weight;     /* inverse document frequency: log10(all rows / rows) */
 };
 struct match_node; /* sql/expr/match_private.h */
 struct match_query {
@@ -66,56 +72,58 @@ struct match_query {
     struct arena *arena;
     struct match_term *terms;
     uint32_t term_count, term_capacity;
-    struct value_table known; /* terms by text, and whether it is a prefix: row n is term n */
-    struct value_table added; /* keys of match_add_key */
-    uint32_t *rising;         /* terms in the order of their keys; prefixes behind all others */
-    uint32_t word_count;      /* those that are no prefix */
-    const struct match_node *root; /* NULL: finds nothing */
-    uint32_t *counts;              /* of the row at hand, one a term */
-    uint8_t is_ranked;             /* weights are known; else MATCH is 1 or 0 */
+    struct value_table known;      /* terms by text and prefix flag; entry n is terms[n] */
+    struct value_table added;      /* the keys that were passed to match_add_key */
+    uint32_t *rising;              /* positions in `terms`, sorted by key, with all prefixes last */
+    uint32_t word_count;           /* number of terms that are not prefixes */
+    const struct match_node *root; /* the parsed search */
+    uint32_t *counts;              /* occurrences of each term in the current row */
+    uint8_t is_ranked; /* The weights are computed. Otherwise MATCH gives only 1 or 0. */
 };
 struct match_input {
     struct full_text_rules rules;
     uint16_t collation;
     enum match_mode mode;
-    struct slice text; /* in the collation's character set */
+    struct slice text; /* the search string, in the collation's character set */
 };
-/* Error 1064 for a boolean search that is none. */
+/* Parses a search string into `arena`. A malformed boolean search raises ER_PARSE_ERROR (1064). */
 MUST_USE enum status match_parse(struct eval_context *context, struct arena *arena,
                                  const struct match_input *input, struct match_query **out);
-/* A word more by its key, which rows need not have: WITH QUERY EXPANSION. */
+/* Adds an optional word to the search by its index key, for WITH QUERY EXPANSION. */
 void match_add_key(struct match_query *query, struct slice key);
-/* When all terms are there, and again when one is added. */
+/* Sorts the terms by key. Call it again after match_add_key. */
 void match_arrange(struct match_query *query);
-/* After `rows` of each term is known. */
+/* Computes each term's weight. The caller must have set `rows` in each term. */
 void match_weigh(struct match_query *query, uint64_t all_rows);
 
-/* A row: its list, and the texts that the list is made of, NULLs as empty ones. */
+/* The input of MATCH for one row: its word list, and its text columns. A NULL column is an empty
+ * string here. */
 struct match_row {
     struct slice list;
     const struct slice *texts;
     uint32_t text_count;
 };
-/* *rank_out: relevance; a row that is not found has 0, and only such a one. */
+/* Computes a row's relevance. *rank_out is 0 exactly if the row does not match. */
 MUST_USE enum status match_rank(struct eval_context *context, struct match_query *query,
                                 const struct match_row *row, double *rank_out);
 
-/* Terms of which each row that can be found has one at least: places in query->terms. With their
- * `rows` known, as few rows as possible. */
+/* Chooses the terms whose index entries must be read: every matching row contains at least one of
+ * them. If the terms' row counts are known, it prefers rare terms. Returns their number, and their
+ * positions in query->terms. */
 uint32_t match_cover(const struct match_query *query, struct arena *arena, uint32_t **terms_out);
-/* Entries of the index that a term leads to: from lower to below upper. */
+/* Returns the range of index entries that belong to a term. The upper bound is exclusive. */
 struct key_range match_range(const struct match_term *term, struct arena *arena);
 
-/* FULL-TEXT-2 */
+/* The parsed searches of one execution, indexed by the number in each MATCH node (FULL-TEXT-2). */
 struct match_queries {
     struct match_query **items;
     uint32_t count;
 };
 bool expr_is_match(const struct expr *expr);
-/* The search of a MATCH node. */
+/* Returns the parsed search of a MATCH node. */
 struct match_query *match_query_of(const struct expr *expr, const struct eval_context *context);
 
-/* FULL_TEXT_KEYS and what else statements call by name. */
+/* The internal functions FULL_TEXT_KEYS and MATCH. */
 extern const struct function_list function_full_texts;
 
 #endif

@@ -1,5 +1,4 @@
-/* function.c: what do all functions do with their args, and which types have their results?
- */
+/* function.c: argument conversion and result types that all built-in functions share. */
 #include "sql/expr/function.h"
 
 #include "row/json/json_tags.h"
@@ -18,7 +17,7 @@ const char *function_lower_case(const struct function *function, struct arena *a
     return name;
 }
 
-/* ---- args ---- */
+/* ---- arguments ---- */
 
 enum status function_args(const struct expr *expr, struct eval_context *context, struct value *args,
                           bool *is_null_out) {
@@ -40,7 +39,7 @@ enum status function_text(struct eval_context *context, const struct value *arg,
     if (arg->kind == VALUE_STRING || arg->kind == VALUE_JSON) {
         *out = arg->kind == VALUE_JSON ? json_tags_split(value_slice(arg)).text : value_slice(arg);
         waiter_count(context->waiter, out->size);
-        if (arena_over_budget(context->arena)) /* The caller is about to copy the text. */
+        if (arena_over_budget(context->arena)) /* The caller is about to copy the string. */
             return diagnostics_over_budget(context->diagnostics);
     } else {
         *out = value_text(arg, arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX));
@@ -48,7 +47,7 @@ enum status function_text(struct eval_context *context, const struct value *arg,
     return STATUS_OK;
 }
 
-/* What is not quite a number is a warning, and its number stands. */
+/* Warns if a string argument was not a valid number. The caller still uses the converted value. */
 static enum status tell_number(struct eval_context *context, const char *what,
                                const struct value *arg, enum status status) {
     if (status == STATUS_OK) return STATUS_OK;

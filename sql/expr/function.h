@@ -1,12 +1,12 @@
-/* sql/expr/function.h: what a function is that SQL can call by name: scalar, aggregate, window.
+/* function.h: the descriptor of a built-in scalar, aggregate or window function, and its helpers.
  *
- * sql/function/ has them all. The binder finds the function there, binds the args, makes the
- * EXPR_CALL node and lets `resolve` set the node's type, collation, coercibility and flags, and
- * wrap args in casts.
+ * The functions themselves are in sql/function/. The binder looks a function up by name, binds its
+ * arguments and builds the EXPR_CALL node. It then calls `resolve`, which sets the node's type,
+ * collation, coercibility and flags, and may wrap arguments in casts.
  *
- *   - eval gets args evaluated by itself (expr_eval on expr->args[i]), so it may stop early.
- *   (FUNCTION-1) Unless FUNCTION_TAKES_NULL, a NULL arg makes the result NULL before the function's
- *       own code: function_args does it.
+ *   - `eval` evaluates its own arguments with expr_eval, so it may skip some.
+ *   (FUNCTION-1) Unless a function has FUNCTION_TAKES_NULL, a NULL argument makes its result NULL.
+ *       function_args implements this by stopping at the first NULL.
  */
 #ifndef SQL_EXPR_FUNCTION_H
 #define SQL_EXPR_FUNCTION_H
@@ -15,26 +15,25 @@
 
 enum function_class { FUNCTION_SCALAR, FUNCTION_AGGREGATE, FUNCTION_WINDOW };
 enum function_flag {
-    FUNCTION_NOT_DETERMINISTIC = 1, /* RAND, UUID, CONNECTION_ID is not */
-    FUNCTION_WAITS = 2,             /* SLEEP, GET_LOCK, ... */
+    FUNCTION_NOT_DETERMINISTIC = 1, /* Two calls may differ, as with RAND or UUID. */
+    FUNCTION_WAITS = 2,             /* It may block the fiber, as SLEEP and GET_LOCK do. */
     FUNCTION_TAKES_NULL = 4,
-    FUNCTION_NEVER_NULL = 8, /* the result, whatever the args: EXPR_NULLABLE is not set */
+    FUNCTION_NEVER_NULL = 8, /* The result is never NULL, whatever the arguments are. */
     FUNCTION_ALWAYS_NULLABLE = 16,
-    FUNCTION_NEEDS_ROW =
-        32, /* LAST_INSERT_ID(), ROW_COUNT(): of the session, constant in a statement */
-    FUNCTION_IS_TRUTH = 64,  /* expr_is_truth */
-    FUNCTION_INTERNAL = 128, /* no name in a statement means it */
+    FUNCTION_NEEDS_ROW = 32, /* reads session state, as ROW_COUNT() does */
+    FUNCTION_IS_TRUTH = 64,  /* The result is a boolean (expr_is_truth). */
+    FUNCTION_INTERNAL = 128, /* A statement cannot call it by name. */
 };
 #define FUNCTION_ARGS_ANY 255
 
-/* What resolve works with. */
+/* The input of a function's resolve callback. */
 struct function_call {
-    struct expr *expr; /* the node; args bound */
+    struct expr *expr; /* the call's node, whose arguments are bound */
     struct arena *arena;
     struct diagnostics *diagnostics;
     uint16_t connection_collation;
     uint32_t sql_mode;
-    uint32_t quotient_places; /* more than what is divided has */
+    uint32_t quotient_places; /* div_precision_increment */
 };
 
 struct function {
@@ -43,23 +42,24 @@ struct function {
     uint8_t args_min, args_max;
     uint8_t flags; /* enum function_flag */
     enum status (*resolve)(struct function_call *call);
-    expr_eval_function *eval; /* SCALAR; NULL for the others and for WAITS */
-    /* AGGREGATE: enum aggregate_kind of sql/expr/aggregate.h; WINDOW: enum window_kind; SCALAR: the
-     * enum program_op that computes the same where the rows are, or 0 */
+    expr_eval_function *eval; /* NULL for aggregates, window functions and FUNCTION_WAITS */
+    /* An enum aggregate_kind or enum window_kind (sql/expr/aggregate.h). For a scalar function it
+     * is the enum program_op that computes it on a shard, or 0 if it cannot be pushed down. */
     uint16_t kind;
 };
 
 const char *function_name(const struct function *function);
-/* As some of MySQL's messages have it: in lower case. */
+/* Returns the function's name in lower case, as some MySQL messages show it. */
 const char *function_lower_case(const struct function *function, struct arena *arena);
 
-/* ---- for functions ---- */
+/* ---- helpers for implementing functions ---- */
 
-/* Evaluates args 0 .. count - 1; *is_null_out when one is NULL. */
+/* Evaluates the call's arguments into `args`, and sets *is_null_out if one is NULL. It stops at the
+ * first NULL unless the function has FUNCTION_TAKES_NULL. */
 MUST_USE enum status function_args(const struct expr *expr, struct eval_context *context,
                                    struct value *args, bool *is_null_out);
-/* An evaluated arg as what the function works on, with MySQL's conversions (and warnings). The
- * bytes of a text in the expression's character set live in the context's arena or in the value. */
+/* These four convert an evaluated, non-NULL argument with MySQL's rules and warnings. The bytes of
+ * a string are in the context's arena, or are borrowed from the value. */
 MUST_USE enum status function_text(struct eval_context *context, const struct value *arg,
                                    struct slice *out);
 MUST_USE enum status function_int(struct eval_context *context, const struct value *arg,
@@ -68,19 +68,19 @@ MUST_USE enum status function_double(struct eval_context *context, const struct 
                                      double *out);
 MUST_USE enum status function_decimal(struct eval_context *context, const struct value *arg,
                                       struct decimal *out);
-/* A text result in the expression's collation. */
+/* Returns a string value in the collation of the expression's type. */
 struct value function_text_result(const struct expr *expr, struct slice bytes);
 
-/* Resolvers that many share: BIGINT, BIGINT of one digit, DOUBLE. */
+/* Resolve callbacks for functions that return a BIGINT, a boolean or a DOUBLE. */
 MUST_USE enum status function_resolve_int(struct function_call *call);
 MUST_USE enum status function_resolve_bool(struct function_call *call);
 MUST_USE enum status function_resolve_double(struct function_call *call);
-/* For resolvers: the result is text of so many characters. See sql/expr/coerce.h for deriving a
- * collation from args. */
+/* Sets a string result type of at most `length_chars` characters. sql/expr/coerce.h can derive the
+ * collation from the arguments. */
 void function_set_text(struct function_call *call, uint64_t length_chars, uint16_t collation,
                        enum coercibility coercibility);
 
-/* Ascending by name. */
+/* A table of functions, sorted by name. */
 struct function_list {
     const struct function *functions;
     uint32_t count;

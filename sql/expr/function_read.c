@@ -1,8 +1,8 @@
-/* function_read.c: what does a function get of its args, and how does it say what it gives?
+/* function_read.c: argument reading, result types and yielding string helpers for functions.
  *
- * Most functions want a few texts and integers and are NULL when one of them is NULL: function_read
- * does all of that by a shape like "tii". Those that stop early or take any number of args read
- * them one by one.
+ * Most functions take a few strings and integers, and return NULL if any of them is NULL.
+ * function_read does all of that from a shape such as "tii". Functions that skip arguments, or take
+ * any number of them, read them one at a time.
  */
 #include "sql/expr/function_read.h"
 
@@ -58,8 +58,8 @@ const char *function_name_lower(const struct expr *expr, struct arena *arena) {
 
 bool function_fits_packet(const struct expr *expr, struct eval_context *context, uint64_t bytes) {
     uint64_t bytes_max = MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX);
-    if (bytes <= bytes_max)
-        return arena_has_room(context->arena, bytes); /* else the statement ends with 1038 */
+    /* If not, the statement ends with ER_OUT_OF_SORTMEMORY (1038). */
+    if (bytes <= bytes_max) return arena_has_room(context->arena, bytes);
     diagnostics_warn(context->diagnostics, CONDITION_WARNING, ER_WARN_ALLOWED_PACKET_OVERFLOWED,
                      function_name_lower(expr, context->arena), (long)bytes_max);
     return false;
@@ -155,7 +155,7 @@ void function_bytes(struct function_call *call, uint32_t from, uint32_t count) {
     for (uint32_t i = from; i < from + count; i++) {
         struct expr **arg = &call->expr->args[i];
         bool is_text = coerce_is_text(*arg) || (*arg)->type.member_count > 0;
-        if (!is_text) { /* digits are ASCII, also when the connection speaks ucs2 */
+        if (!is_text) { /* Numbers print as ASCII, even if the connection uses ucs2. */
             *arg = coerce_text(call->arena, *arg, COLLATION_UTF8MB4_BIN);
             continue;
         }

@@ -1,8 +1,8 @@
-/* expr/in_set.c: is a value, or a row, one of a long list of constants?
+/* in_set.c: evaluation of IN with a long constant list of values or rows, by hashing.
  *
- * The list of an IN is evaluated once an execution and kept in a table, which is found by the
- * number that the binder gave the node. Rows of the list with a NULL in them equal nothing, but may
- * leave the answer unknown: they stand apart.
+ * The list is evaluated on first use in each execution. Its hash table is found by the number that
+ * the binder gave the node. A list entry that contains a NULL equals nothing, but it can make the
+ * result unknown, so such entries are kept in a second table.
  */
 #include "sql/expr/in_set.h"
 
@@ -12,7 +12,7 @@
 
 struct in_set {
     struct value_table whole, with_null;
-    struct value *values; /* of the row at hand */
+    struct value *values; /* scratch space for one row's values */
     bool is_made;
 };
 
@@ -31,7 +31,7 @@ struct in_sets *in_sets_open(struct arena *arena, uint32_t count) {
     return sets;
 }
 
-/* An IN is one column, an IN_ROWS several. */
+/* Returns the number of compared columns: 1 for EXPR_IN, and the row's width for EXPR_IN_ROWS. */
 static uint32_t column_count(const struct expr *expr) {
     return expr->kind == EXPR_IN_ROWS ? expr->arg_count : 1;
 }
@@ -39,7 +39,7 @@ static const struct expr *column_at(const struct expr *expr, uint32_t column) {
     return expr->kind == EXPR_IN_ROWS ? expr->args[column] : expr;
 }
 
-/* Row 0 is what is sought, the list's begin at 1. */
+/* Evaluates one row into set->values. Row 0 is the left operand, and the list starts at row 1. */
 static enum status row_eval(const struct expr *expr, struct eval_context *context,
                             struct in_set *set, uint32_t row, bool *has_null_out) {
     *has_null_out = false;
@@ -77,7 +77,8 @@ static enum status set_make(const struct expr *expr, struct eval_context *contex
     return STATUS_OK;
 }
 
-/* Is there a row that differs in no column that is known on both sides? */
+/* Returns whether some entry equals set->values in every column in which neither is NULL. The
+ * result of IN is then unknown and not false. */
 static bool may_equal_some(const struct in_set *set, const struct value_table *table) {
     for (uint32_t row = 0; row < table->count; row++) {
         const struct value *values = table->rows[row];
@@ -93,7 +94,8 @@ static bool may_equal_some(const struct in_set *set, const struct value_table *t
 }
 
 enum status in_set_truth(const struct expr *expr, struct eval_context *context, int *truth_out) {
-    struct in_set own = {0}, *set = &own; /* nobody keeps one: for this time */
+    /* Without a cache, the set is built for this call only. */
+    struct in_set own = {0}, *set = &own;
     struct in_sets *sets = context->in_sets;
     if (sets != NULL) {
         CHECK(expr->ordinal >= 1 && expr->ordinal <= sets->count);

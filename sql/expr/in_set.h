@@ -1,15 +1,17 @@
-/* sql/expr/in_set.h: the constant lists of IN, hashed once an execution. */
+/* in_set.h: hash sets for long constant IN lists, which are built once per execution. */
 #ifndef SQL_EXPR_IN_SET_H
 #define SQL_EXPR_IN_SET_H
 
 #include "sql/expr/expr.h"
 
-/* A shorter list is compared one by one. */
+/* The shortest IN list that is hashed. A shorter one is searched linearly. */
 #define IN_SET_FIRST 16
 
-/* For nodes whose `ordinal` is 1 .. count; in the arena. NULL for none. */
+/* Allocates the cache of one execution, for nodes whose `ordinal` is 1 to `count`. Returns NULL if
+ * `count` is 0. */
 struct in_sets *in_sets_open(struct arena *arena, uint32_t count);
-/* IN and IN_ROWS with an ordinal: 1, 0, or -1: unknown; as if it were not negated. */
+/* Evaluates an EXPR_IN or EXPR_IN_ROWS through its hash set, ignoring a NOT. *truth_out is 1, 0, or
+ * -1 for NULL. */
 MUST_USE enum status in_set_truth(const struct expr *expr, struct eval_context *context,
                                   int *truth_out);
 

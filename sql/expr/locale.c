@@ -1,9 +1,9 @@
-/* sql/expr/locale.c: the locales of locale.def, whose names of one kind are a text with bars. */
+/* locale.c: lookup in the locale tables of locale.def, where each list of names is one string. */
 #include "sql/expr/locale.h"
 
 struct locale {
     const char *name;
-    const char *const *names; /* by enum locale_names */
+    const char *const *names; /* indexed by enum locale_names; '|' separates the names */
     enum number_style style;
 };
 

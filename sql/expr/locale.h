@@ -1,7 +1,7 @@
-/* sql/expr/locale.h: how does a language name months and days, and how does it write numbers?
+/* locale.h: names of months and days, and number formats, for MySQL's locales.
  *
- * MySQL's locales (manual, "MySQL Server Locale Support"), such as de_AT. Names are UTF-8 and last
- * as long as the program. Where a locale is NULL, it is en_US.
+ * Locales have names such as de_AT (MySQL manual, "MySQL Server Locale Support"). All strings are
+ * static and in UTF-8. A NULL locale stands for en_US in locale_name and locale_number_style.
  */
 #ifndef TESSERA_SQL_EXPR_LOCALE_H
 #define TESSERA_SQL_EXPR_LOCALE_H
@@ -10,13 +10,13 @@
 
 enum locale_names {
     LOCALE_MONTHS,       /* from January */
-    LOCALE_MONTHS_SHORT, /* Jan */
+    LOCALE_MONTHS_SHORT, /* abbreviated, such as Jan */
     LOCALE_DAYS,         /* from Monday */
     LOCALE_DAYS_SHORT,
 };
 #define LOCALE_NAME_CHARS_MAX 18
 
-/* What groups of three digits are parted by, then what a fraction begins with. */
+/* A number format, named by its thousands separator and then its decimal separator. */
 enum number_style {
     NUMBERS_COMMA_POINT, /* 1,234,567.5 */
     NUMBERS_POINT_COMMA,
@@ -30,11 +30,11 @@ enum number_style {
 
 struct locale;
 
-/* Letters' case does not matter. NULL: none has this name. */
+/* Returns the locale with this name, ignoring case, or NULL. */
 const struct locale *locale_find(struct slice name);
-/* `index` from 0, in the order of `names`. */
+/* Returns the name of a month or weekday. `index` counts from 0 for January or Monday. */
 struct slice locale_name(const struct locale *locale, enum locale_names names, uint32_t index);
-/* As MySQL writes it, such as "de_AT". */
+/* Returns the locale's name as MySQL spells it, such as "de_AT". */
 const char *locale_title(const struct locale *locale);
 enum number_style locale_number_style(const struct locale *locale);
 

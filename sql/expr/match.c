@@ -1,12 +1,13 @@
-/* match.c: what does AGAINST ('..') ask for, and which entries of the index lead there?
+/* match.c: the parser of AGAINST ('..'), and the choice of the index entries to read.
  *
- *   natural   word word "a phrase"             any of them
- *   boolean   +word -word ~word >word <word word* "a phrase" "near words" @5 +(sub expression)
+ *     natural mode   word word "a phrase"         (a row needs any one of them)
+ *     boolean mode   +word -word ~word >word <word word* "a phrase" "near words" @5 +(group)
  *
- * The text becomes a tree over a list of terms, each word once. What it finds is in match_rank.c.
+ * The search string becomes a tree, whose leaves refer to a list of distinct terms. match_rank.c
+ * evaluates that tree for a row.
  *
- *   (MATCH-1) A word that the index does not have (stop words, short ones) is found nowhere: +the
- *       finds nothing, as in InnoDB. In a natural search it is left out.
+ *   (MATCH-1) A word that is not indexed, such as a stop word or a short word, matches no row. So
+ *       +the finds nothing, as in InnoDB. A natural language search ignores such words.
  */
 #include <math.h>
 
@@ -100,7 +101,7 @@ static enum status tell_strange(const struct match_parser *parser) {
     return tell_syntax(parser, what);
 }
 
-/* In place of a word or sign. */
+/* Reports a syntax error for an operator that stands where a word or a sign is expected. */
 static enum status tell_misplaced(const struct match_parser *parser) {
     bool is_closed = parser->depth == 0 && parser->at < parser->text.size;
     const char what[] = {(char)(is_closed ? parser->text.data[parser->at] : 0), 0};
@@ -108,7 +109,8 @@ static enum status tell_misplaced(const struct match_parser *parser) {
     return tell_syntax(parser, what[0] == '@' ? "'@', expecting $end" : "')', expecting $end");
 }
 
-/* The next word of a part of the text; others run now and then. */
+/* Reads the next word, and yields the fiber now and then. Fails if the search has too many terms.
+ */
 static enum status parse_word(struct match_parser *parser, struct word_reader *reader,
                               struct word *word) {
     for (;;) {
@@ -128,7 +130,7 @@ static enum status tell_long_phrase(const struct match_parser *parser) {
                                   "search' from storage engine");
 }
 
-/* Leading words that the index does not have are no part of it. */
+/* Adds a quoted phrase to `list`. Words at its start that are not indexed are dropped. */
 static enum status add_phrase(struct match_parser *parser, struct match_node *list,
                               enum match_sign sign, struct slice text) {
     struct match_query *query = parser->query;
@@ -205,7 +207,8 @@ static bool is_operator(uint8_t byte) {
            byte == '@';
 }
 
-/* What stands up to the next blank or operator; its words have the sign in common. */
+/* Parses the text up to the next blank or operator. If it splits into several words, each gets the
+ * same sign. */
 static enum status parse_term(struct match_parser *parser, struct match_node *list,
                               enum match_sign sign) {
     struct match_query *query = parser->query;
@@ -239,7 +242,7 @@ static enum status parse_term(struct match_parser *parser, struct match_node *li
     return STATUS_OK;
 }
 
-/* "words" @5; a quote without another one is nothing. */
+/* Parses "words" with an optional distance such as @5. An unmatched quote is ignored. */
 static enum status parse_quoted(struct match_parser *parser, struct match_node *list,
                                 enum match_sign sign) {
     struct slice rest = slice_part(parser->text, ++parser->at, parser->text.size);
@@ -280,7 +283,8 @@ static enum status parse_list(struct match_parser *parser, struct match_node *li
         skip_blanks(parser);
         if (parser->at >= parser->text.size || (peek(parser) == ')' && parser->depth > 0))
             return STATUS_OK;
-        enum match_sign sign = sign_of(peek(parser)); /* also in a word: full-text is full -text */
+        /* A sign counts inside a word too, so full-text means full -text. */
+        enum match_sign sign = sign_of(peek(parser));
         if (sign != SIGN_NONE) parser->at++;
         skip_blanks(parser);
         enum status status = STATUS_OK;
@@ -320,14 +324,15 @@ enum status match_parse(struct eval_context *context, struct arena *arena,
     return status;
 }
 
-/* ---- before rows are read ---- */
+/* ---- sorting and weighting the terms ---- */
 
 static bool is_before(const struct match_term *a, const struct match_term *b) {
     if (a->is_prefix != b->is_prefix) return b->is_prefix;
     return slice_compare(a->key, b->key) <= 0;
 }
 
-/* Merges runs of `width` from one array into the other. */
+/* Does one pass of a bottom-up merge sort: merges adjacent runs of `width` terms from `from` into
+ * `to`. */
 static void merge_runs(const struct match_query *query, const uint32_t *from, uint32_t *to,
                        uint32_t width) {
     for (uint32_t start = 0; start < query->term_count; start += 2 * width) {
@@ -361,7 +366,8 @@ void match_arrange(struct match_query *query) {
 void match_weigh(struct match_query *query, uint64_t all_rows) {
     for (uint32_t i = 0; i < query->term_count; i++) {
         struct match_term *term = &query->terms[i];
-        bool is_everywhere = term->rows >= all_rows; /* a row that is found has some relevance */
+        /* A matching row must have a relevance above 0. */
+        bool is_everywhere = term->rows >= all_rows;
         term->weight =
             is_everywhere ? log10(1.0001) : log10((double)all_rows / (double)MAX(term->rows, 1u));
     }
@@ -375,7 +381,7 @@ struct key_range match_range(const struct match_term *term, struct arena *arena)
     return key_range_prefix(buffer_slice(&key), arena);
 }
 
-/* ---- cover ---- */
+/* ---- choosing the terms to look up in the index ---- */
 
 struct cover {
     const struct match_query *query;
@@ -401,14 +407,15 @@ static void cover_phrase(struct cover *cover, const struct match_phrase *phrase)
 
 static void cover_node(struct cover *cover, const struct match_node *node);
 
-/* One + that few rows have covers all; else every word that finds rows. */
+/* Chooses the lookup terms of a list. If it has required (+) children, the rarest one is enough.
+ * Otherwise every child that can make a row match is needed. */
 static void cover_list(struct cover *cover, const struct match_node *list) {
     const struct cover before = *cover;
     struct cover best = before;
     bool has_plus = false;
     for (const struct match_node *node = list->first; node != NULL; node = node->next) {
         if (node->sign != SIGN_PLUS) continue;
-        cover->count = best.count; /* behind the best one so far */
+        cover->count = best.count; /* Append this candidate after the best one so far. */
         cover->rows = before.rows;
         cover_node(cover, node);
         if (has_plus && cover->rows >= best.rows) continue;

@@ -1,21 +1,22 @@
-/* match_rank.c: does a row have what a search asks for, and how much of it?
+/* match_rank.c: matching and TF-IDF ranking of one row against a full-text search.
  *
- * The row's list of words is walked beside the search's terms, which tells how often each one
- * stands in the row; then the tree decides. Signs mean what they mean to InnoDB:
+ * A merge of the row's sorted word list with the search's sorted terms gives each term's number of
+ * occurrences. The search tree is then evaluated. The signs have InnoDB's meaning:
  *
- *   sign   a row that has it                     one that has not
- *   none   is found                              may be found by others
- *   +                                            is not found, whatever others say
- *   -      is not found
- *   > <    is found, relevance + 1, - 1          as none
- *   ~      relevance - 1, if a word before it    as none
- *          that has no + has found the row
+ *     sign   if the row has the word                  if the row lacks it
+ *     none   the row matches                          other words decide
+ *     +      other words decide                       the row does not match
+ *     -      the row does not match                   other words decide
+ *     > <    the row matches; relevance + 1, - 1      other words decide
+ *     ~      relevance - 1, if an earlier word        other words decide
+ *            without + has matched
  *
- * With a + around, words without a sign only add relevance. That is the signs' part, between -1
- * and 1, and for each word that was found its count * weight * weight, in floats.
+ * In a list with a +, a row must have all + words, and words without a sign only add relevance. The
+ * relevance is the signs' adjustment, clamped to [-1, 1], plus occurrences * IDF * IDF for each
+ * matched word. It is summed in single precision, as in InnoDB.
  *
- * A phrase is looked for in the texts, once all its words are in the row: between them may be words
- * that the index does not have.
+ * A phrase is searched in the text columns, because the word list has no positions. That happens
+ * only if the row has all indexed words of the phrase.
  */
 #include <float.h>
 
@@ -28,7 +29,8 @@ static bool begins_with(struct slice key, struct slice prefix) {
     return key.size >= prefix.size && slice_equal(slice_part(key, 0, prefix.size), prefix);
 }
 
-/* The list and the terms both rise. */
+/* Sets query->counts from the row's word list. The list and the terms are both sorted by key, so
+ * one merge pass is enough. */
 static void count_terms(struct match_query *query, struct slice list) {
     struct key_list_reader reader = key_list_of(list);
     struct key_list_item item;
@@ -48,8 +50,8 @@ static void count_terms(struct match_query *query, struct slice list) {
     }
 }
 
-/* Collations whose keys have levels, or where letters side by side make a new one, find too much by
- * the key of a prefix. */
+/* Returns whether comparing sort keys decides a prefix match exactly. With multi-level collations
+ * or contractions it finds too many words, so the text must be checked again. */
 static bool prefix_is_exact(uint16_t collation) {
     const struct collation *found = collation_find(collation);
     return found->order != COLLATION_ORDER_DUCET ||
@@ -84,16 +86,16 @@ static enum status count_prefix(struct eval_context *context, struct match_query
 
 /* ---- phrases ---- */
 
-/* The last words of the texts, as many as the phrase looks at. */
+/* A sliding window over the most recent words of the text, for phrase and proximity searches. */
 struct window {
     const struct match_phrase *phrase;
     uint16_t collation;
     struct slice last[FULL_TEXT_PHRASE_MAX];
     uint64_t count;
-    uint64_t *places; /* of each term, where it stood last, from 1 */
+    uint64_t *places; /* the latest word position of each term, from 1; 0 if not seen */
 };
 
-/* The words end with the phrase. */
+/* Returns whether the most recent words are exactly the phrase. */
 static bool ends_with_phrase(const struct window *window) {
     const struct match_phrase *phrase = window->phrase;
     if (window->count < phrase->word_count) return false;
@@ -105,7 +107,8 @@ static bool ends_with_phrase(const struct window *window) {
     return true;
 }
 
-/* All terms are among the last `distance` words. */
+/* Records the next word, and returns whether all terms of a proximity search are now within the
+ * last `distance` words. */
 static bool has_all_near(struct window *window, const struct match_query *query,
                          struct slice word) {
     const struct match_phrase *phrase = window->phrase;
@@ -120,7 +123,8 @@ static bool has_all_near(struct window *window, const struct match_query *query,
     return is_term && has_all;
 }
 
-/* A phrase lies in one of the texts; words that are near each other may be in two. */
+/* Searches the row's text columns for a phrase. An exact phrase must lie in one column, while a
+ * proximity search may span columns. */
 static enum status find_phrase(struct eval_context *context, const struct match_query *query,
                                const struct match_phrase *phrase, const struct match_row *row,
                                bool *found_out) {
@@ -159,7 +163,7 @@ static enum status match_phrase(struct eval_context *context, const struct match
     return find_phrase(context, query, phrase, row, &node->is_found);
 }
 
-/* ---- the tree ---- */
+/* ---- evaluating the search tree ---- */
 
 struct match_state {
     struct eval_context *context;
@@ -172,7 +176,7 @@ static float clamped(float rank) { return rank > 1.0F ? 1.0F : rank < -1.0F ? -1
 static enum status match_node(const struct match_state *state, struct match_node *node,
                               float *rank_out);
 
-/* What the words inside have to say, one after the other. */
+/* The combined result of a list's children so far. */
 struct verdict {
     bool has_plus, has_all, has_any, has_minus;
     float rank;
@@ -191,7 +195,8 @@ static void verdict_add(struct verdict *verdict, struct match_node *node, float 
     verdict->rank = clamped(verdict->rank + clamped(rank));
 }
 
-/* Sets is_found everywhere; *rank_out: what the signs say. */
+/* Sets is_found in the node and its descendants. *rank_out is the relevance adjustment from the
+ * signs. */
 static enum status match_node(const struct match_state *state, struct match_node *node,
                               float *rank_out) {
     struct verdict verdict = {.has_all = true};
@@ -213,7 +218,8 @@ static enum status match_node(const struct match_state *state, struct match_node
     return STATUS_OK;
 }
 
-/* Each word speaks for the row once, however often the search has it. */
+/* Adds a term's TF-IDF score, and clears its count so that a term that the search repeats counts
+ * once. */
 static void add_term(struct match_query *query, uint32_t term, float *rank) {
     double weight = query->terms[term].weight;
     *rank += (float)((double)query->counts[term] * weight * weight);

@@ -1,6 +1,4 @@
-/* sql/expr/node.h: what the expr_*.c and function*.c files share: making nodes, and the evaluation
- * of each kind.
- */
+/* node.h: construction of expression nodes, their evaluation functions, and error helpers. */
 #ifndef SQL_EXPR_NODE_H
 #define SQL_EXPR_NODE_H
 
@@ -13,37 +11,43 @@ expr_eval_function expr_eval_constant, expr_eval_parameter, expr_eval_slot, expr
     expr_eval_arithmetic, expr_eval_negate, expr_eval_bit_not, expr_eval_cast, expr_eval_case,
     expr_eval_coalesce, expr_eval_variable, expr_eval_timestamp;
 
-/* A zeroed node of the kind with room for its args and its eval function set (NULL for ROW,
- * DEFAULT, CALL: the maker of a CALL sets function->eval). Flags of args are not looked at: see
- * expr_inherit. */
+/* Returns a zeroed node with room for `arg_count` arguments and the evaluation function of its
+ * kind. That function is NULL for ROW, DEFAULT, CALL and ROUTINE, and the caller sets it for the
+ * last two. Call expr_inherit after filling in the arguments. */
 struct expr *expr_new(struct arena *arena, enum expr_kind kind, uint32_t arg_count);
-/* Sets the flags that follow from the args: NULLABLE when one is, STATEMENT_CONSTANT when all are,
- * ... */
+/* Derives flags from the arguments. The node is a statement constant if all arguments are. It is
+ * nullable, non-deterministic and so on if any argument is. */
 void expr_inherit(struct expr *expr);
-/* Sets the node's size and depth from its arguments, and measures those that are new. */
+/* Sets the node's size and depth from its arguments, and first measures those that are new. */
 void expr_measure(struct expr *expr);
-/* The node with args of its own: the same ones, to be replaced. */
+/* Returns a shallow copy with its own argument array, so that arguments can be replaced. */
 struct expr *expr_copy(struct arena *arena, const struct expr *expr);
-/* A stored function's result. */
+/* Evaluates a call of a stored function. */
 expr_eval_function expr_eval_routine;
 struct expr *expr_constant(struct arena *arena, struct value value, const struct column_type *type);
-/* The node, or the constant it is when its args are constants and computing it raises nothing. */
+/* Returns a constant with the node's value, if its arguments are constants and evaluating it causes
+ * no warning or error. Otherwise returns the node itself. */
 struct expr *expr_fold(struct arena *arena, struct expr *expr);
-/* A table is written, and what does not fit is an error. */
+/* Returns whether invalid values are errors: the statement writes in strict mode, without IGNORE.
+ */
 static inline bool expr_is_strict(const struct eval_context *context) {
     return (context->mode & EVAL_STRICT) != 0 && (context->mode & EVAL_IGNORE) == 0;
 }
-/* A warning or, in strict mode, the error that MySQL makes of it. */
+/* Adds a warning, or raises the same message as an error if expr_is_strict. */
 MUST_USE enum status expr_tell(struct eval_context *context, enum mysql_error number, ...);
-/* Of a text that may be long what a message has room for. */
+/* Returns a NUL-terminated copy of as much of `text` as an error message can hold. */
 const char *expr_text_shown(struct arena *arena, struct slice text);
-/* The first bytes of what is no text, as MySQL's errors show them. */
+/* Returns the first three bytes of an invalid string in hexadecimal, as MySQL's errors show them.
+ */
 const char *expr_bytes_shown(struct arena *arena, uint8_t charset, struct slice text);
-/* The other way that they have: \xFD\x83P, six bytes at most. */
+/* Returns up to six bytes with the unprintable ones escaped, such as \xFD\x83P, for an error
+ * message. */
 struct slice expr_bytes_escaped(struct arena *arena, struct slice bytes);
-/* Warning or, in strict mode, error 1292 "Truncated incorrect <what> value: '<value>'". */
+/* Reports ER_TRUNCATED_WRONG_VALUE (1292), "Truncated incorrect <what> value", as a warning, or as
+ * an error if expr_is_strict. */
 void expr_tell_truncated(struct eval_context *context, const char *what, const struct value *value);
-/* Warning or error 1365 as sql_mode says. */
+/* Reports ER_DIVISION_BY_ZERO (1365) as a warning, as an error or not at all, as sql_mode requires.
+ */
 MUST_USE enum status expr_tell_division(struct eval_context *context);
 
 #endif

@@ -1,29 +1,35 @@
-/* expr/program.c: which part of an expression can be computed where the rows are?
+/* program.c: compiles expressions into the register programs that shards run (pushdown).
  *
- * A node is pushed when its operation is one of row/program/program.h's and its leaves are columns
- * of the one table, or anything that is the same for all rows of an execution: such a subtree
- * becomes one parameter, whatever is in it, evaluated here once per execution.
- *   - What was emitted before an UNSUPPORTED stays in the builder as dead code: it costs bytes,
- *     never a wrong answer.
- *   (EXPR-PROGRAM-1) AND and OR jump: a side that may fail (overflow) is not computed when the
- *       other decides, as here. */
+ * A node can be pushed down if the program format has its operation, and its leaves are columns of
+ * the one table or statement constants. A constant subtree becomes a single parameter, whatever it
+ * contains. The SQL daemon evaluates the parameters once per execution.
+ *
+ *   - Instructions that were emitted before a STATUS_UNSUPPORTED stay in the builder as dead code.
+ *     They take space, but do not change the result.
+ *   (EXPR-PROGRAM-1) AND and OR short-circuit, as they do in the SQL daemon. An operand that could
+ *       fail, for example by overflow, is not computed once the result is decided.
+ */
 #include "sql/expr/node.h"
 
 #include "base/grow.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/function.h"
 
-/* A longer list would travel with each request, and is hashed here (in_set.c). */
+/* The longest IN list that is pushed down. A longer one would enlarge every request, so the SQL
+ * daemon hashes it (in_set.c). */
 #define LIST_PUSHED_MAX 256
-/* Of a text that a function goes through: a shard does not give way within a row. */
+/* The longest string type that a pushed function may scan, because a shard cannot yield within a
+ * row. */
 #define TEXT_BYTES_SHORT 65536
-/* Equal parameters are one when they stand this near each other: a condition may have thousands. */
+/* A new parameter is compared with only this many earlier ones to find a duplicate, because a
+ * condition may have thousands. */
 #define SHARED_AMONG 64u
 
 static enum status emit(const struct expr *expr, struct expr_program *program,
                         program_operand *operand_out);
 
-/* The same for all rows of an execution. */
+/* Returns whether the expression has one value for the whole execution, so that it can be a
+ * parameter of the program. */
 static bool is_parameter(const struct expr *expr, const struct expr_program *program) {
     bool is_filled = expr->kind == EXPR_SLOT && program->filled != NULL &&
                      (program->filled[expr->slot / 64] >> expr->slot % 64 & 1) != 0;
@@ -47,13 +53,13 @@ static program_operand parameter_of(struct expr *expr, struct expr_program *prog
     return operand_param(program->parameter_count++);
 }
 
-/* A list for IN has its own parameters one after the other. */
+/* Adds the items of an IN list as consecutive parameters, and returns the position of the first. */
 static uint32_t parameters_of_list(const struct expr *expr, struct expr_program *program) {
     uint32_t first = program->parameter_count;
     for (uint32_t i = 1; i < expr->arg_count; i++) {
         struct expr *own = arena_new(program->arena, struct expr);
         *own = *expr->args[i];
-        own->flags |= EXPR_NOT_DETERMINISTIC; /* so that parameter_of never shares it */
+        own->flags |= EXPR_NOT_DETERMINISTIC; /* This keeps parameter_of from sharing it. */
         parameter_of(own, program);
     }
     return first;
@@ -62,14 +68,14 @@ static uint32_t parameters_of_list(const struct expr *expr, struct expr_program 
 static enum status emit_column(const struct expr *expr, struct expr_program *program,
                                program_operand *operand_out) {
     if (expr->table != program->table) return STATUS_UNSUPPORTED;
-    /* A TIMESTAMP is shown in the session's zone; where the row is, it is UTC. */
+    /* Converting a TIMESTAMP to local time needs the session's time zone, which shards lack. */
     if (expr->eval == expr_eval_timestamp) return STATUS_UNSUPPORTED;
     *operand_out = operand_column(expr->column);
     return STATUS_OK;
 }
 
-/* EXPR-PROGRAM-1: result = the truth of the first; for each other: unless result decides,
- * result = result op other. */
+/* Compiles AND or OR with short-circuit jumps (EXPR-PROGRAM-1). A register holds the truth value so
+ * far, and each further operand is skipped once that value decides the result. */
 static enum status emit_logic(const struct expr *expr, struct expr_program *program,
                               program_operand *operand_out) {
     struct program_builder *builder = program->builder;
@@ -92,7 +98,7 @@ static enum status emit_logic(const struct expr *expr, struct expr_program *prog
     return STATUS_OK;
 }
 
-/* Both operands of a node with two args. */
+/* Compiles the first two arguments of a node. */
 static enum status emit_two(const struct expr *expr, struct expr_program *program,
                             program_operand operands_out[2]) {
     enum status status = emit(expr->args[0], program, &operands_out[0]);
@@ -105,7 +111,8 @@ static program_operand negated_if(const struct expr *expr, struct program_builde
     return is_negated ? program_emit_unary(builder, PROGRAM_NOT, truth) : truth;
 }
 
-/* From left to right; the first two operands are emitted. */
+/* Compiles a chain of arithmetic from left to right. The caller has compiled the first two
+ * operands. */
 static enum status emit_arithmetic(const struct expr *expr, struct expr_program *program,
                                    const program_operand operands[2],
                                    program_operand *operand_out) {
@@ -225,9 +232,9 @@ static enum status emit_unary(const struct expr *expr, struct expr_program *prog
     return STATUS_OK;
 }
 
-/* Does value_convert, which runs where the rows are, give what a quiet cast gives here? It does for
- * numbers that get wider, and for texts of another character set; names of ENUM members are not
- * known there, and times need the session. */
+/* Returns whether value_convert on a shard gives the same result as this cast in the SQL daemon. It
+ * does for implicit casts of numbers to DECIMAL or DOUBLE, and between character sets. Shards know
+ * neither ENUM member names nor the session's time settings. */
 static bool is_cast_pushable(const struct expr *expr) {
     const struct column_type *from = &expr->args[0]->type;
     if ((expr->flags & EXPR_WARNS) != 0 && expr->operation != CAST_WARNING) return false;
@@ -248,7 +255,8 @@ static enum status emit_cast(const struct expr *expr, struct expr_program *progr
     return status;
 }
 
-/* result = first; for each other: if result is not NULL, done; result = other. */
+/* Compiles COALESCE: each argument is moved into the result register, and a non-NULL result jumps
+ * to the end. */
 static enum status emit_coalesce(const struct expr *expr, struct expr_program *program,
                                  program_operand *operand_out) {
     struct program_builder *builder = program->builder;
@@ -273,7 +281,8 @@ static enum status emit_choice(const struct expr *expr, struct expr_program *pro
     return status;
 }
 
-/* for each WHEN: unless it is true, on to the next; result = THEN; done. At last: result = ELSE. */
+/* Compiles CASE: a WHEN that is not true jumps to the next one, and each THEN sets the result
+ * register and jumps to the end. */
 static enum status emit_case(const struct expr *expr, struct expr_program *program,
                              program_operand *operand_out) {
     struct program_builder *builder = program->builder;
@@ -281,7 +290,7 @@ static enum status emit_case(const struct expr *expr, struct expr_program *progr
     program_operand result = program_new_register(builder), when;
     uint32_t branch_count = expr->arg_count / 2;
     enum status status;
-    CHECK(expr->arg_count % 2 == 1); /* the binder gives every CASE an ELSE */
+    CHECK(expr->arg_count % 2 == 1); /* The binder gives every CASE an ELSE. */
     for (uint32_t i = 0; i < branch_count; i++) {
         status = emit(expr->args[2 * i], program, &when);
         if (status != STATUS_OK) return status;
@@ -297,7 +306,8 @@ static enum status emit_case(const struct expr *expr, struct expr_program *progr
     return status;
 }
 
-/* LEFT, UPPER and kin. A text that is not the first characters of another must be short. */
+/* Compiles a string function such as LEFT or UPPER. The input's type must be short, because a shard
+ * cannot yield within a row. LEFT reads only a prefix, so there only the result must be short. */
 static enum status emit_text(const struct expr *expr, struct expr_program *program,
                              program_operand *operand_out) {
     const struct expr *read = expr->function->kind == PROGRAM_LEFT ? expr : expr->args[0];
@@ -317,7 +327,8 @@ static enum status emit_text(const struct expr *expr, struct expr_program *progr
     return STATUS_OK;
 }
 
-/* YEAR and kin, of what is a date already: reading a text as one depends on the session. */
+/* Compiles a function such as YEAR on a DATE or DATETIME. A string argument is not pushed down,
+ * because parsing it depends on the session. */
 static enum status emit_date_part(const struct expr *expr, struct expr_program *program,
                                   program_operand *operand_out) {
     uint8_t kind = expr->args[0]->type.kind;
@@ -382,11 +393,11 @@ enum status expr_to_program(const struct expr *expr, struct expr_program *progra
     return emit(expr, program, operand_out);
 }
 
-/* ---- conditions: false and NULL are alike, so AND and OR need no values, only jumps ---- */
+/* ---- filters: false and NULL both reject a row, so AND and OR compile to jumps alone ---- */
 
 struct jumps {
-    enum program_op op; /* JUMP_IF_TRUE or JUMP_UNLESS_TRUE */
-    uint32_t *items;    /* all go to one place */
+    enum program_op op; /* PROGRAM_JUMP_IF_TRUE or PROGRAM_JUMP_UNLESS_TRUE */
+    uint32_t *items;    /* emitted jumps that will all get the same target */
     uint32_t count, capacity;
 };
 
@@ -398,7 +409,8 @@ static bool is_branched(const struct expr *expr, const struct expr_program *prog
     return (expr->kind == EXPR_AND || expr->kind == EXPR_OR) && !is_parameter(expr, program);
 }
 
-/* Code that takes one of `jumps` when the condition is as their op says, and else goes on. */
+/* Compiles a condition into jumps that are added to `jumps`. They are taken if the condition is
+ * true, or unless it is true, as jumps->op says. Otherwise the code falls through. */
 static enum status emit_jumps(const struct expr *expr, struct expr_program *program,
                               struct jumps *jumps) {
     enum status status = STATUS_OK;
@@ -427,7 +439,8 @@ enum status expr_to_condition(const struct expr *expr, struct expr_program *prog
     if (!is_branched(expr, program)) return emit(expr, program, operand_out);
     struct jumps refused = {.op = PROGRAM_JUMP_UNLESS_TRUE};
     enum status status = emit_jumps(expr, program, &refused);
-    /* A register that was not written is NULL: so this is true, unless it is jumped over. */
+    /* An unwritten register is NULL. So this IS NULL gives true if it runs, and its own result
+     * register stays NULL if a failed condition jumps over it. */
     *operand_out = program_emit_unary(builder, PROGRAM_IS_NULL, program_new_register(builder));
     jumps_land(&refused, builder);
     return status;

@@ -1,14 +1,16 @@
-/* timezone.c: what does the clock on the wall show at a moment?
+/* timezone.c: the TZif parser (RFC 8536), and conversions between UTC and local time.
  *
  * TZif version 2+: | header | version 1 data | header | transitions i64.. | types u8.. |
  *                  | (offset i32, dst u8, name u8).. | .. | footer |
  *
- * The footer is a POSIX TZ text: std offset dst [offset],rule,rule. It decides after the last
+ * The footer is a POSIX TZ string, "std offset dst [offset],rule,rule". It applies after the last
  * transition.
- *   (TIMEZONE-2) Foreign bytes: every count is checked against what is left before it is used.
- *   (TIMEZONE-3) Local time to UTC: at most two offsets are possible near a moment; the one before
- *       the change is tried first (TIMEZONE-1). A time that the clock skips is the moment of the
- *       change.
+ *
+ *   (TIMEZONE-2) The file is untrusted, so every count is checked against the remaining bytes
+ *       before the data is used.
+ *   (TIMEZONE-3) At most two offsets are possible for a local time: those before and after a nearby
+ *       change. The earlier offset is tried first. If neither fits, the clocks skipped that time
+ *       (TIMEZONE-1).
  */
 #include "sql/expr/timezone.h"
 
@@ -17,7 +19,7 @@
 #define TYPES_MAX       256
 #define TRANSITIONS_MAX 4096
 
-/* One half of a footer's rule: Mm.w.d/time. */
+/* The start or end of daylight saving time in a POSIX TZ string: Mmonth.week.weekday/time. */
 struct rule {
     uint32_t month, week, weekday;
     int32_t second_of_day;
@@ -25,10 +27,10 @@ struct rule {
 
 struct time_zone {
     uint32_t transition_count;
-    const int64_t *transitions; /* epoch seconds, rising */
-    const int32_t *offsets;     /* in force from transitions[i] on */
-    int32_t first_offset;       /* before all transitions */
-    bool has_rules;             /* else the last offset goes on for ever */
+    const int64_t *transitions; /* seconds since 1970, ascending */
+    const int32_t *offsets;     /* offsets[i] applies from transitions[i] on */
+    int32_t first_offset;       /* the offset before the first transition */
+    bool has_rules; /* Without daylight saving rules, the last offset applies forever. */
     int32_t standard_offset, summer_offset;
     struct rule to_summer, to_standard;
 };
@@ -60,7 +62,7 @@ static bool read_number(struct cursor *cursor, uint32_t *out) {
     return cursor->at > start;
 }
 
-/* "EST" or "<+0330>". */
+/* Skips a zone abbreviation such as "EST" or "<+0330>". Returns false if there is none. */
 static bool skip_name(struct cursor *cursor) {
     size_t start = cursor->at;
     if (take_byte(cursor, '<')) {
@@ -71,7 +73,7 @@ static bool skip_name(struct cursor *cursor) {
     return cursor->at > start;
 }
 
-/* [+-]hh[:mm[:ss]] in seconds. */
+/* Parses [+-]hh[:mm[:ss]] into seconds. */
 static bool read_time(struct cursor *cursor, int32_t *out) {
     bool is_negative = peek(cursor) == '-';
     if (is_negative || peek(cursor) == '+') cursor->at++;
@@ -99,8 +101,8 @@ static bool read_rule(struct cursor *cursor, struct rule *rule) {
     return !take_byte(cursor, '/') || read_time(cursor, &rule->second_of_day);
 }
 
-/* POSIX counts offsets westwards. A footer that is empty or of a kind not known here leaves
- * has_rules off. */
+/* Parses the footer's daylight saving rules. POSIX counts offsets westwards, so their signs are
+ * reversed. An empty or unsupported footer leaves has_rules false. */
 static void footer_read(struct time_zone *zone, struct slice footer) {
     struct cursor cursor = {footer, 0};
     int32_t west;
@@ -113,10 +115,11 @@ static void footer_read(struct time_zone *zone, struct slice footer) {
         read_rule(&cursor, &zone->to_summer) && read_rule(&cursor, &zone->to_standard);
 }
 
-/* Local seconds since 1970 at which the rule comes in force in that year. */
+/* Returns the local time, in seconds since 1970, at which the rule takes effect in that year. */
 static int64_t rule_moment(const struct rule *rule, uint32_t year) {
     int64_t first = temporal_day_number(year, rule->month, 1);
-    uint32_t sunday_based = (temporal_weekday(first) + 1) % 7; /* temporal: Monday is 0 */
+    /* temporal_weekday counts from Monday. */
+    uint32_t sunday_based = (temporal_weekday(first) + 1) % 7;
     uint32_t day = 1 + (rule->weekday + 7 - sunday_based) % 7 + (rule->week - 1) * 7;
     uint32_t last = temporal_days_in_month(year, rule->month);
     while (day > last) day -= 7;
@@ -168,7 +171,7 @@ static void skip_data(struct reader *reader, const struct tzif_header *header, s
                             header->standard_count + header->utc_count);
 }
 
-/* TIMEZONE-2 */
+/* Reads the transitions and their offsets. Invalid data marks the reader as failed (TIMEZONE-2). */
 static void data_read(struct reader *reader, const struct tzif_header *header, struct arena *arena,
                       struct time_zone *zone) {
     int64_t *transitions = arena_array(arena, int64_t, header->time_count + 1);
@@ -264,7 +267,7 @@ int64_t time_zone_from_utc(const struct time_zone *zone, int64_t epoch_us) {
     return epoch_us + (int64_t)time_zone_offset(zone, floor_seconds(epoch_us)) * 1000000;
 }
 
-/* The first second of [low, high] that has the offset `after`. */
+/* Returns the first second in [low, high] at which the zone has the offset `after`. */
 static int64_t change_between(const struct time_zone *zone, int64_t low, int64_t high,
                               int64_t after) {
     while (low < high) {
@@ -277,7 +280,8 @@ static int64_t change_between(const struct time_zone *zone, int64_t low, int64_t
     return low;
 }
 
-/* TIMEZONE-3: the offsets a day before and a day after are the only candidates. */
+/* The offsets one day before and one day after the local time are the only candidates (TIMEZONE-3).
+ */
 int64_t time_zone_to_utc(const struct time_zone *zone, int64_t local_us) {
     int64_t local_s = floor_seconds(local_us);
     int64_t before = time_zone_offset(zone, local_s - 86400);
@@ -315,7 +319,7 @@ enum status timezone_to_timestamp(const struct time_zone *zone, const struct val
     return time_zone_from_utc(zone, us) == local_us ? STATUS_OK : STATUS_NOT_FOUND;
 }
 
-#define OFFSET_BYTES 6 /* +01:00 */
+#define OFFSET_BYTES 6 /* the length of "+01:00" */
 
 bool timezone_text_has_offset(struct slice text) {
     if (text.size < OFFSET_BYTES) return false;

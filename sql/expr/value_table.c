@@ -1,14 +1,14 @@
-/* value_table.c: were these values here before?
+/* value_table.c: a chained hash table whose chains are arrays of row numbers.
  *
  *   newest[bits of the hash] -> row -> older[row] -> ..        rows[row] -> | note | keys | more |
  *
- * What is passed over is told by the hashes, which stand close together, without a look at values.
- * Values are equal when they compare equal in the key's collation, NULL and NULL too.
+ * The hashes are stored in a dense array, so a search skips most other rows without reading their
+ * values. Keys are equal if they compare equal in their collation, and NULL equals NULL.
  *
- *   (VALUE-TABLE-1) There are as many chains as room for rows. Both double at once, values stay
- *       where they are: a few milliseconds for a million rows.
- *   (VALUE-TABLE-2) The newest row of a chain stands first, whatever the table's size: so a join
- *       finds its matches in the same order.
+ *   (VALUE-TABLE-1) The number of buckets equals the capacity in rows, and both double together.
+ *       Growing moves only pointers and hashes, and never the values.
+ *   (VALUE-TABLE-2) The newest row of a chain always comes first, so the order of a join's matches
+ *       does not depend on the table's size.
  */
 #include "sql/expr/value_table.h"
 
@@ -79,7 +79,7 @@ static void *moved(struct value_table *table, const void *from, uint32_t capacit
     return to;
 }
 
-/* VALUE-TABLE-1 */
+/* Doubles the capacity and rebuilds the chains (VALUE-TABLE-1). */
 static void table_grow(struct value_table *table) {
     uint32_t capacity = MAX((uint32_t)ROWS_FIRST, table->capacity * 2);
     table->rows = moved(table, table->rows, capacity, sizeof *table->rows);
@@ -98,7 +98,7 @@ void value_table_turn(struct value_table *table) {
 }
 
 uint32_t value_table_add_placed(struct value_table *table, uint64_t hash, struct value *values) {
-    CHECK(table->count < UINT32_MAX / 2); /* rows are bytes, and the statement has a budget */
+    CHECK(table->count < UINT32_MAX / 2); /* The memory budget ends a statement long before this. */
     if (table->count == table->capacity) table_grow(table);
     uint32_t row = table->count++;
     table->rows[row] = values;

@@ -1,8 +1,9 @@
-/* sql/expr/value_table.h: rows of values, found again by equal keys.
+/* value_table.h: an in-memory hash table of rows of SQL values.
  *
- * The one hash table of queries: what joins, groups, DISTINCT, sets, aggregates and the lists of IN
- * have seen. Rows are numbered as they come. A user may have a note of its own for each, which is
- * zeroed when the row is new.
+ * Hash joins, grouping, DISTINCT, set operations, aggregates and IN lists all use it. The first
+ * key_count values of a row are its key, and several rows may have equal keys. Rows are numbered in
+ * insertion order. Each row can have a "note", a zeroed block of fixed size for the caller's own
+ * data.
  */
 #ifndef SQL_EXPR_VALUE_TABLE_H
 #define SQL_EXPR_VALUE_TABLE_H
@@ -13,45 +14,52 @@
 
 struct value_table {
     struct arena *arena;
-    struct waiter *waiter;      /* see value_table_pace */
-    const uint16_t *collations; /* one a key */
+    struct waiter *waiter;      /* the fiber that yields during long values, or NULL */
+    const uint16_t *collations; /* one for each key column */
     uint32_t key_count;
     uint32_t note_bytes;
     uint32_t count, capacity;
-    bool has_reals;      /* see value_table_expect */
-    struct value **rows; /* the note stands before the values */
+    bool has_reals;      /* Numbers are hashed as doubles (see value_table_expect). */
+    struct value **rows; /* each row's values, which follow its note in memory */
     uint32_t *hashes, *older, *newest;
 };
 
-/* Rows live in the arena; when it is reset the table is opened anew. */
+/* Initializes an empty table. Its rows are allocated in `arena`, so it must be opened or cleared
+ * again after that arena is reset. */
 void value_table_open(struct value_table *table, struct arena *arena, const uint16_t *collations,
                       uint32_t key_count, size_t note_bytes);
-/* For a table of one fiber's own: others run while long values are hashed, compared and copied. */
+/* Lets the table yield the fiber while it hashes, compares or copies long values. No other fiber
+ * may then use the table. */
 static inline void value_table_pace(struct value_table *table, struct waiter *waiter) {
     table->waiter = waiter;
 }
-/* For who compares values of several types, with each of them, before anything is hashed: beside a
- * FLOAT or DOUBLE exact numbers are equal as doubles are. */
+/* Declares a type that keys may have. A caller that mixes types must declare each one before
+ * anything is hashed, because exact numbers compare as doubles with a FLOAT or DOUBLE, and must
+ * then hash as doubles too. */
 static inline void value_table_expect(struct value_table *table, const struct column_type *type) {
     table->has_reals |= column_kind_is_real(type->kind);
 }
-/* Empty again, when its arena was reset. */
+/* Empties the table after its arena was reset. */
 static inline void value_table_forget(struct value_table *table) {
     table->count = table->capacity = 0;
 }
-/* Equal keys hash equally: 1 and 1.0, 'a' and 'A' in a _ci collation. */
+/* Returns a hash that is equal for keys that compare equal, such as 1 and 1.0, or 'a' and 'A' in a
+ * case-insensitive collation. */
 uint64_t value_table_hash(const struct value_table *table, const struct value *keys);
-/* The newest row with these keys, or ROW_NONE; and the next older one with the same.
- * Its own would not do: integers that differ may equal one DOUBLE. */
+/* These return the newest row with these keys, and the next older one after `row`, or ROW_NONE. The
+ * second needs the search keys and not the row's own, because different integers can equal the same
+ * DOUBLE. */
 uint32_t value_table_find(const struct value_table *table, uint64_t hash, const struct value *keys);
 uint32_t value_table_find_older(const struct value_table *table, uint32_t row,
                                 const struct value *keys);
-/* From now on the oldest row is found first, and `older` means newer; nothing may be added. */
+/* Reverses the hash chains, so that searches return the oldest row first. No row may be added
+ * afterwards. */
 void value_table_turn(struct value_table *table);
-/* Copies the values, the keys first, of which there may be more than keys. */
+/* Copies `count` values, starting with the keys, into a new row. Returns the row's number. */
 uint32_t value_table_add(struct value_table *table, uint64_t hash, const struct value *values,
                          uint32_t count);
-/* The values stay where they are, as long as the table lives; there are no notes. */
+/* Adds a row without copying it. The values must outlive the table, and the table must have no
+ * notes. */
 uint32_t value_table_add_placed(struct value_table *table, uint64_t hash, struct value *values);
 static inline void *value_table_note(const struct value_table *table, uint32_t row) {
     return (uint8_t *)table->rows[row] - table->note_bytes;

@@ -10,7 +10,7 @@ struct spatial_value {
     struct geometry geometry;
     struct geometry_paths paths;
     uint32_t srid;
-    const struct srs *srs; /* NULL: the SRID is unknown */
+    const struct srs *srs; /* NULL if the SRID is unknown */
 };
 
 /* One evaluation of a spatial function. */
@@ -23,12 +23,16 @@ struct spatial_call {
 };
 
 struct spatial_call spatial_call_of(const struct expr *expr, struct eval_context *context);
-/* Evaluates the arguments as function_read does. The shape begins with up to two more letters:
- *   g  a geometry of a known system, with coordinates in its range; two have the same SRID
- *   a  any geometry */
+/* Evaluates the arguments as function_read does. The shape may begin with up to two of these
+ * letters:
+ *     g  a geometry in a known reference system, with coordinates in its range;
+ *        two such arguments must have the same SRID
+ *     a  any geometry
+ */
 MUST_USE enum status spatial_read_args(struct spatial_call *call, const char *shape,
                                        struct value *out);
-/* Decodes an evaluated argument as the letter `a` does. */
+/* Decodes an evaluated argument as a geometry, without checking its SRID or its coordinate range.
+ */
 MUST_USE enum status spatial_decode(struct spatial_call *call, const struct value *value,
                                     struct spatial_value *out);
 /* Sets the SRID of the value. Raises ER_DATA_OUT_OF_RANGE (1690) or ER_SRS_NOT_FOUND (3548). */
@@ -48,29 +52,32 @@ MUST_USE enum status spatial_range_error(struct spatial_call *call, enum mysql_e
 
 /* Returns the function's name as error messages show it. */
 const char *spatial_name(const struct spatial_call *call);
-/* Returns OK unless the work has ended early, in which case it raises the reason. */
+/* Returns STATUS_OK, or raises the error if the operation was killed or ran out of memory. */
 MUST_USE enum status spatial_status(const struct spatial_call *call);
-/* Raises ER_GIS_INVALID_DATA (3037), unless the work has ended early for another reason. */
+/* Raises ER_GIS_INVALID_DATA (3037), unless the operation was killed or ran out of memory, which is
+ * then reported. */
 MUST_USE enum status spatial_invalid(const struct spatial_call *call);
 /* Raises ER_UNEXPECTED_GEOMETRY_TYPE (3516). */
 MUST_USE enum status spatial_wrong_type(const struct spatial_call *call, const char *what,
                                         uint8_t type);
-/* Raises the error that says that the function is not defined for the types of its first `count`
- * arguments in their kind of system. */
+/* Raises the error that the function is not implemented for the types of its first `count`
+ * arguments in their kind of reference system. */
 MUST_USE enum status spatial_not_implemented(const struct spatial_call *call, uint32_t count);
 
-/* Results. One that exceeds max_allowed_packet is NULL with a warning. */
+/* These two set the function's result. A result beyond max_allowed_packet is NULL with a warning.
+ */
 MUST_USE enum status spatial_give_bytes(struct spatial_call *call, struct slice bytes,
                                         struct value *out);
 MUST_USE enum status spatial_give(struct spatial_call *call, const struct geometry *geometry,
                                   uint32_t srid, struct value *out);
 void spatial_set_type(struct function_call *call, enum geometry_type type);
-/* Raises ER_WRONG_ARGUMENTS (1210) if an operation on numbers or on an order has a spatial arg. */
+/* Raises ER_WRONG_ARGUMENTS (1210) if an arithmetic or ordering operation has a spatial argument.
+ */
 MUST_USE enum status spatial_refuse_args(const struct function_call *call);
 /* For functions that share their code: returns the index of the first of `names` that occurs in the
  * name of the called function. The resolver keeps it in the node's `operation`. */
 uint16_t spatial_variant(const struct function_call *call, const char *const *names, size_t count);
-/* The result has the type GEOMETRY. */
+/* The resolve callback of a function that returns a GEOMETRY. */
 MUST_USE enum status spatial_resolve(struct function_call *call);
 
 /* The entry of a spatial function in a function list. As in MySQL, all of them are nullable. */

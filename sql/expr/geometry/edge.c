@@ -14,7 +14,8 @@
 #include <float.h>
 #include <math.h>
 
-/* In semi-major axes: 60 nm on Earth, which is some 50 times the rounding error of a vector. */
+/* The distance below which a point counts as on an edge's plane, in semi-major axes. That is 60 nm
+ * on Earth, about 50 times the rounding error of a vector. */
 #define SECTION_TOLERANCE 1e-14
 
 /* ---- boxes ---- */
@@ -74,7 +75,7 @@ struct section {
     struct vector origin; /* on the polar axis */
     struct vector from;   /* the start of the edge, relative to the origin */
     struct vector chord;  /* from the start to the end */
-    struct vector normal; /* of the plane, towards the left of the edge */
+    struct vector normal; /* the plane's normal, pointing to the left of the edge */
 };
 
 static struct section section_of(const struct srs *srs, const struct edge *edge) {
@@ -126,7 +127,7 @@ static double andoyer_distance(const struct srs *srs, const struct edge *edge) {
     return major * (arc - correction);
 }
 
-/* ---- either surface ---- */
+/* ---- edges in a plane or on an ellipsoid ---- */
 
 double edge_length(const struct srs *srs, const struct edge *edge) {
     if (srs_is_geographic(srs)) return andoyer_distance(srs, edge);
@@ -152,7 +153,8 @@ struct box edge_box(const struct srs *srs, const struct edge *edge) {
         box.low.x = -180;
         box.high.x = 180;
     }
-    /* The edge bulges towards a pole. It is nearest to it where the polar axis projects onto it. */
+    /* A geographic edge bulges towards a pole. Its extreme latitude is where the polar axis
+     * projects onto it. */
     const struct section section = section_of(srs, edge);
     for (int pole = -1; pole <= 1; pole += 2) {
         double position = section_position(&section, (struct vector){0, 0, pole});

@@ -41,7 +41,7 @@ double edge_offset(const struct srs *srs, const struct edge *edge, struct coordi
 /* Returns the position of the point of the edge's line that is nearest to `point`. */
 double edge_position(const struct srs *srs, const struct edge *edge, struct coordinate point);
 struct coordinate edge_point_at(const struct srs *srs, const struct edge *edge, double position);
-/* The ends of the edge may be equal in these two. */
+/* These two also accept an edge whose ends are equal. */
 bool edge_has_point(const struct srs *srs, const struct edge *edge, struct coordinate point);
 double edge_distance(const struct srs *srs, const struct edge *edge, struct coordinate point);
 /* Returns whether the edges cross at a point that is not an end of either, and where on `edge`. */

@@ -28,8 +28,8 @@ struct geojson_writer {
     struct geojson_format format;
 };
 
-/* Returns an array or object without items and with room for `capacity`. The caller adds none if
- * the work has ended. */
+/* Returns an empty array or object with room for `capacity` items. If memory has run out, it has no
+ * room, and geometry_step stops the caller. */
 static struct json list_of(struct geojson_writer *writer, enum json_kind kind, uint32_t capacity) {
     /* json_insert expects room up to the next power of two. */
     size_t room = 1;

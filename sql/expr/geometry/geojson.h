@@ -8,10 +8,10 @@
 /* The bits of the third argument of ST_AsGeoJSON. */
 enum geojson_option { GEOJSON_BOX = 1, GEOJSON_SHORT_CRS = 2, GEOJSON_LONG_CRS = 4 };
 #define GEOJSON_OPTIONS_MAX 7
-#define GEOJSON_DIGITS_MAX  UINT32_MAX /* does not round */
+#define GEOJSON_DIGITS_MAX  UINT32_MAX /* Coordinates are not rounded. */
 
 struct geojson_format {
-    uint32_t digits;  /* after the decimal point */
+    uint32_t digits;  /* digits after the decimal point */
     uint32_t options; /* enum geojson_option */
 };
 
@@ -24,10 +24,11 @@ MUST_USE enum status geojson_of_value(const struct expr *expr, struct eval_conte
 struct geojson_reader {
     struct spatial_call *call;
     bool drops_extra_dimensions; /* otherwise a third coordinate is an error */
-    uint32_t srid;               /* the reader replaces it if the document names a system */
+    uint32_t srid;               /* replaced by the SRID in the document's "crs", if it has one */
 };
 
-/* A Feature without a geometry gives the type GEOMETRY_ANY. */
+/* Converts a GeoJSON document to a geometry. A Feature without a geometry gives the type
+ * GEOMETRY_ANY. */
 MUST_USE enum status geojson_read(struct geojson_reader *reader, const struct json *document,
                                   struct geometry *out);
 

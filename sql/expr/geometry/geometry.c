@@ -6,8 +6,8 @@
 #include "base/grow.h"
 #include "base/wait.h"
 
-/* A step counts as this many bytes of text (WAIT-7), because it may call trigonometric functions
- * or format two numbers. */
+/* One step is charged to the fiber's time slice like this many bytes of string work (WAIT-7),
+ * because it may call trigonometric functions or format two numbers. */
 #define STEP_BYTES   64
 #define STEPS_A_TURN (WAIT_TURN_BYTES / STEP_BYTES)
 

@@ -27,7 +27,7 @@ struct coordinate {
 
 struct geometry {
     uint8_t type;   /* enum geometry_type */
-    uint32_t count; /* of points or parts; 0 only in a GEOMETRY_COLLECTION */
+    uint32_t count; /* number of points or parts; 0 only in a GEOMETRY_COLLECTION */
     union {
         struct coordinate *points; /* POINT and LINESTRING */
         struct geometry *parts;    /* other types; the rings of a POLYGON are LINESTRINGs */
@@ -54,7 +54,7 @@ struct geometry_work {
     struct waiter *waiter; /* NULL: the operation never yields */
     enum status
         status;     /* CANCELLED: the statement was killed. FULL: the arena's budget is spent. */
-    uint64_t steps; /* about one for each point or edge that was looked at */
+    uint64_t steps; /* about one for each point or edge processed */
 };
 
 /* Counts one step and yields now and then. Returns false when the operation has to end. */
@@ -79,7 +79,7 @@ struct geometry_path {
 struct geometry_paths {
     struct geometry_path *items;
     uint32_t count, capacity;
-    uint32_t depth; /* of the tree, without rings */
+    uint32_t depth; /* nesting depth of the tree, not counting rings */
     int dimension;  /* the highest of any path: 0, 1 or 2; -1 when there is no path */
     bool is_collection;
 };
@@ -91,7 +91,7 @@ bool geometry_is_finite(struct geometry_work *work, const struct geometry_paths 
 bool geometry_is_well_formed(struct geometry_work *work, const struct geometry_paths *paths);
 void geometry_swap_axes(struct geometry_work *work, const struct geometry_paths *paths);
 
-/* ---- formats; a reader returns false for malformed input and when the work has ended ---- */
+/* ---- formats; a reader returns false for malformed input, or if work->status is not OK ---- */
 
 /* Reads the internal format. As in MySQL, only its structure is checked: rings may be open and
  * coordinates need not be finite. */
@@ -104,7 +104,7 @@ MUST_USE bool geometry_read_wkb(struct geometry_work *work, struct slice bytes,
                                 struct geometry *out);
 MUST_USE bool geometry_read_wkt(struct geometry_work *work, struct slice text,
                                 struct geometry *out);
-/* The coordinates must be finite. */
+/* Formats a geometry as well-known text. Its coordinates must be finite. */
 struct slice geometry_write_wkt(struct geometry_work *work, const struct geometry *geometry);
 
 #endif

@@ -1,8 +1,8 @@
-/* geometry/measure.c: the measures of one geometry.
+/* geometry/measure.c: area, length, centroid and bounding box of a geometry.
  *
- * The area in a plane is the shoelace formula. An ellipsoid is mapped to the sphere of equal area
- * by the authalic latitude (Snyder, Map Projections: A Working Manual, 1987, chapter 3), and the
- * area there is the sum of the spherical excess between each edge and the equator.
+ * The area in a plane comes from the shoelace formula. An ellipsoid is mapped to the sphere of
+ * equal area by the authalic latitude (Snyder, Map Projections: A Working Manual, 1987, chapter 3).
+ * The area there is the sum of the spherical excess between each edge and the equator.
  */
 #include "sql/expr/geometry/measure.h"
 
@@ -95,7 +95,8 @@ double measure_length(struct geometry_work *work, const struct srs *srs,
 
 static double haversine(double angle) { return sin(angle / 2) * sin(angle / 2); }
 
-/* The two ways round differently, and MySQL's digits depend on which one it takes. */
+/* Converts degrees to radians. The two formulas round differently, and each reproduces MySQL's
+ * digits for its kind of reference system. */
 static struct coordinate in_radians(const struct srs *srs, struct coordinate point) {
     if (!srs_is_geographic(srs))
         return (struct coordinate){point.x * M_PI / 180, point.y * M_PI / 180};
@@ -174,7 +175,8 @@ struct box measure_extent(struct geometry_work *work, const struct geometry_path
     return box;
 }
 
-/* The longitudes continue beyond 180 or -180 where the path crosses that meridian. */
+/* Returns a path's bounding box. Its longitudes continue beyond 180 or -180 where the path crosses
+ * that meridian. */
 static struct box path_box_on_ellipsoid(struct geometry_work *work, const struct srs *srs,
                                         const struct geometry_path *path) {
     struct box box = box_of_point(path->points[0]);

@@ -10,10 +10,11 @@
 
 struct ring_measure {
     double area;         /* positive if the inside is on the left, that is counterclockwise */
-    bool has_north_pole; /* inside it */
+    bool has_north_pole; /* The north pole is inside the ring. */
 };
 
-/* On an ellipsoid the inside of a ring is the smaller of its two sides. */
+/* Returns a ring's signed area. On an ellipsoid, the inside of a ring is the smaller of its two
+ * sides. */
 struct ring_measure measure_ring(struct geometry_work *work, const struct srs *srs,
                                  const struct geometry_path *ring);
 double measure_area(struct geometry_work *work, const struct srs *srs,

@@ -33,7 +33,7 @@ struct cuts {
 
 /* How one geometry covers a piece of an edge and its two sides. */
 struct cover {
-    bool left, right; /* by a polygon */
+    bool left, right; /* A polygon covers that side. */
     bool line;
 };
 
@@ -128,7 +128,8 @@ static enum location location_of_cover(struct cover cover) {
 
 /* ---- points ---- */
 
-/* A point on a ring is in the interior of a collection if its polygons cover all around it. */
+/* Returns whether a collection's polygons cover all sides of a point on a ring. Such a point is in
+ * the collection's interior and not on its boundary. */
 static bool is_surrounded(const struct shape *shape, struct coordinate point, struct cuts *cuts) {
     struct shape_search search = shape_search_of(shape, box_of_point(point));
     for (const struct element *element; (element = shape_next(&search)) != NULL;) {
@@ -215,8 +216,8 @@ static bool has_line_end_on(const struct shape *shape, const struct edge *a, con
     return false;
 }
 
-/* Two lines that cross share an interior point, unless a third line ends there. That end is a
- * vertex, so visit_vertex decides about it. */
+/* Records where an edge crosses the other geometry's edges. Two lines that cross share an interior
+ * point, unless a third line ends there. That end is a vertex, so visit_vertex handles it. */
 static void visit_crossings(struct walk *walk, const struct element *own) {
     const struct srs *srs = walk->own->srs;
     struct shape_search search = shape_search_of(walk->other, edge_box(srs, &own->edge));
@@ -234,7 +235,8 @@ static void visit_crossings(struct walk *walk, const struct element *own) {
 
 static struct spatial_relation walk_shape(const struct shape *own, const struct shape *other) {
     struct walk walk = {.own = own, .other = other, .relation = {.shared_dimension = -1}};
-    if (own->dimension > 0 && other->dimension == 0) { /* the walk over the points finds the rest */
+    /* The opposite walk, over the points, finds the rest. */
+    if (own->dimension > 0 && other->dimension == 0) {
         walk.relation.sticks_out[0] = true;
         return walk.relation;
     }
@@ -299,7 +301,8 @@ static double nearest_to_point(const struct shape *shape, struct coordinate poin
     return search.reach;
 }
 
-/* Branch and bound. Samples of the vertices go first, because they give a tight bound early. */
+/* Returns the least distance from a vertex of `own` to `other`, by branch and bound. A sample of
+ * the vertices goes first, because it gives a tight bound early. */
 static double nearest_to_vertices(const struct shape *own, const struct shape *other, double best) {
     size_t stride = 1;
     while (stride * SAMPLE_STRIDE < own->count) stride *= SAMPLE_STRIDE;

@@ -7,7 +7,7 @@
 /* The part of the DE-9IM matrix (OGC Simple Feature Access) that the named predicates depend on. */
 struct spatial_relation {
     bool intersects;
-    int shared_dimension; /* of the intersection of the interiors; -1 if it is empty */
+    int shared_dimension; /* dimension of the intersection of the interiors; -1 if it is empty */
     bool sticks_out[2];   /* for each geometry: some of it lies in the exterior of the other */
 };
 
@@ -16,8 +16,8 @@ struct spatial_relation relate_shapes(const struct shape *a, const struct shape 
 bool relate_intersects(const struct shape *a, const struct shape *b);
 /* Returns HUGE_VAL if the distance overflows. */
 double relate_distance(const struct shape *a, const struct shape *b);
-/* As in MySQL, a box without width or height has the interior of a line or a point, but any
- * intersection of interiors counts as an area. */
+/* Returns the relation of two bounding rectangles. As in MySQL, a box without width or height has
+ * the interior of a line or a point, but any intersection of interiors counts as an area. */
 struct spatial_relation relate_boxes(const struct box *a, const struct box *b);
 
 #endif

@@ -29,29 +29,31 @@ struct shape {
     size_t leaf_count; /* a power of two */
     int dimension;
     int north_winding;  /* the number of polygons that contain the north pole */
-    bool is_collection; /* so its polygons may overlap each other and its lines */
+    bool is_collection; /* Only in a collection may polygons overlap each other and lines. */
 };
 
-/* The paths must not be empty. Returns false when the work has ended. */
+/* Builds the search tree of a geometry, which must not be empty. Returns false if the statement was
+ * killed or memory ran out. */
 MUST_USE bool shape_build(struct geometry_work *work, const struct srs *srs,
                           const struct geometry_paths *paths, struct shape *out);
 
 struct shape_search {
     const struct shape *shape;
     struct box box;
-    /* If it is not negative, the search finds what lies within this distance of the box, which is a
-     * point. Set it with shape_search_reach. */
+    /* If this is not negative, `box` is a point, and the search finds the elements within this
+     * distance of it. Set it with shape_search_reach. */
     double reach;
     struct coordinate scale; /* the least distance that one unit of x or y has within the reach */
-    size_t node;             /* the next one to look at; 0 at the end */
+    size_t node;             /* the next tree node to visit, or 0 at the end */
     size_t at, end;          /* the remaining elements of the current leaf */
 };
 
 struct shape_search shape_search_of(const struct shape *shape, struct box box);
-/* Turns a search for a point into a search around it. It can be called again with less reach. */
+/* Turns a search for a point into a search within a radius. It can be called again with a smaller
+ * radius. */
 void shape_search_reach(struct shape_search *search, double reach);
-/* Returns each element that intersects the box, and some of their neighbours. Returns NULL at the
- * end and when the work has ended. */
+/* Returns the next element that may intersect the search box. Some neighbours are returned too.
+ * Returns NULL at the end, or if work->status is not OK. */
 const struct element *shape_next(struct shape_search *search);
 
 #endif

@@ -1,4 +1,4 @@
-/* sql/expr/geometry/srs.h: the spatial reference systems (SRS) and units of length that we know. */
+/* sql/expr/geometry/srs.h: the supported spatial reference systems (SRS) and units of length. */
 #ifndef SQL_EXPR_GEOMETRY_SRS_H
 #define SQL_EXPR_GEOMETRY_SRS_H
 
@@ -16,12 +16,12 @@ struct srs {
     uint32_t srid_first,
         srid_last; /* systems that differ only in their projection share an entry */
     enum srs_kind kind;
-    double semi_major_m, flattening; /* of the ellipsoid of a geographic system */
+    double semi_major_m, flattening; /* the ellipsoid of a geographic system */
 };
 
 /* Returns NULL for an unknown SRID. */
 const struct srs *srs_find(uint32_t srid);
-/* `srs` may be NULL. */
+/* Returns whether the system uses longitudes and latitudes. `srs` may be NULL. */
 static inline bool srs_is_geographic(const struct srs *srs) {
     return srs != NULL && srs->kind == SRS_GEOGRAPHIC;
 }

@@ -21,7 +21,7 @@ struct wkb_reader {
     struct geometry_work *work;
     struct reader bytes;
     bool accepts_big_endian;
-    bool is_big_endian; /* as the latest header says */
+    bool is_big_endian; /* the byte order of the latest geometry header */
     uint32_t depth;
 };
 

@@ -1,8 +1,8 @@
-/* json/args.c: which document is an arg, which value is a document?
+/* args.c: conversion between SQL values and JSON documents for the JSON functions.
  *
- *   (JSON-ARGS-1) TRUE, FALSE and the results of conditions are JSON's true and false; what has
- *       passed through a column or a variable is 1 or 0.
- *   (JSON-ARGS-2) A document that is NULL, or a path that names nothing, makes the result NULL.
+ *   (JSON-ARGS-1) TRUE, FALSE and the results of conditions become JSON true and false. A value
+ *       that has passed through a column or a variable is the number 1 or 0.
+ *   (JSON-ARGS-2) A NULL document, or a path that matches nothing, makes the result NULL.
  */
 #include "sql/expr/json/args.h"
 
@@ -72,12 +72,14 @@ static bool is_opaque(const struct value *value) {
                                         collation_charset(value->collation)->id == CHARSET_BINARY);
 }
 
-/* Bytes that are no text are one in a document: their type's number and themselves in base 64. */
+/* Returns the text of a binary value inside JSON, as MySQL shows it: "base64:type<n>:" and the
+ * bytes in Base64, where n is the MySQL type number. */
 static struct slice opaque_text(const struct expr *arg, struct eval_context *context,
                                 const struct value *value) {
     enum mysql_type type =
         arg->kind == EXPR_COLUMN ? column_type_mysql(&arg->type) : MYSQL_TYPE_VAR_STRING;
-    if (type == MYSQL_TYPE_VAR_STRING) type = MYSQL_TYPE_VARCHAR; /* as tables have it */
+    /* the type number of a table column */
+    if (type == MYSQL_TYPE_VAR_STRING) type = MYSQL_TYPE_VARCHAR;
     if (type == MYSQL_TYPE_BLOB && arg->type.kind != COLUMN_BLOB)
         type = arg->type.kind == COLUMN_TINYBLOB     ? MYSQL_TYPE_TINY_BLOB
                : arg->type.kind == COLUMN_MEDIUMBLOB ? MYSQL_TYPE_MEDIUM_BLOB
@@ -130,12 +132,13 @@ enum status json_read_part(const struct expr *expr, struct eval_context *context
                            struct json *out) {
     struct value value;
     enum status status = expr_eval(expr->args[arg], context, &value);
-    if (status == STATUS_OK && arena_over_budget(context->arena)) /* Nested calls each copy. */
+    /* Each nested call copies the value. */
+    if (status == STATUS_OK && arena_over_budget(context->arena))
         return diagnostics_over_budget(context->diagnostics);
     return status == STATUS_OK ? json_part_of(expr, context, arg, &value, out) : status;
 }
 
-/* ---- places ---- */
+/* ---- paths ---- */
 
 enum status json_read_path(const struct expr *expr, struct eval_context *context, uint32_t arg,
                            struct json_path *out, bool *is_null_out) {
@@ -195,7 +198,7 @@ enum status json_read_choice(const struct expr *expr, struct eval_context *conte
                              function_name_lower(expr, context->arena));
 }
 
-/* ---- names ---- */
+/* ---- member names ---- */
 
 enum status json_key_of(struct eval_context *context, const struct value *value,
                         struct slice *out) {

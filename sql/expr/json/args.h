@@ -1,73 +1,85 @@
-/* sql/expr/json/args.h: args and results of JSON functions.
+/* args.h: reading the arguments of JSON functions, and building their results.
  *
- * An arg that is a document is JSON or the text of one; an arg that is a value becomes one: a text
- * a string, a number a number, TRUE true. Results are JSON in normal text (row/json/json.h), so
- * that what is stored, shown and compared is the same. */
+ * An argument in the role of a document is a JSON value, or a string that is parsed as JSON. An
+ * argument in the role of a value is converted: a string becomes a JSON string, a number a JSON
+ * number, and TRUE becomes true. Results are normalized JSON text, so the stored, displayed and
+ * compared forms are the same.
+ */
 #ifndef SQL_EXPR_JSON_ARGS_H
 #define SQL_EXPR_JSON_ARGS_H
 
 #include "sql/expr/function_read.h"
 #include "sql/expr/json/path.h"
 
+/* Evaluates argument `arg` of the call, and parses it as a document. Sets *is_null_out for SQL
+ * NULL. */
 MUST_USE enum status json_read_document(const struct expr *expr, struct eval_context *context,
                                         uint32_t arg, struct json *out, bool *is_null_out);
-/* The same of the arg's value, which is not NULL. */
+/* Parses an evaluated, non-NULL argument as a document. */
 MUST_USE enum status json_document_of(const struct expr *expr, struct eval_context *context,
                                       uint32_t arg, const struct value *value, struct json *out);
-/* Any value, NULL too, as a part of a document. */
+/* Evaluates argument `arg` and converts it to a JSON value. SQL NULL becomes JSON null.
+ * json_part_of does the same for an evaluated argument. */
 MUST_USE enum status json_read_part(const struct expr *expr, struct eval_context *context,
                                     uint32_t arg, struct json *out);
 MUST_USE enum status json_part_of(const struct expr *expr, struct eval_context *context,
                                   uint32_t arg, const struct value *value, struct json *out);
-/* A text that is no JSON as UTF-8; bytes of no character set as they are. */
+/* Converts an SQL string to utf8mb4. A binary string is returned unchanged. */
 struct slice json_text_of(struct eval_context *context, const struct value *value);
-/* json_read on the statement's fiber. INVALID and TOO_LARGE are the caller's to tell; CANCELLED: it
- * is told why the statement ends. */
+/* Parses JSON text, and yields the fiber during a long one. The caller must report STATUS_INVALID
+ * and STATUS_TOO_LARGE. For STATUS_CANCELLED the error is already in the diagnostics. */
 MUST_USE enum status json_read_text(struct eval_context *context, struct slice text,
                                     struct json_reading *reading, struct json *out);
-/* The value as a member's name: NULL is error 3158, bytes that are no text 3144. */
+/* Converts a value to the name of an object member. NULL raises ER_JSON_DOCUMENT_NULL_KEY (3158),
+ * and a binary string raises ER_INVALID_JSON_CHARSET (3144). */
 MUST_USE enum status json_key_of(struct eval_context *context, const struct value *value,
                                  struct slice *out);
-/* Args that are names of members become texts. */
+/* Casts an argument that is a member name to utf8mb4, at bind time. */
 void json_resolve_key(struct function_call *call, uint32_t arg);
-/* A document as text; error 1301 when it is longer than a packet, 3157 when it is too deep. */
+/* Serializes a document as text. Raises ER_WARN_ALLOWED_PACKET_OVERFLOWED (1301) if it exceeds
+ * max_allowed_packet, or ER_JSON_DOCUMENT_TOO_DEEP (3157). */
 MUST_USE enum status json_give_text(const struct json *json, struct eval_context *context,
                                     enum json_layout layout, struct slice *out);
 MUST_USE enum status json_tell_size(struct eval_context *context);
-/* Appends the tags to a normal text and returns the document, unless it is longer than a packet. */
+/* Appends the type tags to a normalized text, and returns the JSON value. Fails if it exceeds
+ * max_allowed_packet. */
 MUST_USE enum status json_give_sealed(struct buffer *text, struct slice tags,
                                       struct eval_context *context, struct value *out);
 MUST_USE enum status json_give(const struct json *json, struct eval_context *context,
                                struct value *out);
-/* Error 3143 of what is none. */
+/* Evaluates argument `arg` and parses it as a JSON path. A malformed path raises
+ * ER_INVALID_JSON_PATH (3143). */
 MUST_USE enum status json_read_path(const struct expr *expr, struct eval_context *context,
                                     uint32_t arg, struct json_path *out, bool *is_null_out);
 
-/* A search in the document that is the first arg: what was found, by several paths one after the
- * other. */
+/* A search by one or more paths in a function's first argument. `places` collects the matches of
+ * all paths in turn. */
 struct json_search {
     struct json document;
     struct json_places places;
-    bool is_wild; /* some path could name several places */
-    bool is_null; /* an arg was NULL */
+    bool is_wild; /* Some path has a wildcard or a range. */
+    bool is_null; /* An argument was NULL. */
 };
 MUST_USE enum status json_search_begin(const struct expr *expr, struct eval_context *context,
                                        struct json_search *search);
-/* Adds what the path names. */
+/* Evaluates the path in argument `arg`, and adds its matches to the search. */
 MUST_USE enum status json_search_path(const struct expr *expr, struct eval_context *context,
                                       uint32_t arg, struct json_search *search);
-/* The one place in it that an optional path names; NULL: none (JSON-ARGS-2). */
+/* Returns the value that the path in argument `arg` selects in the first argument, or the whole
+ * document if there is no such argument. *out is NULL if nothing matches (JSON-ARGS-2). A wildcard
+ * is an error. */
 MUST_USE enum status json_read_place(const struct expr *expr, struct eval_context *context,
                                      uint32_t arg, struct json **out);
 
-/* The second arg, 'one' or 'all': else error 3154. */
+/* Reads the second argument, which must be 'one' or 'all'. Anything else raises
+ * ER_JSON_BAD_ONE_OR_ALL_ARG (3154). */
 MUST_USE enum status json_read_choice(const struct expr *expr, struct eval_context *context,
                                       bool *wants_one_out, bool *is_null_out);
 
-/* The arg's text is no JSON: error 3141. */
+/* Raises ER_INVALID_JSON_TEXT_IN_PARAM (3141) for an argument that is not valid JSON. */
 MUST_USE enum status json_tell_text(const struct expr *expr, struct eval_context *context,
                                     uint32_t arg, const struct json_fault *fault);
-/* The result is JSON. */
+/* The resolve callback of a function that returns JSON. */
 MUST_USE enum status json_resolve(struct function_call *call);
 
 #endif

@@ -1,13 +1,15 @@
-/* json/array_key.c: elements of JSON arrays as keys of an SQL type.
+/* array_key.c: conversion of JSON array elements to the keys of a multi-valued index.
  *
- *   element                      integer  DECIMAL  CHAR, BINARY  DATE, TIME, DATETIME
- *   null                         3903     3903     3903          3903
- *   array, object                3908     3908     3908          3908
- *   string that is none of it    3903     3903                   3751
- *   too large                    3752     3752     3907          3752
- *   number beyond 64 bits        3904
+ * Fractions are rounded. A document that is not an array counts as an array of one element. An
+ * element that cannot be converted raises one of these errors:
  *
- * Fractions are rounded. A document that is no array is an array of itself.
+ *     element                             error
+ *     null, or not numeric for a number   ER_INVALID_JSON_VALUE_FOR_FUNC_INDEX (3903)
+ *     a double beyond the integer range   ER_JSON_VALUE_OUT_OF_RANGE_FOR_FUNC_INDEX (3904)
+ *     too long for CHAR or BINARY         ER_FUNCTIONAL_INDEX_DATA_IS_TOO_LONG (3907)
+ *     an array or an object               ER_WRONG_MVI_VALUE (3908)
+ *     not a valid date or time            ER_WARN_DATA_TRUNCATED_FUNCTIONAL_INDEX (3751)
+ *     otherwise out of range              ER_WARN_DATA_OUT_OF_RANGE_FUNCTIONAL_INDEX (3752)
  */
 #include "sql/expr/json/array_key.h"
 
@@ -38,14 +40,16 @@ static bool is_fraction_text(const struct json *element) {
            memchr(element->text.data, '.', element->text.size) != NULL;
 }
 
-/* ER_NONE, or why it has no key. */
+/* Converts an element to the index's type. Returns ER_NONE, or the error that explains why it has
+ * no key. */
 static enum mysql_error convert(const struct column_type *type, const struct json *element,
                                 struct arena *arena, struct value *out) {
     bool is_integer = column_kind_is_integer(type->kind);
     if (element->kind >= JSON_ARRAY) return ER_WRONG_MVI_VALUE;
     if (element->kind == JSON_NULL || (is_integer && is_fraction_text(element)))
         return ER_INVALID_JSON_VALUE_FOR_FUNC_INDEX;
-    const struct convert_options options = {0}; /* JSON-ARRAY-KEY-1: nothing of the session */
+    /* No session setting may affect a key (JSON-ARRAY-KEY-1). */
+    const struct convert_options options = {0};
     const struct value value = scalar_value(type, element, arena);
     enum status status = value_convert(&value, type, &options, arena, out);
     if (status == STATUS_OK) return ER_NONE;
@@ -68,8 +72,8 @@ struct key_set {
     const struct json_column *index;
     struct eval_context *context;
     struct value_table keys;
-    struct buffer key; /* of the element at hand */
-    size_t bytes;      /* of the values of `keys` */
+    struct buffer key; /* scratch buffer for the current element's key */
+    size_t bytes;      /* total size of the distinct elements so far */
 };
 
 static enum status key_add(struct key_set *set, const struct json *element) {
@@ -90,7 +94,8 @@ static enum status key_add(struct key_set *set, const struct json *element) {
     return STATUS_OK;
 }
 
-/* The key at hand is the first that has no room; those that follow count as different ones. */
+/* Raises the error for a row whose keys exceed the limit. The message says by how much, so the
+ * `count` remaining elements are assumed to be distinct. */
 static enum status tell_full(const struct key_set *set, const struct json *rest, uint32_t count) {
     struct diagnostics *diagnostics = set->context->diagnostics;
     if (!column_kind_is_string(set->index->type.kind))
@@ -176,7 +181,8 @@ enum array_search json_array_search(const struct expr *condition, uint32_t docum
     return is_call_of_two(condition, "JSON_OVERLAPS") ? ARRAY_OVERLAPS : ARRAY_SEARCH_NONE;
 }
 
-/* The path of document -> 'path' when it is all ASCII; else empty. */
+/* Returns the path of `document -> 'path'` if it is an ASCII constant, and otherwise an empty
+ * slice. */
 static struct slice plain_path(const struct expr *expr) {
     if (!is_call_of_two(expr, "JSON_EXTRACT")) return SLICE_EMPTY;
     const struct expr *path = expr->args[1];
@@ -207,6 +213,6 @@ enum status json_array_wanted(const struct expr *condition, uint32_t document,
     *out = elements_of(wanted);
     if (search == ARRAY_OVERLAPS) return STATUS_OK;
     out->is_any = out->count == 0;
-    out->count = MIN(out->count, 1u); /* who has all has the first */
+    out->count = MIN(out->count, 1u); /* A row that contains all elements contains the first. */
     return STATUS_OK;
 }

@@ -1,11 +1,12 @@
-/* json/column.c: what does an SQL type make of a place in a document?
+/* column.c: conversion of JSON values to SQL types for JSON_VALUE and JSON_TABLE.
  *
- *   null                      NULL
- *   true, false               1 and 0 for numbers, words for texts
- *   numbers, strings          as an INSERT into a column of the type would; what it would cut or
- *                             clamp is an error here
- *   dates, times, bytes       as their texts would
- *   arrays, objects           documents for JSON; texts for JSON_VALUE's texts; else an error
+ *     JSON value            SQL value
+ *     null                  NULL
+ *     true, false           1 or 0 for a number, the word for a string
+ *     number, string        converted as by INSERT, but truncation or clamping is an error
+ *     date, time, binary    converted from its text
+ *     array, object         the document for JSON, its text for a string in JSON_VALUE,
+ *                           and otherwise an error
  */
 #include "sql/expr/json/column.h"
 
@@ -100,7 +101,7 @@ enum status json_column_read(const struct json_column *column, struct json *docu
     if (places.walk.status != STATUS_OK) return places.walk.status;
     if (places.count == 0) return give_empty(column, context, out);
     struct json *place = places.items[0];
-    if (places.count > 1) { /* a column of documents gets all of them */
+    if (places.count > 1) { /* A JSON column of JSON_TABLE gets all matches as an array. */
         bool takes_all = column->name != NULL && column->type.kind == COLUMN_JSON;
         if (!takes_all) return give_fault(column, FAULT_SEVERAL, context, out);
         place = arena_new(context->arena, struct json);
@@ -108,7 +109,8 @@ enum status json_column_read(const struct json_column *column, struct json *docu
         place->items = arena_array(context->arena, struct json, places.count);
         for (uint32_t i = 0; i < places.count; i++) place->items[i] = *places.items[i];
     }
-    if (place->kind == JSON_NULL && column->name != NULL) { /* also in a column of documents */
+    /* JSON_TABLE gives SQL NULL even in a JSON column. */
+    if (place->kind == JSON_NULL && column->name != NULL) {
         *out = value_null();
         return STATUS_OK;
     }

@@ -1,30 +1,32 @@
-/* sql/expr/json/column.h: what of a document a path names, as a value of an SQL type: JSON_VALUE,
- * and the columns of JSON_TABLE.
- */
+/* column.h: extraction of a typed SQL value from a document, for JSON_VALUE and JSON_TABLE. */
 #ifndef SQL_EXPR_JSON_COLUMN_H
 #define SQL_EXPR_JSON_COLUMN_H
 
 #include "sql/expr/expr.h"
 #include "sql/expr/json/path.h"
 
-/* ON EMPTY: the path names nothing. ON ERROR: it names what the type cannot hold. */
+/* The action of ON EMPTY (the path matches nothing) or ON ERROR (the match does not fit the type).
+ */
 enum json_response { JSON_GIVES_NULL, JSON_GIVES_ERROR, JSON_GIVES_DEFAULT };
 
 struct json_column {
-    const char *name; /* JSON_TABLE's column, for errors; NULL: this is JSON_VALUE */
+    const char *name; /* the JSON_TABLE column's name for errors, or NULL for JSON_VALUE */
     struct json_path path;
     struct column_type type;
     enum json_response on_empty, on_error;
-    struct value if_empty, if_error; /* DEFAULT's, of the type */
+    struct value if_empty, if_error; /* the DEFAULT values, converted to `type` */
 };
 
-/* `mark` is new for each search in the document. */
+/* Follows the column's path and converts the match, applying ON EMPTY and ON ERROR. `mark` must be
+ * new for each search in the same document (see struct json_places). */
 MUST_USE enum status json_column_read(const struct json_column *column, struct json *document,
                                       uint32_t mark, struct eval_context *context,
                                       struct value *out);
-/* What ON ERROR says; STATUS_NOT_FOUND: it wants the error. */
+/* Sets *out to the value for ON ERROR. Returns STATUS_NOT_FOUND for ERROR ON ERROR, and the caller
+ * then raises the error. */
 MUST_USE enum status json_column_respond(const struct json_column *column, struct value *out);
-/* One place of a document in the type; STATUS_INVALID, without an error, when it does not fit. */
+/* Converts one JSON value to the type. Returns STATUS_INVALID, without raising an error, if it does
+ * not fit. */
 MUST_USE enum status json_column_convert(const struct column_type *type, const struct json *place,
                                          struct eval_context *context, struct value *out);
 

@@ -1,9 +1,9 @@
-/* sql/expr/json/path.c: reading and following paths.
+/* path.c: the parser and evaluator of JSON paths.
  *
  *   path -> $ leg*;  leg -> .name | ."name" | .* | [index] | [index to index] | [*] | **
  *   index -> n | last | last - n
  *
- * A value that is no array is an array of itself: $[0] of it is it.
+ * A value that is not an array acts as an array of one element, so $[0] matches the value itself.
  */
 #include "sql/expr/json/path.h"
 
@@ -36,7 +36,8 @@ static bool read_number(struct path_reader *r, uint32_t *out) {
     return r->at > start;
 }
 
-/* Letters, digits, _, $ and all that is not ASCII. */
+/* Returns whether the byte may be part of an unquoted member name: a letter, a digit, _, $ or any
+ * non-ASCII byte. */
 static bool is_name_byte(uint8_t byte) {
     uint8_t low = byte | 0x20;
     return byte >= 0x80 || byte == '_' || byte == '$' || (low >= 'a' && low <= 'z') ||
@@ -76,7 +77,8 @@ static bool read_index(struct path_reader *r, struct json_index *index) {
     return !has_number || read_number(r, &index->number);
 }
 
-/* Does a range that is counted from one side have its ends in order? */
+/* Returns whether a range's ends are in order. That cannot be known, and is assumed, if only one
+ * end counts from the last element. */
 static bool is_range(const struct json_leg *leg) {
     if (leg->from.is_from_last != leg->to.is_from_last) return true;
     return leg->from.is_from_last ? leg->from.number >= leg->to.number
@@ -99,13 +101,13 @@ static bool read_leg(struct path_reader *r, struct json_leg *leg) {
     *leg = (struct json_leg){0};
     if (takes(r, "**")) {
         leg->kind = JSON_LEG_ANY_DEPTH;
-        return r->at < r->text.size; /* something must follow */
+        return r->at < r->text.size; /* A path must not end in **. */
     }
     if (takes(r, ".")) return read_member(r, leg);
     return takes(r, "[") && read_cell(r, leg);
 }
 
-/* Each leg begins with one of three characters. */
+/* Returns an upper bound of the number of legs. Each leg begins with '.', '[' or '*'. */
 static uint32_t legs_most(struct slice text) {
     uint32_t count = 0;
     for (size_t i = 0; i < text.size && count < JSON_LEGS_MAX; i++) {
@@ -134,7 +136,7 @@ enum status json_path_parse(struct slice text, struct arena *arena, struct json_
     return is_right ? STATUS_OK : STATUS_INVALID;
 }
 
-/* ---- following ---- */
+/* ---- evaluation ---- */
 
 #define YIELD_ITEMS 1024
 
@@ -168,7 +170,7 @@ struct json *json_member(const struct json *object, struct slice name) {
 }
 
 static void add_place(struct json_places *places, struct json *place) {
-    if (place->place == places->mark) return; /* there by another way */
+    if (place->place == places->mark) return; /* already matched by another route */
     place->place = places->mark;
     if (places->count == places->capacity) {
         uint32_t capacity = MAX(places->capacity * 2, 4u);

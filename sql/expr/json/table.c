@@ -1,16 +1,17 @@
-/* json/table.c: which rows is a document?
+/* table.c: the row cursor of JSON_TABLE.
  *
- * Each level of COLUMNS has a cursor over the places that its path names. The next row is the next
- * one of the innermost level that has any; a level whose inner ones are through moves on to its own
- * next place:
+ * Each COLUMNS level has a cursor over the matches of its path. The next row comes from the
+ * innermost level that has one. A level moves to its next match when all its nested levels are
+ * exhausted:
  *
- *   $[*]             place 1        place 2 ..
- *     $.b[*]           1  2                        rows: 1.1  1.2  (1, NULL)? 2.1 ..
+ *     document  [{"a": 1, "b": [7, 8]}, {"a": 2, "b": []}]
+ *     levels    $[*] with column a, and nested $.b[*] with column b
+ *     rows      (1, 7)  (1, 8)  (2, NULL)
  *
- *   (JSON-TABLE-1) A place gives one row with NULLs for all levels in it only when none of them had
- *       a row for it.
- *   (JSON-TABLE-2) Values of a place are made once and live until its level moves on, whatever
- *       happens to the temporaries of rows.
+ *   (JSON-TABLE-1) A match gives a row with NULLs for all its nested levels only if none of them
+ *       produced a row.
+ *   (JSON-TABLE-2) The column values of a match are computed once, in the level's own arena. They
+ *       stay valid until that level advances, even if the per-row arena is reset.
  */
 #include "sql/expr/json/table.h"
 
@@ -25,7 +26,8 @@ void json_table_open(struct json_table_cursor *cursor, const struct json_table *
     }
 }
 
-/* Every search in a document has a mark of its own, which is more than enough of them. */
+/* Returns a new mark for the next path search in the document. The search stamps its matches with
+ * it to avoid duplicates. */
 static uint32_t next_mark(struct json_table_cursor *cursor) {
     cursor->mark = MAX(cursor->mark + 1, JSON_MARK_FIRST);
     return cursor->mark;
@@ -66,7 +68,7 @@ static enum status column_value(struct json_table_cursor *cursor,
     UNREACHABLE();
 }
 
-/* JSON-TABLE-2 */
+/* Computes the level's columns for its current match, in the level's own arena (JSON-TABLE-2). */
 static enum status level_values(struct json_table_cursor *cursor, struct json_level_cursor *level,
                                 struct eval_context *context) {
     struct arena *temporaries = context->arena;
@@ -80,7 +82,7 @@ static enum status level_values(struct json_table_cursor *cursor, struct json_le
     return status;
 }
 
-/* NULL for the columns of the level and all in it. */
+/* Sets the columns of a level and of all its nested levels to NULL. */
 static void level_clear(struct json_table_cursor *cursor, uint32_t number) {
     const struct json_table_level *level = &cursor->table->levels[number];
     for (uint32_t i = 0; i < level->column_count; i++) {
@@ -104,7 +106,8 @@ static enum status place_begin(struct json_table_cursor *cursor, struct json_lev
     return level_values(cursor, self, context);
 }
 
-/* END: the levels in this one have no more rows for the place. */
+/* Produces the next row of the nested levels for the current match. Returns STATUS_END if they have
+ * no more. */
 static enum status nested_next(struct json_table_cursor *cursor, struct json_level_cursor *self,
                                struct eval_context *context) {
     const struct json_table_level *level = self->level;

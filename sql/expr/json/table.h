@@ -1,31 +1,32 @@
-/* sql/expr/json/table.h: JSON_TABLE: a document as rows.
+/* table.h: JSON_TABLE, which turns a JSON document into rows.
  *
  *   COLUMNS ( a PATH .., NESTED PATH '$.list[*]' COLUMNS ( b PATH .. ), NESTED PATH .. )
  *
- * Each COLUMNS is a level with a path that names its places below the place of the level around it.
- * A level gives a row for each row of the first level in it, then for each of the second and so on,
- * the columns of the others being NULL; and one row for a place below which there is none.
+ * Each COLUMNS clause is a level. Its path is applied to each match of the enclosing level. For one
+ * match, a level produces the rows of its first nested level, then those of the second, and so on.
+ * The columns of the other nested levels are NULL meanwhile. If no nested level has a row, the
+ * match gives one row.
  */
 #ifndef SQL_EXPR_JSON_TABLE_H
 #define SQL_EXPR_JSON_TABLE_H
 
 #include "sql/expr/json/column.h"
 
-#define JSON_TABLE_LEVELS_MAX 17 /* as in MySQL: 16 NESTED */
+#define JSON_TABLE_LEVELS_MAX 17 /* the outermost and 16 NESTED, as in MySQL */
 
 enum json_table_column_kind { JSON_TABLE_ORDINALITY, JSON_TABLE_VALUE, JSON_TABLE_EXISTS };
 
 struct json_table_column {
     enum json_table_column_kind kind;
-    uint32_t place;          /* in the table */
-    struct json_column read; /* of ORDINALITY the type alone */
+    uint32_t place;          /* position among the table's columns */
+    struct json_column read; /* FOR ORDINALITY uses only its type. */
 };
 
 struct json_table_level {
     struct json_path path;
     struct json_table_column *columns;
     uint32_t column_count, column_capacity;
-    uint32_t nested[JSON_TABLE_LEVELS_MAX]; /* places in json_table.levels */
+    uint32_t nested[JSON_TABLE_LEVELS_MAX]; /* positions in json_table.levels */
     uint32_t nested_count;
 };
 
@@ -35,33 +36,36 @@ struct json_table {
     uint32_t column_count;
 };
 
-/* The document is the only arg of a call of this function. */
+/* Returns the placeholder function whose call wraps JSON_TABLE's document as its only argument. */
 const struct function *json_table_function(void);
 
-/* Where the reading of one document stands. */
+/* The position of one COLUMNS level in the current document. */
 struct json_level_cursor {
     const struct json_table_level *level;
-    /* Of the places that it names below the one around it; of the columns at the place at hand. */
+    /* The caller provides both arenas. They hold the level's matches, and the column values of the
+     * current match. */
     struct arena *places_arena, *values_arena;
     struct json_places places;
-    uint32_t at;     /* the place at hand; places.count: over */
-    uint32_t nested; /* the level in it that gives rows now; nested_count: none is left */
-    bool is_begun;   /* the place at hand has its values */
-    bool has_given;  /* some row */
+    uint32_t at;     /* the current match, or places.count at the end */
+    uint32_t nested; /* the nested level that is producing rows, or nested_count at the end */
+    bool is_begun;   /* The current match's column values are computed. */
+    bool has_given;  /* The current match has produced a row. */
 };
 struct json_table_cursor {
     const struct json_table *table;
     struct json_level_cursor levels[JSON_TABLE_LEVELS_MAX];
-    struct value *row; /* by the table's columns */
+    struct value *row; /* the current row, indexed by column position */
     uint32_t mark;
 };
-/* Each level's arenas are given by the caller and reset as it goes on. */
+/* Initializes a cursor. The caller must also set the two arenas of each level, which the cursor
+ * resets as it advances. */
 void json_table_open(struct json_table_cursor *cursor, const struct json_table *table,
                      struct arena *arena);
-/* Begins with this document, which is marked while it is read. */
+/* Starts the cursor on a document. Reading writes search marks into the document's nodes. */
 void json_table_start(struct json_table_cursor *cursor, struct json *document,
                       struct eval_context *context);
-/* The next row is in cursor->row until the one after it; STATUS_END. */
+/* Puts the next row into cursor->row, where it is valid until the next call. Returns STATUS_END
+ * after the last row. */
 MUST_USE enum status json_table_next(struct json_table_cursor *cursor,
                                      struct eval_context *context);
 
