@@ -8,11 +8,11 @@
 #include "cluster/cluster_private.h"
 
 #define PATIENCE_US 50000   /* a round may take that long, and is given up within twice that */
-#define REST_US     1000000 /* LEADER-CHECK-3 */
+#define REST_US     1000000 /* RPC-LEADER-CHECK-3 */
 
 struct panel {
     struct list_link link;
-    struct configuration_shard of;         /* LEADER-CHECK-2 */
+    struct configuration_shard of;         /* RPC-LEADER-CHECK-2 */
     uint64_t round, turn;                  /* begun last */
     uint64_t leader_checked[REPLICAS_MAX]; /* last round of each of `of.replicas` */
     uint64_t round_due;                    /* the last one at the look before */
@@ -67,7 +67,7 @@ void leader_checks_begin(struct cluster *cluster, struct rpc *rpc, struct messag
     bool is_current = panel_is_current(panel, route);
     if (cluster->now_us < panel->rest_until_us) return;
     if (!is_current && !list_is_empty(&panel->rpcs)) return;       /* their review is yet to come */
-    if (!is_current || panel->turn != cluster->leader_checks.turn) /* LEADER-CHECK-1 */
+    if (!is_current || panel->turn != cluster->leader_checks.turn) /* RPC-LEADER-CHECK-1 */
         panel_begin_round(cluster, panel, route);
     request->header.is_witnessed = 1;
     rpc->leader_check_round = panel->round;
@@ -81,7 +81,7 @@ static struct rpc *panel_waiting(const struct panel *panel, uint64_t round) {
     return rpc != NULL && rpc->leader_check_round <= round ? rpc : NULL;
 }
 
-/* LEADER-CHECK-3 */
+/* RPC-LEADER-CHECK-3 */
 static void panel_give_up(struct cluster *cluster, struct panel *panel) {
     panel->rest_until_us = cluster->now_us + REST_US;
     for (struct rpc *rpc; (rpc = panel_waiting(panel, UINT64_MAX)) != NULL;)

@@ -3,9 +3,9 @@
  * The values in a RANGE or LIST definition are encoded as keys once, when the rule is built. A
  * row's key is then located among these bounds by binary search.
  *
- *   (ROW-PARTITION-1) A RANGE bound may be a number that the partitioning column cannot hold. Such
- *       a bound has no key, so it is placed below or above the keys of all values.
- *   (ROW-PARTITION-2) NULL sorts below all values. So RANGE puts NULL in the first partition,
+ *   (TABLE-PARTITION-1) A RANGE bound may be a number that the partitioning column cannot hold.
+ *       Such a bound has no key, so it is placed below or above the keys of all values.
+ *   (TABLE-PARTITION-2) NULL sorts below all values. So RANGE puts NULL in the first partition,
  *       whatever that partition's bound is.
  */
 #include "row/table/partition.h"
@@ -81,8 +81,8 @@ static const struct value *values_of(const struct key_layout *key,
     return values;
 }
 
-/* Returns the bound for a number outside the column's range (ROW-PARTITION-1). A negative number
- * sorts below all values but above NULL (ROW-PARTITION-2), and any other number sorts above all
+/* Returns the bound for a number outside the column's range (TABLE-PARTITION-1). A negative number
+ * sorts below all values but above NULL (TABLE-PARTITION-2), and any other number sorts above all
  * values. */
 static struct partition_bound bound_beside(const struct row_column *column,
                                            const struct value *value) {

@@ -8,8 +8,8 @@
  * With foreign_key_checks = 0 the parent may come later, and may go; what is there has to fit all
  * the same. A foreign key stands in the child's definition and names the parent, so a new table
  * under that name is looked at with the eyes of those that wait for it.
- *   (FOREIGN-KEY-1) Rows that are there are checked by ALTER: sql/ddl/validation.c, or as it copies
- *       them. */
+ *   (DDL-FOREIGN-KEY-1) Rows that are there are checked by ALTER: sql/ddl/validation.c, or as it
+ *       copies them. */
 #include "sql/ddl/ddl.h"
 
 #include "base/grow.h"

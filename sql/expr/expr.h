@@ -231,7 +231,7 @@ struct eval_context {
     uint32_t temporal_flags; /* enum temporal_flag */
     uint16_t connection_collation;
     uint8_t division_scale_increment; /* div_precision_increment */
-    int64_t now_epoch_us;             /* the statement's start time, for NOW() */
+    int64_t now_epoch_us;             /* the statement's start time, which NOW() returns */
     int64_t sysdate_epoch_us;         /* the time for SYSDATE() if clock_us is NULL */
     /* the event loop's clock, which advances while the fiber waits, or NULL */
     const uint64_t *clock_us;

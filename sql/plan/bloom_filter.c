@@ -8,11 +8,11 @@
  * parameter of the outer side's scans: a sieve (row/program/bloom_filter.h), which the join leaves
  * in a slot of the planner's own.
  *
- *   (BLOOM-FILTER-1) Only where a row without partner gives nothing: inner joins and semi-joins. On
- *       its way up to the join a row of the scan may meet others, but nothing that counts, orders
- *       or limits rows.
- *   (BLOOM-FILTER-2) Only for large scans, and when the inner side has less than half of the values
- *       that the columns have: else the bits cost more than they keep away. */
+ *   (PLAN-BLOOM-FILTER-1) Only where a row without partner gives nothing: inner joins and
+ *       semi-joins. On its way up to the join a row of the scan may meet others, but nothing that
+ *       counts, orders or limits rows.
+ *   (PLAN-BLOOM-FILTER-2) Only for large scans, and when the inner side has less than half of the
+ *       values that the columns have: else the bits cost more than they keep away. */
 #include "row/program/bloom_filter.h"
 #include "sql/expr/node.h"
 #include "sql/plan/cost.h"
@@ -28,7 +28,7 @@ static struct plan_scan *scan_of_inner(const struct plan_node *node,
     return is_read_anew && node->join->kind == JOIN_INNER ? scan_below(node->inner, table) : NULL;
 }
 
-/* (BLOOM-FILTER-1) NULL: the table is not read by a scan that may leave rows out. */
+/* (PLAN-BLOOM-FILTER-1) NULL: the table is not read by a scan that may leave rows out. */
 static struct plan_scan *scan_below(const struct plan_node *node, const struct bound_table *table) {
     while (node != NULL) {
         switch (node->kind) {
@@ -58,8 +58,8 @@ static double values_of(struct planner *planner, const struct expr *column) {
     return distinct_values(table, statistics, column->column, MAX(rows, 1.0));
 }
 
-/* (BLOOM-FILTER-2) Of two columns that are joined the one with fewer values has hardly others than
- * the other one. */
+/* (PLAN-BLOOM-FILTER-2) Of two columns that are joined the one with fewer values has hardly others
+ * than the other one. */
 static bool pays(struct planner *planner, const struct plan_scan *scan, const struct expr *outer,
                  const struct expr *inner, double keys) {
     bool is_column = inner->kind == EXPR_COLUMN && inner->table->kind == BOUND_BASE;

@@ -1,5 +1,6 @@
 /* sql/plan/rule.h: the names of what the planner does beyond the text, so that each can be left
- * out: the same statement has the same rows with and without it (tests/live/generators/planner_rules.py).
+ * out: the same statement has the same rows with and without it
+ * (tests/live/generators/planner_rules.py).
  *
  * A rule that MySQL has too is called as in its optimizer_switch and is switched there; others are
  * in tessera_switch, since MySQL refuses a name that it does not know. EXPLAIN FORMAT=TREE names
