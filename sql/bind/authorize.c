@@ -1,5 +1,4 @@
-/* bind/authorize.c: a walk over a statement's syntax tree that checks the privileges on its tables.
- */
+/* authorize.c: a walk over a statement's syntax tree that checks the privileges on its tables. */
 #include "sql/bind/authorize.h"
 
 #include "sql/bind/private.h"

@@ -37,7 +37,7 @@ enum { EXPANDED_NODES_FREE = 1 << 18, EXPANDED_NODES_PER_WRITTEN = 16 };
 
 enum status bind_admit(struct binder *binder, struct expr *expr, uint64_t expanded_before) {
     expr_measure(expr);
-    if (expr->depth > EXPRESSION_DEPTH_MAX) /* STACK-2 */
+    if (expr->depth > EXPRESSION_DEPTH_MAX) /* Later traversals do not check the stack (STACK-2). */
         return stack_report_depth(binder->diagnostics, "an expression", EXPRESSION_DEPTH_MAX);
     const uint64_t expanded = MAX(binder->expanded_count, expanded_before + expr->size);
     const uint64_t added = expanded - binder->expanded_count;

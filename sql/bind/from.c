@@ -543,7 +543,7 @@ static enum status bind_join(struct binder *binder, const struct ast_table_ref *
     if (ref->join == AST_JOIN_LEFT) mark_nullable(scope, span.middle, span.end);
     if (ref->join == AST_JOIN_RIGHT) mark_nullable(scope, span.start, span.middle);
     if (ref->join == AST_JOIN_LEFT || ref->join == AST_JOIN_RIGHT) from->join = BOUND_LEFT;
-    if (ref->join == AST_JOIN_RIGHT) { /* FROM-1 */
+    if (ref->join == AST_JOIN_RIGHT) { /* Swap the sides to make a LEFT JOIN (FROM-1). */
         from->is_exchanged = 1;
         struct bound_from *left = from->left;
         from->left = from->right;

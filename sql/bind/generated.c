@@ -57,7 +57,8 @@ enum status bind_generated(struct binder *binder, struct bound_table *table, uin
         if (status != STATUS_OK) break;
         const struct bound_assignment set = {i, value};
         *BIND_PUSH(binder->arena, &out->all, &out->all_count) = set;
-        if (changed != NULL && !reads_any(value, changed)) continue; /* BIND-GENERATED-2 */
+        /* Skip a generated column whose inputs do not change (BIND-GENERATED-2). */
+        if (changed != NULL && !reads_any(value, changed)) continue;
         if (changed != NULL) changed[i] = 1;
         *BIND_PUSH(binder->arena, &out->columns, &out->count) = set;
     }

@@ -265,7 +265,8 @@ static bool is_dependent(struct binder *binder, const struct bound_select *selec
                                         .looks_left = &looks_left};
         dependence = binder->scope->dependence = arena_new(binder->arena, struct dependence);
         *dependence = dependence_of(&like, select);
-        for (uint32_t i = 0; i < select->group_count; i++) { /* BIND-GROUP-1 */
+        /* Start from the keys (BIND-GROUP-1). */
+        for (uint32_t i = 0; i < select->group_count; i++) {
             const struct expr *key = select->group[i];
             if (key->kind == EXPR_COLUMN) set_bit(dependence, dependence->slots, key->slot);
         }

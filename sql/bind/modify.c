@@ -25,7 +25,8 @@ static struct bound_target *target_of(struct binder *binder, struct bound_modify
 static enum status check_target(struct binder *binder, const struct bound_table *table,
                                 const char *what) {
     if (table->kind == BOUND_BASE) return STATUS_OK;
-    if (table->is_see_through && table->is_nullable) /* BIND-VIEW-3 */
+    /* An outer join kept the view from being merged (BIND-VIEW-3). */
+    if (table->is_see_through && table->is_nullable)
         return diagnostics_unsupported(
             binder->diagnostics,
             "changing a view with expressions on the inner side of an outer join");
@@ -261,7 +262,8 @@ static enum status finish_target(struct binder *binder, struct bound_modify *mod
                            &modify->set_subquery_count);
 }
 
-/* The targets among several tables are not known yet, so SELECT or UPDATE is enough. */
+/* The targets of a multi-table UPDATE are not known yet, so either SELECT or UPDATE is enough at
+ * first. */
 uint8_t bind_update_privileges(const struct ast_update *ast) {
     return is_multi_table(&ast->tables) ? 0 : NEED_UPDATE;
 }

@@ -147,7 +147,7 @@ struct expr *bind_by_clock(struct binder *binder, struct expr *key) {
 
 /* ---- outer references (SQL-BIND-2) ---- */
 
-/* Returns `count` if the slot is not listed. */
+/* Returns the position of `slot` in the array, or `count` if it is not there. */
 static uint32_t find_slot(const uint32_t *slots, uint32_t count, uint32_t slot) {
     uint32_t at = 0;
     while (at < count && slots[at] != slot) at++;
@@ -550,7 +550,7 @@ int32_t bind_find_new_column(const struct scope *scope, struct slice name) {
 static int32_t new_row_find(const struct scope *scope, const struct lookup *lookup) {
     const struct ast_insert *ast = scope->insert_ast;
     bool is_alias = ast->row_alias.size > 0 && slice_equal(ast->row_alias, lookup->table);
-    if (scope->hidden_target != NULL) { /* in VALUES (..) */
+    if (scope->hidden_target != NULL) { /* The name is inside VALUES (..). */
         bool is_meant = lookup->table.size == 0 ||
                         bind_table_is(scope->hidden_target, lookup->schema, lookup->table);
         return is_meant ? bind_find_new_column(scope, lookup->column) : -1;

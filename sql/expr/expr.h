@@ -76,7 +76,7 @@ enum expr_flag {
     EXPR_HAS_AGGREGATE = 16,
     EXPR_WAITS = 32,      /* may block the fiber: SLEEP, GET_LOCK, stored functions */
     EXPR_IS_NEGATED = 64, /* NOT IN, NOT LIKE, NOT BETWEEN, IS NOT NULL */
-    EXPR_WARNS = 128,     /* The cast is an explicit one, which warns of truncation. */
+    EXPR_WARNS = 128,     /* The cast may add a warning, as for a string that is not a number. */
 };
 
 /* Whether a node's values have more decimal places than its type. In MySQL, 1 / 3 is computed as
@@ -349,8 +349,8 @@ struct expr_patterns {
     /* supplies the patterns' values, or NULL if they are not known yet */
     struct eval_context *eval;
 };
-/* Returns whether LIKE with this pattern is too slow for a shard, or the pattern cannot be
- * evaluated. */
+/* Returns whether LIKE with this pattern is too slow for a shard. Returns false if `eval` is NULL
+ * or the pattern cannot be evaluated. */
 bool expr_pattern_is_slow(const struct expr *like, struct eval_context *eval);
 
 /* The state for compiling expressions over one table into a program. */

@@ -28,7 +28,7 @@ enum status function_args(const struct expr *expr, struct eval_context *context,
         if (status != STATUS_OK) return status;
         if (!value_is_null(&args[i])) continue;
         *is_null_out = true;
-        if (!takes_null) return STATUS_OK; /* FUNCTION-1 */
+        if (!takes_null) return STATUS_OK; /* The result is NULL (FUNCTION-1). */
     }
     return STATUS_OK;
 }

@@ -155,7 +155,8 @@ static enum status emit_binary(const struct expr *expr, struct expr_program *pro
     struct program_builder *builder = program->builder;
     program_operand operands[2];
     if (expr->places != PLACES_OF_TYPE) return STATUS_UNSUPPORTED;
-    if (expr->kind == EXPR_LIKE && expr->arg_count > 2) return STATUS_UNSUPPORTED; /* ESCAPE ? */
+    /* Shards need the escape character as a constant. */
+    if (expr->kind == EXPR_LIKE && expr->arg_count > 2) return STATUS_UNSUPPORTED;
     if (expr->kind == EXPR_LIKE && !is_like_pushed(expr, program)) return STATUS_UNSUPPORTED;
     enum status status = emit_two(expr, program, operands);
     if (status != STATUS_OK) return status;

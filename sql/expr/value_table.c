@@ -86,9 +86,11 @@ static void table_grow(struct value_table *table) {
     table->hashes = moved(table, table->hashes, capacity, sizeof *table->hashes);
     table->older = arena_array(table->arena, uint32_t, capacity);
     table->newest = arena_array(table->arena, uint32_t, capacity);
-    memset(table->newest, 0xff, capacity * sizeof *table->newest); /* ROW_NONE */
+    /* Every bucket starts as ROW_NONE. */
+    memset(table->newest, 0xff, capacity * sizeof *table->newest);
     table->capacity = capacity;
-    for (uint32_t row = 0; row < table->count; row++) row_link(table, row); /* VALUE-TABLE-2 */
+    /* Linking in insertion order keeps the newest row first (VALUE-TABLE-2). */
+    for (uint32_t row = 0; row < table->count; row++) row_link(table, row);
 }
 
 void value_table_turn(struct value_table *table) {

@@ -51,7 +51,7 @@ const char *geometry_type_name(uint8_t type);
  * and its result is meaningless, so the caller checks `status` before it uses a result. */
 struct geometry_work {
     struct arena *arena;
-    struct waiter *waiter; /* NULL: the operation never yields */
+    struct waiter *waiter; /* the fiber, or NULL if the operation must not yield */
     enum status
         status;     /* CANCELLED: the statement was killed. FULL: the arena's budget is spent. */
     uint64_t steps; /* about one for each point or edge processed */
@@ -80,7 +80,7 @@ struct geometry_paths {
     struct geometry_path *items;
     uint32_t count, capacity;
     uint32_t depth; /* nesting depth of the tree, not counting rings */
-    int dimension;  /* the highest of any path: 0, 1 or 2; -1 when there is no path */
+    int dimension;  /* the highest dimension of any path (0, 1 or 2), or -1 if there is no path */
     bool is_collection;
 };
 

@@ -1,10 +1,10 @@
-/* geometry/relate.c: how two geometries lie to each other.
+/* relate.c: topological relations (DE-9IM), intersection and distance of two geometries.
  *
- * The edges of both geometries divide the surface into vertices, pieces of edges and faces, and
- * each of these lies wholly in the interior, on the boundary or in the exterior of a geometry. It
- * is therefore enough to locate every vertex, and the middle and both sides of every piece, because
- * each face is beside some piece. Points are located by their winding number (Hormann and Agathos,
- * The Point in Polygon Problem for Arbitrary Polygons, 2001).
+ * The edges of both geometries divide the surface into vertices, pieces of edges and faces. Each of
+ * these lies wholly in the interior, on the boundary or in the exterior of a geometry. Each face is
+ * beside some piece, so it is enough to locate every vertex, and the middle and both sides of every
+ * piece. Points are located by their winding number (Hormann and Agathos, "The Point in Polygon
+ * Problem for Arbitrary Polygons", Computational Geometry, 2001).
  *
  * A computed point is rounded, so it is never tested for lying on an edge. A piece runs along an
  * edge if the original vertices are collinear.

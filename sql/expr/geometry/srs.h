@@ -19,7 +19,7 @@ struct srs {
     double semi_major_m, flattening; /* the ellipsoid of a geographic system */
 };
 
-/* Returns NULL for an unknown SRID. */
+/* Returns the reference system with this SRID, or NULL if it is unknown. */
 const struct srs *srs_find(uint32_t srid);
 /* Returns whether the system uses longitudes and latitudes. `srs` may be NULL. */
 static inline bool srs_is_geographic(const struct srs *srs) {

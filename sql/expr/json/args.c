@@ -108,7 +108,8 @@ enum status json_part_of(const struct expr *expr, struct eval_context *context, 
         *out = (struct json){.kind = JSON_STRING};
         return text_as_utf8(context, value, &out->text);
     }
-    if (value->kind == VALUE_INT && expr_is_truth(expr->args[arg])) { /* JSON-ARGS-1 */
+    /* A boolean becomes true or false (JSON-ARGS-1). */
+    if (value->kind == VALUE_INT && expr_is_truth(expr->args[arg])) {
         *out = (struct json){.kind = value->i != 0 ? JSON_TRUE : JSON_FALSE};
         return STATUS_OK;
     }

@@ -28,8 +28,9 @@ static struct value scalar_value(const struct column_type *type, const struct js
                                  struct arena *arena) {
     if (json_kind_is_quoted(element->kind))
         return value_of_string(element->text, COLLATION_UTF8MB4_BIN);
+    /* Equal numbers must get equal keys (JSON-ARRAY-KEY-1). */
     if (element->kind != JSON_TRUE && element->kind != JSON_FALSE)
-        return json_number_value(element, arena); /* JSON-ARRAY-KEY-1 */
+        return json_number_value(element, arena);
     bool is_true = element->kind == JSON_TRUE;
     if (column_kind_is_numeric(type->kind)) return value_of_int(is_true);
     return value_of_string(slice_of_text(is_true ? "true" : "false"), COLLATION_UTF8MB4_BIN);

@@ -128,7 +128,8 @@ static enum status level_next(struct json_table_cursor *cursor, uint32_t number,
     while (self->at < self->places.count) {
         enum status status = self->is_begun ? STATUS_OK : place_begin(cursor, self, context);
         if (status == STATUS_OK) status = nested_next(cursor, self, context);
-        bool is_alone = status == STATUS_END && !self->has_given; /* JSON-TABLE-1 */
+        /* A match without nested rows still gives one row (JSON-TABLE-1). */
+        bool is_alone = status == STATUS_END && !self->has_given;
         self->has_given = true;
         if (is_alone) return STATUS_OK;
         if (status != STATUS_END) return status;
