@@ -146,7 +146,7 @@ static struct expr *document_for(struct binder *binder, struct bound_table *tabl
     if (bound_is_temporary(table)) return document; /* one index entry per row */
     for (uint32_t i = 1; i < definition->index_count; i++)
         if (index_is_multi_valued(&definition->indexes[i])) array_add(binder, table, i);
-    if (table->arrays != NULL && has_parameter(document)) binder->statement->is_for_values = 1;
+    if (table->arrays != NULL && has_parameter(document)) binder->statement->depends_on_values = 1;
     for (const struct bound_array *array = table->arrays; array != NULL; array = array->next) {
         struct expr *constant = bind_with_values(binder, document, array->document);
         if (json_array_is_same(array->document, constant)) return constant;

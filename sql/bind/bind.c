@@ -35,7 +35,7 @@ enum status bind_yield(struct binder *binder) {
  * text. */
 enum { EXPANDED_NODES_FREE = 1 << 18, EXPANDED_NODES_PER_WRITTEN = 16 };
 
-enum status bind_admit(struct binder *binder, struct expr *expr, uint64_t expanded_before) {
+enum status bind_check_size(struct binder *binder, struct expr *expr, uint64_t expanded_before) {
     expr_measure(expr);
     if (expr->depth > EXPRESSION_DEPTH_MAX) /* Later traversals do not check the stack (STACK-2). */
         return stack_report_depth(binder->diagnostics, "an expression", EXPRESSION_DEPTH_MAX);

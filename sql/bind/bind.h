@@ -102,8 +102,8 @@ MUST_USE enum status bind_statement(const struct bind_input *input,
 enum bind_view_use { VIEW_IS_KEPT, VIEW_IS_MERGED, VIEW_IS_UPDATABLE };
 /* Binds the definition of CREATE VIEW. Returns the text to store, with each * expanded to column
  * names, and how the view can be used. */
-MUST_USE enum status bind_view_made(const struct bind_input *input, const struct bind_view *view,
-                                    struct slice *text_out, enum bind_view_use *use_out);
+MUST_USE enum status bind_new_view(const struct bind_input *input, const struct bind_view *view,
+                                   struct slice *text_out, enum bind_view_use *use_out);
 /* Binds a standalone expression without tables or subqueries, as in SET @x = .. or KILL expr. The
  * caller must provide *rand_state_count_out states for RAND(n) when it evaluates the result. */
 MUST_USE enum status bind_expression(const struct bind_input *input, const struct ast_expr *ast,

@@ -137,13 +137,13 @@ struct bound_table {
     /* from PARTITION (p0, ..), or NULL for all partitions */
     const struct partition_set *partitions;
     const struct ast_index_hints *hints; /* index hints from FROM and from hint comments */
-    uint8_t stays; /* A NO_MERGE hint forbids merging this derived table or view. */
+    uint8_t no_merge; /* A NO_MERGE hint forbids merging this derived table or view. */
     /* The planner has merged this derived table, but may have undone that since. */
     uint8_t was_merged;
     uint8_t rules_off; /* planner rules disabled by hints (enum hint_rule in sql/parse/hint.h) */
     /* This derived table is a view that MySQL would merge. It counts as its base tables for locking
      * clauses and for ER_VIEW_PREVENT_UPDATE (1443). */
-    uint8_t is_see_through;
+    uint8_t is_mergeable_view;
 };
 
 /* Returns whether the table is a temporary table. Those need no privilege checks. */
@@ -170,7 +170,7 @@ struct bound_from {
     uint32_t merged_start,
         /* the range of scope.merged that holds this join's USING or NATURAL columns */
         merged_count;
-    uint8_t is_exchanged; /* The join was written as a RIGHT JOIN, and its sides were swapped. */
+    uint8_t is_swapped; /* The join was written as a RIGHT JOIN, and its sides were swapped. */
 };
 
 /* ---- subqueries ---- */
@@ -237,7 +237,7 @@ struct bound_item {
 };
 
 /* The start or the end of a window frame, relative to the current row. */
-struct bound_edge {
+struct bound_frame_edge {
     uint8_t kind;     /* enum ast_bound_kind */
     uint8_t has_unit; /* The distance is an INTERVAL. */
     uint8_t unit;     /* enum interval_unit */
@@ -261,7 +261,7 @@ struct bound_window {
     uint32_t order_count;
     uint8_t unit;      /* enum ast_frame_unit */
     uint8_t has_frame; /* The SQL text has a frame clause. */
-    struct bound_edge start, end;
+    struct bound_frame_edge start, end;
 };
 
 /* A call of a window function: an aggregate with OVER, or a ranking or navigation function (enum
@@ -428,9 +428,9 @@ struct bound_insert {
     struct bound_assignment *on_duplicate;
     uint32_t on_duplicate_count;
     /* ON DUPLICATE KEY UPDATE reads columns of the tables of INSERT .. SELECT. */
-    uint8_t names_source;
+    uint8_t reads_source_columns;
     /* `named` is a view that omits the AUTO_INCREMENT column, so LAST_INSERT_ID() is not set. */
-    uint8_t hides_counter;
+    uint8_t hides_auto_increment;
     struct bound_checks checks;
     struct bound_view_check view_check;
     struct bound_subquery **subqueries;
@@ -552,7 +552,7 @@ struct bound_statement {
     uint8_t has_ungrouped_columns;
     uint8_t locks_for_update; /* FOR UPDATE locks a table that is not temporary. */
     /* The binding depends on the current parameter values, so the plan must not be cached. */
-    uint8_t is_for_values;
+    uint8_t depends_on_values;
     uint32_t rand_state_count;
     uint32_t in_set_count; /* number of long IN lists that are hashed (sql/expr/in_set.h) */
     struct bound_match *matches;

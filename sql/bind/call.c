@@ -20,7 +20,7 @@ static_assert((int)AST_UNIT_DAY == (int)INTERVAL_DAY, "units are numbered alike"
 
 /* ---- scalar functions ---- */
 
-static enum status tell_count(struct binder *binder, const struct function *function) {
+static enum status report_count(struct binder *binder, const struct function *function) {
     return diagnostics_error(binder->diagnostics, ER_WRONG_PARAMCOUNT_TO_NATIVE_FCT,
                              function_name(function));
 }
@@ -61,7 +61,7 @@ static void name_definer(struct binder *binder, struct expr *call) {
 
 static enum status call_scalar(struct binder *binder, const struct function *function,
                                struct expr **args, uint32_t arg_count, struct expr **out) {
-    if (!takes_count(function, arg_count)) return tell_count(binder, function);
+    if (!takes_count(function, arg_count)) return report_count(binder, function);
     struct expr *expr = expr_new(binder->arena, EXPR_CALL, arg_count);
     if (arg_count > 0) memcpy(expr->args, args, arg_count * sizeof *args);
     expr->function = function;
@@ -70,7 +70,7 @@ static enum status call_scalar(struct binder *binder, const struct function *fun
     number_state(binder, expr);
     struct function_call call = bind_call_of(binder, expr);
     *out = expr;
-    if (function->flags & FUNCTION_IS_TRUTH) bind_array_search(binder, expr);
+    if (function->flags & FUNCTION_IS_BOOLEAN) bind_array_search(binder, expr);
     enum status status = function->resolve(&call);
     if (bound_has_definer(binder->security) && strcmp(function->name, "CURRENT_USER") == 0)
         name_definer(binder, expr);
@@ -86,7 +86,7 @@ enum status bind_function(struct binder *binder, const char *name, struct expr *
 
 /* ---- aggregates ---- */
 
-static enum status tell_misplaced(struct binder *binder) {
+static enum status report_misplaced(struct binder *binder) {
     return diagnostics_error(binder->diagnostics, ER_INVALID_GROUP_FUNC_USE);
 }
 
@@ -242,26 +242,26 @@ static enum status bind_aggregate(struct binder *binder, const struct ast_expr *
     struct bound_aggregate aggregate = {.function = function};
     aggregate.is_distinct = details != NULL && details->is_distinct;
     bool is_count = function->kind == AGGREGATE_KIND_COUNT;
-    if (!takes_count(function, ast->arg_count)) return tell_count(binder, function);
+    if (!takes_count(function, ast->arg_count)) return report_count(binder, function);
     if (is_count && ast->arg_count > 1 && !aggregate.is_distinct)
-        return tell_count(binder, function);
+        return report_count(binder, function);
     enum status status = bind_aggregate_args(binder, ast, &aggregate);
     if (status == STATUS_OK && !is_count && aggregate.arg_count == 0) {
-        return tell_count(binder, function);
+        return report_count(binder, function);
     }
     if (status != STATUS_OK) return status;
     /* An alias of an outer select list counts as a constant, so it does not move the aggregate to
      * the outer block. */
     struct scope *owner =
         scope->alias_read_count > alias_read_count ? scope : owner_of(binder, &aggregate);
-    if (!takes_aggregates(owner)) return tell_misplaced(binder);
+    if (!takes_aggregates(owner)) return report_misplaced(binder);
     if (owner != scope) outer_slots_restore(binder);
     return resolve_aggregate(binder, owner, &aggregate, out);
 }
 
 /* ---- calls by name ---- */
 
-static enum status tell_no_function(struct binder *binder, const struct ast_expr *ast) {
+static enum status report_no_function(struct binder *binder, const struct ast_expr *ast) {
     struct slice schema = ast->call.schema.size > 0 ? ast->call.schema : binder->input->database;
     if (schema.size == 0) return diagnostics_error(binder->diagnostics, ER_NO_DB_ERROR);
     const char *name = arena_printf(binder->arena, "%s.%s", bind_text(binder, schema),
@@ -320,7 +320,7 @@ static enum status bind_stored(struct binder *binder, const struct ast_expr *ast
     if (is_there && has_named_args(ast))
         return diagnostics_error(binder->diagnostics, ER_WRONG_PARAMETERS_TO_STORED_FCT,
                                  bind_text(binder, ast->call.name));
-    if (!is_there) return tell_no_function(binder, ast);
+    if (!is_there) return report_no_function(binder, ast);
     *BIND_PUSH(binder->arena, &binder->statement->calls, &binder->statement->call_count) =
         (struct bound_call){binder->security, bind_copy(binder, schema),
                             bind_copy(binder, ast->call.name)};

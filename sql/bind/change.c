@@ -23,8 +23,8 @@
 
 /* ---- targets ---- */
 
-enum status bind_tell_not_updatable(struct binder *binder, const struct bound_table *table,
-                                    const char *what) {
+enum status bind_report_not_updatable(struct binder *binder, const struct bound_table *table,
+                                      const char *what) {
     return diagnostics_error(binder->diagnostics, ER_NON_UPDATABLE_TABLE,
                              bind_text(binder, table->alias), what);
 }
@@ -86,7 +86,7 @@ static enum status find_target(struct binder *binder, struct bound_insert *inser
     bool is_other = name->column.table.size > 0 &&
                     !bind_table_is(named, name->column.schema, name->column.table);
     int32_t column = is_other ? -1 : bound_find_column(named, name->column.column);
-    if (column < 0) return bind_tell_unknown(binder, name);
+    if (column < 0) return bind_report_unknown_column(binder, name);
     *column_out = (uint32_t)column;
     enum status status = through_view(binder, insert, column_out);
     if (status == STATUS_OK)
@@ -160,13 +160,13 @@ static enum status bind_columns(struct binder *binder, const struct ast_insert *
 
 /* ---- INSERT: values ---- */
 
-static enum status tell_value_count(struct binder *binder, uint32_t row) {
+static enum status report_value_count(struct binder *binder, uint32_t row) {
     return diagnostics_error(binder->diagnostics, ER_WRONG_VALUE_COUNT_ON_ROW, (long)row);
 }
 
 static enum status bind_row(struct binder *binder, const struct ast_exprs *ast, uint32_t row,
                             struct bound_insert *insert, struct expr ***out) {
-    if (ast->count != insert->column_count) return tell_value_count(binder, row + 1);
+    if (ast->count != insert->column_count) return report_value_count(binder, row + 1);
     struct expr **values = *out = arena_array(binder->arena, struct expr *, ast->count);
     for (uint32_t i = 0; i < ast->count; i++) {
         enum status status = bind_value(binder, ast->items[i], &values[i]);
@@ -197,7 +197,7 @@ static enum status check_packed_generated(struct binder *binder, const struct bo
 static enum status bind_packed_run(struct binder *binder, const struct ast_packed_run *run,
                                    const struct bound_insert *insert) {
     if (run->literal_count != insert->column_count)
-        return tell_value_count(binder, run->first_row + 1);
+        return report_value_count(binder, run->first_row + 1);
     return check_packed_generated(binder, insert, run);
 }
 
@@ -207,7 +207,7 @@ static enum status bind_values(struct binder *binder, const struct ast_insert *a
     insert->row_count = packed_rows_count(ast);
     insert->packed = &ast->packed;
     insert->rows = arena_array(binder->arena, struct expr **, ast->rows.count);
-    binder->scope->hidden_target = insert->named; /* Names mean the new row (BIND-CHANGE-1). */
+    binder->scope->new_row_table = insert->named; /* Names mean the new row (BIND-CHANGE-1). */
     enum status status = STATUS_OK;
     for (uint32_t row = 0; row < insert->row_count && status == STATUS_OK;) {
         const struct ast_packed_run *next =
@@ -222,7 +222,7 @@ static enum status bind_values(struct binder *binder, const struct ast_insert *a
             listed++;
         }
     }
-    binder->scope->hidden_target = NULL;
+    binder->scope->new_row_table = NULL;
     return status;
 }
 
@@ -239,7 +239,7 @@ static void keep_places(struct binder *binder, const struct bound_query *query) 
 
 /* Copies TIMESTAMP columns into TIMESTAMP columns in UTC. Converting to local time and back would
  * be ambiguous in the hour that repeats when daylight saving time ends. */
-static void keep_moments(struct binder *binder, const struct bound_insert *insert) {
+static void keep_utc_timestamps(struct binder *binder, const struct bound_insert *insert) {
     struct bound_select *select =
         insert->query->arm_count == 1 ? insert->query->arms[0].select : NULL;
     const struct column_definition *columns = insert->table->base->definition->columns;
@@ -248,10 +248,10 @@ static void keep_moments(struct binder *binder, const struct bound_insert *inser
         const struct expr *expr = select->items[i].expr;
         bool is_stored = expr->kind == EXPR_COLUMN && expr->eval == expr_eval_timestamp;
         if (!is_stored || columns[insert->columns[i]].type.kind != COLUMN_TIMESTAMP) continue;
-        struct expr *moment = arena_new(binder->arena, struct expr);
-        *moment = *expr;
-        moment->eval = expr_eval_slot;
-        select->items[i].expr = moment;
+        struct expr *utc = arena_new(binder->arena, struct expr);
+        *utc = *expr;
+        utc->eval = expr_eval_slot;
+        select->items[i].expr = utc;
     }
 }
 
@@ -261,8 +261,8 @@ static enum status bind_source(struct binder *binder, const struct ast_insert *a
     enum status status = bind_query(binder, ast->query, &context, &insert->query);
     if (status != STATUS_OK) return status;
     keep_places(binder, insert->query);
-    if (insert->query->column_count != insert->column_count) return tell_value_count(binder, 1);
-    keep_moments(binder, insert);
+    if (insert->query->column_count != insert->column_count) return report_value_count(binder, 1);
+    keep_utc_timestamps(binder, insert);
     static const struct expr selected = {.kind = EXPR_COLUMN};
     for (uint32_t i = 0; i < insert->column_count && status == STATUS_OK; i++)
         status = bind_check_generated(binder, insert->table, insert->columns[i], &selected);
@@ -296,14 +296,14 @@ static enum status bind_defaults(struct binder *binder, struct bound_insert *ins
     const struct bound_table *table = insert->table;
     const struct table_definition *definition = table->base->definition;
     insert->default_expressions = arena_array(binder->arena, struct expr *, table->column_count);
-    binder->scope->hidden_target = insert->table;
+    binder->scope->new_row_table = insert->table;
     enum status status = STATUS_OK;
     for (uint32_t c = 0; c < table->column_count && status == STATUS_OK; c++) {
         const struct column_definition *column = &definition->columns[c];
         if (column->default_kind != DEFAULT_EXPRESSION) continue;
         status = bind_stored_text(binder, column->default_text, &insert->default_expressions[c]);
     }
-    binder->scope->hidden_target = NULL;
+    binder->scope->new_row_table = NULL;
     if (status != STATUS_OK) return status;
     return bind_generated(binder, insert->table, NULL, &insert->generated);
 }
@@ -375,7 +375,8 @@ static enum status check_named(struct binder *binder, const struct ast_insert *a
     const struct bound_table *named = insert->named;
     const char *what = ast->is_replace ? "REPLACE" : "INSERT";
     bool is_view = named->kind == BOUND_VIEW || named->kind == BOUND_DERIVED;
-    if (!is_view && named->kind != BOUND_BASE) return bind_tell_not_updatable(binder, named, what);
+    if (!is_view && named->kind != BOUND_BASE)
+        return bind_report_not_updatable(binder, named, what);
     if (!is_view) return STATUS_OK;
     /* As in MySQL, all tables of a join view need the INSERT privilege. A missing privilege is
      * reported before the reason why the view is not insertable. */
@@ -399,7 +400,7 @@ static bool reads_under_alias(const struct bound_insert *insert) {
     return is_plain && reader != NULL && reader->kind == BOUND_BASE && !reader->has_own_name;
 }
 
-static bool hides_counter(const struct bound_insert *insert) {
+static bool hides_auto_increment(const struct bound_insert *insert) {
     if (insert->named->kind != BOUND_VIEW) return false;
     int32_t counter = table_auto_increment_column(insert->table->base->definition);
     for (uint32_t i = 0; i < insert->named->column_count; i++) {
@@ -416,7 +417,7 @@ static enum status bind_insert_parts(struct binder *binder, const struct ast_ins
     enum status status = bind_columns(binder, ast, insert);
     if (status != STATUS_OK) return status;
     insert->table->lock_mode = LOCK_EXCLUSIVE;
-    insert->hides_counter = hides_counter(insert);
+    insert->hides_auto_increment = hides_auto_increment(insert);
     bind_need_target(binder, insert->named, insert->table,
                      NEED_INSERT | (ast->is_replace ? NEED_DELETE : 0));
     status =

@@ -40,7 +40,7 @@ void row_scope_open(struct binder *binder, struct row_scope *own, struct bound_t
     scope_open(binder, &own->scope, NULL);
     own->scope.insert = &own->row;
     own->scope.insert_ast = &no_names;
-    own->scope.hidden_target = table;
+    own->scope.new_row_table = table;
 }
 
 void row_scope_close(struct binder *binder, struct row_scope *own) {

@@ -21,7 +21,7 @@ enum status bind_exprs(struct binder *binder, struct ast_expr *const *list, uint
     return STATUS_OK;
 }
 
-static void set_truth(struct expr *expr) {
+static void set_boolean_type(struct expr *expr) {
     expr->type = column_type_bigint(0);
     expr->type.length = 1;
     expr->coercibility = COERCE_NUMERIC;
@@ -32,7 +32,7 @@ static void set_truth(struct expr *expr) {
  * the sake of ODBC clients, MySQL finds the zero date in a DATE or DATETIME column and, under
  * sql_auto_is_null, the last inserted id in an AUTO_INCREMENT column (MySQL manual, "Comparison
  * Functions and Operators"). */
-static struct expr *asked_by_null(struct binder *binder, const struct expr *column) {
+static struct expr *value_found_by_is_null(struct binder *binder, const struct expr *column) {
     bool is_plain = column->kind == EXPR_COLUMN && !column_type_is_nullable(&column->type);
     if (!is_plain) return NULL;
     if (column->type.kind == COLUMN_DATE || column->type.kind == COLUMN_DATETIME) {
@@ -43,7 +43,7 @@ static struct expr *asked_by_null(struct binder *binder, const struct expr *colu
     const struct table *base = column->table->base;
     if (binder->input->inserted_id == 0 || column->table->kind != BOUND_BASE) return NULL;
     if (table_auto_increment_column(base->definition) != (int32_t)column->column) return NULL;
-    binder->statement->is_for_values = 1;
+    binder->statement->depends_on_values = 1;
     const struct column_type type = column_type_bigint(COLUMN_UNSIGNED);
     return expr_constant(binder->arena, value_of_uint(binder->input->inserted_id), &type);
 }
@@ -51,23 +51,23 @@ static struct expr *asked_by_null(struct binder *binder, const struct expr *colu
 /* Rewrites `column IS NULL` in a condition as `column = value` in MySQL's two special cases: zero
  * dates and sql_auto_is_null. The IS NULL test is kept too if an outer join can make the column
  * NULL. */
-static enum status ask_by_null(struct binder *binder, struct expr **condition) {
+static enum status rewrite_is_null(struct binder *binder, struct expr **condition) {
     struct expr *expr = *condition, *column = expr->arg_count > 0 ? expr->args[0] : NULL;
     enum status status = STATUS_OK;
     if (expr->kind == EXPR_AND || expr->kind == EXPR_OR) {
         for (uint32_t i = 0; i < expr->arg_count && status == STATUS_OK; i++)
-            status = ask_by_null(binder, &expr->args[i]);
+            status = rewrite_is_null(binder, &expr->args[i]);
         return status;
     }
     if (expr->kind != EXPR_IS_NULL || (expr->flags & EXPR_IS_NEGATED) != 0) return STATUS_OK;
-    struct expr *asked = asked_by_null(binder, column);
+    struct expr *asked = value_found_by_is_null(binder, column);
     if (asked == NULL) return STATUS_OK;
     struct expr *either = expr_new(binder->arena, EXPR_OR, 2);
     status = bind_compare(binder, PROGRAM_EQ, column, asked, condition);
     if (status != STATUS_OK || !column->table->is_nullable) return status;
     either->args[0] = expr;
     either->args[1] = *condition;
-    set_truth(either);
+    set_boolean_type(either);
     *condition = either;
     return STATUS_OK;
 }
@@ -78,7 +78,7 @@ enum status bind_condition(struct binder *binder, const struct ast_expr *ast, st
     if (ast == NULL) return STATUS_OK;
     enum status status = bind_expr(binder, ast, &condition);
     if (status == STATUS_OK) status = bind_scalar(binder, condition);
-    if (status == STATUS_OK) status = ask_by_null(binder, &condition);
+    if (status == STATUS_OK) status = rewrite_is_null(binder, &condition);
     if (status != STATUS_OK) return status;
     expr_conjuncts(expr_all_places(binder->arena, condition), binder->arena, list, count);
     bind_note_match_conditions(binder, *list, *count);
@@ -92,7 +92,7 @@ static enum status bind_logic(struct binder *binder, const struct ast_expr *ast,
     struct expr *expr = expr_new(binder->arena, kind, ast->arg_count);
     enum status status = bind_exprs(binder, ast->args, ast->arg_count, expr->args);
     if (status != STATUS_OK) return status;
-    set_truth(expr);
+    set_boolean_type(expr);
     *out = expr;
     return STATUS_OK;
 }
@@ -103,7 +103,7 @@ static enum status bind_test(struct binder *binder, const struct ast_expr *ast, 
     struct expr *expr = expr_new(binder->arena, kind, 1);
     enum status status = bind_exprs(binder, ast->args, 1, expr->args);
     if (status != STATUS_OK) return status;
-    set_truth(expr);
+    set_boolean_type(expr);
     expr->flags &= (uint8_t)~EXPR_NULLABLE;
     if (ast->is_negated) expr->flags |= EXPR_IS_NEGATED;
     *out = expr;
@@ -131,7 +131,7 @@ static void set_variable(struct expr *expr, const struct column_type *type) {
 
 /* Returns whether a user variable may be treated as a statement constant, so that it can be an
  * index key. That holds in WHERE and ON if the statement assigns no variables. */
-static bool is_steady(const struct binder *binder, const struct ast_expr *ast) {
+static bool is_constant_variable(const struct binder *binder, const struct ast_expr *ast) {
     const struct scope *scope = binder->scope;
     return scope != NULL && (scope->clause == CLAUSE_WHERE || scope->clause == CLAUSE_ON) &&
            !*ast->variable.are_set;
@@ -143,7 +143,7 @@ static enum status bind_user_variable(struct binder *binder, const struct ast_ex
     expr->name = bind_copy(binder, ast->variable.name);
     struct column_type type = type_of_variable(binder, expr->name);
     set_variable(expr, &type);
-    if (is_steady(binder, ast)) expr->flags = EXPR_STATEMENT_CONSTANT | EXPR_NULLABLE;
+    if (is_constant_variable(binder, ast)) expr->flags = EXPR_STATEMENT_CONSTANT | EXPR_NULLABLE;
     binder->statement->is_deterministic = 0;
     *out = expr;
     return STATUS_OK;
@@ -202,7 +202,7 @@ static enum status bind_values_of(struct binder *binder, const struct ast_expr *
         return STATUS_OK;
     }
     int32_t column = bind_find_new_column(scope, name->column.column);
-    if (column < 0) return bind_tell_unknown(binder, name);
+    if (column < 0) return bind_report_unknown_column(binder, name);
     *out = bind_read_new_row(binder, scope, (uint32_t)column);
     return STATUS_OK;
 }
@@ -213,7 +213,7 @@ static const struct column_definition *
 stored_column(const struct binder *binder, const struct ast_expr *name, const struct expr *column) {
     const struct bound_table *table = column->kind == EXPR_COLUMN ? column->table : NULL;
     int32_t place = (int32_t)column->column;
-    if (table == NULL && name->kind == AST_EXPR_COLUMN && binder->scope->hidden_target != NULL) {
+    if (table == NULL && name->kind == AST_EXPR_COLUMN && binder->scope->new_row_table != NULL) {
         table = binder->scope->insert->table;
         place = bind_find_new_column(binder->scope, name->column.column);
     }
@@ -343,5 +343,5 @@ enum status bind_expr(struct binder *binder, const struct ast_expr *ast, struct 
     const uint64_t expanded_before = binder->expanded_count;
     enum status status = bind_yield(binder);
     if (status == STATUS_OK) status = bind_node(binder, ast, out);
-    return status == STATUS_OK ? bind_admit(binder, *out, expanded_before) : status;
+    return status == STATUS_OK ? bind_check_size(binder, *out, expanded_before) : status;
 }

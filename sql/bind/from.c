@@ -34,7 +34,7 @@ static struct slice schema_of(const struct binder *binder, const struct ast_name
     return name->schema.size > 0 ? name->schema : binder->input->database;
 }
 
-static enum status tell_no_table(struct binder *binder, struct slice schema, struct slice name) {
+static enum status report_no_table(struct binder *binder, struct slice schema, struct slice name) {
     const struct bind_catalog *catalog = binder->input->catalog;
     if (catalog->has_schema != NULL && !catalog->has_schema(catalog, schema)) {
         return diagnostics_error(binder->diagnostics, ER_BAD_DB_ERROR, bind_text(binder, schema));
@@ -45,9 +45,8 @@ static enum status tell_no_table(struct binder *binder, struct slice schema, str
 
 const struct table *bind_temporary(const struct binder *binder, const struct ast_name *name) {
     const struct bind_catalog *catalog = binder->input->catalog;
-    bool is_asked = catalog->find_temporary != NULL && binder->view_depth == 0;
-    return is_asked ? catalog->find_temporary(catalog, schema_of(binder, name), name->object)
-                    : NULL;
+    bool applies = catalog->find_temporary != NULL && binder->view_depth == 0;
+    return applies ? catalog->find_temporary(catalog, schema_of(binder, name), name->object) : NULL;
 }
 
 /* Records a use of a temporary table, and refuses a second one (FROM-3). */
@@ -82,7 +81,7 @@ enum status bind_named_table(struct binder *binder, const struct ast_name *name,
     if (status == STATUS_OK && base != NULL && (base->definition->options & TABLE_TEMPORARY) != 0)
         status = note_temporary(binder, base);
     if (status == STATUS_INVALID) return status;
-    if (status == STATUS_NOT_FOUND) return tell_no_table(binder, schema, name->object);
+    if (status == STATUS_NOT_FOUND) return report_no_table(binder, schema, name->object);
     if (status != STATUS_OK) return diagnostics_status(binder->diagnostics, status);
     struct bound_table *table = table_new(binder, base != NULL ? BOUND_BASE : BOUND_VIRTUAL);
     const struct table_definition *definition =
@@ -282,10 +281,10 @@ static enum status bind_named(struct binder *binder, const struct ast_table_ref 
 
 static enum status scope_add(struct binder *binder, struct bound_table *table) {
     struct scope *scope = binder->scope;
-    uint32_t count = bind_table_weight(table);
+    uint32_t count = bind_joined_table_count(table);
     for (uint32_t i = 0; i < scope->table_count; i++) {
         const struct bound_table *other = scope->tables[i];
-        count += bind_table_weight(other);
+        count += bind_joined_table_count(other);
         bool is_same =
             slice_equal(other->alias, table->alias) && slice_equal(other->schema, table->schema);
         if (!is_same) continue;
@@ -376,7 +375,7 @@ static uint32_t side_find(const struct scope *scope, struct side *side, struct s
     return count;
 }
 
-static enum status tell_using(struct binder *binder, struct slice name, enum mysql_error number) {
+static enum status report_using(struct binder *binder, struct slice name, enum mysql_error number) {
     return diagnostics_error(binder->diagnostics, number, bind_text(binder, name), "from clause");
 }
 
@@ -393,8 +392,8 @@ static enum status merge_column(struct binder *binder, const struct join_span *s
     if (status != STATUS_OK) return status;
     uint32_t left_count = side_find(scope, &left, name);
     uint32_t right_count = side_find(scope, &right, name);
-    if (left_count == 0 || right_count == 0) return tell_using(binder, name, ER_BAD_FIELD_ERROR);
-    if (left_count > 1 || right_count > 1) return tell_using(binder, name, ER_NON_UNIQ_ERROR);
+    if (left_count == 0 || right_count == 0) return report_using(binder, name, ER_BAD_FIELD_ERROR);
+    if (left_count > 1 || right_count > 1) return report_using(binder, name, ER_NON_UNIQ_ERROR);
     struct expr *equal;
     struct expr *a = bind_column_of(binder, left.table, left.column);
     struct expr *b = bind_column_of(binder, right.table, right.column);
@@ -544,7 +543,7 @@ static enum status bind_join(struct binder *binder, const struct ast_table_ref *
     if (ref->join == AST_JOIN_RIGHT) mark_nullable(scope, span.start, span.middle);
     if (ref->join == AST_JOIN_LEFT || ref->join == AST_JOIN_RIGHT) from->join = BOUND_LEFT;
     if (ref->join == AST_JOIN_RIGHT) { /* Swap the sides to make a LEFT JOIN (FROM-1). */
-        from->is_exchanged = 1;
+        from->is_swapped = 1;
         struct bound_from *left = from->left;
         from->left = from->right;
         from->right = left;

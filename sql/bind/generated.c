@@ -173,7 +173,7 @@ struct expr *bind_with_values(struct binder *binder, struct expr *expr, const st
         bool is_same = value->kind == own->value.kind && value->scale == own->value.scale &&
                        value_compare_total(value, &own->value, COLLATION_BINARY) == 0;
         if (!is_same) return expr;
-        binder->statement->is_for_values = 1;
+        binder->statement->depends_on_values = 1;
         return (struct expr *)(uintptr_t)own;
     }
     if (expr->arg_count == 0 || expr->arg_count != own->arg_count) return expr;
@@ -197,10 +197,10 @@ static struct expr *column_for(struct binder *binder, struct bound_table *table,
         const struct bind_computed *computed = bind_computed_of(binder, table, i);
         if (computed == NULL) continue;
         const struct expr *own = computed->expr;
-        uint8_t is_for_values = binder->statement->is_for_values;
+        uint8_t depends_on_values = binder->statement->depends_on_values;
         if (expr_equal(own, bind_with_values(binder, expr, own)))
             return bind_column_of(binder, table, i);
-        binder->statement->is_for_values = is_for_values;
+        binder->statement->depends_on_values = depends_on_values;
     }
     return expr;
 }
@@ -223,9 +223,9 @@ struct expr *bind_indexed(struct binder *binder, struct expr *expr) {
     const struct scope *scope = binder->scope;
     uint32_t never = EXPR_STATEMENT_CONSTANT | EXPR_NOT_DETERMINISTIC | EXPR_HAS_SUBQUERY |
                      EXPR_HAS_AGGREGATE | EXPR_WAITS;
-    bool is_asked = scope->clause == CLAUSE_WHERE || scope->clause == CLAUSE_ON ||
-                    scope->clause == CLAUSE_ORDER;
-    if (!is_asked || expr->arg_count == 0 || expr->kind == EXPR_ROW) return expr;
+    bool applies = scope->clause == CLAUSE_WHERE || scope->clause == CLAUSE_ON ||
+                   scope->clause == CLAUSE_ORDER;
+    if (!applies || expr->arg_count == 0 || expr->kind == EXPR_ROW) return expr;
     if ((expr->flags & never) != 0) return expr;
     return column_among(binder, scope->tables, scope->table_count, expr);
 }

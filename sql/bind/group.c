@@ -72,12 +72,12 @@ struct bound_aggregate *bind_add_aggregate(struct binder *binder, struct scope *
 
 /* The most derived tables and CTEs that are inspected for one block (BIND-GROUP-4). CTEs that each
  * read the previous one twice would otherwise take exponential time. */
-#define LOOKS_INSIDE_MAX 256
+#define INSPECTED_BLOCKS_MAX 256
 
 struct dependence {
     const struct binder *binder;
-    uint32_t words;       /* length of `slots` in 64-bit words */
-    uint32_t *looks_left; /* remaining inspections, shared with the nested blocks */
+    uint32_t words;             /* length of `slots` in 64-bit words */
+    uint32_t *inspections_left; /* remaining inspections, shared with the nested blocks */
     /* The block is inside a derived table. The slots of its aggregates and windows are dependent
      * only if they are in `slots`. */
     uint8_t is_inside;
@@ -231,14 +231,14 @@ static void apply_block(struct dependence *outer, const struct bound_table *tabl
  * references to the neighbouring tables would be mistaken for constants. */
 static void apply_blocks(struct dependence *dependence) {
     for (uint32_t i = 0; i < dependence->select->table_count; i++) {
-        if (*dependence->looks_left == 0) return;
+        if (*dependence->inspections_left == 0) return;
         const struct bound_table *table = dependence->select->tables[i];
         const struct bound_query *query =
             table->kind == BOUND_CTE ? table->cte->query : table->query;
         if (query == NULL || query->arm_count != 1 || table->is_lateral) continue;
         const struct bound_select *select = query->arms[0].select;
         if (select == NULL || select->has_rollup) continue;
-        --*dependence->looks_left;
+        --*dependence->inspections_left;
         apply_block(dependence, table, select);
     }
 }
@@ -259,10 +259,10 @@ static bool is_dependent(struct binder *binder, const struct bound_select *selec
     struct dependence *dependence = binder->scope->dependence;
     if (dependence == NULL || dependence->select != select ||
         column->slot / 64 >= dependence->words) {
-        uint32_t looks_left = LOOKS_INSIDE_MAX;
+        uint32_t inspections_left = INSPECTED_BLOCKS_MAX;
         const struct dependence like = {.binder = binder,
                                         .words = binder->statement->slot_count / 64 + 1,
-                                        .looks_left = &looks_left};
+                                        .inspections_left = &inspections_left};
         dependence = binder->scope->dependence = arena_new(binder->arena, struct dependence);
         *dependence = dependence_of(&like, select);
         /* Start from the keys (BIND-GROUP-1). */
@@ -271,7 +271,7 @@ static bool is_dependent(struct binder *binder, const struct bound_select *selec
             if (key->kind == EXPR_COLUMN) set_bit(dependence, dependence->slots, key->slot);
         }
         dependence_grow(dependence);
-        dependence->looks_left = NULL;
+        dependence->inspections_left = NULL;
     }
     return depends(dependence, column);
 }
@@ -286,7 +286,8 @@ struct lift_context {
     bool is_any; /* The expression is inside ANY_VALUE(), so any column is allowed. */
 };
 
-static enum status tell_not_grouped(const struct lift_context *context, const struct expr *column) {
+static enum status report_not_grouped(const struct lift_context *context,
+                                      const struct expr *column) {
     struct diagnostics *diagnostics = context->binder->diagnostics;
     struct buffer name = buffer_of(context->binder->arena);
     const struct bound_table *table = column->table;
@@ -335,7 +336,7 @@ static enum status lift_column(const struct lift_context *context, const struct 
     if (!is_checked) binder->statement->has_ungrouped_columns = 1;
     if (is_checked && !context->is_any && !is_dependent(binder, select, column)) {
         enum status status = bind_yield(binder); /* After a KILL the dependencies are incomplete. */
-        return status != STATUS_OK ? status : tell_not_grouped(context, column);
+        return status != STATUS_OK ? status : report_not_grouped(context, column);
     }
     struct bound_aggregate *any =
         BIND_PUSH(binder->arena, &select->aggregates, &select->aggregate_count);
@@ -388,7 +389,8 @@ static enum status lift_subquery(const struct lift_context *context,
 }
 
 /* Returns whether the subquery runs for each row before grouping, as it does in a group key. */
-static bool is_of_rows(const struct bound_select *select, const struct bound_subquery *subquery) {
+static bool is_row_subquery(const struct bound_select *select,
+                            const struct bound_subquery *subquery) {
     for (uint32_t i = 0; i < select->row_subquery_count; i++) {
         if (select->row_subqueries[i] == subquery) return true;
     }
@@ -400,7 +402,8 @@ static bool is_of_rows(const struct bound_select *select, const struct bound_sub
 static void lift_result(const struct lift_context *context, const struct expr *result) {
     struct bound_select *select = context->select;
     bind_count(context->binder, select->row_subquery_count / 8);
-    if (!is_of_rows(select, result->subquery) || is_slot_grouped(context, result->slot)) return;
+    if (!is_row_subquery(select, result->subquery) || is_slot_grouped(context, result->slot))
+        return;
     struct bound_aggregate *any =
         BIND_PUSH(context->binder->arena, &select->aggregates, &select->aggregate_count);
     any->function = aggregate_any_value();
@@ -496,7 +499,7 @@ enum status bind_lift_chained(struct binder *binder, struct bound_select *select
     const struct lift_context context = {.binder = binder, .select = select};
     for (uint32_t i = 0; i < binder->scope->chained_count; i++) {
         const struct expr *result = binder->scope->chained[i];
-        if (select->has_rollup && is_of_rows(select, result->subquery))
+        if (select->has_rollup && is_row_subquery(select, result->subquery))
             return diagnostics_unsupported(
                 binder->diagnostics, "a subquery that names an alias of a subquery, with ROLLUP");
         lift_result(&context, result);

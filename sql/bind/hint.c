@@ -14,7 +14,7 @@
 #include "sql/bind/private.h"
 #include "sql/parse/hint.h"
 
-struct hinted {
+struct hint_context {
     struct binder *binder;
     const struct bind_block *block; /* the query block to which the hint applies */
     const struct hint *hint;
@@ -50,7 +50,7 @@ static const struct bind_block *block_find(struct binder *binder, struct slice n
 
 /* Returns the query block with this name, or the hint's own block for an empty name. For an unknown
  * name it adds a warning and returns NULL. */
-static const struct bind_block *block_of(const struct hinted *hinted, struct slice name) {
+static const struct bind_block *block_of(const struct hint_context *hinted, struct slice name) {
     if (name.size == 0) return hinted->block;
     const struct bind_block *block = block_find(hinted->binder, name);
     if (block == NULL)
@@ -63,7 +63,7 @@ static const struct bind_block *block_of(const struct hinted *hinted, struct sli
 
 /* ---- tables ---- */
 
-static void warn_unresolved(const struct hinted *hinted, const struct bind_block *block,
+static void warn_unresolved(const struct hint_context *hinted, const struct bind_block *block,
                             struct slice name) {
     struct binder *binder = hinted->binder;
     diagnostics_warn(binder->diagnostics, CONDITION_WARNING, ER_UNRESOLVED_HINT_NAME,
@@ -73,7 +73,8 @@ static void warn_unresolved(const struct hinted *hinted, const struct bind_block
 }
 
 /* Returns the table that a hint names. For an unknown name it adds a warning and returns NULL. */
-static struct bound_table *table_of(const struct hinted *hinted, const struct hint_item *item) {
+static struct bound_table *table_of(const struct hint_context *hinted,
+                                    const struct hint_item *item) {
     const struct bind_block *block = block_of(hinted, item->block);
     if (block == NULL) return NULL;
     for (uint32_t i = 0; i < block->select->table_count; i++)
@@ -92,7 +93,7 @@ static void name_all_indexes(const struct bound_table *table, struct arena *aren
         out->items[out->count++] = definition->indexes[i].name;
 }
 
-static void name_indexes(const struct hinted *hinted, const struct bound_table *table,
+static void name_indexes(const struct hint_context *hinted, const struct bound_table *table,
                          struct ast_identifiers *out) {
     const struct hint *hint = hinted->hint;
     const struct table_definition declared =
@@ -107,7 +108,7 @@ static void name_indexes(const struct hinted *hinted, const struct bound_table *
     }
 }
 
-static void hint_indexes(const struct hinted *hinted) {
+static void hint_indexes(const struct hint_context *hinted) {
     struct arena *arena = hinted->binder->arena;
     const struct hint *hint = hinted->hint;
     struct bound_table *table = hint->item_count > 0 ? table_of(hinted, &hint->items[0]) : NULL;
@@ -135,7 +136,7 @@ static void fix_order(struct bound_from *from) {
     fix_order(from->right);
 }
 
-static void hint_order(const struct hinted *hinted, enum bound_order_kind kind) {
+static void hint_order(const struct hint_context *hinted, enum bound_order_kind kind) {
     const struct hint *hint = hinted->hint;
     struct bound_select *select = hinted->block->select;
     struct arena *arena = hinted->binder->arena;
@@ -163,7 +164,7 @@ static uint8_t strategies_of(const struct hint *hint) {
     return named;
 }
 
-static void hint_semijoin(const struct hinted *hinted) {
+static void hint_semijoin(const struct hint_context *hinted) {
     const uint8_t all = SEMIJOIN_FIRSTMATCH | SEMIJOIN_MATERIALIZATION;
     uint8_t named = strategies_of(hinted->hint), *off = &hinted->block->select->semijoins_off;
     bool is_subquery = slice_equal_nocase(hinted->hint->name, SLICE_LITERAL("SUBQUERY"));
@@ -173,20 +174,20 @@ static void hint_semijoin(const struct hinted *hinted) {
         *off |= all & ~named;
 }
 
-static void hint_merge(const struct hinted *hinted, uint8_t stays) {
+static void hint_merge(const struct hint_context *hinted, uint8_t no_merge) {
     const struct hint *hint = hinted->hint;
     for (uint32_t i = 0; i < hint->item_count; i++) {
         struct bound_table *table = table_of(hinted, &hint->items[i]);
-        if (table != NULL) table->stays = stays;
+        if (table != NULL) table->no_merge = no_merge;
     }
     const struct bound_select *select = hinted->block->select;
     for (uint32_t i = 0; hint->item_count == 0 && i < select->table_count; i++)
-        select->tables[i]->stays = stays;
+        select->tables[i]->no_merge = no_merge;
 }
 
 /* Enables or disables a planner rule for the named tables, or for all tables of the block. A hint
  * such as NO_SKIP_SCAN(t k) applies to the whole table, whatever indexes it names. */
-static void hint_rule(const struct hinted *hinted) {
+static void hint_rule(const struct hint_context *hinted) {
     const struct hint *hint = hinted->hint;
     const struct bound_select *select = hinted->block->select;
     bool names_indexes = (hint->rule & (HINT_RULE_SKIP_SCAN | HINT_RULE_INDEX_MERGE)) != 0;
@@ -203,7 +204,7 @@ static void hint_rule(const struct hinted *hinted) {
 
 /* ---- applying hints ---- */
 
-static void hint_apply(const struct hinted *hinted) {
+static void hint_apply(const struct hint_context *hinted) {
     switch (hinted->hint->kind) {
     case HINT_INDEX:
     case HINT_NO_INDEX: hint_indexes(hinted); return;
@@ -249,7 +250,7 @@ static void block_hints(struct binder *binder, const struct bind_block *block) {
     struct hint hint;
     enum status status;
     while ((status = hint_next(&text, binder->arena, binder->input->waiter, &hint)) == STATUS_OK) {
-        struct hinted hinted = {.binder = binder, .block = block, .hint = &hint};
+        struct hint_context hinted = {.binder = binder, .block = block, .hint = &hint};
         hinted.block = block_of(&hinted, hint.block);
         if (hinted.block != NULL) hint_apply(&hinted);
     }

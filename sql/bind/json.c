@@ -20,7 +20,7 @@ static enum status path_of(struct binder *binder, struct slice text, struct json
 
 /* ---- ON EMPTY and ON ERROR ---- */
 
-static enum status tell_default(struct binder *binder, const struct json_column *column) {
+static enum status report_default(struct binder *binder, const struct json_column *column) {
     const char *name = column->name != NULL ? column->name : "json_value";
     return diagnostics_error(binder->diagnostics, ER_INVALID_DEFAULT, name);
 }
@@ -34,19 +34,19 @@ static enum status bind_default(struct binder *binder, const struct ast_expr *as
     enum status status = bind_expr(binder, ast, &expr);
     if (status != STATUS_OK) return status;
     expr = expr_fold(binder->arena, expr);
-    if (expr->kind != EXPR_CONSTANT) return tell_default(binder, column);
+    if (expr->kind != EXPR_CONSTANT) return report_default(binder, column);
     struct value value = expr->value;
     if (column->name != NULL && value.kind == VALUE_STRING) {
         struct json_fault fault;
         if (json_parse(value_slice(&value), binder->arena, &json, &fault) != STATUS_OK)
-            return tell_default(binder, column);
+            return report_default(binder, column);
     } else {
         json = json_of_value(&value, binder->arena);
     }
     struct eval_context context = {
         .arena = binder->arena, .diagnostics = binder->diagnostics, .packet_bytes_max = UINT32_MAX};
     status = json_column_convert(&column->type, &json, &context, out);
-    return status == STATUS_INVALID ? tell_default(binder, column) : status;
+    return status == STATUS_INVALID ? report_default(binder, column) : status;
 }
 
 static enum json_response response_of(enum ast_json_on on) {

@@ -17,7 +17,7 @@
 #include "sql/expr/full_text.h"
 #include "sql/parse/ast_make.h"
 
-static enum status tell_arguments(struct binder *binder, const char *what) {
+static enum status report_arguments(struct binder *binder, const char *what) {
     return diagnostics_error(binder->diagnostics, ER_WRONG_ARGUMENTS, what);
 }
 
@@ -44,7 +44,7 @@ static enum status find_stored(struct binder *binder, struct expr **columns, uin
                                struct bound_table **table_out) {
     for (;;) {
         const struct bound_table *table = *table_out = table_of(columns, count);
-        if (table == NULL) return tell_arguments(binder, "MATCH");
+        if (table == NULL) return report_arguments(binder, "MATCH");
         if (table->kind == BOUND_BASE) return STATUS_OK;
         if (table->kind == BOUND_CTE)
             return diagnostics_unsupported(binder->diagnostics,
@@ -96,7 +96,7 @@ static enum status search_add(struct binder *binder, const struct bound_match *m
                        expr_equal(other->against, match->against);
         if (is_same) number = i;
     }
-    if (number == UINT16_MAX) return tell_arguments(binder, "MATCH");
+    if (number == UINT16_MAX) return report_arguments(binder, "MATCH");
     if (number == statement->match_count)
         *BIND_PUSH(binder->arena, &statement->matches, &statement->match_count) = *match;
     statement->matches[number].use_count++;
@@ -115,7 +115,7 @@ static enum status bind_search(struct binder *binder, const struct ast_expr *ast
     enum status status = bind_exprs(binder, ast->args, 1, &match->against);
     if (status != STATUS_OK) return status;
     bool is_constant = !reads_rows(match->against) && (match->against->flags & EXPR_WAITS) == 0;
-    if (!is_constant) return tell_arguments(binder, "AGAINST");
+    if (!is_constant) return report_arguments(binder, "AGAINST");
     status = bind_convert(binder, match->against, column->type.collation, &match->against);
     return status == STATUS_OK ? search_add(binder, match, number_out) : status;
 }
@@ -151,10 +151,10 @@ static uint32_t pass_on(struct binder *binder, struct bound_table *table, struct
 
 /* Returns the base table's word list, column `list`, as a column of the table to which `text`
  * belongs. It adds a hidden column to each derived table in between. */
-static struct expr *words_beside(struct binder *binder, struct expr *text, uint32_t list) {
+static struct expr *word_list_column(struct binder *binder, struct expr *text, uint32_t list) {
     struct bound_table *table = table_of(&text, 1);
     if (table->kind == BOUND_BASE) return bind_column_of(binder, table, list);
-    struct expr *inner = words_beside(binder, table->query->items[text->column].expr, list);
+    struct expr *inner = word_list_column(binder, table->query->items[text->column].expr, list);
     return bind_column_of(binder, table, pass_on(binder, table, inner));
 }
 
@@ -163,7 +163,7 @@ static struct expr *words_beside(struct binder *binder, struct expr *text, uint3
 static struct expr *words_of(struct binder *binder, struct expr *text,
                              const struct index_definition *index) {
     const struct bound_table *table = text->table;
-    struct expr *words = words_beside(binder, text, index_list_column(index));
+    struct expr *words = word_list_column(binder, text, index_list_column(index));
     for (const struct scope *scope = binder->scope; scope != NULL; scope = scope->outer)
         for (uint32_t i = 0; i < scope->table_count; i++)
             if (scope->tables[i] == table) bind_note_outer(binder, scope, words->slot);

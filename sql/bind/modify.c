@@ -26,11 +26,11 @@ static enum status check_target(struct binder *binder, const struct bound_table 
                                 const char *what) {
     if (table->kind == BOUND_BASE) return STATUS_OK;
     /* An outer join kept the view from being merged (BIND-VIEW-3). */
-    if (table->is_see_through && table->is_nullable)
+    if (table->is_mergeable_view && table->is_nullable)
         return diagnostics_unsupported(
             binder->diagnostics,
             "changing a view with expressions on the inner side of an outer join");
-    return bind_tell_not_updatable(binder, table, what);
+    return bind_report_not_updatable(binder, table, what);
 }
 
 /* Checks that an assigned column is a base table column. Through a view, all assigned columns must
@@ -149,7 +149,7 @@ static enum status check_limit(struct binder *binder, const struct bound_modify 
     enum status status = catalog->system_variable(
         catalog, AST_SCOPE_SESSION, SLICE_LITERAL("updatable_views_with_limit"), &allows, &type);
     if (status == STATUS_OK && slice_equal(value_slice(&allows), SLICE_LITERAL("NO")))
-        return bind_tell_not_updatable(binder, target->named, what);
+        return bind_report_not_updatable(binder, target->named, what);
     diagnostics_warn(binder->diagnostics, CONDITION_NOTE, ER_WARN_VIEW_WITHOUT_KEY);
     return STATUS_OK;
 }

@@ -20,14 +20,14 @@
  * each column. */
 #define ROW_COLUMNS_MAX 64
 
-static void set_truth(struct expr *expr) {
+static void set_boolean_type(struct expr *expr) {
     expr->type = column_type_bigint(0);
     expr->type.length = 1;
     expr->coercibility = COERCE_NUMERIC;
     expr_inherit(expr);
 }
 
-static enum status tell_columns(struct binder *binder, uint32_t count) {
+static enum status report_columns(struct binder *binder, uint32_t count) {
     return diagnostics_error(binder->diagnostics, ER_OPERAND_COLUMNS, (int)count);
 }
 
@@ -36,7 +36,7 @@ static struct expr *node_of_two(struct binder *binder, enum expr_kind kind, stru
     struct expr *expr = expr_new(binder->arena, kind, 2);
     expr->args[0] = a;
     expr->args[1] = b;
-    set_truth(expr);
+    set_boolean_type(expr);
     return expr;
 }
 
@@ -53,7 +53,7 @@ static enum status compare_scalars(struct binder *binder, enum program_op op, st
     enum status status = is_order ? spatial_refuse_args(&call) : STATUS_OK;
     if (status == STATUS_OK) status = coerce_comparison(&call, 0, 2);
     if (status != STATUS_OK) return status;
-    set_truth(expr);
+    set_boolean_type(expr);
     if (op == PROGRAM_NULL_SAFE_EQ) expr->flags &= (uint8_t)~EXPR_NULLABLE;
     *out = expr;
     return STATUS_OK;
@@ -90,7 +90,7 @@ static enum status compare_rows_by_order(struct binder *binder, enum program_op 
 static enum status compare_rows(struct binder *binder, enum program_op op, const struct expr *left,
                                 const struct expr *right, struct expr **out) {
     if (right->kind != EXPR_ROW || right->arg_count != left->arg_count) {
-        return tell_columns(binder, left->arg_count);
+        return report_columns(binder, left->arg_count);
     }
     bool is_deep = left->arg_count > ROW_COLUMNS_MAX;
     if (is_deep) return diagnostics_unsupported(binder->diagnostics, "rows of so many columns");
@@ -102,7 +102,7 @@ static enum status compare_rows(struct binder *binder, enum program_op op, const
         enum status status = bind_compare(binder, op, left->args[i], right->args[i], &all->args[i]);
         if (status != STATUS_OK) return status;
     }
-    set_truth(all);
+    set_boolean_type(all);
     *out = all;
     return STATUS_OK;
 }
@@ -110,7 +110,7 @@ static enum status compare_rows(struct binder *binder, enum program_op op, const
 enum status bind_compare(struct binder *binder, enum program_op op, struct expr *left,
                          struct expr *right, struct expr **out) {
     if (left->kind == EXPR_ROW) return compare_rows(binder, op, left, right, out);
-    if (right->kind == EXPR_ROW) return tell_columns(binder, 1);
+    if (right->kind == EXPR_ROW) return report_columns(binder, 1);
     return compare_scalars(binder, op, left, right, out);
 }
 
@@ -146,7 +146,7 @@ static struct expr *negate_if(struct binder *binder, const struct ast_expr *ast,
     if (!ast->is_negated) return condition;
     struct expr *negation = expr_new(binder->arena, EXPR_NOT, 1);
     negation->args[0] = condition;
-    set_truth(negation);
+    set_boolean_type(negation);
     return negation;
 }
 
@@ -160,7 +160,7 @@ static enum status in_as_or(struct binder *binder, const struct ast_expr *ast,
         enum status status = bind_compare(binder, PROGRAM_EQ, args[0], args[i + 1], &any->args[i]);
         if (status != STATUS_OK) return status;
     }
-    set_truth(any);
+    set_boolean_type(any);
     *out = negate_if(binder, ast, count == 1 ? any->args[0] : any);
     return STATUS_OK;
 }
@@ -194,7 +194,7 @@ static enum status bind_in_rows(struct binder *binder, const struct ast_expr *as
                                 const struct expr *in, struct expr **out) {
     uint32_t count = in->arg_count;
     *out = NULL;
-    bool is_long = count > IN_SET_FIRST && list_is_constant(in);
+    bool is_long = count > IN_SET_ITEMS_MIN && list_is_constant(in);
     if (!is_long || !are_rows_like_first(in->args, count)) return STATUS_OK;
     struct expr *rows = expr_new(binder->arena, EXPR_IN_ROWS, in->args[0]->arg_count);
     for (uint32_t i = 0; i < rows->arg_count; i++) {
@@ -203,10 +203,10 @@ static enum status bind_in_rows(struct binder *binder, const struct ast_expr *as
         struct function_call call = bind_call_of(binder, column);
         enum status status = coerce_comparison(&call, 0, count);
         if (status != STATUS_OK) return status;
-        set_truth(column);
+        set_boolean_type(column);
         rows->args[i] = column;
     }
-    set_truth(rows);
+    set_boolean_type(rows);
     if (ast->is_negated) rows->flags |= EXPR_IS_NEGATED;
     rows->ordinal = ++binder->statement->in_set_count;
     *out = rows;
@@ -231,9 +231,9 @@ static enum status bind_in_list(struct binder *binder, const struct ast_expr *as
     struct function_call call = bind_call_of(binder, expr);
     enum status status = coerce_comparison(&call, 0, expr->arg_count);
     if (status != STATUS_OK) return status;
-    set_truth(expr);
+    set_boolean_type(expr);
     if (ast->is_negated) expr->flags |= EXPR_IS_NEGATED;
-    if (expr->arg_count > IN_SET_FIRST && list_is_constant(expr))
+    if (expr->arg_count > IN_SET_ITEMS_MIN && list_is_constant(expr))
         expr->ordinal = ++binder->statement->in_set_count;
     *out = expr;
     return STATUS_OK;
@@ -247,7 +247,7 @@ static enum status bind_between(struct binder *binder, const struct ast_expr *as
     struct function_call call = bind_call_of(binder, expr);
     if (status == STATUS_OK) status = coerce_comparison(&call, 0, 3);
     if (status != STATUS_OK) return status;
-    set_truth(expr);
+    set_boolean_type(expr);
     if (ast->is_negated) expr->flags |= EXPR_IS_NEGATED;
     *out = expr;
     return STATUS_OK;
@@ -298,7 +298,7 @@ static enum status bind_like(struct binder *binder, const struct ast_expr *ast, 
     if (status == STATUS_OK) status = coerce_texts_to_compare(&call, 0, 2);
     if (status == STATUS_OK) status = escape_of(binder, ast, expr);
     if (status != STATUS_OK) return status;
-    set_truth(expr);
+    set_boolean_type(expr);
     if (ast->is_negated) expr->flags |= EXPR_IS_NEGATED;
     *out = expr;
     return STATUS_OK;
@@ -403,7 +403,7 @@ static enum arithmetic_op arithmetic_of(const struct binder *binder, enum ast_ex
 static struct expr *operand_of(struct binder *binder, struct expr *arg) {
     if (!coerce_is_text(arg)) return arg;
     struct column_type number = coerce_number_type(arg);
-    return coerce_cast_telling(binder->arena, arg, &number);
+    return coerce_cast_with_warning(binder->arena, arg, &number);
 }
 
 /* Sets the type of a bit operation on binary strings. The result is as long as the longest operand,
@@ -635,8 +635,8 @@ enum status bind_convert(struct binder *binder, struct expr *arg, uint16_t colla
     return STATUS_OK;
 }
 
-static enum status tell_mismatch(struct binder *binder, const struct collation *collation,
-                                 uint16_t of) {
+static enum status report_mismatch(struct binder *binder, const struct collation *collation,
+                                   uint16_t of) {
     return diagnostics_error(binder->diagnostics, ER_COLLATION_CHARSET_MISMATCH, collation->name,
                              collation_charset(of)->name);
 }
@@ -655,7 +655,7 @@ enum status bind_collate(struct binder *binder, const struct ast_expr *ast, stru
     uint16_t own = coerce_is_text(arg) ? arg->type.collation : binder->input->connection_collation;
     if (arg->type.kind == COLUMN_NULL) own = collation->id;
     if (collation_charset(own)->id != collation->charset)
-        return tell_mismatch(binder, collation, own);
+        return report_mismatch(binder, collation, own);
     arg = coerce_text(binder->arena, arg, own);
     struct expr *node = arena_new(binder->arena, struct expr);
     *node = *arg;

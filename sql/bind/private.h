@@ -59,9 +59,9 @@ struct scope {
     /* The numbers of outer slots of `query` and `subquery` before an aggregate's arguments were
      * bound. They are restored if the aggregate belongs to an outer block (sql/bind/call.c). */
     uint32_t query_outer_mark, subquery_outer_mark;
-    uint32_t aggregate_depth;  /* nonzero while the arguments of an aggregate are bound */
-    uint8_t allows_aggregates; /* The current clause may contain aggregates. */
-    uint8_t is_grouping_known; /* The select list is bound, so names may refer to its aliases. */
+    uint32_t aggregate_depth;    /* nonzero while the arguments of an aggregate are bound */
+    uint8_t allows_aggregates;   /* The current clause may contain aggregates. */
+    uint8_t are_aliases_visible; /* The select list is bound, so names may refer to its aliases. */
     /* the syntax tree of `select`, set when binding reaches the select list */
     const struct ast_select *ast;
     /* results of select-list subqueries that other subqueries read by alias */
@@ -84,7 +84,7 @@ struct scope {
     struct bound_insert *insert;
     const struct ast_insert *insert_ast;
     /* If this is set, the names of its columns refer to the row that is being written. */
-    struct bound_table *hidden_target;
+    struct bound_table *new_row_table;
     enum scope_views views; /* how views in this scope's FROM are treated */
 };
 
@@ -158,7 +158,7 @@ struct binder {
     struct bound_table *named; /* the table or view in which the last column name was found */
     uint32_t named_column;
     /* The number of expression nodes in the SQL text, and the number after aliases, view columns
-     * and repeated operands are expanded. bind_admit limits the second by the first. */
+     * and repeated operands are expanded. bind_check_size limits the second by the first. */
     uint64_t written_count, expanded_count;
     /* depth of the deepest query that the current query contains or reads so far */
     uint32_t query_depth;
@@ -194,7 +194,8 @@ static inline void bind_count(const struct binder *binder, uint64_t step_count) 
 MUST_USE enum status bind_yield(struct binder *binder);
 /* Measures a new use of an expression, and refuses one that is too deep or too large to traverse.
  * `expanded_before` is binder->expanded_count from before its arguments were bound. */
-MUST_USE enum status bind_admit(struct binder *binder, struct expr *expr, uint64_t expanded_before);
+MUST_USE enum status bind_check_size(struct binder *binder, struct expr *expr,
+                                     uint64_t expanded_before);
 /* Describes an array for base/hash_index.h. The key is at the start of each item, unless the caller
  * sets key_offset. */
 struct hashed_list bind_list(const struct binder *binder, const void *items, size_t item_bytes,
@@ -317,10 +318,10 @@ int32_t bind_find_new_column(const struct scope *scope, struct slice name);
 /* Returns the position of the column with this name, or -1. Hidden columns are not found. */
 int32_t bound_find_column(const struct bound_table *table, struct slice name);
 /* Raises ER_BAD_FIELD_ERROR (1054) with the column's name as it was written. */
-MUST_USE enum status bind_tell_unknown(struct binder *binder, const struct ast_expr *ast);
+MUST_USE enum status bind_report_unknown_column(struct binder *binder, const struct ast_expr *ast);
 /* Group and window keys hold a TIMESTAMP as it is stored, in UTC. Returns a node that reads such a
  * key in the session's time zone, or `key` itself for other types. */
-struct expr *bind_by_clock(struct binder *binder, struct expr *key);
+struct expr *bind_in_session_zone(struct binder *binder, struct expr *key);
 /* Returns the select item that a name refers to, or -1. As in MySQL, the first item with that name
  * that is not a plain column wins. Two different columns before it make the name ambiguous, and
  * *count_out is then 2. */
@@ -464,8 +465,8 @@ MUST_USE enum status bind_insert(struct binder *binder, const struct ast_insert 
 MUST_USE enum status bind_update(struct binder *binder, const struct ast_update *ast);
 MUST_USE enum status bind_delete(struct binder *binder, const struct ast_delete *ast);
 /* Raises ER_NON_UPDATABLE_TABLE (1288). `what` is the statement's keyword, such as "UPDATE". */
-MUST_USE enum status bind_tell_not_updatable(struct binder *binder, const struct bound_table *table,
-                                             const char *what);
+MUST_USE enum status bind_report_not_updatable(struct binder *binder,
+                                               const struct bound_table *table, const char *what);
 /* Binds the value assigned to a column. DEFAULT becomes the column's default expression, if it has
  * one. */
 MUST_USE enum status bind_assigned(struct binder *binder, const struct bound_table *table,
@@ -519,7 +520,7 @@ MUST_USE enum status bind_target_generated(struct binder *binder, struct bound_t
 MUST_USE enum status bind_view(struct binder *binder, const struct bind_view *found,
                                struct bound_table *table);
 /* Returns how many tables this entry adds to the join: more than one for a merged join view. */
-uint32_t bind_table_weight(const struct bound_table *table);
+uint32_t bind_joined_table_count(const struct bound_table *table);
 /* Returns a merged view's FROM tree, and adds its WHERE conditions and subqueries to the current
  * block. */
 struct bound_from *bind_view_from(struct binder *binder, const struct bound_table *table);

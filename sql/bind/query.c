@@ -469,7 +469,7 @@ static enum status bind_union_order(struct binder *binder, const struct ast_orde
     scope_open(binder, &scope, NULL);
     if (ast->count > 0) scope.select = union_columns(binder, query);
     scope.clause = CLAUSE_ORDER;
-    scope.is_grouping_known = 1;
+    scope.are_aliases_visible = 1;
     enum status status = bind_union_keys(binder, ast, query);
     scope_close(binder, &scope);
     return status;
@@ -479,7 +479,7 @@ enum status bind_limit(struct binder *binder, const struct ast_expr *ast, struct
     *out = NULL;
     if (ast == NULL) return STATUS_OK;
     bool is_legal = ast->kind == AST_EXPR_LITERAL || ast->kind == AST_EXPR_PARAMETER;
-    if (!is_legal) return bind_tell_unknown(binder, ast);
+    if (!is_legal) return bind_report_unknown_column(binder, ast);
     return bind_expr(binder, ast, out);
 }
 

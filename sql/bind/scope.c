@@ -137,7 +137,7 @@ struct expr *bind_column_of(struct binder *binder, struct bound_table *table, ui
     return expr;
 }
 
-struct expr *bind_by_clock(struct binder *binder, struct expr *key) {
+struct expr *bind_in_session_zone(struct binder *binder, struct expr *key) {
     if (key->type.kind != COLUMN_TIMESTAMP || key->eval != expr_eval_slot) return key;
     struct expr *shown = arena_new(binder->arena, struct expr);
     *shown = *key;
@@ -260,12 +260,12 @@ const char *bind_column_text(struct binder *binder, const struct ast_expr *ast) 
     return bind_text(binder, buffer_slice(&text));
 }
 
-enum status bind_tell_unknown(struct binder *binder, const struct ast_expr *ast) {
+enum status bind_report_unknown_column(struct binder *binder, const struct ast_expr *ast) {
     return diagnostics_error(binder->diagnostics, ER_BAD_FIELD_ERROR, bind_column_text(binder, ast),
                              bind_clause_name(binder));
 }
 
-static enum status tell_ambiguous(struct binder *binder, const struct ast_expr *ast) {
+static enum status report_ambiguous(struct binder *binder, const struct ast_expr *ast) {
     return diagnostics_error(binder->diagnostics, ER_NON_UNIQ_ERROR, bind_column_text(binder, ast),
                              bind_clause_name(binder));
 }
@@ -305,11 +305,11 @@ static struct expr *find_named_item(struct binder *binder, struct scope *scope, 
 static struct expr *find_alias(struct binder *binder, struct scope *scope, struct slice name,
                                uint32_t *count_out) {
     *count_out = 0;
-    if (scope->select == NULL || !scope->is_grouping_known) return NULL;
+    if (scope->select == NULL || !scope->are_aliases_visible) return NULL;
     return find_named_item(binder, scope, name, count_out);
 }
 
-static enum status tell_of_window(struct binder *binder, const struct ast_expr *ast) {
+static enum status report_window_alias(struct binder *binder, const struct ast_expr *ast) {
     return diagnostics_error(binder->diagnostics, ER_WINDOW_INVALID_WINDOW_FUNC_ALIAS_USE,
                              bind_column_text(binder, ast));
 }
@@ -328,8 +328,8 @@ static struct expr *slot_like(struct binder *binder, const struct expr *alias, u
 
 /* Moves a non-deterministic select item, such as RAND(), into a slot that is filled before HAVING.
  * HAVING and the result row then see the same value. */
-static struct expr *bind_once(struct binder *binder, struct bound_select *select,
-                              struct expr *alias) {
+static struct expr *bind_evaluated_once(struct binder *binder, struct bound_select *select,
+                                        struct expr *alias) {
     struct bound_item *early =
         BIND_PUSH(binder->arena, &select->having_items, &select->having_item_count);
     early->expr = alias;
@@ -348,14 +348,14 @@ static enum status bind_alias(struct binder *binder, const struct ast_expr *ast,
     struct expr *alias = find_alias(binder, binder->scope, ast->column.column, &count);
     *is_found = alias != NULL;
     if (alias == NULL) return STATUS_OK;
-    if (count > 1) return tell_ambiguous(binder, ast);
+    if (count > 1) return report_ambiguous(binder, ast);
     const struct scope *scope = binder->scope;
     bool is_of_window = bind_reads_window(scope->select, alias);
     bool is_misplaced =
         scope->clause == CLAUSE_GROUP && (is_of_window || (alias->flags & EXPR_HAS_AGGREGATE) != 0);
     bool is_outside = scope->clause != CLAUSE_ORDER || scope->aggregate_depth > 0 ||
                       scope->window_depth > 0; /* Window results are not available here. */
-    if (is_of_window && is_outside && !is_misplaced) return tell_of_window(binder, ast);
+    if (is_of_window && is_outside && !is_misplaced) return report_window_alias(binder, ast);
     if (scope->aggregate_depth > 0 && (alias->flags & EXPR_HAS_AGGREGATE) != 0)
         return diagnostics_error(binder->diagnostics, ER_INVALID_GROUP_FUNC_USE);
     if (is_misplaced) {
@@ -363,7 +363,7 @@ static enum status bind_alias(struct binder *binder, const struct ast_expr *ast,
                                  bind_column_text(binder, ast));
     }
     bool is_once = scope->clause == CLAUSE_HAVING && (alias->flags & EXPR_NOT_DETERMINISTIC) != 0;
-    *out = is_once ? bind_once(binder, scope->select, alias) : alias;
+    *out = is_once ? bind_evaluated_once(binder, scope->select, alias) : alias;
     return STATUS_OK;
 }
 
@@ -441,7 +441,7 @@ static bool reads_aggregate(const struct bound_select *select, const struct expr
  * subquery. */
 static bool is_forward_reference(const struct scope *scope, struct slice name) {
     for (; scope != NULL; scope = scope->outer) {
-        if (scope->ast == NULL || scope->is_grouping_known) continue;
+        if (scope->ast == NULL || scope->are_aliases_visible) continue;
         for (uint32_t i = 0; i < scope->ast->items.count; i++) {
             const struct ast_select_item *item = &scope->ast->items.items[i];
             if (item->has_alias && slice_equal_nocase(item->alias, name)) return true;
@@ -458,8 +458,8 @@ static enum status bind_outer_alias(struct binder *binder, const struct ast_expr
     if (scope->select == NULL) return STATUS_NOT_FOUND;
     const struct expr *item = find_named_item(binder, scope, ast->column.column, &count);
     if (item == NULL) return STATUS_NOT_FOUND;
-    if (count > 1) return tell_ambiguous(binder, ast);
-    if (bind_reads_window(scope->select, item)) return tell_of_window(binder, ast);
+    if (count > 1) return report_ambiguous(binder, ast);
+    if (bind_reads_window(scope->select, item)) return report_window_alias(binder, ast);
     if (reads_aggregate(scope->select, item)) {
         return diagnostics_error(binder->diagnostics, ER_ILLEGAL_REFERENCE,
                                  bind_column_text(binder, ast), "reference to group function");
@@ -537,7 +537,7 @@ struct expr *bind_read_new_row(struct binder *binder, struct scope *scope, uint3
 
 int32_t bind_find_new_column(const struct scope *scope, struct slice name) {
     const struct bound_table *table =
-        scope->hidden_target != NULL ? scope->hidden_target : scope->insert->named;
+        scope->new_row_table != NULL ? scope->new_row_table : scope->insert->named;
     int32_t column = bound_find_column(table, name);
     if (column < 0 || table->kind != BOUND_VIEW) return column;
     const struct expr *expr = bind_view_item(table, (uint32_t)column);
@@ -550,9 +550,9 @@ int32_t bind_find_new_column(const struct scope *scope, struct slice name) {
 static int32_t new_row_find(const struct scope *scope, const struct lookup *lookup) {
     const struct ast_insert *ast = scope->insert_ast;
     bool is_alias = ast->row_alias.size > 0 && slice_equal(ast->row_alias, lookup->table);
-    if (scope->hidden_target != NULL) { /* The name is inside VALUES (..). */
+    if (scope->new_row_table != NULL) { /* The name is inside VALUES (..). */
         bool is_meant = lookup->table.size == 0 ||
-                        bind_table_is(scope->hidden_target, lookup->schema, lookup->table);
+                        bind_table_is(scope->new_row_table, lookup->schema, lookup->table);
         return is_meant ? bind_find_new_column(scope, lookup->column) : -1;
     }
     if (ast->column_aliases.count == 0) {
@@ -579,7 +579,7 @@ static enum status found_several(struct binder *binder, const struct ast_expr *a
     struct expr *item = may_be_item && lookup->table.size == 0
                             ? find_alias(binder, scope, lookup->column, &count)
                             : NULL;
-    if (count != 1 || item->kind != EXPR_COLUMN) return tell_ambiguous(binder, ast);
+    if (count != 1 || item->kind != EXPR_COLUMN) return report_ambiguous(binder, ast);
     *out = item;
     return STATUS_OK;
 }
@@ -596,7 +596,7 @@ static enum status found_column(struct binder *binder, const struct ast_expr *as
         bind_need_read(binder, lookup->found, lookup->found_column, expr);
     bool is_checked = scope->clause == CLAUSE_HAVING && scope->aggregate_depth == 0 &&
                       scope == binder->scope && !is_in_result(scope, expr);
-    if (is_checked) return bind_tell_unknown(binder, ast);
+    if (is_checked) return bind_report_unknown_column(binder, ast);
     *out = expr;
     return STATUS_OK;
 }
@@ -613,7 +613,7 @@ static enum status lookup_scope(struct binder *binder, const struct ast_expr *as
     lookup_in(scope, lookup);
     bool is_of_source =
         scope->insert != NULL && lookup->count > 0 && lookup->found != scope->insert->named;
-    if (is_of_source) scope->insert->names_source = 1;
+    if (is_of_source) scope->insert->reads_source_columns = 1;
     return lookup->count == 0 ? STATUS_NOT_FOUND : found_column(binder, ast, scope, lookup, out);
 }
 
@@ -641,8 +641,9 @@ enum status bind_column(struct binder *binder, const struct ast_expr *ast, struc
     enum status status;
     if (is_plain && prefers_alias) {
         uint32_t count = find_key(own, lookup.column, out);
-        if (count == 1 && (*out)->table->kind == BOUND_BASE) *out = bind_by_clock(binder, *out);
-        if (count > 0) return count > 1 ? tell_ambiguous(binder, ast) : STATUS_OK;
+        if (count == 1 && (*out)->table->kind == BOUND_BASE)
+            *out = bind_in_session_zone(binder, *out);
+        if (count > 0) return count > 1 ? report_ambiguous(binder, ast) : STATUS_OK;
         status = bind_alias(binder, ast, &is_alias, out);
         if (is_alias || status != STATUS_OK) return status;
     }
@@ -663,5 +664,5 @@ enum status bind_column(struct binder *binder, const struct ast_expr *ast, struc
         return diagnostics_error(binder->diagnostics, ER_ILLEGAL_REFERENCE,
                                  bind_column_text(binder, ast), "forward reference in item list");
     if (!binder->names_a_target) bind_need_unknown(binder, ast);
-    return bind_tell_unknown(binder, ast);
+    return bind_report_unknown_column(binder, ast);
 }

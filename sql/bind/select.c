@@ -134,7 +134,7 @@ static enum status star_column(struct binder *binder, struct bound_select *selec
         bind_need_read(binder, table, column, item->expr);
         bind_need_whole(binder, table, NEED_SELECT);
     }
-    enum status status = bind_admit(binder, item->expr, binder->expanded_count);
+    enum status status = bind_check_size(binder, item->expr, binder->expanded_count);
     return status == STATUS_OK ? bind_yield(binder) : status;
 }
 
@@ -185,7 +185,7 @@ static void star_of_join(struct binder *binder, const struct bound_from *join, s
     struct star left = {0}, right = {0};
     star_of_from(binder, join->left, &left);
     star_of_from(binder, join->right, &right);
-    bool is_as_written = join->is_exchanged && join->merged_count == 0;
+    bool is_as_written = join->is_swapped && join->merged_count == 0;
     star_take(binder, join, &left, MERGED_LEFT, star);
     if (is_as_written) star_take(binder, join, &right, NOT_MERGED, star);
     star_take(binder, join, &left, NOT_MERGED, star);
@@ -284,7 +284,7 @@ static enum status bind_items(struct binder *binder, const struct ast_select *as
             item->expr == NULL ? bind_star(binder, item, select) : bind_item(binder, item, select);
         if (status != STATUS_OK) return status;
     }
-    binder->scope->is_grouping_known = 1;
+    binder->scope->are_aliases_visible = 1;
     if (binder->stars != NULL && binder->view_depth == 1) stars_keep(binder, ast, select);
     return STATUS_OK;
 }
@@ -299,7 +299,7 @@ bool bind_ordinal(const struct ast_expr *ast, uint64_t *number_out) {
     return is_number;
 }
 
-static enum status tell_ordinal(struct binder *binder, uint64_t number) {
+static enum status report_ordinal(struct binder *binder, uint64_t number) {
     return diagnostics_error(binder->diagnostics, ER_BAD_FIELD_ERROR,
                              arena_printf(binder->arena, "%llu", (unsigned long long)number),
                              bind_clause_name(binder));
@@ -309,7 +309,7 @@ static enum status bind_key(struct binder *binder, const struct ast_expr *ast,
                             struct bound_select *select, struct expr **out) {
     uint64_t number;
     if (bind_ordinal(ast, &number)) {
-        if (number == 0 || number > select->item_count) return tell_ordinal(binder, number);
+        if (number == 0 || number > select->item_count) return report_ordinal(binder, number);
         *out = select->items[number - 1].expr;
         bool is_above =
             ((*out)->flags & EXPR_HAS_AGGREGATE) != 0 || bind_reads_window(select, *out);
@@ -317,7 +317,7 @@ static enum status bind_key(struct binder *binder, const struct ast_expr *ast,
             return diagnostics_error(binder->diagnostics, ER_WRONG_GROUP_FIELD,
                                      bind_text(binder, select->items[number - 1].name));
         }
-        return bind_admit(binder, *out, binder->expanded_count);
+        return bind_check_size(binder, *out, binder->expanded_count);
     }
     enum status status = bind_expr(binder, ast, out);
     return status == STATUS_OK ? bind_scalar(binder, *out) : status;
@@ -387,7 +387,7 @@ static enum status order_item(struct binder *binder, const struct ast_expr *ast,
     uint64_t number;
     *item_out = -1;
     if (bind_ordinal(ast, &number)) {
-        if (number == 0 || number > select->item_count) return tell_ordinal(binder, number);
+        if (number == 0 || number > select->item_count) return report_ordinal(binder, number);
         *item_out = (int32_t)number - 1;
         return STATUS_OK;
     }
@@ -440,8 +440,8 @@ static bool follows_from_items(struct binder *binder, const struct expr *expr) {
     return true;
 }
 
-static enum status tell_not_distinct(struct binder *binder, uint32_t number,
-                                     const struct ast_expr *ast) {
+static enum status report_not_distinct(struct binder *binder, uint32_t number,
+                                       const struct ast_expr *ast) {
     return diagnostics_error_text(
         binder->diagnostics, ER_FIELD_IN_ORDER_NOT_SELECT,
         "Expression #%u of ORDER BY clause is not in SELECT list, references column '%s' which is "
@@ -460,14 +460,15 @@ static int32_t add_hidden_item(struct binder *binder, struct bound_select *selec
 
 /* Returns a hidden item that holds the UTC value if `item` is a TIMESTAMP column, and otherwise
  * `item`. Local time would sort wrongly in the hour that repeats when daylight saving time ends. */
-static int32_t moment_of_item(struct binder *binder, struct bound_select *select, int32_t item) {
+static int32_t utc_item_of(struct binder *binder, struct bound_select *select, int32_t item) {
     const struct expr *expr = item < 0 ? NULL : select->items[item].expr;
-    bool is_moment = expr != NULL && expr->kind == EXPR_COLUMN && expr->eval == expr_eval_timestamp;
-    if (!is_moment || select->is_distinct) return item;
-    struct expr *moment = arena_new(binder->arena, struct expr);
-    *moment = *expr;
-    moment->eval = expr_eval_slot;
-    return add_hidden_item(binder, select, moment);
+    bool is_timestamp =
+        expr != NULL && expr->kind == EXPR_COLUMN && expr->eval == expr_eval_timestamp;
+    if (!is_timestamp || select->is_distinct) return item;
+    struct expr *utc = arena_new(binder->arena, struct expr);
+    *utc = *expr;
+    utc->eval = expr_eval_slot;
+    return add_hidden_item(binder, select, utc);
 }
 
 /* Finds or adds the select item for each ORDER BY key. items[i] is -1 for a key that cannot affect
@@ -501,10 +502,10 @@ static enum status bind_order_items(struct binder *binder, const struct ast_orde
         bool is_checked =
             select->is_distinct && (binder->input->sql_mode & SQL_MODE_ONLY_FULL_GROUP_BY) != 0;
         if (is_checked && !follows_from_items(binder, expr))
-            return tell_not_distinct(binder, i + 1, by);
+            return report_not_distinct(binder, i + 1, by);
         items[i] = add_hidden_item(binder, select, expr);
     }
-    for (uint32_t i = 0; i < ast->count; i++) items[i] = moment_of_item(binder, select, items[i]);
+    for (uint32_t i = 0; i < ast->count; i++) items[i] = utc_item_of(binder, select, items[i]);
     return STATUS_OK;
 }
 
@@ -561,7 +562,7 @@ static void lock_table(struct binder *binder, struct bound_table *table,
         binder->statement->locks_for_update = 1;
     if (table->kind != BOUND_DERIVED) return;
     bind_need_whole(binder, table, privileges);
-    if (!table->is_see_through) return;
+    if (!table->is_mergeable_view) return;
     const struct bound_security *outer = binder->security;
     const struct bound_select *select = table->view->select;
     binder->security = table->view->security;

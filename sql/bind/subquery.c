@@ -59,14 +59,14 @@ static struct expr *slot_node(struct binder *binder, const struct bound_subquery
     node->flags = EXPR_HAS_SUBQUERY | EXPR_NULLABLE;
     node->type = column_type_bigint(0);
     node->type.length = 1;
-    node->operation = 1; /* Marks the result as a boolean for expr_is_truth. */
+    node->operation = 1; /* Marks the result as a boolean for expr_is_boolean. */
     node->coercibility = COERCE_NUMERIC;
     return node;
 }
 
 /* Moves the rounding of a quotient from the subquery's select item to the node that reads it.
  * Arithmetic and comparisons in the outer query can then use all its digits. */
-static void give_all_places(struct binder *binder, const struct bound_query *query, uint32_t column,
+static void keep_all_places(struct binder *binder, const struct bound_query *query, uint32_t column,
                             struct expr *node) {
     struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     struct bound_item *item = select != NULL ? &select->items[column] : NULL;
@@ -87,7 +87,7 @@ static struct expr *result_node(struct binder *binder, const struct bound_subque
     node->collation = item->type.collation;
     node->coercibility =
         item->expr != NULL ? item->expr->coercibility : bind_item_coercibility(item);
-    give_all_places(binder, subquery->query, column, node);
+    keep_all_places(binder, subquery->query, column, node);
     return node;
 }
 
@@ -136,7 +136,7 @@ static struct expr *inner_node(struct binder *binder, const struct bound_query *
     node->collation = item->type.collation;
     node->flags = item->is_nullable ? EXPR_NULLABLE : 0;
     node->coercibility = bind_item_coercibility(item);
-    give_all_places(binder, query, column, node);
+    keep_all_places(binder, query, column, node);
     return node;
 }
 

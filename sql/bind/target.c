@@ -19,7 +19,7 @@ static const struct bound_table *list_reads(struct bound_subquery *const *list, 
 
 static bool is_reader(const struct bound_table *table, uint64_t table_id) {
     if (table->kind == BOUND_BASE) return table->base->definition->id == table_id;
-    return table->is_see_through && query_reads(table->query, table_id) != NULL;
+    return table->is_mergeable_view && query_reads(table->query, table_id) != NULL;
 }
 
 static const struct bound_table *select_reads(const struct bound_select *select,
@@ -65,11 +65,11 @@ enum status bind_check_target(struct binder *binder, const struct bound_table *n
     const struct bound_table *reader =
         count == 0 ? NULL : bind_find_reader(target, subqueries, count);
     if (reader == NULL) return STATUS_OK;
-    bool is_through_view = reader->is_see_through || named->kind == BOUND_VIEW;
+    bool is_through_view = reader->is_mergeable_view || named->kind == BOUND_VIEW;
     if (!is_through_view || is_same_name(reader, named))
         return diagnostics_error(binder->diagnostics, ER_UPDATE_TABLE_USED,
                                  bind_text(binder, named->alias));
-    const struct bound_table *view = reader->is_see_through ? reader : named;
+    const struct bound_table *view = reader->is_mergeable_view ? reader : named;
     return diagnostics_error(binder->diagnostics, ER_VIEW_PREVENT_UPDATE,
                              bind_text(binder, view->alias), operation_of(binder->statement),
                              bind_text(binder, named->alias));

@@ -14,18 +14,18 @@ struct type_source {
     const char *name; /* the column's name, for error messages */
 };
 
-static enum status tell_scale(const struct type_source *source, uint32_t most) {
+static enum status report_scale(const struct type_source *source, uint32_t most) {
     return diagnostics_error(source->diagnostics, ER_TOO_BIG_SCALE, (int)source->ast->decimals,
                              source->name, (unsigned long)most);
 }
 
-static enum status tell_precision(const struct type_source *source, uint64_t given,
-                                  unsigned long most) {
+static enum status report_precision(const struct type_source *source, uint64_t given,
+                                    unsigned long most) {
     return diagnostics_error(source->diagnostics, ER_TOO_BIG_PRECISION,
                              (int)MIN(given, (uint64_t)INT32_MAX), source->name, most);
 }
 
-static enum status tell_length(const struct type_source *source, unsigned long most) {
+static enum status report_length(const struct type_source *source, unsigned long most) {
     return diagnostics_error(source->diagnostics, ER_TOO_BIG_FIELDLENGTH, source->name, most);
 }
 
@@ -48,9 +48,9 @@ static enum status decimal_type(const struct type_source *source, struct column_
     const struct ast_type *ast = source->ast;
     uint64_t digits = ast->has_length && ast->length > 0 ? ast->length : 10;
     uint32_t scale = ast->has_decimals ? ast->decimals : 0;
-    if (scale > DECIMAL_SCALE_MAX) return tell_scale(source, DECIMAL_SCALE_MAX);
+    if (scale > DECIMAL_SCALE_MAX) return report_scale(source, DECIMAL_SCALE_MAX);
     if (digits > DECIMAL_PRECISION_MAX)
-        return tell_precision(source, digits, DECIMAL_PRECISION_MAX);
+        return report_precision(source, digits, DECIMAL_PRECISION_MAX);
     if (digits < scale) {
         return diagnostics_error(source->diagnostics, ER_M_BIGGER_THAN_D, source->name);
     }
@@ -67,8 +67,8 @@ static enum status real_type(const struct type_source *source, struct column_typ
     bool is_double = ast->kind == AST_TYPE_DOUBLE;
     type->scale = SCALE_NOT_FIXED;
     if (ast->has_decimals) {
-        if (ast->decimals > DECIMAL_SCALE_MAX) return tell_scale(source, DECIMAL_SCALE_MAX);
-        if (ast->length > 255) return tell_precision(source, ast->length, 255);
+        if (ast->decimals > DECIMAL_SCALE_MAX) return report_scale(source, DECIMAL_SCALE_MAX);
+        if (ast->length > 255) return report_precision(source, ast->length, 255);
         if (ast->length < ast->decimals) {
             return diagnostics_error(source->diagnostics, ER_M_BIGGER_THAN_D, source->name);
         }
@@ -103,7 +103,7 @@ static enum status time_type(const struct type_source *source, uint8_t kind,
                              struct column_type *type) {
     uint64_t places = source->ast->has_length ? source->ast->length : 0;
     type->kind = kind;
-    if (places > FSP_MAX) return tell_precision(source, places, FSP_MAX);
+    if (places > FSP_MAX) return report_precision(source, places, FSP_MAX);
     type->scale = (uint8_t)places;
     return STATUS_OK;
 }
@@ -178,7 +178,7 @@ static enum status string_type(const struct type_source *source, uint8_t kind,
     }
     uint64_t length = ast->has_length ? ast->length : 1;
     uint32_t most = is_var ? VARCHAR_LENGTH_MAX / per_char : CHAR_LENGTH_MAX;
-    if (length > most) return tell_length(source, most);
+    if (length > most) return report_length(source, most);
     type->length = (uint32_t)length;
     return STATUS_OK;
 }

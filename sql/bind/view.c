@@ -40,15 +40,15 @@
 
 /* ---- entering and leaving a view's context ---- */
 
-struct outside {
+struct saved_context {
     const struct bind_input *input;
     struct cte_scope *ctes;
     const struct bound_security *security;
 };
 
-static struct outside view_enter(struct binder *binder, const struct bind_input *input,
-                                 const struct bound_security *security) {
-    struct outside outside = {binder->input, binder->ctes, binder->security};
+static struct saved_context view_enter(struct binder *binder, const struct bind_input *input,
+                                       const struct bound_security *security) {
+    struct saved_context outside = {binder->input, binder->ctes, binder->security};
     binder->input = input;
     binder->ctes = NULL;
     binder->security = security;
@@ -56,7 +56,7 @@ static struct outside view_enter(struct binder *binder, const struct bind_input 
     return outside;
 }
 
-static void view_leave(struct binder *binder, const struct outside *outside) {
+static void view_leave(struct binder *binder, const struct saved_context *outside) {
     binder->view_depth--;
     binder->input = outside->input;
     binder->ctes = outside->ctes;
@@ -179,17 +179,17 @@ static enum status bind_view_query(struct binder *binder, const struct ast_query
     enum scope_views views = binder->scope->views;
     bool may_merge = is_plain && views != VIEWS_ARE_KEPT;
     struct query_context context = {.view = may_merge ? view : NULL};
-    struct outside outside = view_enter(binder, view->input, view->security);
+    struct saved_context outside = view_enter(binder, view->input, view->security);
     enum status status = bind_query(binder, ast, &context, &table->query);
     view_leave(binder, &outside);
     if (status != STATUS_OK || !is_plain) return status;
     view->select = table->query->arms[0].select;
     table->view = view;
-    table->is_see_through = !view->select->is_grouped && view->select->window_call_count == 0;
+    table->is_mergeable_view = !view->select->is_grouped && view->select->window_call_count == 0;
     if (!may_merge) return STATUS_OK;
     view->where = ast->body->kind == AST_BODY_SELECT ? ast->body->select->where : NULL;
     bool is_fit = views != VIEWS_ARE_INSIDE_OUTER_JOIN || has_columns_only(view->select);
-    if (table->is_see_through && is_fit && is_updatable(view)) {
+    if (table->is_mergeable_view && is_fit && is_updatable(view)) {
         table->kind = BOUND_VIEW;
     } else {
         need_all(binder, view);
@@ -211,15 +211,15 @@ static enum status bind_within(struct binder *binder, const struct ast_query *as
     return status;
 }
 
-static enum status tell_invalid(struct binder *binder, const struct bound_table *table) {
+static enum status report_invalid(struct binder *binder, const struct bound_table *table) {
     return diagnostics_error(binder->diagnostics, ER_VIEW_INVALID, bind_text(binder, table->schema),
                              bind_text(binder, table->name));
 }
 
 /* Replaces the error for a missing column, table or function inside a view by ER_VIEW_INVALID
  * (1356). That error names only the outermost view. */
-static enum status tell_lost(struct binder *binder, const struct bound_table *table,
-                             enum status status) {
+static enum status report_missing_object(struct binder *binder, const struct bound_table *table,
+                                         enum status status) {
     uint16_t number = binder->diagnostics->error.number;
     bool is_lost = number == ER_BAD_FIELD_ERROR || number == ER_NO_SUCH_TABLE ||
                    number == ER_SP_DOES_NOT_EXIST;
@@ -227,7 +227,7 @@ static enum status tell_lost(struct binder *binder, const struct bound_table *ta
         table->name.size == 0)
         return status;
     diagnostics_clear(binder->diagnostics);
-    return tell_invalid(binder, table);
+    return report_invalid(binder, table);
 }
 
 enum status bind_view(struct binder *binder, const struct bind_view *found,
@@ -243,7 +243,7 @@ enum status bind_view(struct binder *binder, const struct bind_view *found,
     enum status status = parse_statement(binder->arena, &text, &result);
     if (status == STATUS_CANCELLED) return diagnostics_status(binder->diagnostics, status);
     if (status != STATUS_OK || result.statement->kind != AST_SELECT)
-        return tell_invalid(binder, table);
+        return report_invalid(binder, table);
     struct merged_view *view = arena_new(binder->arena, struct merged_view);
     struct bind_input *input = arena_new(binder->arena, struct bind_input);
     *input = *binder->input;
@@ -256,11 +256,12 @@ enum status bind_view(struct binder *binder, const struct bind_view *found,
     view->check = found->check;
     if (binder->stars != NULL && binder->view_depth == 0)
         binder->stars->query = result.statement->query;
-    return tell_lost(binder, table, bind_within(binder, result.statement->query, view, table));
+    return report_missing_object(binder, table,
+                                 bind_within(binder, result.statement->query, view, table));
 }
 
 /* Returns the SQL text of a new view, with each * replaced by column names (BIND-VIEW-5). */
-static struct slice text_of_made(const struct view_stars *stars, struct arena *arena) {
+static struct slice text_of_new_view(const struct view_stars *stars, struct arena *arena) {
     for (uint32_t i = 0; i < stars->count; i++) {
         const struct view_items *list = &stars->lists[i];
         /* The tree is private to this binding, so it may be changed. */
@@ -288,23 +289,23 @@ static enum status bind_alone(const struct bind_input *input, const struct bind_
     return status;
 }
 
-enum status bind_view_made(const struct bind_input *input, const struct bind_view *view,
-                           struct slice *text_out, enum bind_view_use *use_out) {
+enum status bind_new_view(const struct bind_input *input, const struct bind_view *view,
+                          struct slice *text_out, enum bind_view_use *use_out) {
     struct view_stars stars = {0};
     struct bound_table table;
     enum status status = bind_alone(input, view, VIEWS_ARE_KEPT, &stars, &table);
     if (status != STATUS_OK) return status;
     status = bind_alone(input, view, VIEWS_ARE_MERGED, NULL, &table);
-    *use_out = table.kind == BOUND_VIEW ? VIEW_IS_UPDATABLE
-               : table.is_see_through   ? VIEW_IS_MERGED
-                                        : VIEW_IS_KEPT;
-    *text_out = text_of_made(&stars, input->arena);
+    *use_out = table.kind == BOUND_VIEW  ? VIEW_IS_UPDATABLE
+               : table.is_mergeable_view ? VIEW_IS_MERGED
+                                         : VIEW_IS_KEPT;
+    *text_out = text_of_new_view(&stars, input->arena);
     return status;
 }
 
 /* ---- merging a view into the statement ---- */
 
-uint32_t bind_table_weight(const struct bound_table *table) {
+uint32_t bind_joined_table_count(const struct bound_table *table) {
     return table->kind == BOUND_VIEW ? table->view->select->table_count : 1;
 }
 
@@ -332,7 +333,7 @@ void bind_take_tables(struct binder *binder, struct bound_select *select) {
     for (uint32_t i = 0; i < scope->table_count; i++) {
         struct bound_table *const *tables = &scope->tables[i];
         if (tables[0]->kind == BOUND_VIEW) tables = tables[0]->view->select->tables;
-        for (uint32_t k = 0; k < bind_table_weight(scope->tables[i]); k++)
+        for (uint32_t k = 0; k < bind_joined_table_count(scope->tables[i]); k++)
             *BIND_PUSH(binder->arena, &select->tables, &select->table_count) = tables[k];
     }
 }
@@ -440,7 +441,7 @@ void bind_need_written(struct binder *binder, struct column_place named, struct 
 
 /* ---- changing rows through a view ---- */
 
-static enum status tell_several(struct binder *binder, const struct bound_table *named) {
+static enum status report_multiple_targets(struct binder *binder, const struct bound_table *named) {
     return diagnostics_error(binder->diagnostics, ER_VIEW_MULTIUPDATE,
                              bind_text(binder, named->schema), bind_text(binder, named->name));
 }
@@ -448,7 +449,8 @@ static enum status tell_several(struct binder *binder, const struct bound_table 
 enum status bind_view_target(struct binder *binder, const struct bound_table *named,
                              const struct bound_table *target) {
     struct merged_view *view = named->view;
-    if (view->target != NULL && view->target != target) return tell_several(binder, named);
+    if (view->target != NULL && view->target != target)
+        return report_multiple_targets(binder, named);
     view->target = target;
     return STATUS_OK;
 }
@@ -458,7 +460,7 @@ enum status bind_view_reads(struct binder *binder, const struct bound_table *nam
     if (named->kind != BOUND_VIEW) return STATUS_OK;
     bool is_other = value->kind == EXPR_COLUMN && value->table != named->view->target &&
                     is_part_of(value->table, named);
-    enum status status = is_other ? tell_several(binder, named) : STATUS_OK;
+    enum status status = is_other ? report_multiple_targets(binder, named) : STATUS_OK;
     for (uint32_t i = 0; i < value->arg_count && status == STATUS_OK; i++)
         status = bind_view_reads(binder, named, value->args[i]);
     return status;
@@ -487,13 +489,13 @@ bool bind_view_is_insertable(const struct bound_table *named) {
 /* ---- WITH CHECK OPTION (BIND-VIEW-4) ---- */
 
 /* The lists that receive the CHECK OPTION's conditions and their subqueries. */
-struct checks_to {
+struct check_lists {
     struct bound_view_check *check;
     struct bound_subquery ***subqueries;
     uint32_t *subquery_count;
 };
 
-static void add_condition(struct binder *binder, struct expr *condition, struct checks_to *to) {
+static void add_condition(struct binder *binder, struct expr *condition, struct check_lists *to) {
     const struct bound_assignment as_value = {.value = condition};
     *BIND_PUSH(binder->arena, &to->check->conditions, &to->check->count) = as_value;
 }
@@ -509,7 +511,7 @@ static bool is_of_view_below(const struct merged_view *view, const struct bound_
 }
 
 static enum status add_joins(struct binder *binder, const struct merged_view *view,
-                             const struct bound_from *from, struct checks_to *to) {
+                             const struct bound_from *from, struct check_lists *to) {
     if (from->kind == FROM_TABLE || is_of_view_below(view, from)) return STATUS_OK;
     for (uint32_t i = 0; i < from->condition_count; i++) {
         if ((from->conditions[i]->flags & EXPR_HAS_SUBQUERY) != 0)
@@ -524,10 +526,10 @@ static enum status add_joins(struct binder *binder, const struct merged_view *vi
 /* Binds the view's WHERE again for the CHECK OPTION. The first binding cannot be shared, because
  * its subqueries would have to run at two points of the plan. */
 static enum status add_where(struct binder *binder, const struct merged_view *view,
-                             struct checks_to *to) {
+                             struct check_lists *to) {
     struct bound_select *again = arena_new(binder->arena, struct bound_select);
     struct scope scope = view->scope;
-    struct outside outside = view_enter(binder, view->input, view->security);
+    struct saved_context outside = view_enter(binder, view->input, view->security);
     scope.parent = binder->scope;
     scope.select = again;
     scope.clause = CLAUSE_WHERE;
@@ -542,7 +544,7 @@ static enum status add_where(struct binder *binder, const struct merged_view *vi
 }
 
 static enum status add_view(struct binder *binder, const struct merged_view *view,
-                            enum bind_view_check above, struct checks_to *to) {
+                            enum bind_view_check above, struct check_lists *to) {
     enum bind_view_check check = above == VIEW_CHECK_CASCADED ? above : view->check;
     enum status status = STATUS_OK;
     if (check != VIEW_CHECK_NONE) status = add_joins(binder, view, view->select->from, to);
@@ -557,7 +559,7 @@ static enum status add_view(struct binder *binder, const struct merged_view *vie
 enum status bind_view_check(struct binder *binder, const struct bound_table *named,
                             struct bound_view_check *check, struct bound_subquery ***subqueries,
                             uint32_t *subquery_count) {
-    struct checks_to to = {check, subqueries, subquery_count};
+    struct check_lists to = {check, subqueries, subquery_count};
     if (named->kind != BOUND_VIEW) return STATUS_OK;
     check->schema = named->schema;
     check->view = named->name;

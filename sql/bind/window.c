@@ -34,7 +34,7 @@ static int32_t window_find(const struct ast_windows *windows, struct slice name)
     return -1;
 }
 
-static enum status tell_no_window(struct binder *binder, struct slice name) {
+static enum status report_no_window(struct binder *binder, struct slice name) {
     return diagnostics_error(binder->diagnostics, ER_WINDOW_NO_SUCH_WINDOW,
                              bind_text(binder, name));
 }
@@ -69,7 +69,7 @@ static enum status window_write_out(struct binder *binder, const struct ast_wind
     for (uint32_t steps = 0; ast->base.size > 0; steps++) {
         int32_t place = window_find(named, ast->base);
         bind_count(binder, named->count);
-        if (place < 0) return tell_no_window(binder, ast->base);
+        if (place < 0) return report_no_window(binder, ast->base);
         if (steps > named->count)
             return diagnostics_error(binder->diagnostics, ER_WINDOW_CIRCULARITY_IN_WINDOW_GRAPH);
         const struct ast_window *base = named->items[place];
@@ -106,7 +106,7 @@ static bool is_numeric(const struct expr *key) {
 /* Checks that a frame's distance is constant and suits the frame unit and the order key. Its value
  * is checked at execution, because it may be a parameter. */
 static enum status check_distance(struct binder *binder, const struct bound_window *window,
-                                  const struct bound_edge *edge) {
+                                  const struct bound_frame_edge *edge) {
     struct diagnostics *diagnostics = binder->diagnostics;
     const struct expr *distance = edge->distance;
     if (window->unit != AST_FRAME_RANGE && edge->has_unit)
@@ -127,7 +127,7 @@ static enum status check_distance(struct binder *binder, const struct bound_wind
 }
 
 static enum status bind_edge(struct binder *binder, const struct ast_bound *ast,
-                             const struct bound_window *window, struct bound_edge *edge) {
+                             const struct bound_window *window, struct bound_frame_edge *edge) {
     edge->kind = (uint8_t)ast->kind;
     if (ast->distance == NULL) return STATUS_OK;
     edge->has_unit = ast->has_unit;
@@ -174,15 +174,15 @@ static enum status bind_window_key(struct binder *binder, struct ast_expr *ast,
     if (bind_ordinal(ast, &number))
         return diagnostics_error(binder->diagnostics, ER_WINDOW_ILLEGAL_ORDER_BY, window->name);
     enum status status = bind_exprs(binder, &ast, 1, out);
-    bool is_moment =
+    bool is_timestamp =
         status == STATUS_OK && (*out)->kind == EXPR_COLUMN && (*out)->eval == expr_eval_timestamp;
-    if (!is_moment) return status;
+    if (!is_timestamp) return status;
     /* Use the UTC value of a TIMESTAMP, because local time repeats an hour when daylight saving
      * time ends. */
-    struct expr *moment = arena_new(binder->arena, struct expr);
-    *moment = **out;
-    moment->eval = expr_eval_slot;
-    *out = moment;
+    struct expr *utc = arena_new(binder->arena, struct expr);
+    *utc = **out;
+    utc->eval = expr_eval_slot;
+    *out = utc;
     return STATUS_OK;
 }
 
@@ -212,7 +212,7 @@ static bool exprs_equal(const struct expr *a, const struct expr *b) {
     return a == b || (a != NULL && b != NULL && expr_equal(a, b));
 }
 
-static bool edges_equal(const struct bound_edge *a, const struct bound_edge *b) {
+static bool edges_equal(const struct bound_frame_edge *a, const struct bound_frame_edge *b) {
     return a->kind == b->kind && a->has_unit == b->has_unit && a->unit == b->unit &&
            exprs_equal(a->distance, b->distance);
 }
@@ -264,13 +264,13 @@ static enum status bind_window(struct binder *binder, const struct ast_window *a
     window->name = window_text(binder, ast);
     scope->window_name = window->name;
     scope->allows_aggregates = 1;
-    scope->is_grouping_known = 0;
+    scope->are_aliases_visible = 0;
     enum status status = window_write_out(binder, ast, &whole);
     if (status == STATUS_OK) status = bind_keys(binder, &whole, window);
     if (status == STATUS_OK) status = bind_frame(binder, whole.frame, window);
     scope->window_name = around.window_name;
     scope->allows_aggregates = around.allows_aggregates;
-    scope->is_grouping_known = around.is_grouping_known;
+    scope->are_aliases_visible = around.are_aliases_visible;
     scope->clause = around.clause;
     if (status != STATUS_OK) return status;
     *out = window_add(binder, window);
@@ -301,7 +301,7 @@ static enum status window_of_call(struct binder *binder, const struct ast_window
     }
     const struct scope *scope = binder->scope;
     int32_t place = window_find(scope->window_asts, ast->name);
-    if (place < 0) return tell_no_window(binder, ast->name);
+    if (place < 0) return report_no_window(binder, ast->name);
     *out = scope->named_windows[place];
     return STATUS_OK;
 }
@@ -521,8 +521,8 @@ static struct expr *as_slot(struct binder *binder, struct bound_select *select, 
 /* The direction in which an order key is moved to get a RANGE frame's limit (BIND-WINDOW-4). */
 enum direction { TO_SMALLER, TO_LARGER };
 
-static enum status moved_key(struct binder *binder, const struct bound_edge *edge, struct expr *key,
-                             enum direction direction, struct expr **out) {
+static enum status moved_key(struct binder *binder, const struct bound_frame_edge *edge,
+                             struct expr *key, enum direction direction, struct expr **out) {
     bool is_forward = direction == TO_LARGER;
     if (edge->has_unit) {
         struct expr *unit = bind_constant_int(binder, edge->unit);
@@ -541,13 +541,13 @@ static enum status moved_key(struct binder *binder, const struct bound_edge *edg
 enum side { SIDE_START, SIDE_END };
 
 static enum status finish_edge(struct binder *binder, const struct bound_window *window,
-                               enum side side, struct bound_edge *edge) {
+                               enum side side, struct bound_frame_edge *edge) {
     if (window->unit != AST_FRAME_RANGE || edge->distance == NULL) return STATUS_OK;
     const struct bound_order *order = &window->order[0];
     bool is_descending = order->is_descending != 0;
     bool is_forward = (edge->kind == AST_BOUND_FOLLOWING) != is_descending;
     enum direction direction = is_forward ? TO_LARGER : TO_SMALLER;
-    struct expr *key = bind_by_clock(binder, order->expr);
+    struct expr *key = bind_in_session_zone(binder, order->expr);
     enum status status = moved_key(binder, edge, key, direction, &edge->limit);
     if (status != STATUS_OK) return status;
     edge->limit_slot = bind_new_slot(binder);
@@ -603,7 +603,7 @@ static enum status finish_call(struct binder *binder, struct bound_select *selec
 
 /* Moves the subqueries whose left operand reads a window function's result to the list that runs
  * after the windows. */
-static void part_subqueries(struct binder *binder, struct bound_select *select) {
+static void split_window_subqueries(struct binder *binder, struct bound_select *select) {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < select->group_subquery_count; i++) {
         struct bound_subquery *subquery = select->group_subqueries[i];
@@ -629,6 +629,6 @@ enum status bind_finish_windows(struct binder *binder, struct bound_select *sele
     for (uint32_t i = 0; i < select->window_count && status == STATUS_OK; i++) {
         status = finish_window(binder, select, select->windows[i]);
     }
-    if (select->window_call_count > 0) part_subqueries(binder, select);
+    if (select->window_call_count > 0) split_window_subqueries(binder, select);
     return status;
 }

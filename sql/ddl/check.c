@@ -302,7 +302,7 @@ static enum status check_binds(struct ddl_table *table, const struct table_defin
     catalog_open(&catalog, table->session);
     struct bind_input input = catalog_bind_input(&catalog, table->arena);
     enum status status = bind_row_expression(&input, definition, check->text, &condition);
-    if (status != STATUS_OK || expr_is_truth(condition)) return status;
+    if (status != STATUS_OK || expr_is_boolean(condition)) return status;
     return diagnostics_error(table->diagnostics, ER_NON_BOOLEAN_EXPR_FOR_CHECK_CONSTRAINT,
                              ddl_text(table, check->name));
 }

@@ -127,7 +127,7 @@ bool ddl_call_is_steady(const struct ast_expr *expr) {
     bool is_clock = function >= clocks && function < clocks + function_clocks.count;
     bool is_epoch = expr->arg_count == 0 && strcmp(function->name, "UNIX_TIMESTAMP") == 0;
     uint8_t varying =
-        FUNCTION_NOT_DETERMINISTIC | FUNCTION_WAITS | FUNCTION_NEEDS_ROW | FUNCTION_INTERNAL;
+        FUNCTION_NOT_DETERMINISTIC | FUNCTION_WAITS | FUNCTION_READS_SESSION | FUNCTION_INTERNAL;
     return !is_clock && !is_epoch && (function->flags & varying) == 0;
 }
 

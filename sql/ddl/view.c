@@ -123,7 +123,7 @@ static enum status check_use(struct session *session, const struct ast_name *mad
     catalog_open(&catalog, session);
     const struct bind_input input = catalog_bind_input(&catalog, arena);
     const struct bind_view as_found = view_as_found(session, view);
-    enum status status = bind_view_made(&input, &as_found, &view->text, &use);
+    enum status status = bind_new_view(&input, &as_found, &view->text, &use);
     if (status != STATUS_OK) return status;
     view->is_updatable = use == VIEW_IS_UPDATABLE;
     if (view->check != VIEW_CHECK_NONE && use != VIEW_IS_UPDATABLE)

@@ -411,7 +411,7 @@ static bool is_row_by_row(const struct insertion *insertion) {
     if (dml_is_watched(insertion->execution)) return true;
     for (uint32_t i = 0; assigns && i < plan->on_duplicate_count; i++)
         if (expr_has_variable(plan->on_duplicate[i].value)) return true;
-    return plan->names_source && insertion->source == NULL;
+    return plan->reads_source_columns && insertion->source == NULL;
 }
 
 static void insertion_open(struct insertion *insertion, struct execution *execution) {

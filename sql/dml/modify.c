@@ -472,7 +472,7 @@ static enum status source_step(struct modification *modification, struct stage *
         status = partitions_next(parts, execution);
         if (status != STATUS_OK) return status;
         arena_reset(modification->met->arena);
-        value_table_forget(modification->met);
+        value_table_clear(modification->met);
     }
 }
 

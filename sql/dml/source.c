@@ -35,7 +35,8 @@ static void slots_collect(struct insertion *insertion, const struct expr *expr) 
 void insertion_source_open(struct insertion *insertion) {
     const struct bound_insert *plan = insertion->plan;
     struct execution *execution = insertion->execution;
-    if (!plan->names_source || plan->subquery_count > 0 || dml_has_triggers(execution)) return;
+    if (!plan->reads_source_columns || plan->subquery_count > 0 || dml_has_triggers(execution))
+        return;
     for (uint32_t i = 0; i < plan->on_duplicate_count; i++)
         if (expr_has_variable(plan->on_duplicate[i].value)) return; /* The query may assign it. */
     insertion->source = arena_new(execution->arena, struct source_values);

@@ -114,7 +114,7 @@ static enum status block_fill(struct block_join *join, struct execution *executi
                               struct stage *outer) {
     arena_reset(join->block_arena);
     exec_join_table_open(&join->outer, join->block_arena, join->node, sizeof(bool));
-    value_table_pace(&join->outer, execution->context->waiter);
+    value_table_set_waiter(&join->outer, execution->context->waiter);
     enum status status = STATUS_OK;
     slot_image_restore(&join->left, execution->slots);
     while (!join->is_outer_over &&

@@ -138,7 +138,7 @@ static enum status derived_make(struct derived_stage *self, struct execution *ex
     self->spill = NULL;
     row_store_open(&self->rows, self->arena, self->places, count);
     value_table_open(&self->seen, self->arena, node->collations, count, 0);
-    value_table_pace(&self->seen, execution->context->waiter);
+    value_table_set_waiter(&self->seen, execution->context->waiter);
     self->round_from = self->round_to = 0;
     enum status status = count_rows(self, execution);
     if (status == STATUS_OK) status = open_or_rewind(execution, node->query, &self->root);

@@ -59,7 +59,7 @@ static void forget_seen(struct distinct_stage *self) {
     arena_reset(self->arena);
     value_table_open(&self->seen, self->arena, self->collations, self->stage.node->project.count,
                      0);
-    value_table_pace(&self->seen, self->waiter);
+    value_table_set_waiter(&self->seen, self->waiter);
 }
 
 static enum status next_new(struct distinct_stage *self, struct execution *execution) {

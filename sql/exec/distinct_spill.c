@@ -32,14 +32,14 @@ static void seen_open(struct different *different, struct execution *execution, 
         collations[1 + i] = aggregate->args[i]->collation;
     value_table_open(&different->seen[place], different->arena, collations,
                      1 + aggregate->arg_count, 0);
-    value_table_pace(&different->seen[place], execution->context->waiter);
+    value_table_set_waiter(&different->seen[place], execution->context->waiter);
 }
 
 struct different *different_open(struct execution *execution, const struct plan_group *plan,
                                  const struct value_table *groups) {
     uint32_t width = 0;
     for (uint32_t i = 0; i < plan->aggregate_count; i++)
-        if (aggregate_may_wait(&plan->aggregates[i]))
+        if (aggregate_can_defer_distinct(&plan->aggregates[i]))
             width = MAX(width, AT_ARGS + plan->aggregates[i].arg_count);
     if (width == 0) return NULL;
     struct different *different = arena_new(execution->arena, struct different);
@@ -66,7 +66,7 @@ enum status different_add(struct different *different, struct execution *executi
     if (partitions_has_room(&different->parts, execution, state->arena)) /* DISTINCT-SPILL-1 */
         return aggregate_add(bound, state, execution->eval);
     struct value *values = different->values;
-    enum status status = aggregate_unknown(bound, state, execution->eval, values + AT_ARGS);
+    enum status status = aggregate_eval_unseen(bound, state, execution->eval, values + AT_ARGS);
     if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
     values[AT_AGGREGATE] = value_of_uint(aggregate);
     values[AT_GROUP] = value_of_uint(group);
@@ -85,15 +85,15 @@ static enum status row_count(struct different *different, struct execution *exec
     if (seen->count > 0 && !partitions_has_room(&different->parts, execution, different->arena))
         return partitions_add(&different->parts, execution, row);
     value_table_add(seen, row->tag, keys, seen->key_count);
-    aggregate_add_unknown(&different->plan->aggregates[aggregate],
-                          state_of(different, keys->u, aggregate), row->values + AT_ARGS);
+    aggregate_add_unseen(&different->plan->aggregates[aggregate],
+                         state_of(different, keys->u, aggregate), row->values + AT_ARGS);
     return STATUS_OK;
 }
 
 static void seen_forget(struct different *different) {
     arena_reset(different->arena);
     for (uint32_t i = 0; i < different->plan->aggregate_count; i++)
-        value_table_forget(&different->seen[i]);
+        value_table_clear(&different->seen[i]);
 }
 
 static enum status file_count(struct different *different, struct execution *execution) {

@@ -11,7 +11,8 @@ struct different;
  * result live as long as the execution. */
 struct different *different_open(struct execution *execution, const struct plan_group *plan,
                                  const struct value_table *groups);
-/* aggregate_add of the row in the slots, for an aggregate of a group that aggregate_may_wait. */
+/* aggregate_add of the row in the slots, for an aggregate of a group that
+ * aggregate_can_defer_distinct. */
 MUST_USE enum status different_add(struct different *different, struct execution *execution,
                                    uint32_t group, uint32_t aggregate);
 /* All rows have been added: the aggregates get what had to wait. Then it is as after opening. */

@@ -68,7 +68,7 @@ static enum status group_add(struct group_stage *self, struct execution *executi
     for (uint32_t i = 0; i < plan->aggregate_count && status == STATUS_OK; i++) {
         if (plan->partials != NULL)
             group_merge(states, plan, execution, i);
-        else if (self->different != NULL && aggregate_may_wait(&plan->aggregates[i]))
+        else if (self->different != NULL && aggregate_can_defer_distinct(&plan->aggregates[i]))
             status = different_add(self->different, execution, group, i);
         else
             status = aggregate_add(&plan->aggregates[i], &states[i], execution->eval);
@@ -173,7 +173,7 @@ static void groups_forget(struct group_stage *self) {
     value_table_open(&self->groups, self->arena, self->collations,
                      plan->key_count + (plan->has_rollup ? 1 : 0),
                      plan->aggregate_count * sizeof(struct aggregate_state));
-    value_table_pace(&self->groups, self->waiter);
+    value_table_set_waiter(&self->groups, self->waiter);
     self->order = NULL;
     self->at = 0;
     self->is_read = false;

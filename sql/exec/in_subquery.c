@@ -73,8 +73,8 @@ static struct member_set *set_open(struct execution *execution,
     }
     value_table_open(&set->whole, set->arena, collations, count, 0);
     value_table_open(&set->with_null, set->arena, collations, count, 0);
-    value_table_pace(&set->whole, execution->context->waiter);
-    value_table_pace(&set->with_null, execution->context->waiter);
+    value_table_set_waiter(&set->whole, execution->context->waiter);
+    value_table_set_waiter(&set->with_null, execution->context->waiter);
     for (uint32_t i = 0; i < count; i++) {
         value_table_expect(&set->whole, &subquery->operands[i]->type);
         value_table_expect(&set->whole, &subquery->inner_columns[i]->type);
@@ -215,7 +215,7 @@ static enum status index_make(struct member_set *set, struct execution *executio
     struct column_index *index = &set->indexes[column];
     if (index->is_made) return STATUS_OK;
     value_table_open(&index->rows, set->arena, &set->whole.collations[column], 1, 0);
-    value_table_pace(&index->rows, set->whole.waiter);
+    value_table_set_waiter(&index->rows, set->whole.waiter);
     value_table_expect(&index->rows, &set->subquery->operands[column]->type);
     value_table_expect(&index->rows, &set->subquery->inner_columns[column]->type);
     enum status status = index_add(&index->rows, execution, &set->whole, column);

@@ -70,7 +70,7 @@ static void inner_load(const struct kept_join_stage *self, struct execution *exe
 static void inner_forget(struct kept_join_stage *self, struct execution *execution) {
     arena_reset(self->arena);
     exec_join_table_open(&self->rows, self->arena, self->stage.node, 0);
-    value_table_pace(&self->rows, execution->context->waiter);
+    value_table_set_waiter(&self->rows, execution->context->waiter);
 }
 
 /* EXEC-JOIN-3 */
@@ -135,7 +135,7 @@ static enum status read_inner(struct kept_join_stage *self, struct execution *ex
         if (status != STATUS_OK) return status;
     }
     if (status == STATUS_END) status = STATUS_OK;
-    if (self->rows.count <= ORDERED_ROWS_MAX) value_table_turn(&self->rows);
+    if (self->rows.count <= ORDERED_ROWS_MAX) value_table_reverse(&self->rows);
     if (status == STATUS_OK && self->block != NULL) {
         status = block_join_begin(self->block, execution);
     }

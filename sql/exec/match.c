@@ -191,7 +191,7 @@ static enum status expand(struct searching *searching) {
                key_list_next(&words, &word))
             match_add_key(searching->query, word.key);
     }
-    match_arrange(searching->query);
+    match_sort_terms(searching->query);
     status = count_terms(searching, before);
     return status == STATUS_OK ? weigh(searching) : status;
 }

@@ -136,7 +136,7 @@ static enum status row_take(struct set_stage *self, struct execution *execution,
 
 static enum status count_rows(struct set_stage *self, struct execution *execution) {
     arena_reset(self->rows.arena);
-    value_table_forget(&self->rows);
+    value_table_clear(&self->rows);
     self->counted_arms = self->row_at = 0;
     self->given = 0;
     self->is_made = true;
@@ -210,6 +210,6 @@ struct stage *exec_set_open(struct execution *execution, const struct plan_node 
     if (!self->is_counted) return &self->stage;
     value_table_open(&self->rows, exec_arena_open(execution), self->collations, count,
                      sizeof(struct row_counts));
-    value_table_pace(&self->rows, execution->context->waiter);
+    value_table_set_waiter(&self->rows, execution->context->waiter);
     return &self->stage;
 }

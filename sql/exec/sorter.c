@@ -77,7 +77,7 @@ struct sorter {
 
 static void seen_forget(struct sorter *sorter) {
     value_table_open(&sorter->seen, sorter->arena, sorter->collations, sorter->spec.key_count, 0);
-    value_table_pace(&sorter->seen, sorter->execution->context->waiter);
+    value_table_set_waiter(&sorter->seen, sorter->execution->context->waiter);
 }
 
 struct sorter *sorter_open(struct execution *execution, const struct sorter_spec *spec) {

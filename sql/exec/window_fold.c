@@ -141,7 +141,8 @@ static enum status states_unite(const struct window_fold *fold, struct aggregate
                                 const struct aggregate_state *more) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < fold->width && status == STATUS_OK; i++) {
-        status = aggregate_unite(fold->aggregates[i], &states[i], &more[i], fold->execution->eval);
+        status =
+            aggregate_combine(fold->aggregates[i], &states[i], &more[i], fold->execution->eval);
     }
     return status;
 }
@@ -304,7 +305,7 @@ static enum status sum_of_parts(const struct window_fold *fold, uint32_t number,
     parts[count++] = fold->tail;
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
-        status = aggregate_unite(aggregate, state, &parts[i][number], fold->execution->eval);
+        status = aggregate_combine(aggregate, state, &parts[i][number], fold->execution->eval);
     }
     return status;
 }

@@ -19,14 +19,14 @@ static enum status tell_illegal(struct execution *execution, const struct bound_
     return diagnostics_error(execution->eval->diagnostics, ER_WINDOW_FRAME_ILLEGAL, window->name);
 }
 
-static bool is_negative_interval(const struct bound_edge *edge, const struct value *value) {
+static bool is_negative_interval(const struct bound_frame_edge *edge, const struct value *value) {
     struct interval interval;
     if (interval_of((enum interval_unit)edge->unit, value, &interval) != STATUS_OK) return true;
     return interval.months < 0 || interval.days < 0 || interval.us < 0;
 }
 
 static enum status distance_open(struct execution *execution, const struct bound_window *window,
-                                 const struct bound_edge *edge, uint64_t *rows_out) {
+                                 const struct bound_frame_edge *edge, uint64_t *rows_out) {
     struct value value;
     if (edge->distance == NULL) return STATUS_OK;
     enum status status = expr_eval(edge->distance, execution->eval, &value);
@@ -68,7 +68,7 @@ enum side { SIDE_START, SIDE_END };
 /* What rows are compared with, for the row at hand. */
 struct limit {
     const struct bound_window *window;
-    const struct bound_edge *edge;
+    const struct bound_frame_edge *edge;
     enum side side;
     bool is_key_null;   /* of the row at hand */
     bool is_limit_null; /* WINDOW-FRAME-2 */

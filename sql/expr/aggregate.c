@@ -52,7 +52,7 @@ static void entries_open(const struct bound_aggregate *aggregate, struct aggrega
     }
     state->entries = arena_new(state->arena, struct value_table);
     value_table_open(state->entries, state->arena, collations, key_count, 0);
-    value_table_pace(state->entries, state->waiter);
+    value_table_set_waiter(state->entries, state->waiter);
 }
 
 /* Returns whether a DISTINCT aggregate has seen these values before, and records them if not. */
@@ -116,7 +116,7 @@ static void add_number(const struct bound_aggregate *aggregate, struct aggregate
     }
 }
 
-static void add_spread(struct aggregate_state *state, const struct value *value) {
+static void add_variance(struct aggregate_state *state, const struct value *value) {
     double d;
     if (value_to_double(value, &d) == STATUS_UNSUPPORTED) return;
     double distance = d - state->sum;
@@ -142,8 +142,8 @@ static void keep_value(struct aggregate_state *state, const struct value *value)
 }
 
 /* Returns whether `value` replaces the current MIN or MAX. Of equal values the first is kept. */
-static bool is_further(const struct bound_aggregate *aggregate, const struct value *value,
-                       const struct aggregate_state *state) {
+static bool is_new_extreme(const struct bound_aggregate *aggregate, const struct value *value,
+                           const struct aggregate_state *state) {
     int order =
         value_compare_passing(value, &state->value, aggregate->args[0]->collation, state->waiter);
     return aggregate_kind_of(aggregate) == AGGREGATE_KIND_MIN ? order < 0 : order > 0;
@@ -152,7 +152,7 @@ static bool is_further(const struct bound_aggregate *aggregate, const struct val
 static void add_extreme(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                         const struct value *value) {
     bool is_first = state->count == 1;
-    if (is_first || is_further(aggregate, value, state)) keep_value(state, value);
+    if (is_first || is_new_extreme(aggregate, value, state)) keep_value(state, value);
 }
 
 static void add_bits(const struct bound_aggregate *aggregate, struct aggregate_state *state,
@@ -228,7 +228,7 @@ static void add_values(const struct bound_aggregate *aggregate, struct aggregate
     case AGGREGATE_KIND_STD_POP:
     case AGGREGATE_KIND_STD_SAMP:
     case AGGREGATE_KIND_VAR_POP:
-    case AGGREGATE_KIND_VAR_SAMP: add_spread(state, &values[0]); return;
+    case AGGREGATE_KIND_VAR_SAMP: add_variance(state, &values[0]); return;
     case AGGREGATE_KIND_JSON_ARRAY: aggregate_json_add_item(state, &values[0]); return;
     case AGGREGATE_KIND_JSON_OBJECT: aggregate_json_add_member(state, values); return;
     }
@@ -273,23 +273,23 @@ enum status aggregate_add(const struct bound_aggregate *aggregate, struct aggreg
     return STATUS_OK;
 }
 
-bool aggregate_may_wait(const struct bound_aggregate *aggregate) {
+bool aggregate_can_defer_distinct(const struct bound_aggregate *aggregate) {
     if (!aggregate->is_distinct) return false;
     enum aggregate_kind kind = aggregate_kind_of(aggregate);
     return kind == AGGREGATE_KIND_COUNT || kind == AGGREGATE_KIND_SUM || kind == AGGREGATE_KIND_AVG;
 }
 
-enum status aggregate_unknown(const struct bound_aggregate *aggregate,
-                              const struct aggregate_state *state, struct eval_context *context,
-                              struct value *args_out) {
+enum status aggregate_eval_unseen(const struct bound_aggregate *aggregate,
+                                  const struct aggregate_state *state, struct eval_context *context,
+                                  struct value *args_out) {
     enum status status = entry_eval(aggregate, context, args_out);
     if (status != STATUS_OK || state->entries == NULL) return status;
     uint64_t hash = value_table_hash(state->entries, args_out);
     return value_table_find(state->entries, hash, args_out) == ROW_NONE ? STATUS_OK : STATUS_END;
 }
 
-void aggregate_add_unknown(const struct bound_aggregate *aggregate, struct aggregate_state *state,
-                           const struct value *args) {
+void aggregate_add_unseen(const struct bound_aggregate *aggregate, struct aggregate_state *state,
+                          const struct value *args) {
     add_values(aggregate, state, args);
 }
 
@@ -338,7 +338,7 @@ void aggregate_merge(const struct bound_aggregate *aggregate, struct aggregate_s
 
 /* Combines the means and squared deviations of two states by the formula of Chan, Golub and
  * LeVeque. */
-static void unite_spread(struct aggregate_state *state, const struct aggregate_state *more) {
+static void combine_variance(struct aggregate_state *state, const struct aggregate_state *more) {
     double distance = more->sum - state->sum;
     double count = (double)state->count, more_count = (double)more->count;
     double share = more_count / (count + more_count);
@@ -346,16 +346,16 @@ static void unite_spread(struct aggregate_state *state, const struct aggregate_s
     state->squares += more->squares + distance * distance * count * share;
 }
 
-static void unite_sums(struct aggregate_state *state, const struct aggregate_state *more) {
+static void combine_sums(struct aggregate_state *state, const struct aggregate_state *more) {
     state->whole += more->whole;
     state->sum += more->sum;
     enum status status = decimal_add(&state->decimal, &more->decimal, &state->decimal);
     CHECK(status == STATUS_OK || status == STATUS_OUT_OF_RANGE || status == STATUS_TRUNCATED);
 }
 
-static enum status unite_bits(const struct bound_aggregate *aggregate,
-                              struct aggregate_state *state, const struct aggregate_state *more,
-                              struct eval_context *context) {
+static enum status combine_bits(const struct bound_aggregate *aggregate,
+                                struct aggregate_state *state, const struct aggregate_state *more,
+                                struct eval_context *context) {
     if (!is_of_bit_strings(aggregate)) {
         const struct value bits = value_of_uint(more->bits);
         add_bits(aggregate, state, &bits);
@@ -369,8 +369,9 @@ static enum status unite_bits(const struct bound_aggregate *aggregate,
     return STATUS_OK;
 }
 
-enum status aggregate_unite(const struct bound_aggregate *aggregate, struct aggregate_state *state,
-                            const struct aggregate_state *more, struct eval_context *context) {
+enum status aggregate_combine(const struct bound_aggregate *aggregate,
+                              struct aggregate_state *state, const struct aggregate_state *more,
+                              struct eval_context *context) {
     enum status status = STATUS_OK;
     if (more->count == 0) return status;
     if (state->count == 0) {
@@ -382,18 +383,18 @@ enum status aggregate_unite(const struct bound_aggregate *aggregate, struct aggr
     }
     switch (aggregate_kind_of(aggregate)) {
     case AGGREGATE_KIND_SUM:
-    case AGGREGATE_KIND_AVG: unite_sums(state, more); break;
+    case AGGREGATE_KIND_AVG: combine_sums(state, more); break;
     case AGGREGATE_KIND_MIN:
     case AGGREGATE_KIND_MAX:
-        if (is_further(aggregate, &more->value, state)) state->value = more->value;
+        if (is_new_extreme(aggregate, &more->value, state)) state->value = more->value;
         break;
     case AGGREGATE_KIND_BIT_AND:
     case AGGREGATE_KIND_BIT_OR:
-    case AGGREGATE_KIND_BIT_XOR: status = unite_bits(aggregate, state, more, context); break;
+    case AGGREGATE_KIND_BIT_XOR: status = combine_bits(aggregate, state, more, context); break;
     case AGGREGATE_KIND_STD_POP:
     case AGGREGATE_KIND_STD_SAMP:
     case AGGREGATE_KIND_VAR_POP:
-    case AGGREGATE_KIND_VAR_SAMP: unite_spread(state, more); break;
+    case AGGREGATE_KIND_VAR_SAMP: combine_variance(state, more); break;
     case AGGREGATE_KIND_COUNT:
     case AGGREGATE_KIND_ANY_VALUE: break;
     case AGGREGATE_KIND_GROUP_CONCAT:
@@ -454,8 +455,8 @@ static struct value sum_result(const struct bound_aggregate *aggregate,
     return value_of_decimal(&sum, state->arena);
 }
 
-static struct value spread_result(const struct bound_aggregate *aggregate,
-                                  const struct aggregate_state *state) {
+static struct value variance_result(const struct bound_aggregate *aggregate,
+                                    const struct aggregate_state *state) {
     enum aggregate_kind kind = aggregate_kind_of(aggregate);
     bool is_sample = kind == AGGREGATE_KIND_STD_SAMP || kind == AGGREGATE_KIND_VAR_SAMP;
     bool is_std = kind == AGGREGATE_KIND_STD_SAMP || kind == AGGREGATE_KIND_STD_POP;
@@ -503,8 +504,8 @@ static struct slice concat_cut(const struct bound_aggregate *aggregate, struct b
     return slice_part(whole, 0, charset_check(charset, whole));
 }
 
-#define CONCAT_BYTES_A_TURN (1 * MIB)
-#define CONCAT_ROWS_A_TURN  16384
+#define CONCAT_BYTES_PER_YIELD (1 * MIB)
+#define CONCAT_ROWS_PER_YIELD  16384
 
 static enum status concat_result(const struct bound_aggregate *aggregate,
                                  struct aggregate_state *state, struct eval_context *context,
@@ -528,7 +529,8 @@ static enum status concat_result(const struct bound_aggregate *aggregate,
             if (meter_is_exhausted(state->arena->source))
                 return diagnostics_over_budget(context->diagnostics);
         }
-        bool is_due = text.size - paused_at > CONCAT_BYTES_A_TURN || row % CONCAT_ROWS_A_TURN == 0;
+        bool is_due =
+            text.size - paused_at > CONCAT_BYTES_PER_YIELD || row % CONCAT_ROWS_PER_YIELD == 0;
         if (is_due) status = expr_yield(context);
         if (status != STATUS_OK) return status;
         if (is_due) paused_at = text.size;
@@ -539,8 +541,8 @@ static enum status concat_result(const struct bound_aggregate *aggregate,
 
 /* Raises ER_DATA_OUT_OF_RANGE (1690) for a result that overflowed to infinity, which is not an SQL
  * value. */
-static enum status tell_endless(const struct bound_aggregate *aggregate,
-                                struct eval_context *context) {
+static enum status report_infinite(const struct bound_aggregate *aggregate,
+                                   struct eval_context *context) {
     struct buffer text = buffer_of(context->arena);
     buffer_printf(&text, "%s(", function_name(aggregate->function));
     expr_print_written(aggregate->args[0], context, &text);
@@ -568,10 +570,10 @@ enum status aggregate_result(const struct bound_aggregate *aggregate, struct agg
     case AGGREGATE_KIND_STD_POP:
     case AGGREGATE_KIND_STD_SAMP:
     case AGGREGATE_KIND_VAR_POP:
-    case AGGREGATE_KIND_VAR_SAMP: *out = spread_result(aggregate, state); break;
+    case AGGREGATE_KIND_VAR_SAMP: *out = variance_result(aggregate, state); break;
     case AGGREGATE_KIND_JSON_ARRAY: return aggregate_json_array(state, context, out);
     case AGGREGATE_KIND_JSON_OBJECT: return aggregate_json_object(state, context, out);
     }
-    bool is_endless = out->kind == VALUE_DOUBLE && !isfinite(out->d);
-    return is_endless ? tell_endless(aggregate, context) : STATUS_OK;
+    bool is_infinite = out->kind == VALUE_DOUBLE && !isfinite(out->d);
+    return is_infinite ? report_infinite(aggregate, context) : STATUS_OK;
 }

@@ -97,15 +97,15 @@ MUST_USE enum status aggregate_add(const struct bound_aggregate *aggregate,
                                    struct aggregate_state *state, struct eval_context *context);
 /* Returns whether this is COUNT, SUM or AVG with DISTINCT. The order of their values does not
  * matter, so the executor may spill the values, remove duplicates itself, and add them later. */
-bool aggregate_may_wait(const struct bound_aggregate *aggregate);
+bool aggregate_can_defer_distinct(const struct bound_aggregate *aggregate);
 /* Evaluates the current row's arguments into args_out without adding them. Returns STATUS_END if
  * the state has already seen these values, or one of them is NULL. */
-MUST_USE enum status aggregate_unknown(const struct bound_aggregate *aggregate,
-                                       const struct aggregate_state *state,
-                                       struct eval_context *context, struct value *args_out);
+MUST_USE enum status aggregate_eval_unseen(const struct bound_aggregate *aggregate,
+                                           const struct aggregate_state *state,
+                                           struct eval_context *context, struct value *args_out);
 /* Adds values that the caller has already deduplicated. The state does not remember them. */
-void aggregate_add_unknown(const struct bound_aggregate *aggregate, struct aggregate_state *state,
-                           const struct value *args);
+void aggregate_add_unseen(const struct bound_aggregate *aggregate, struct aggregate_state *state,
+                          const struct value *args);
 /* Adds a partial COUNT, SUM, MIN, MAX or ANY_VALUE that a shard computed. For AVG, `partial` is a
  * sum and `count` is its number of values. Otherwise `count` is NULL. */
 void aggregate_merge(const struct bound_aggregate *aggregate, struct aggregate_state *state,
@@ -113,10 +113,10 @@ void aggregate_merge(const struct bound_aggregate *aggregate, struct aggregate_s
 /* Combines `more` into `state`, as if its rows had been added afterwards. The result borrows memory
  * from `more`, so no row may be added to either from then on. It must not be used with DISTINCT,
  * GROUP_CONCAT or the JSON aggregates. */
-MUST_USE enum status aggregate_unite(const struct bound_aggregate *aggregate,
-                                     struct aggregate_state *state,
-                                     const struct aggregate_state *more,
-                                     struct eval_context *context);
+MUST_USE enum status aggregate_combine(const struct bound_aggregate *aggregate,
+                                       struct aggregate_state *state,
+                                       const struct aggregate_state *more,
+                                       struct eval_context *context);
 MUST_USE enum status aggregate_result(const struct bound_aggregate *aggregate,
                                       struct aggregate_state *state, struct eval_context *context,
                                       struct value *out);

@@ -32,7 +32,7 @@ static void assembly_add(struct json_assembly *assembly, const struct value *ite
 /* Fails if the document exceeds max_allowed_packet, because it could not be sent. */
 static enum status check_size(struct eval_context *context, uint64_t size) {
     bool fits = size <= MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX);
-    return fits ? STATUS_OK : json_tell_size(context);
+    return fits ? STATUS_OK : json_report_too_large(context);
 }
 
 /* ---- arrays ---- */
@@ -73,7 +73,7 @@ void aggregate_json_add_member(struct aggregate_state *state, const struct value
     if (state->entries == NULL) {
         state->entries = arena_new(state->arena, struct value_table);
         value_table_open(state->entries, state->arena, &collation, 1, 0);
-        value_table_pace(state->entries, state->waiter);
+        value_table_set_waiter(state->entries, state->waiter);
     }
     uint64_t hash = value_table_hash(state->entries, member);
     uint32_t row = value_table_find(state->entries, hash, member);
@@ -89,7 +89,7 @@ static int member_order(const void *a, const void *b, void *of) {
     return json_key_compare(value_slice(a), value_slice(b));
 }
 
-#define MEMBERS_A_TURN 16384
+#define MEMBERS_PER_YIELD 16384
 
 static enum status member_print(const struct value *member, struct eval_context *context,
                                 struct json_assembly *object) {
@@ -114,7 +114,7 @@ enum status aggregate_json_object(struct aggregate_state *state, struct eval_con
     enum status status = aggregate_entries(state, &sort, context);
     struct json_assembly object = assembly_of(context->arena);
     for (uint32_t i = 0; i < state->entries->count && status == STATUS_OK; i++) {
-        if (i % MEMBERS_A_TURN == MEMBERS_A_TURN - 1) status = expr_yield(context);
+        if (i % MEMBERS_PER_YIELD == MEMBERS_PER_YIELD - 1) status = expr_yield(context);
         if (status != STATUS_OK) return status;
         buffer_append(&object.text, i == 0 ? SLICE_LITERAL("{") : SLICE_LITERAL(", "));
         status = member_print(sort.items[i], context, &object);

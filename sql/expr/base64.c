@@ -19,7 +19,7 @@ struct slice base64_write(struct slice bytes, struct eval_context *context) {
     size_t size = (size_t)base64_size(bytes.size), chars = 0;
     uint8_t *text = arena_alloc(context->arena, size), *at = text;
     for (size_t i = 0; i < bytes.size; i += 3) {
-        if (i % CHARS_A_TURN == 0 && i > 0) expr_yield_now(context);
+        if (i % CHARS_PER_YIELD == 0 && i > 0) expr_yield_now(context);
         size_t left = MIN(bytes.size - i, (size_t)3);
         uint32_t three = (uint32_t)bytes.data[i] << 16;
         if (left > 1) three |= (uint32_t)bytes.data[i + 1] << 8;
@@ -46,7 +46,7 @@ bool base64_read(struct slice text, uint8_t *bytes, size_t *size_out,
     *size_out = 0;
     for (size_t i = 0; i < text.size; i++) {
         uint8_t letter = text.data[i];
-        if (i % CHARS_A_TURN == 0 && i > 0) expr_yield_now(context);
+        if (i % CHARS_PER_YIELD == 0 && i > 0) expr_yield_now(context);
         if (letter == ' ' || (letter >= '\t' && letter <= '\r')) continue;
         int digit = base64_value(letter);
         bool is_pad = letter == '=' && chars >= 2;

@@ -45,8 +45,8 @@ static struct slice text_of(const struct expr *expr, struct eval_context *contex
     return value_text(value, arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX));
 }
 
-void expr_tell_truncated(struct eval_context *context, const char *what,
-                         const struct value *value) {
+void expr_report_truncated(struct eval_context *context, const char *what,
+                           const struct value *value) {
     struct slice text = value->kind == VALUE_STRING
                             ? value_slice(value)
                             : value_text(value, arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX));
@@ -127,7 +127,7 @@ static struct slice fit_length(const struct expr *expr, struct eval_context *con
             arena_printf(context->arena, "%s(%u)", charset == CHARSET_BINARY ? "BINARY" : "CHAR",
                          (unsigned)expr->ordinal);
         struct value whole = value_of_string(text, expr->type.collation);
-        expr_tell_truncated(context, what, &whole);
+        expr_report_truncated(context, what, &whole);
         /* Copying the prefix charges it to the memory budget. An operator might otherwise copy it
          * later without a check. */
         return yielding_arena_copy(context->waiter, context->arena, slice_part(text, 0, kept));
@@ -160,7 +160,7 @@ static struct slice converted(struct eval_context *context, uint8_t from, uint8_
     return text;
 }
 
-static enum status tell_lacking(const struct expr *expr, struct eval_context *context) {
+static enum status report_unconvertible(const struct expr *expr, struct eval_context *context) {
     const struct expr *text = expr->args[0];
     return diagnostics_error(context->diagnostics, ER_CANT_AGGREGATE_2COLLATIONS,
                              collation_find(expr->type.collation)->name, "IMPLICIT",
@@ -172,18 +172,19 @@ static enum status cast_to_text(const struct expr *expr, struct eval_context *co
                                 const struct value *value, struct value *out) {
     uint8_t from = charset_of(expr->args[0], value);
     const struct charset *to = collation_charset(expr->type.collation);
-    bool is_explicit = mode_of(expr) == CAST_EXPLICIT, is_beside = mode_of(expr) == CAST_BESIDE;
+    bool is_explicit = mode_of(expr) == CAST_EXPLICIT,
+         is_charset_cast = mode_of(expr) == CAST_CHARSET;
     bool is_recoded = charset_is_recoded(to->id);
-    bool is_checked = from == CHARSET_BINARY && (is_explicit || is_beside || is_recoded);
+    bool is_checked = from == CHARSET_BINARY && (is_explicit || is_charset_cast || is_recoded);
     enum status status = STATUS_OK;
     struct slice given = text_of(expr, context, value);
     struct slice text =
         is_checked && !is_recoded ? given : converted(context, from, to->id, given, &status);
     if (status == STATUS_TOO_LARGE)
         return diagnostics_error(context->diagnostics, ER_TOO_LONG_STRING);
-    if (status != STATUS_OK && is_beside) return tell_lacking(expr, context);
+    if (status != STATUS_OK && is_charset_cast) return report_unconvertible(expr, context);
     size_t valid = is_checked ? charset_check_passing(to->id, text, context->waiter) : text.size;
-    if (valid < text.size && is_beside && !is_recoded)
+    if (valid < text.size && is_charset_cast && !is_recoded)
         return diagnostics_error(
             context->diagnostics, ER_CANNOT_CONVERT_STRING,
             arena_text(context->arena, expr_bytes_escaped(context->arena, given)), "binary",
@@ -259,9 +260,9 @@ static enum status integer_of(const struct value *value, const struct column_typ
 static enum status cast_to_integer(const struct expr *expr, struct eval_context *context,
                                    const struct value *value, struct value *out) {
     enum status status = integer_of(value, &expr->type, out);
-    bool tells = status != STATUS_OK && mode_of(expr) != CAST_QUIET;
-    if (tells && value->kind == VALUE_JSON) return report_json_cast(expr, context);
-    if (tells) expr_tell_truncated(context, "INTEGER", value);
+    bool warns = status != STATUS_OK && mode_of(expr) != CAST_QUIET;
+    if (warns && value->kind == VALUE_JSON) return report_json_cast(expr, context);
+    if (warns) expr_report_truncated(context, "INTEGER", value);
     return STATUS_OK;
 }
 
@@ -278,8 +279,8 @@ static const char *type_word(const struct expr *expr) {
     }
 }
 
-static enum status tell_no_date(const struct expr *expr, struct eval_context *context,
-                                struct slice text) {
+static enum status report_no_date(const struct expr *expr, struct eval_context *context,
+                                  struct slice text) {
     const char *shown = expr_text_shown(context->arena, text);
     if (mode_of(expr) == CAST_CHECKED) {
         const char *word = expr->ordinal == COLUMN_DATE ? "DATE" : "DATETIME";
@@ -314,9 +315,9 @@ static bool is_computed_number(const struct expr *expr, const struct value *valu
     return mode_of(expr) == CAST_COMPARED && value_is_number(value) && !is_written;
 }
 
-static enum status tell_converted(const struct expr *expr, struct eval_context *context,
-                                  const struct value *value, enum status status,
-                                  struct value *out) {
+static enum status report_converted(const struct expr *expr, struct eval_context *context,
+                                    const struct value *value, enum status status,
+                                    struct value *out) {
     bool is_temporal = column_kind_is_temporal(expr->type.kind);
     if (status == STATUS_OK) return STATUS_OK;
     bool is_lost = is_temporal && (status == STATUS_INVALID || (status == STATUS_OUT_OF_RANGE &&
@@ -325,7 +326,7 @@ static enum status tell_converted(const struct expr *expr, struct eval_context *
         *out = mode_of(expr) == CAST_COMPARED ? place_among_dates(expr, value) : value_null();
         if (is_computed_number(expr, value)) return STATUS_OK;
         if (value->kind == VALUE_JSON) return report_json_cast(expr, context);
-        return tell_no_date(expr, context, text_of(expr, context, value));
+        return report_no_date(expr, context, text_of(expr, context, value));
     }
     bool is_empty = value->kind == VALUE_STRING && value->size == 0;
     if (mode_of(expr) == CAST_QUIET || (is_empty && mode_of(expr) == CAST_WARNING))
@@ -337,7 +338,7 @@ static enum status tell_converted(const struct expr *expr, struct eval_context *
         return report_json_cast(expr, context);
     } else {
         struct value text = value_of_string(text_of(expr, context, value), COLLATION_BINARY);
-        expr_tell_truncated(context, type_word(expr), &text);
+        expr_report_truncated(context, type_word(expr), &text);
     }
     return STATUS_OK;
 }
@@ -385,11 +386,11 @@ static enum status cast_to_other(const struct expr *expr, struct eval_context *c
     if (is_named && column_kind_is_temporal(expr->type.kind)) {
         source = value_of_string(text_of(expr, context, value), COLLATION_UTF8MB4_BIN);
     }
-    bool is_moment = value->kind == VALUE_STRING && timezone_text_has_offset(value_slice(value)) &&
-                     (expr->type.kind == COLUMN_DATE || expr->type.kind == COLUMN_DATETIME);
+    bool has_offset = value->kind == VALUE_STRING && timezone_text_has_offset(value_slice(value)) &&
+                      (expr->type.kind == COLUMN_DATE || expr->type.kind == COLUMN_DATETIME);
     /* Constant folding has no time zone, so leave this for execution. */
-    if (is_moment && context->zone == NULL) return STATUS_UNSUPPORTED;
-    if (is_moment) (void)timezone_of_text(context->zone, value_slice(value), &source);
+    if (has_offset && context->zone == NULL) return STATUS_UNSUPPORTED;
+    if (has_offset) (void)timezone_of_text(context->zone, value_slice(value), &source);
     const struct column_type type = expr_cast_target(expr);
     enum status status = value_convert(&source, &type, &options, context->arena, out);
     if (status == STATUS_UNSUPPORTED) {
@@ -406,7 +407,7 @@ static enum status cast_to_other(const struct expr *expr, struct eval_context *c
         status = decimal_from_text(value_slice(&source), &whole);
         *out = value_of_decimal(&whole, context->arena);
     }
-    return tell_converted(expr, context, &source, status, out);
+    return report_converted(expr, context, &source, status, out);
 }
 
 static enum status report_unstored(const struct expr *expr, struct eval_context *context,

@@ -88,18 +88,19 @@ static struct expr *choice_of_numbers(struct arena *arena, struct expr *arg,
     for (uint32_t i = 0; i < arg->arg_count; i++) {
         struct expr *value = arg->args[i];
         if (is_value_of(arg, i) && is_member_text(value)) value = value->args[0];
-        choice->args[i] = is_value_of(arg, i) ? coerce_cast_telling(arena, value, type) : value;
+        choice->args[i] =
+            is_value_of(arg, i) ? coerce_cast_with_warning(arena, value, type) : value;
     }
     return choice;
 }
 
-struct expr *coerce_cast_telling(struct arena *arena, struct expr *arg,
-                                 const struct column_type *type) {
+struct expr *coerce_cast_with_warning(struct arena *arena, struct expr *arg,
+                                      const struct column_type *type) {
     arg = choice_of_numbers(arena, arg, type);
     if (needs_no_cast(arg, type)) return arg;
     struct expr *cast = cast_of(arena, arg, type, CAST_WARNING);
-    bool may_tell = coerce_is_text(arg) || column_kind_is_temporal(type->kind);
-    if (may_tell) cast->flags |= EXPR_WARNS;
+    bool may_warn = coerce_is_text(arg) || column_kind_is_temporal(type->kind);
+    if (may_warn) cast->flags |= EXPR_WARNS;
     if (column_kind_is_temporal(type->kind)) cast->flags |= EXPR_NULLABLE;
     return expr_fold(arena, cast);
 }
@@ -123,10 +124,10 @@ struct expr *coerce_text(struct arena *arena, struct expr *arg, uint16_t collati
     return coerce_cast(arena, arg, &type);
 }
 
-struct expr *coerce_text_beside(struct arena *arena, struct expr *arg, uint16_t collation,
-                                const char *operation) {
+struct expr *coerce_text_checked(struct arena *arena, struct expr *arg, uint16_t collation,
+                                 const char *operation) {
     struct column_type type = coerce_text_type(coerce_text_length(arg), collation);
-    struct expr *cast = cast_of(arena, arg, &type, CAST_BESIDE);
+    struct expr *cast = cast_of(arena, arg, &type, CAST_CHARSET);
     cast->name = slice_of_text(operation);
     return expr_fold(arena, cast);
 }
@@ -297,7 +298,7 @@ static void all_to_numbers(struct function_call *call, struct expr **args, uint3
         struct column_type type = coerce_number_type(args[i]);
         bool is_text = is_exact && family == FAMILY_TEXT && type.kind == COLUMN_DOUBLE;
         if (is_text) type = column_type_decimal(DECIMAL_PRECISION_MAX, DECIMAL_SCALE_MAX);
-        args[i] = coerce_cast_telling(call->arena, args[i], &type);
+        args[i] = coerce_cast_with_warning(call->arena, args[i], &type);
     }
 }
 
@@ -312,10 +313,10 @@ static void all_to_temporal(struct function_call *call, struct expr **args, uint
     struct column_type type = {.kind = kind, .scale = FSP_MAX, .collation = COLLATION_BINARY};
     bool is_checked = is_operator(call->expr) && kind != COLUMN_TIME &&
                       others_are_constant(args, count, FAMILY_DATE);
-    uint32_t kind_beside = COLUMN_DATE;
+    uint32_t other_kind = COLUMN_DATE;
     for (uint32_t i = 0; i < count; i++) {
         if (args[i]->type.kind == COLUMN_DATETIME || args[i]->type.kind == COLUMN_TIMESTAMP) {
-            kind_beside = COLUMN_DATETIME;
+            other_kind = COLUMN_DATETIME;
         }
     }
     for (uint32_t i = 0; i < count; i++) {
@@ -324,7 +325,7 @@ static void all_to_temporal(struct function_call *call, struct expr **args, uint
         if (is_it || family == FAMILY_NULL) continue;
         enum cast_mode mode = family == FAMILY_TEXT && is_checked ? CAST_CHECKED : CAST_COMPARED;
         struct expr *cast = cast_of(call->arena, args[i], &type, mode);
-        cast->ordinal = kind_beside;
+        cast->ordinal = other_kind;
         cast->flags |= EXPR_WARNS | EXPR_NULLABLE;
         args[i] = expr_fold(call->arena, cast);
     }
@@ -446,7 +447,7 @@ static struct expr *year_or_number(struct arena *arena, struct expr *constant) {
     either->type = coerce_number_type(constant);
     either->coercibility = COERCE_NUMERIC;
     either->args[0] = coerce_cast(arena, stored, &either->type);
-    either->args[1] = coerce_cast_telling(arena, constant, &either->type);
+    either->args[1] = coerce_cast_with_warning(arena, constant, &either->type);
     expr_inherit(either);
     return expr_fold(arena, either);
 }

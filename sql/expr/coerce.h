@@ -23,8 +23,8 @@ struct expr *coerce_cast(struct arena *arena, struct expr *arg, const struct col
 struct expr *coerce_store(struct arena *arena, struct expr *arg, const struct column_type *type,
                           struct slice column, enum cast_mode mode);
 /* Works like coerce_cast, but the cast warns about invalid values (CAST_WARNING). */
-struct expr *coerce_cast_telling(struct arena *arena, struct expr *arg,
-                                 const struct column_type *type);
+struct expr *coerce_cast_with_warning(struct arena *arena, struct expr *arg,
+                                      const struct column_type *type);
 /* Returns a cast of a local date or datetime to the UTC value that a TIMESTAMP column would store.
  */
 struct expr *coerce_to_utc(struct arena *arena, struct expr *arg);
@@ -37,8 +37,8 @@ struct expr *coerce_text(struct arena *arena, struct expr *arg, uint16_t collati
 /* Returns a checked conversion of a string to the character set of the other operands. A character
  * that this set lacks raises ER_CANT_AGGREGATE_2COLLATIONS (1267), and invalid bytes raise
  * ER_CANNOT_CONVERT_STRING (3854). `operation` is the name for the error message. */
-struct expr *coerce_text_beside(struct arena *arena, struct expr *arg, uint16_t collation,
-                                const char *operation);
+struct expr *coerce_text_checked(struct arena *arena, struct expr *arg, uint16_t collation,
+                                 const char *operation);
 
 /* Derives a common collation for `count` arguments starting at `from` (COERCE-1), and converts them
  * to its character set. Sets the collation of the node and of its type, and the node's

@@ -148,7 +148,8 @@ const char *coerce_operation(const struct expr *expr) {
     return comparisons[expr->operation - PROGRAM_EQ];
 }
 
-static enum status tell_mix(struct function_call *call, struct expr *const *args, uint32_t count) {
+static enum status report_illegal_mix(struct function_call *call, struct expr *const *args,
+                                      uint32_t count) {
     struct arena *arena = call->arena;
     const char *operation = coerce_operation(call->expr);
     struct collation_mix m[3];
@@ -183,7 +184,7 @@ static enum status mix_args(struct function_call *call, struct expr *const *args
         if (i == 0) {
             *mix = next;
         } else if (!mix_add(mix, &next)) {
-            return tell_mix(call, args, count);
+            return report_illegal_mix(call, args, count);
         }
     }
     return STATUS_OK;
@@ -201,21 +202,21 @@ enum status coerce_collation(struct function_call *call, struct expr *const *arg
     return status;
 }
 
-static struct expr *text_beside(const struct function_call *call, struct expr *arg,
-                                uint16_t collation) {
+static struct expr *convert_operand(const struct function_call *call, struct expr *arg,
+                                    uint16_t collation) {
     const struct charset *to = collation_charset(collation);
     const struct charset *from = collation_charset(arg->type.collation);
     bool is_whole = !coerce_is_text(arg) || from->id == to->id || from->id == CHARSET_BINARY ||
                     to->id == CHARSET_BINARY || has_all_of_unicode(to);
     if (is_whole) return coerce_text(call->arena, arg, collation);
-    return coerce_text_beside(call->arena, arg, collation, coerce_operation(call->expr));
+    return coerce_text_checked(call->arena, arg, collation, coerce_operation(call->expr));
 }
 
 static void take_collation(struct function_call *call, uint32_t from, uint32_t count,
                            const struct collation_mix *mix) {
     struct expr *expr = call->expr;
     for (uint32_t i = from; i < from + count; i++) {
-        expr->args[i] = text_beside(call, expr->args[i], mix->collation);
+        expr->args[i] = convert_operand(call, expr->args[i], mix->collation);
     }
     set_collation(expr, mix);
     expr->type.collation = mix->collation;
@@ -229,7 +230,7 @@ static void bytes_into_text(struct function_call *call, uint32_t from, uint32_t 
     for (uint32_t i = from; i < from + count && collation != COLLATION_BINARY; i++) {
         if (coerce_is_bytes(args[i]))
             args[i] =
-                coerce_text_beside(call->arena, args[i], collation, coerce_operation(call->expr));
+                coerce_text_checked(call->arena, args[i], collation, coerce_operation(call->expr));
     }
 }
 
@@ -259,7 +260,8 @@ enum status coerce_texts_to_compare(struct function_call *call, uint32_t from, u
     struct collation_mix mix;
     enum status status = mix_args(call, call->expr->args + from, count, &mix);
     if (status != STATUS_OK) return status;
-    if (mix.coercibility == COERCE_NONE) return tell_mix(call, call->expr->args + from, count);
+    if (mix.coercibility == COERCE_NONE)
+        return report_illegal_mix(call, call->expr->args + from, count);
     take_collation(call, from, count, &mix);
     return STATUS_OK;
 }

@@ -339,12 +339,12 @@ enum status expr_eval_like(const struct expr *expr, struct eval_context *context
 
 /* Turns the status of an arithmetic operation into a warning or an error, as sql_mode requires
  * (EVAL-1). */
-static enum status tell_arithmetic(const struct expr *expr, struct eval_context *context,
-                                   enum status status) {
+static enum status report_arithmetic(const struct expr *expr, struct eval_context *context,
+                                     enum status status) {
     if (status == STATUS_OK || status == STATUS_TRUNCATED || status == STATUS_INVALID) {
         return STATUS_OK;
     }
-    if (status == STATUS_DIVISION_BY_ZERO) return expr_tell_division(context);
+    if (status == STATUS_DIVISION_BY_ZERO) return expr_report_division_by_zero(context);
     CHECK(status == STATUS_OUT_OF_RANGE);
     return expr_report_overflow(expr, context);
 }
@@ -353,7 +353,7 @@ const char *expr_text_shown(struct arena *arena, struct slice text) {
     return arena_text(arena, slice_part(text, 0, MYSQL_ERROR_TEXT_MAX));
 }
 
-enum status expr_tell(struct eval_context *context, enum mysql_error number, ...) {
+enum status expr_warn_or_fail(struct eval_context *context, enum mysql_error number, ...) {
     char text[MYSQL_ERROR_TEXT_MAX];
     va_list args;
     va_start(args, number);
@@ -367,9 +367,9 @@ enum status expr_tell(struct eval_context *context, enum mysql_error number, ...
     return STATUS_OK;
 }
 
-enum status expr_tell_division(struct eval_context *context) {
-    bool is_told = (context->mode & EVAL_ERROR_FOR_DIVISION_BY_ZERO) != 0;
-    return is_told ? expr_tell(context, ER_DIVISION_BY_ZERO) : STATUS_OK;
+enum status expr_report_division_by_zero(struct eval_context *context) {
+    bool is_reported = (context->mode & EVAL_ERROR_FOR_DIVISION_BY_ZERO) != 0;
+    return is_reported ? expr_warn_or_fail(context, ER_DIVISION_BY_ZERO) : STATUS_OK;
 }
 
 /* Gives a DOUBLE result the scale of the expression's type, which decides how it is printed. */
@@ -412,7 +412,7 @@ enum status expr_eval_arithmetic(const struct expr *expr, struct eval_context *c
                      ? divide_long(context, &left, &next, &result)
                      : value_arithmetic((enum arithmetic_op)expr->operation, &left, &next,
                                         context->arena, &result);
-        if (status != STATUS_OK) status = tell_arithmetic(expr, context, status);
+        if (status != STATUS_OK) status = report_arithmetic(expr, context, status);
     }
     if (status != STATUS_OK) return status;
     fix_places(expr, &result);
@@ -425,7 +425,7 @@ enum status expr_eval_negate(const struct expr *expr, struct eval_context *conte
     struct value a;
     enum status status = expr_eval(expr->args[0], context, &a);
     if (status != STATUS_OK) return status;
-    status = tell_arithmetic(expr, context, value_negate(&a, context->arena, out));
+    status = report_arithmetic(expr, context, value_negate(&a, context->arena, out));
     fix_places(expr, out);
     return status;
 }
@@ -436,7 +436,7 @@ enum status expr_eval_bit_not(const struct expr *expr, struct eval_context *cont
     if (column_kind_is_string(expr->type.kind)) return bits_eval(expr, context, out);
     enum status status = expr_eval(expr->args[0], context, &a);
     if (status != STATUS_OK) return status;
-    return tell_arithmetic(expr, context, value_bit_not(&a, out));
+    return report_arithmetic(expr, context, value_bit_not(&a, out));
 }
 
 /* ---- CASE, COALESCE, variables and stored functions ---- */

@@ -88,11 +88,11 @@ struct expr *expr_all_places(struct arena *arena, struct expr *expr) {
     return all;
 }
 
-bool expr_is_truth(const struct expr *expr) {
+bool expr_is_boolean(const struct expr *expr) {
     switch ((enum expr_kind)expr->kind) {
     case EXPR_CONSTANT:
     case EXPR_SLOT: return expr->operation != 0;
-    case EXPR_CALL: return (expr->function->flags & FUNCTION_IS_TRUTH) != 0;
+    case EXPR_CALL: return (expr->function->flags & FUNCTION_IS_BOOLEAN) != 0;
     default: return expr->kind >= EXPR_AND && expr->kind <= EXPR_LIKE;
     }
 }
@@ -108,11 +108,11 @@ struct expr *expr_copy(struct arena *arena, const struct expr *expr) {
 
 /* Propagates flags from the arguments to the node (SQL-EXPR-2). */
 void expr_inherit(struct expr *expr) {
-    static const uint8_t rising = EXPR_NULLABLE | EXPR_NOT_DETERMINISTIC | EXPR_HAS_SUBQUERY |
-                                  EXPR_HAS_AGGREGATE | EXPR_WAITS;
+    static const uint8_t inherited = EXPR_NULLABLE | EXPR_NOT_DETERMINISTIC | EXPR_HAS_SUBQUERY |
+                                     EXPR_HAS_AGGREGATE | EXPR_WAITS;
     bool is_constant = (expr->flags & EXPR_NOT_DETERMINISTIC) == 0;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
-        expr->flags |= expr->args[i]->flags & rising;
+        expr->flags |= expr->args[i]->flags & inherited;
         is_constant = is_constant && (expr->args[i]->flags & EXPR_STATEMENT_CONSTANT) != 0;
     }
     if (is_constant && expr->arg_count > 0) expr->flags |= EXPR_STATEMENT_CONSTANT;

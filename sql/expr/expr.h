@@ -103,7 +103,7 @@ enum cast_mode {
     CAST_EXPLICIT, /* CAST or CONVERT, which truncates to the given length and warns. */
     /* A conversion to the character set of the other operands. It raises
      * ER_CANT_AGGREGATE_2COLLATIONS (1267) if a character would be lost. */
-    CAST_BESIDE,
+    CAST_CHARSET,
     /* The value is converted as for the column `name` of a table. What does not fit is cut, or is
      * an error in the strict form. */
     CAST_STORED,
@@ -169,7 +169,7 @@ struct expr {
             const struct json_column *json_column; /* for JSON_VALUE and casts to arrays */
         };
         struct {
-            /* The name of a VARIABLE or ROUTINE. For error messages, CAST_BESIDE keeps the
+            /* The name of a VARIABLE or ROUTINE. For error messages, CAST_CHARSET keeps the
              * operation's name here, and CAST_STORED the column's. */
             struct slice name;
             const struct bound_security *security; /* the view that calls a ROUTINE, or NULL */
@@ -300,7 +300,7 @@ MUST_USE enum status expr_truth(const struct expr *expr, struct eval_context *co
 
 /* Returns whether the expression is a boolean. JSON shows its result as true or false, and
  * everything else as 1 or 0. */
-bool expr_is_truth(const struct expr *expr);
+bool expr_is_boolean(const struct expr *expr);
 /* Makes the node round its DECIMAL results to the scale of its type (PLACES_CUT). */
 void expr_cut_places(struct expr *expr);
 /* Returns a version of the node that keeps the extra digits of a quotient, for further arithmetic.

@@ -15,7 +15,7 @@
 #include "row/text/collation.h"
 #include "sql/expr/function_read.h"
 
-#define KEYS_A_TURN 4096
+#define KEYS_PER_YIELD 4096
 
 const char *const full_text_stop_words = " a about an are as at be by com de en for from how i in "
                                          "is it la of on or that the this to was "
@@ -132,7 +132,7 @@ static enum status count_words(struct eval_context *context, const struct full_t
     struct word word;
     enum status status;
     for (uint32_t looked = 1; (status = word_next(&reader, &word)) != STATUS_END; looked++) {
-        if (status == STATUS_BUSY || looked % KEYS_A_TURN == 0) {
+        if (status == STATUS_BUSY || looked % KEYS_PER_YIELD == 0) {
             enum status paused = expr_yield(context);
             if (paused != STATUS_OK) return paused;
         }
@@ -155,20 +155,20 @@ static int item_order(const void *a, const void *b) {
 
 /* Appends the items to `list` in key order. It sorts short runs and then merges them, so that it
  * can yield the fiber in between. */
-static void put_rising(struct eval_context *context, struct key_list_item *items, uint32_t count,
-                       struct buffer *list) {
-    uint32_t heads[FULL_TEXT_KEYS_MAX / KEYS_A_TURN + 1];
-    uint32_t run_count = (count + KEYS_A_TURN - 1) / KEYS_A_TURN;
+static void append_sorted(struct eval_context *context, struct key_list_item *items, uint32_t count,
+                          struct buffer *list) {
+    uint32_t heads[FULL_TEXT_KEYS_MAX / KEYS_PER_YIELD + 1];
+    uint32_t run_count = (count + KEYS_PER_YIELD - 1) / KEYS_PER_YIELD;
     for (uint32_t run = 0; run < run_count; run++) {
-        uint32_t from = heads[run] = run * KEYS_A_TURN;
-        qsort(items + from, MIN((uint32_t)KEYS_A_TURN, count - from), sizeof *items, item_order);
+        uint32_t from = heads[run] = run * KEYS_PER_YIELD;
+        qsort(items + from, MIN((uint32_t)KEYS_PER_YIELD, count - from), sizeof *items, item_order);
         if (run > 0) expr_yield_now(context);
     }
     struct slice last = SLICE_EMPTY;
     for (uint32_t done = 0; done < count; done++) {
         uint32_t best = UINT32_MAX;
         for (uint32_t run = 0; run < run_count; run++) {
-            bool is_done = heads[run] == MIN((run + 1) * (uint32_t)KEYS_A_TURN, count);
+            bool is_done = heads[run] == MIN((run + 1) * (uint32_t)KEYS_PER_YIELD, count);
             if (is_done) continue;
             if (best == UINT32_MAX || item_order(&items[heads[run]], &items[heads[best]]) < 0)
                 best = run;
@@ -176,7 +176,7 @@ static void put_rising(struct eval_context *context, struct key_list_item *items
         const struct key_list_item *item = &items[heads[best]++];
         if (!slice_equal(item->key, last)) key_list_add(list, item);
         last = item->key;
-        if (done % KEYS_A_TURN == KEYS_A_TURN - 1) expr_yield_now(context);
+        if (done % KEYS_PER_YIELD == KEYS_PER_YIELD - 1) expr_yield_now(context);
     }
 }
 
@@ -193,7 +193,7 @@ static void put_list(struct eval_context *context, const struct full_text_filter
         const uint64_t *number = value_table_note(words, row);
         items[count++] = (struct key_list_item){buffer_slice(&key), *number};
     }
-    put_rising(context, items, count, list);
+    append_sorted(context, items, count, list);
 }
 
 static enum status eval_keys(const struct expr *expr, struct eval_context *context,

@@ -72,9 +72,10 @@ struct match_query {
     struct arena *arena;
     struct match_term *terms;
     uint32_t term_count, term_capacity;
-    struct value_table known;      /* terms by text and prefix flag; entry n is terms[n] */
-    struct value_table added;      /* the keys that were passed to match_add_key */
-    uint32_t *rising;              /* positions in `terms`, sorted by key, with all prefixes last */
+    struct value_table known; /* terms by text and prefix flag; entry n is terms[n] */
+    struct value_table added; /* the keys that were passed to match_add_key */
+    /* positions in `terms`, sorted by key, with all prefixes last */
+    uint32_t *sorted_terms;
     uint32_t word_count;           /* number of terms that are not prefixes */
     const struct match_node *root; /* the parsed search */
     uint32_t *counts;              /* occurrences of each term in the current row */
@@ -92,7 +93,7 @@ MUST_USE enum status match_parse(struct eval_context *context, struct arena *are
 /* Adds an optional word to the search by its index key, for WITH QUERY EXPANSION. */
 void match_add_key(struct match_query *query, struct slice key);
 /* Sorts the terms by key. Call it again after match_add_key. */
-void match_arrange(struct match_query *query);
+void match_sort_terms(struct match_query *query);
 /* Computes each term's weight. The caller must have set `rows` in each term. */
 void match_weigh(struct match_query *query, uint64_t all_rows);
 
@@ -110,7 +111,8 @@ MUST_USE enum status match_rank(struct eval_context *context, struct match_query
 /* Chooses the terms whose index entries must be read: every matching row contains at least one of
  * them. If the terms' row counts are known, it prefers rare terms. Returns their number, and their
  * positions in query->terms. */
-uint32_t match_cover(const struct match_query *query, struct arena *arena, uint32_t **terms_out);
+uint32_t match_lookup_terms(const struct match_query *query, struct arena *arena,
+                            uint32_t **terms_out);
 /* Returns the range of index entries that belong to a term. The upper bound is exclusive. */
 struct key_range match_range(const struct match_term *term, struct arena *arena);
 

@@ -20,9 +20,9 @@ enum function_flag {
     FUNCTION_TAKES_NULL = 4,
     FUNCTION_NEVER_NULL = 8, /* The result is never NULL, whatever the arguments are. */
     FUNCTION_ALWAYS_NULLABLE = 16,
-    FUNCTION_NEEDS_ROW = 32, /* reads session state, as ROW_COUNT() does */
-    FUNCTION_IS_TRUTH = 64,  /* The result is a boolean (expr_is_truth). */
-    FUNCTION_INTERNAL = 128, /* A statement cannot call it by name. */
+    FUNCTION_READS_SESSION = 32, /* reads session state, as ROW_COUNT() does */
+    FUNCTION_IS_BOOLEAN = 64,    /* The result is a boolean (expr_is_boolean). */
+    FUNCTION_INTERNAL = 128,     /* A statement cannot call it by name. */
 };
 #define FUNCTION_ARGS_ANY 255
 

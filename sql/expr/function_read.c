@@ -87,7 +87,7 @@ size_t function_offset(struct eval_context *context, uint8_t charset, struct sli
                        uint64_t chars) {
     size_t at = 0;
     for (;;) {
-        size_t some = (size_t)MIN(chars, (uint64_t)CHARS_A_TURN);
+        size_t some = (size_t)MIN(chars, (uint64_t)CHARS_PER_YIELD);
         at += charset_offset(charset, slice_part(text, at, text.size), some);
         chars -= some;
         if (chars == 0 || at == text.size) return at;

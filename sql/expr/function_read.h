@@ -15,7 +15,7 @@
 #include "sql/expr/node.h"
 
 #define FUNCTION_READ_MAX 6
-#define CHARS_A_TURN      196608 /* characters that a loop handles between yields */
+#define CHARS_PER_YIELD   196608 /* characters that a loop handles between yields */
 
 struct function_arg {
     struct value value; /* the evaluated argument */
@@ -57,7 +57,7 @@ size_t function_offset(struct eval_context *context, uint8_t charset, struct sli
 /* Adds `more` to *count_io, and yields the fiber each time that count reaches its limit. */
 static inline void function_count(struct eval_context *context, size_t *count_io, size_t more) {
     *count_io += more;
-    if (*count_io < CHARS_A_TURN) return;
+    if (*count_io < CHARS_PER_YIELD) return;
     *count_io = 0;
     expr_yield_now(context);
 }

@@ -8,7 +8,7 @@
 
 #include "sql/expr/value_table.h"
 
-#define ROWS_A_TURN 4096
+#define ROWS_PER_YIELD 4096
 
 struct in_set {
     struct value_table whole, with_null;
@@ -70,7 +70,7 @@ static enum status set_make(const struct expr *expr, struct eval_context *contex
         uint64_t hash = value_table_hash(table, set->values);
         if (value_table_find(table, hash, set->values) == ROW_NONE)
             value_table_add(table, hash, set->values, count);
-        if (row % ROWS_A_TURN == 0) status = expr_yield(context);
+        if (row % ROWS_PER_YIELD == 0) status = expr_yield(context);
         if (status != STATUS_OK) return status;
     }
     set->is_made = true;

@@ -5,7 +5,7 @@
 #include "sql/expr/expr.h"
 
 /* The shortest IN list that is hashed. A shorter one is searched linearly. */
-#define IN_SET_FIRST 16
+#define IN_SET_ITEMS_MIN 16
 
 /* Allocates the cache of one execution, for nodes whose `ordinal` is 1 to `count`. Returns NULL if
  * `count` is 0. */

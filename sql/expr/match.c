@@ -72,7 +72,7 @@ void match_add_key(struct match_query *query, struct slice key) {
     if (value_table_find(&query->added, hash, &own) != ROW_NONE) return;
     value_table_add(&query->added, hash, &own, 1);
     for (uint32_t i = 0; i < query->word_count; i++)
-        if (slice_equal(query->terms[query->rising[i]].key, key)) return;
+        if (slice_equal(query->terms[query->sorted_terms[i]].key, key)) return;
     query->terms = array_grow(query->arena, query->terms, query->term_count, &query->term_capacity,
                               sizeof *query->terms);
     query->terms[query->term_count] = (struct match_term){.key = arena_copy(query->arena, key)};
@@ -90,23 +90,23 @@ struct match_parser {
     uint32_t words_seen;
 };
 
-static enum status tell_syntax(const struct match_parser *parser, const char *what) {
+static enum status report_syntax(const struct match_parser *parser, const char *what) {
     return diagnostics_error_text(parser->context->diagnostics, ER_PARSE_ERROR,
                                   "syntax error, unexpected %s", what);
 }
 
-static enum status tell_strange(const struct match_parser *parser) {
-    if (parser->at >= parser->text.size) return tell_syntax(parser, "$end");
+static enum status report_unexpected(const struct match_parser *parser) {
+    if (parser->at >= parser->text.size) return report_syntax(parser, "$end");
     const char what[] = {'\'', (char)parser->text.data[parser->at], '\'', 0};
-    return tell_syntax(parser, what);
+    return report_syntax(parser, what);
 }
 
 /* Reports a syntax error for an operator that stands where a word or a sign is expected. */
-static enum status tell_misplaced(const struct match_parser *parser) {
+static enum status report_misplaced(const struct match_parser *parser) {
     bool is_closed = parser->depth == 0 && parser->at < parser->text.size;
     const char what[] = {(char)(is_closed ? parser->text.data[parser->at] : 0), 0};
-    if (!is_closed || (what[0] != '@' && what[0] != ')')) return tell_strange(parser);
-    return tell_syntax(parser, what[0] == '@' ? "'@', expecting $end" : "')', expecting $end");
+    if (!is_closed || (what[0] != '@' && what[0] != ')')) return report_unexpected(parser);
+    return report_syntax(parser, what[0] == '@' ? "'@', expecting $end" : "')', expecting $end");
 }
 
 /* Reads the next word, and yields the fiber now and then. Fails if the search has too many terms.
@@ -124,7 +124,7 @@ static enum status parse_word(struct match_parser *parser, struct word_reader *r
     }
 }
 
-static enum status tell_long_phrase(const struct match_parser *parser) {
+static enum status report_long_phrase(const struct match_parser *parser) {
     return diagnostics_error_text(parser->context->diagnostics, ER_GET_ERRNO,
                                   "Got error 191 - 'Too many words in a FTS phrase or proximity "
                                   "search' from storage engine");
@@ -142,7 +142,7 @@ static enum status add_phrase(struct match_parser *parser, struct match_node *li
     while ((status = parse_word(parser, &reader, &word)) == STATUS_OK) {
         bool is_taken = full_text_takes(&query->filter, &word);
         if (!is_taken && phrase.term_count == 0) continue;
-        if (phrase.word_count == FULL_TEXT_PHRASE_MAX) return tell_long_phrase(parser);
+        if (phrase.word_count == FULL_TEXT_PHRASE_MAX) return report_long_phrase(parser);
         phrase.words = array_grow(query->arena, phrase.words, phrase.word_count, &word_capacity,
                                   sizeof *phrase.words);
         phrase.words[phrase.word_count++] = word.text;
@@ -256,7 +256,7 @@ static enum status parse_quoted(struct match_parser *parser, struct match_node *
     parser->at++;
     skip_blanks(parser);
     if (peek(parser) < '0' || peek(parser) > '9')
-        return tell_syntax(parser, "FTS_TERM, expecting FTS_NUMB");
+        return report_syntax(parser, "FTS_TERM, expecting FTS_NUMB");
     uint32_t distance = 0;
     for (; peek(parser) >= '0' && peek(parser) <= '9'; parser->at++)
         distance = MIN(distance * 10 + (peek(parser) - '0'), 100000000u);
@@ -268,11 +268,11 @@ static enum status parse_list(struct match_parser *parser, struct match_node *li
 
 static enum status parse_inner(struct match_parser *parser, struct match_node *list,
                                enum match_sign sign) {
-    if (parser->depth == MATCH_DEPTH_MAX) return tell_strange(parser);
+    if (parser->depth == MATCH_DEPTH_MAX) return report_unexpected(parser);
     parser->at++;
     parser->depth++;
     enum status status = parse_list(parser, node_add(parser->query, list, MATCH_LIST, sign));
-    if (status == STATUS_OK && peek(parser) != ')') status = tell_strange(parser);
+    if (status == STATUS_OK && peek(parser) != ')') status = report_unexpected(parser);
     parser->at++;
     parser->depth--;
     return status;
@@ -295,7 +295,7 @@ static enum status parse_list(struct match_parser *parser, struct match_node *li
         else if (peek(parser) == '*' && sign == SIGN_NONE)
             parser->at++;
         else if (parser->at >= parser->text.size || is_operator(peek(parser)))
-            status = sign == SIGN_NONE ? tell_misplaced(parser) : tell_strange(parser);
+            status = sign == SIGN_NONE ? report_misplaced(parser) : report_unexpected(parser);
         else
             status = parse_term(parser, list, sign);
         if (status != STATUS_OK) return status;
@@ -319,7 +319,7 @@ enum status match_parse(struct eval_context *context, struct arena *arena,
     struct match_parser parser = {.context = context, .query = query, .text = input->text};
     enum status status =
         input->mode == MATCH_BOOLEAN ? parse_list(&parser, root) : parse_natural(&parser, root);
-    match_arrange(query);
+    match_sort_terms(query);
     *out = query;
     return status;
 }
@@ -346,7 +346,7 @@ static void merge_runs(const struct match_query *query, const uint32_t *from, ui
     }
 }
 
-void match_arrange(struct match_query *query) {
+void match_sort_terms(struct match_query *query) {
     uint32_t *from = arena_array(query->arena, uint32_t, query->term_count + 1);
     uint32_t *to = arena_array(query->arena, uint32_t, query->term_count + 1);
     for (uint32_t i = 0; i < query->term_count; i++) from[i] = i;
@@ -356,7 +356,7 @@ void match_arrange(struct match_query *query) {
         to = from;
         from = merged;
     }
-    query->rising = from;
+    query->sorted_terms = from;
     query->counts = arena_array(query->arena, uint32_t, query->term_count + 1);
     query->word_count = 0;
     for (uint32_t i = 0; i < query->term_count; i++)
@@ -446,7 +446,8 @@ static uint32_t node_count(const struct match_node *node) {
     return count;
 }
 
-uint32_t match_cover(const struct match_query *query, struct arena *arena, uint32_t **terms_out) {
+uint32_t match_lookup_terms(const struct match_query *query, struct arena *arena,
+                            uint32_t **terms_out) {
     struct cover cover = {.query = query,
                           .terms = arena_array(arena, uint32_t, node_count(query->root))};
     cover_node(&cover, query->root);

@@ -39,13 +39,14 @@ static void count_terms(struct match_query *query, struct slice list) {
     while (key_list_next(&reader, &item)) {
         uint32_t number = (uint32_t)MIN(item.number, (uint64_t)UINT32_MAX);
         while (at < query->word_count &&
-               slice_compare(query->terms[query->rising[at]].key, item.key) < 0)
+               slice_compare(query->terms[query->sorted_terms[at]].key, item.key) < 0)
             at++;
-        if (at < query->word_count && slice_equal(query->terms[query->rising[at]].key, item.key))
-            query->counts[query->rising[at]] = number;
+        if (at < query->word_count &&
+            slice_equal(query->terms[query->sorted_terms[at]].key, item.key))
+            query->counts[query->sorted_terms[at]] = number;
         for (uint32_t i = query->word_count; i < query->term_count; i++)
-            if (begins_with(item.key, query->terms[query->rising[i]].key))
-                query->counts[query->rising[i]] += number;
+            if (begins_with(item.key, query->terms[query->sorted_terms[i]].key))
+                query->counts[query->sorted_terms[i]] += number;
         if (at == query->word_count && query->word_count == query->term_count) return;
     }
 }
@@ -177,12 +178,12 @@ static enum status match_node(const struct match_state *state, struct match_node
                               float *rank_out);
 
 /* The combined result of a list's children so far. */
-struct verdict {
+struct list_result {
     bool has_plus, has_all, has_any, has_minus;
     float rank;
 };
 
-static void verdict_add(struct verdict *verdict, struct match_node *node, float rank) {
+static void list_result_add(struct list_result *verdict, struct match_node *node, float rank) {
     bool is_plus = node->sign == SIGN_PLUS, is_late = node->sign == SIGN_TILDE && !verdict->has_any;
     verdict->has_plus |= is_plus;
     verdict->has_all &= !is_plus || node->is_found;
@@ -199,7 +200,7 @@ static void verdict_add(struct verdict *verdict, struct match_node *node, float 
  * signs. */
 static enum status match_node(const struct match_state *state, struct match_node *node,
                               float *rank_out) {
-    struct verdict verdict = {.has_all = true};
+    struct list_result verdict = {.has_all = true};
     *rank_out = 0;
     if (node->kind == MATCH_WORD) {
         node->is_found = state->query->counts[node->term] > 0;
@@ -211,7 +212,7 @@ static enum status match_node(const struct match_state *state, struct match_node
         float rank;
         enum status status = match_node(state, inner, &rank);
         if (status != STATUS_OK) return status;
-        verdict_add(&verdict, inner, rank);
+        list_result_add(&verdict, inner, rank);
     }
     *rank_out = verdict.rank;
     node->is_found = !verdict.has_minus && (verdict.has_plus ? verdict.has_all : verdict.has_any);
@@ -242,7 +243,7 @@ enum status match_rank(struct eval_context *context, struct match_query *query,
     float rank;
     count_terms(query, row->list);
     for (uint32_t i = query->word_count; i < query->term_count; i++) {
-        uint32_t place = query->rising[i];
+        uint32_t place = query->sorted_terms[i];
         if (query->counts[place] == 0 || prefix_is_exact(query->filter.collation)) continue;
         enum status status = count_prefix(context, query, row, place);
         if (status != STATUS_OK) return status;

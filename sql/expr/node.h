@@ -34,7 +34,7 @@ static inline bool expr_is_strict(const struct eval_context *context) {
     return (context->mode & EVAL_STRICT) != 0 && (context->mode & EVAL_IGNORE) == 0;
 }
 /* Adds a warning, or raises the same message as an error if expr_is_strict. */
-MUST_USE enum status expr_tell(struct eval_context *context, enum mysql_error number, ...);
+MUST_USE enum status expr_warn_or_fail(struct eval_context *context, enum mysql_error number, ...);
 /* Returns a NUL-terminated copy of as much of `text` as an error message can hold. */
 const char *expr_text_shown(struct arena *arena, struct slice text);
 /* Returns the first three bytes of an invalid string in hexadecimal, as MySQL's errors show them.
@@ -45,9 +45,10 @@ const char *expr_bytes_shown(struct arena *arena, uint8_t charset, struct slice 
 struct slice expr_bytes_escaped(struct arena *arena, struct slice bytes);
 /* Reports ER_TRUNCATED_WRONG_VALUE (1292), "Truncated incorrect <what> value", as a warning, or as
  * an error if expr_is_strict. */
-void expr_tell_truncated(struct eval_context *context, const char *what, const struct value *value);
+void expr_report_truncated(struct eval_context *context, const char *what,
+                           const struct value *value);
 /* Reports ER_DIVISION_BY_ZERO (1365) as a warning, as an error or not at all, as sql_mode requires.
  */
-MUST_USE enum status expr_tell_division(struct eval_context *context);
+MUST_USE enum status expr_report_division_by_zero(struct eval_context *context);
 
 #endif

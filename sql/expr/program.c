@@ -23,7 +23,7 @@
 #define TEXT_BYTES_SHORT 65536
 /* A new parameter is compared with only this many earlier ones to find a duplicate, because a
  * condition may have thousands. */
-#define SHARED_AMONG 64u
+#define DUPLICATE_SEARCH_MAX 64u
 
 static enum status emit(const struct expr *expr, struct expr_program *program,
                         program_operand *operand_out);
@@ -43,7 +43,7 @@ static program_operand parameter_of(struct expr *expr, struct expr_program *prog
         program->builder->too_large = true;
         return operand_param(0);
     }
-    uint32_t from = program->parameter_count - MIN(program->parameter_count, SHARED_AMONG);
+    uint32_t from = program->parameter_count - MIN(program->parameter_count, DUPLICATE_SEARCH_MAX);
     for (uint32_t i = from; i < program->parameter_count; i++) {
         if (expr_equal(program->parameters[i], expr)) return operand_param(i);
     }

@@ -93,7 +93,7 @@ static void table_grow(struct value_table *table) {
     for (uint32_t row = 0; row < table->count; row++) row_link(table, row);
 }
 
-void value_table_turn(struct value_table *table) {
+void value_table_reverse(struct value_table *table) {
     if (table->count == 0) return;
     memset(table->newest, 0xff, table->capacity * sizeof *table->newest);
     for (uint32_t row = table->count; row-- > 0;) row_link(table, row);

@@ -30,7 +30,7 @@ void value_table_open(struct value_table *table, struct arena *arena, const uint
                       uint32_t key_count, size_t note_bytes);
 /* Lets the table yield the fiber while it hashes, compares or copies long values. No other fiber
  * may then use the table. */
-static inline void value_table_pace(struct value_table *table, struct waiter *waiter) {
+static inline void value_table_set_waiter(struct value_table *table, struct waiter *waiter) {
     table->waiter = waiter;
 }
 /* Declares a type that keys may have. A caller that mixes types must declare each one before
@@ -40,7 +40,7 @@ static inline void value_table_expect(struct value_table *table, const struct co
     table->has_reals |= column_kind_is_real(type->kind);
 }
 /* Empties the table after its arena was reset. */
-static inline void value_table_forget(struct value_table *table) {
+static inline void value_table_clear(struct value_table *table) {
     table->count = table->capacity = 0;
 }
 /* Returns a hash that is equal for keys that compare equal, such as 1 and 1.0, or 'a' and 'A' in a
@@ -54,7 +54,7 @@ uint32_t value_table_find_older(const struct value_table *table, uint32_t row,
                                 const struct value *keys);
 /* Reverses the hash chains, so that searches return the oldest row first. No row may be added
  * afterwards. */
-void value_table_turn(struct value_table *table);
+void value_table_reverse(struct value_table *table);
 /* Copies `count` values, starting with the keys, into a new row. Returns the row's number. */
 uint32_t value_table_add(struct value_table *table, uint64_t hash, const struct value *values,
                          uint32_t count);

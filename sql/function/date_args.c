@@ -93,7 +93,7 @@ static enum status moment_of_text(struct eval_context *context, const struct val
     enum status status = temporal_parse_date_time(shown(context, value), FSP_MAX, flags, &parsed);
     if (status == STATUS_INVALID) return status;
     if (status == STATUS_TRUNCATED) {
-        expr_tell_truncated(context, parsed.has_time ? "datetime" : "date", value);
+        expr_report_truncated(context, parsed.has_time ? "datetime" : "date", value);
     }
     out->has_time = parsed.has_time;
     out->fsp = parsed.fsp;
@@ -201,7 +201,7 @@ static enum status time_of(struct eval_context *context, const struct value *val
 static void settle_time(struct eval_context *context, const struct value *value, enum status status,
                         bool *is_null_out) {
     *is_null_out = status == STATUS_INVALID;
-    if (status != STATUS_OK) expr_tell_truncated(context, "time", value);
+    if (status != STATUS_OK) expr_report_truncated(context, "time", value);
 }
 
 enum status function_read_time(const struct expr *arg, struct eval_context *context,
@@ -311,7 +311,7 @@ struct value function_time_result(const struct expr *expr, struct eval_context *
     if (us > TIME_US_MAX || us < -TIME_US_MAX) {
         struct value told =
             value_of_temporal(VALUE_TIME, us, us % US_PER_SECOND != 0 ? FSP_MAX : 0);
-        expr_tell_truncated(context, "time", &told);
+        expr_report_truncated(context, "time", &told);
         us = us < 0 ? -TIME_US_MAX : TIME_US_MAX;
     }
     us = temporal_round_time(us, fsp, TEMPORAL_TRUNCATE_FRACTION);

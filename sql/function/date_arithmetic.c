@@ -64,7 +64,7 @@ static enum status resolve_shift(struct function_call *call) {
 
 /* DATE-ARITHMETIC-1 */
 static enum status tell_overflow(struct eval_context *context, const char *what) {
-    return expr_tell(context, ER_DATETIME_FUNCTION_OVERFLOW, what);
+    return expr_warn_or_fail(context, ER_DATETIME_FUNCTION_OVERFLOW, what);
 }
 
 static enum status shift_time(const struct expr *expr, struct eval_context *context,

@@ -130,7 +130,7 @@ static enum status eval_crc32(const struct expr *expr, struct eval_context *cont
     if (status != STATUS_OK || in.is_null) return status;
     uint32_t sum = UINT32_MAX;
     for (size_t i = 0; i < in.args[0].text.size; i++) {
-        if (i % CHARS_A_TURN == 0 && i > 0) expr_yield_now(context);
+        if (i % CHARS_PER_YIELD == 0 && i > 0) expr_yield_now(context);
         sum ^= in.args[0].text.data[i];
         sum = sum >> 4 ^ steps[sum & 15];
         sum = sum >> 4 ^ steps[sum & 15];
@@ -162,7 +162,7 @@ static enum status resolve_aes_decrypt(struct function_call *call) {
 static void fold_key(struct eval_context *context, struct slice key, uint8_t *folded, size_t size) {
     memset(folded, 0, size);
     for (size_t i = 0; i < key.size; i++) {
-        if (i % CHARS_A_TURN == 0 && i > 0) expr_yield_now(context);
+        if (i % CHARS_PER_YIELD == 0 && i > 0) expr_yield_now(context);
         folded[i % size] ^= key.data[i];
     }
 }
@@ -432,7 +432,7 @@ static const struct function functions[] = {
     {"AES_ENCRYPT", FUNCTION_SCALAR, 2, 3, 0, resolve_aes_encrypt, eval_aes_encrypt, 0},
     {"BIN_TO_UUID", FUNCTION_SCALAR, 1, 2, 0, resolve_bin_to_uuid, eval_bin_to_uuid, 0},
     {"CRC32", FUNCTION_SCALAR, 1, 1, 0, resolve_crc32, eval_crc32, 0},
-    {"IS_UUID", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_TRUTH, resolve_is_uuid, eval_is_uuid, 0},
+    {"IS_UUID", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_BOOLEAN, resolve_is_uuid, eval_is_uuid, 0},
     {"MD5", FUNCTION_SCALAR, 1, 1, 0, resolve_md5, eval_md5, 0},
     {"RANDOM_BYTES", FUNCTION_SCALAR, 1, 1, CHANCE, resolve_random_bytes, eval_random_bytes, 0},
     {"SHA", FUNCTION_SCALAR, 1, 1, 0, resolve_sha1, eval_sha1, 0},

@@ -139,7 +139,7 @@ static enum status resolve_hex(struct function_call *call) {
 static struct slice hex_of(struct slice bytes, struct eval_context *context) {
     uint8_t *text = arena_alloc(context->arena, bytes.size * 2);
     for (size_t i = 0; i < bytes.size; i++) {
-        if (i % CHARS_A_TURN == 0 && i > 0) expr_yield_now(context);
+        if (i % CHARS_PER_YIELD == 0 && i > 0) expr_yield_now(context);
         text[2 * i] = (uint8_t)hex_digits[bytes.data[i] >> 4];
         text[2 * i + 1] = (uint8_t)hex_digits[bytes.data[i] & 15];
     }
@@ -211,9 +211,9 @@ static enum status resolve_unhex(struct function_call *call) {
 
 static enum status tell_wrong_text(const struct expr *expr, struct eval_context *context,
                                    struct slice text) {
-    return expr_tell(context, ER_WRONG_VALUE_FOR_TYPE, "string",
-                     expr_text_shown(context->arena, text),
-                     function_name_lower(expr, context->arena));
+    return expr_warn_or_fail(context, ER_WRONG_VALUE_FOR_TYPE, "string",
+                             expr_text_shown(context->arena, text),
+                             function_name_lower(expr, context->arena));
 }
 
 /* Evaluates UNHEX. If the number of digits is odd, the first digit forms a byte by itself. */
@@ -492,7 +492,7 @@ static enum status eval_soundex(const struct expr *expr, struct eval_context *co
     char last = '0';
     for (size_t i = 0; i < text.size; i++) {
         uint8_t letter = text.data[i];
-        if (i % CHARS_A_TURN == 0 && i > 0) expr_yield_now(context);
+        if (i % CHARS_PER_YIELD == 0 && i > 0) expr_yield_now(context);
         bool is_letter = letter < 0x80 ? isalpha(letter) != 0 : true;
         if (!is_letter) continue;
         char sound = letter < 0x80 ? sound_of(letter) : '0';

@@ -496,9 +496,9 @@ static const char *result_word(const struct expr *expr) {
 
 static enum status tell_unread(const struct expr *expr, struct eval_context *context,
                                struct slice text) {
-    return expr_tell(context, ER_WRONG_VALUE_FOR_TYPE,
-                     expr->type.kind == COLUMN_TIME ? "time" : "datetime",
-                     expr_text_shown(context->arena, text), "str_to_date");
+    return expr_warn_or_fail(context, ER_WRONG_VALUE_FOR_TYPE,
+                             expr->type.kind == COLUMN_TIME ? "time" : "datetime",
+                             expr_text_shown(context->arena, text), "str_to_date");
 }
 
 static void tell_rest(const struct expr *expr, struct eval_context *context,
@@ -506,7 +506,7 @@ static void tell_rest(const struct expr *expr, struct eval_context *context,
     for (size_t i = scan->at; i < scan->text.size; i++) {
         if (is_space(scan->text.data[i])) continue;
         struct value text = value_of_string(scan->text, COLLATION_BINARY);
-        expr_tell_truncated(context, result_word(expr), &text);
+        expr_report_truncated(context, result_word(expr), &text);
         return;
     }
 }

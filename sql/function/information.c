@@ -196,7 +196,7 @@ static enum status eval_benchmark(const struct expr *expr, struct eval_context *
     return status;
 }
 
-#define FACT  (FUNCTION_NEEDS_ROW | FUNCTION_NEVER_NULL)
+#define FACT  (FUNCTION_READS_SESSION | FUNCTION_NEVER_NULL)
 #define WAITS (FUNCTION_WAITS | FUNCTION_TAKES_NULL | FUNCTION_NOT_DETERMINISTIC)
 
 static const struct function functions[] = {
@@ -208,8 +208,8 @@ static const struct function functions[] = {
     {"CONNECTION_ID", FUNCTION_SCALAR, 0, 0, FACT, resolve_unsigned, eval_connection_id, 0},
     {"CURRENT_ROLE", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_role, 0},
     {"CURRENT_USER", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_current_user, 0},
-    {"DATABASE", FUNCTION_SCALAR, 0, 0, FUNCTION_NEEDS_ROW | FUNCTION_ALWAYS_NULLABLE, resolve_name,
-     eval_database, 0},
+    {"DATABASE", FUNCTION_SCALAR, 0, 0, FUNCTION_READS_SESSION | FUNCTION_ALWAYS_NULLABLE,
+     resolve_name, eval_database, 0},
     {"FOUND_ROWS", FUNCTION_SCALAR, 0, 0, FACT, function_resolve_int, eval_found_rows, 0},
     {"GET_LOCK", FUNCTION_SCALAR, 2, 2, WAITS | FUNCTION_ALWAYS_NULLABLE, function_resolve_bool,
      eval_waiting, 0},
@@ -217,14 +217,14 @@ static const struct function functions[] = {
      eval_waiting, 0},
     {"IS_USED_LOCK", FUNCTION_SCALAR, 1, 1, WAITS | FUNCTION_ALWAYS_NULLABLE, resolve_unsigned,
      eval_waiting, 0},
-    {"LAST_INSERT_ID", FUNCTION_SCALAR, 0, 1, FUNCTION_NEEDS_ROW | FUNCTION_TAKES_NULL,
+    {"LAST_INSERT_ID", FUNCTION_SCALAR, 0, 1, FUNCTION_READS_SESSION | FUNCTION_TAKES_NULL,
      resolve_last_insert_id, eval_last_insert_id, 0},
     {"RELEASE_ALL_LOCKS", FUNCTION_SCALAR, 0, 0, WAITS, resolve_unsigned, eval_waiting, 0},
     {"RELEASE_LOCK", FUNCTION_SCALAR, 1, 1, WAITS | FUNCTION_ALWAYS_NULLABLE, function_resolve_bool,
      eval_waiting, 0},
     {"ROW_COUNT", FUNCTION_SCALAR, 0, 0, FACT, function_resolve_int, eval_row_count, 0},
-    {"SCHEMA", FUNCTION_SCALAR, 0, 0, FUNCTION_NEEDS_ROW | FUNCTION_ALWAYS_NULLABLE, resolve_name,
-     eval_database, 0},
+    {"SCHEMA", FUNCTION_SCALAR, 0, 0, FUNCTION_READS_SESSION | FUNCTION_ALWAYS_NULLABLE,
+     resolve_name, eval_database, 0},
     {"SESSION_USER", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_user, 0},
     {"SLEEP", FUNCTION_SCALAR, 1, 1, WAITS, function_resolve_bool, eval_waiting, 0},
     {"SYSTEM_USER", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_user, 0},

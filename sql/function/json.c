@@ -186,7 +186,7 @@ static enum status eval_object(const struct expr *expr, struct eval_context *con
 
 #define ANY      FUNCTION_ARGS_ANY
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
-#define TRUTH    (FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_TRUTH)
+#define TRUTH    (FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_BOOLEAN)
 #define NEVER    (FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL)
 
 static const struct function functions[] = {

@@ -140,8 +140,8 @@ static bool holds_type(const struct json *type, const struct json *document) {
 }
 
 static bool is_among(struct walk *walk, const struct json *list, const struct json *document) {
-    for (uint32_t i = 0; list->kind == JSON_ARRAY && i < list->count && json_goes_on(&walk->items);
-         i++) {
+    for (uint32_t i = 0;
+         list->kind == JSON_ARRAY && i < list->count && json_walk_step(&walk->items); i++) {
         if (json_compare(&list->items[i], document) == 0) return true;
     }
     return list->kind != JSON_ARRAY;
@@ -219,7 +219,7 @@ static bool has_size(struct walk *walk, const struct json *schema, size_t size,
 static bool matches(struct walk *walk, struct slice pattern, struct slice text) {
     bool finds = false;
     walk->items.since_yield += PATTERN_ITEMS;
-    if (json_goes_on(&walk->items))
+    if (json_walk_step(&walk->items))
         walk->items.status = function_regexp_finds(walk->items.context, pattern, text, &finds);
     return finds;
 }
@@ -272,7 +272,7 @@ static bool is_unique(struct walk *walk, const struct json *list) {
         walk->items.status = diagnostics_status(context->diagnostics, status);
         return true;
     }
-    for (uint32_t i = 1; i < list->count && json_goes_on(&walk->items); i++)
+    for (uint32_t i = 1; i < list->count && json_walk_step(&walk->items); i++)
         if (json_compare(sort.items[i - 1], sort.items[i]) == 0) return false;
     return true;
 }
@@ -314,7 +314,7 @@ static bool holds_member(struct walk *walk, struct place place, const struct jso
 
 static bool has_names(struct walk *walk, const struct json *object, const struct json *names) {
     for (uint32_t i = 0;
-         names->kind == JSON_ARRAY && i < names->count && json_goes_on(&walk->items); i++) {
+         names->kind == JSON_ARRAY && i < names->count && json_walk_step(&walk->items); i++) {
         const struct json *name = &names->items[i];
         if (name->kind == JSON_STRING && json_member(object, name->text) == NULL) return false;
     }
@@ -384,7 +384,7 @@ static bool holds_kind(struct walk *walk, struct place place) {
 
 static bool holds_all(struct walk *walk, struct place place) {
     /* $ref can form a cycle (JSON-SCHEMA-1). */
-    if (json_goes_on(&walk->items) && walk->depth == WALK_DEPTH_MAX)
+    if (json_walk_step(&walk->items) && walk->depth == WALK_DEPTH_MAX)
         walk->items.status =
             diagnostics_error(walk->items.context->diagnostics, ER_JSON_DOCUMENT_TOO_DEEP);
     if (walk->items.status != STATUS_OK || place.schema->kind != JSON_OBJECT) return true;
@@ -466,7 +466,7 @@ static enum status eval_report(const struct expr *expr, struct eval_context *con
 }
 
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
-#define TRUTH    (FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_TRUTH)
+#define TRUTH    (FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_BOOLEAN)
 
 static const struct function functions[] = {
     {"JSON_SCHEMA_VALID", FUNCTION_SCALAR, 2, 2, TRUTH, function_resolve_bool, eval_valid, 0},

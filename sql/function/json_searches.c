@@ -14,7 +14,7 @@ static bool contains(struct json_walk *walk, const struct json *whole, const str
 
 static bool array_contains(struct json_walk *walk, const struct json *whole,
                            const struct json *wanted) {
-    for (uint32_t i = 0; i < whole->count && json_goes_on(walk); i++) {
+    for (uint32_t i = 0; i < whole->count && json_walk_step(walk); i++) {
         if (contains(walk, &whole->items[i], wanted)) return true;
     }
     return false;
@@ -31,7 +31,7 @@ static bool contains(struct json_walk *walk, const struct json *whole, const str
     }
     if (whole->kind != JSON_OBJECT || part->kind != JSON_OBJECT)
         return json_compare(whole, part) == 0;
-    for (uint32_t i = 0; i < part->count && json_goes_on(walk); i++) {
+    for (uint32_t i = 0; i < part->count && json_walk_step(walk); i++) {
         const struct json *member = json_member(whole, part->items[i].key);
         if (member == NULL || !contains(walk, member, &part->items[i])) return false;
     }
@@ -55,7 +55,7 @@ static enum status eval_contains(const struct expr *expr, struct eval_context *c
 /* ---- JSON_OVERLAPS, MEMBER OF ---- */
 
 static bool has_item(struct json_walk *walk, const struct json *list, const struct json *wanted) {
-    for (uint32_t i = 0; i < list->count && json_goes_on(walk); i++) {
+    for (uint32_t i = 0; i < list->count && json_walk_step(walk); i++) {
         if (json_compare(&list->items[i], wanted) == 0) return true;
     }
     return false;
@@ -67,7 +67,7 @@ static bool overlaps(struct json_walk *walk, const struct json *a, const struct 
     if (a->kind == JSON_ARRAY && b->kind != JSON_ARRAY) return has_item(walk, a, b);
     if (b->kind == JSON_ARRAY && a->kind != JSON_ARRAY) return has_item(walk, b, a);
     if (a->kind != b->kind || a->kind < JSON_ARRAY) return json_compare(a, b) == 0;
-    for (uint32_t i = 0; i < a->count && json_goes_on(walk); i++) {
+    for (uint32_t i = 0; i < a->count && json_walk_step(walk); i++) {
         const struct json *item = &a->items[i];
         if (a->kind == JSON_ARRAY && has_item(walk, b, item)) return true;
         const struct json *member = json_member(b, item->key); /* This is NULL if b is an array. */
@@ -157,7 +157,7 @@ static void search_below(struct text_search *search, const struct json *place) {
     search->inside += is_asked;
     if (place->kind == JSON_STRING && search->inside > 0 && is_like(search, place->text))
         add_found(search);
-    for (uint32_t i = 0; i < place->count && json_goes_on(&search->walk); i++) {
+    for (uint32_t i = 0; i < place->count && json_walk_step(&search->walk); i++) {
         if (search->wants_one && search->count > 0) break;
         if (place->kind == JSON_OBJECT)
             json_path_print_member(place->items[i].key, &search->path);
@@ -221,7 +221,7 @@ static enum status eval_search(const struct expr *expr, struct eval_context *con
 }
 
 #define ANY   FUNCTION_ARGS_ANY
-#define TRUTH (FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_TRUTH)
+#define TRUTH (FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_BOOLEAN)
 
 static const struct function functions[] = {
     {"JSON_CONTAINS", FUNCTION_SCALAR, 2, 3, TRUTH, function_resolve_bool, eval_contains, 0},

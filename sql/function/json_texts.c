@@ -31,7 +31,7 @@ static enum status eval_quote(const struct expr *expr, struct eval_context *cont
 static enum status resolve_unquote(struct function_call *call) {
     struct expr **arg = &call->expr->args[0];
     if (coerce_is_bytes(*arg))
-        *arg = coerce_text_beside(call->arena, *arg, COLLATION_UTF8MB4_BIN, "json_unquote");
+        *arg = coerce_text_checked(call->arena, *arg, COLLATION_UTF8MB4_BIN, "json_unquote");
     return resolve_text(call);
 }
 
@@ -51,7 +51,7 @@ static enum status eval_unquote(const struct expr *expr, struct eval_context *co
     struct json_reading reading = {0};
     if (is_quoted) status = json_read_text(context, text, &reading, &json);
     if (status == STATUS_CANCELLED) return status;
-    if (status != STATUS_OK) return json_tell_text(expr, context, 0, &reading.fault);
+    if (status != STATUS_OK) return json_report_invalid_text(expr, context, 0, &reading.fault);
     *out = function_text_result(expr, json.text);
     return STATUS_OK;
 }

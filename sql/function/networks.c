@@ -41,9 +41,9 @@ static enum status resolve_is(struct function_call *call) {
  * stays NULL. */
 static enum status tell_no_address(const struct expr *expr, struct eval_context *context,
                                    struct slice text) {
-    return expr_tell(context, ER_WRONG_VALUE_FOR_TYPE, "string",
-                     expr_text_shown(context->arena, text),
-                     function_name_lower(expr, context->arena));
+    return expr_warn_or_fail(context, ER_WRONG_VALUE_FOR_TYPE, "string",
+                             expr_text_shown(context->arena, text),
+                             function_name_lower(expr, context->arena));
 }
 
 /* ---- parsing and printing ---- */
@@ -307,9 +307,10 @@ static const struct function functions[] = {
     {"INET6_NTOA", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_ntoa6, eval_ntoa6, 0},
     {"INET_ATON", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_aton, eval_aton, 0},
     {"INET_NTOA", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_ntoa, eval_ntoa, 0},
-    {"IS_IPV4", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_TRUTH, resolve_is, eval_is_ipv4, 0},
-    {"IS_IPV4_COMPAT", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_TRUTH, resolve_is, eval_is_compatible, 0},
-    {"IS_IPV4_MAPPED", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_TRUTH, resolve_is, eval_is_mapped, 0},
-    {"IS_IPV6", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_TRUTH, resolve_is, eval_is_ipv6, 0},
+    {"IS_IPV4", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_BOOLEAN, resolve_is, eval_is_ipv4, 0},
+    {"IS_IPV4_COMPAT", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_BOOLEAN, resolve_is, eval_is_compatible,
+     0},
+    {"IS_IPV4_MAPPED", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_BOOLEAN, resolve_is, eval_is_mapped, 0},
+    {"IS_IPV6", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_BOOLEAN, resolve_is, eval_is_ipv6, 0},
 };
 const struct function_list function_networks = {functions, ARRAY_COUNT(functions)};

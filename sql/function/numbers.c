@@ -142,7 +142,7 @@ static enum status eval_pi(const struct expr *expr, struct eval_context *context
 }
 
 static enum status no_logarithm(struct eval_context *context) {
-    return expr_tell(context, ER_INVALID_ARGUMENT_FOR_LOGARITHM);
+    return expr_warn_or_fail(context, ER_INVALID_ARGUMENT_FOR_LOGARITHM);
 }
 
 /* Evaluates LN, LOG2, LOG10 and LOG. In LOG(base, x), the first argument overrides `base`. */

@@ -173,7 +173,7 @@ static bool to_units(const struct search *search, int64_t place, int64_t *units_
     if (place < 1) return false;
     for (int64_t i = 1; i < place; i++) {
         if (at >= text->size) return false;
-        if (i % CHARS_A_TURN == 0) expr_yield_now(search->context);
+        if (i % CHARS_PER_YIELD == 0) expr_yield_now(search->context);
         U16_FWD_1(text->units, at, text->size);
     }
     *units_out = at;
@@ -733,7 +733,7 @@ static enum status resolve_replace(struct function_call *call) {
 
 static const struct function functions[] = {
     {"REGEXP_INSTR", FUNCTION_SCALAR, 2, 6, 0, resolve_instr, eval_instr, 0},
-    {"REGEXP_LIKE", FUNCTION_SCALAR, 2, 3, FUNCTION_IS_TRUTH, resolve_like, eval_like, 0},
+    {"REGEXP_LIKE", FUNCTION_SCALAR, 2, 3, FUNCTION_IS_BOOLEAN, resolve_like, eval_like, 0},
     {"REGEXP_REPLACE", FUNCTION_SCALAR, 3, 6, FUNCTION_ALWAYS_NULLABLE, resolve_replace,
      eval_replace, 0},
     {"REGEXP_SUBSTR", FUNCTION_SCALAR, 2, 5, FUNCTION_ALWAYS_NULLABLE, resolve_substr, eval_substr,

@@ -311,7 +311,7 @@ static enum status eval_box_relation(const struct expr *expr, struct eval_contex
 
 #define PREDICATE(name, eval)                                                                      \
     {                                                                                              \
-        name, FUNCTION_SCALAR, 2, 2, FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_TRUTH,                 \
+        name, FUNCTION_SCALAR, 2, 2, FUNCTION_ALWAYS_NULLABLE | FUNCTION_IS_BOOLEAN,               \
             resolve_predicate, eval, 0                                                             \
     }
 #define MISSING(name) SPATIAL_FUNCTION(name, 0, FUNCTION_ARGS_ANY, resolve_missing, NULL)

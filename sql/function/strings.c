@@ -564,7 +564,7 @@ static enum status eval_reverse(const struct expr *expr, struct eval_context *co
         at -= size;
         memcpy(at, text.data, size);
         text = slice_part(text, size, text.size);
-        if (++chars % CHARS_A_TURN == 0) expr_yield_now(context);
+        if (++chars % CHARS_PER_YIELD == 0) expr_yield_now(context);
     }
     *out = function_text_result(expr, slice_of(memory, in.args[0].text.size));
     return STATUS_OK;
@@ -608,7 +608,7 @@ static enum status eval_quote(const struct expr *expr, struct eval_context *cont
     buffer_append_byte(&made, '\'');
     for (size_t i = 0; i < text.size; i++) {
         uint8_t byte = text.data[i];
-        if (i % CHARS_A_TURN == 0 && i > 0) expr_yield_now(context);
+        if (i % CHARS_PER_YIELD == 0 && i > 0) expr_yield_now(context);
         bool is_special = byte == '\'' || byte == '\\' || byte == '\0' || byte == 0x1a;
         if (is_special) buffer_append_byte(&made, '\\');
         if (byte == '\0') byte = '0';

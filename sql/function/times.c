@@ -450,7 +450,7 @@ static enum status eval_sec_to_time(const struct expr *expr, struct eval_context
     status = micros_of(context, &in.args[0].value, &us);
     if (status != STATUS_OK) return status;
     if (us > TIME_US_MAX || us < -TIME_US_MAX) {
-        expr_tell_truncated(context, "time", &in.args[0].value);
+        expr_report_truncated(context, "time", &in.args[0].value);
         us = us < 0 ? -TIME_US_MAX : TIME_US_MAX;
     }
     *out = function_time_result(expr, context, us);

@@ -341,7 +341,7 @@ static void positions_join(struct maker *maker) {
 void access_of_search(const struct match_query *query, struct arena *arena,
                       struct access_list *out) {
     struct maker maker = {.kind = ACCESS_RANGE, .arena = arena};
-    uint32_t *terms, count = match_cover(query, arena, &terms);
+    uint32_t *terms, count = match_lookup_terms(query, arena, &terms);
     for (uint32_t i = 0; i < count; i++) {
         struct key_range range = match_range(&query->terms[terms[i]], arena);
         maker_add(&maker,

@@ -200,7 +200,7 @@ static void push_limit(struct plan_node *root, const struct bound_query *query,
 static void sort_keep_items(struct planner *planner, struct plan_node *sort,
                             const struct bound_query *query) {
     const struct bound_statement *bound = planner->input->bound;
-    if (bound->kind == BOUND_INSERT && bound->insert->names_source &&
+    if (bound->kind == BOUND_INSERT && bound->insert->reads_source_columns &&
         bound->insert->query->arms == query->arms)
         return;
     uint64_t *slots = slots_new(planner);

@@ -47,7 +47,8 @@ void plan_buffer_insert(struct planner *planner, const struct bound_insert *inse
     if (!query_reads(insert->query, insert->table->base)) return;
     uint64_t *slots = slots_new(planner);
     for (uint32_t i = 0; i < query->item_count; i++) slots_set(slots, query->items[i].slot);
-    if (insert->names_source) { /* ON DUPLICATE KEY UPDATE reads the columns below the items. */
+    /* ON DUPLICATE KEY UPDATE reads the columns below the items. */
+    if (insert->reads_source_columns) {
         const struct plan_node *node = query->root;
         while (node->kind == PLAN_LIMIT || node->kind == PLAN_DISTINCT) node = node->input;
         slots_add(planner, slots, node_slots(planner, node));

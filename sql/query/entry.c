@@ -320,7 +320,7 @@ static enum status entry_compile(struct session *session, const struct query *qu
     arena_close(&entry->sets);
     entry->schema_version = schema_version(session->schema);
     entry->sized_us = session->server->wall_us;
-    *is_lasting_out = catalog.is_constant == 0 && !warns && entry->bound->is_for_values == 0;
+    *is_lasting_out = catalog.is_constant == 0 && !warns && entry->bound->depends_on_values == 0;
     return status;
 }
 

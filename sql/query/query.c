@@ -110,7 +110,7 @@ static void insert_id_keep(const struct attempt *attempt, const struct eval_cont
     uint64_t generated_id = attempt->result.generated_id;
     bool is_insert = bound->kind == BOUND_INSERT;
     if (generated_id != 0) {
-        if (!bound->insert->hides_counter) frame->recall->last_insert_id = generated_id;
+        if (!bound->insert->hides_auto_increment) frame->recall->last_insert_id = generated_id;
     } else if (eval->has_last_insert_id_set) {
         frame->recall->last_insert_id = eval->last_insert_id_set;
         bool is_update = bound->kind == BOUND_MODIFY && !bound->modify->is_delete;

@@ -30,7 +30,7 @@ static struct slice list_of(struct eval_context *context, const char *rules, uin
 }
 
 static bool has_term(struct match_query *query, struct slice list, struct arena *arena) {
-    uint32_t *terms, count = match_cover(query, arena, &terms);
+    uint32_t *terms, count = match_lookup_terms(query, arena, &terms);
     struct key_list_reader reader = key_list_of(list);
     struct key_list_item item;
     while (key_list_next(&reader, &item)) {

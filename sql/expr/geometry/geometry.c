@@ -8,8 +8,8 @@
 
 /* One step is charged to the fiber's time slice like this many bytes of string work (WAIT-7),
  * because it may call trigonometric functions or format two numbers. */
-#define STEP_BYTES   64
-#define STEPS_A_TURN (WAIT_TURN_BYTES / STEP_BYTES)
+#define STEP_BYTES      64
+#define STEPS_PER_YIELD (WAIT_TURN_BYTES / STEP_BYTES)
 
 uint8_t geometry_type_of_parts(uint8_t type) {
     static const uint8_t parts[] = {[GEOMETRY_POLYGON] = GEOMETRY_LINESTRING,
@@ -38,7 +38,7 @@ bool geometry_step(struct geometry_work *work) {
     if (work->status != STATUS_OK) return false;
     if (arena_over_budget(work->arena)) work->status = STATUS_FULL;
     /* waiter_count adds up many small operations, but only a wait notices KILL or a time limit. */
-    if (++work->steps % STEPS_A_TURN != 0 || work->waiter == NULL)
+    if (++work->steps % STEPS_PER_YIELD != 0 || work->waiter == NULL)
         waiter_count(work->waiter, STEP_BYTES);
     else if (waiter_wait(work->waiter, WAIT_YIELD) != WAIT_WOKEN)
         work->status = STATUS_CANCELLED;

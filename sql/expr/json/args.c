@@ -13,8 +13,8 @@ static const char *name_of(const struct expr *expr, struct eval_context *context
     return expr->kind == EXPR_CALL ? function_name_lower(expr, context->arena) : "cast_as_json";
 }
 
-enum status json_tell_text(const struct expr *expr, struct eval_context *context, uint32_t arg,
-                           const struct json_fault *fault) {
+enum status json_report_invalid_text(const struct expr *expr, struct eval_context *context,
+                                     uint32_t arg, const struct json_fault *fault) {
     return diagnostics_error(context->diagnostics, ER_INVALID_JSON_TEXT_IN_PARAM, (unsigned)arg + 1,
                              name_of(expr, context), fault->text, (unsigned)fault->at, "");
 }
@@ -60,7 +60,7 @@ enum status json_document_of(const struct expr *expr, struct eval_context *conte
     if (status == STATUS_TOO_LARGE)
         return diagnostics_error(context->diagnostics, ER_JSON_DOCUMENT_TOO_DEEP);
     if (status != STATUS_INVALID) return status;
-    return json_tell_text(expr, context, arg, &reading.fault);
+    return json_report_invalid_text(expr, context, arg, &reading.fault);
 }
 
 static bool is_geometry(const struct expr *arg, const struct value *value) {
@@ -109,7 +109,7 @@ enum status json_part_of(const struct expr *expr, struct eval_context *context, 
         return text_as_utf8(context, value, &out->text);
     }
     /* A boolean becomes true or false (JSON-ARGS-1). */
-    if (value->kind == VALUE_INT && expr_is_truth(expr->args[arg])) {
+    if (value->kind == VALUE_INT && expr_is_boolean(expr->args[arg])) {
         *out = (struct json){.kind = value->i != 0 ? JSON_TRUE : JSON_FALSE};
         return STATUS_OK;
     }
@@ -217,7 +217,7 @@ void json_resolve_key(struct function_call *call, uint32_t arg) {
 
 /* ---- results ---- */
 
-enum status json_tell_size(struct eval_context *context) {
+enum status json_report_too_large(struct eval_context *context) {
     return diagnostics_error(context->diagnostics, ER_WARN_ALLOWED_PACKET_OVERFLOWED,
                              "json_binary::serialize", (long)context->packet_bytes_max);
 }
@@ -232,7 +232,7 @@ static enum status write_checked(const struct json *json, struct eval_context *c
         return diagnostics_status(context->diagnostics, writer->status);
     if (writer->status == STATUS_INVALID)
         return diagnostics_error(context->diagnostics, ER_JSON_DOCUMENT_TOO_DEEP);
-    return json_tell_size(context);
+    return json_report_too_large(context);
 }
 
 enum status json_give_text(const struct json *json, struct eval_context *context,
@@ -247,7 +247,8 @@ enum status json_give_text(const struct json *json, struct eval_context *context
 enum status json_give_sealed(struct buffer *text, struct slice tags, struct eval_context *context,
                              struct value *out) {
     uint64_t size = (uint64_t)text->size + json_tags_sealed_size(tags);
-    if (size > MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX)) return json_tell_size(context);
+    if (size > MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX))
+        return json_report_too_large(context);
     json_tags_seal(text, tags);
     *out = json_value_of_text(buffer_slice(text));
     return STATUS_OK;

@@ -40,7 +40,7 @@ void json_resolve_key(struct function_call *call, uint32_t arg);
  * max_allowed_packet, or ER_JSON_DOCUMENT_TOO_DEEP (3157). */
 MUST_USE enum status json_give_text(const struct json *json, struct eval_context *context,
                                     enum json_layout layout, struct slice *out);
-MUST_USE enum status json_tell_size(struct eval_context *context);
+MUST_USE enum status json_report_too_large(struct eval_context *context);
 /* Appends the type tags to a normalized text, and returns the JSON value. Fails if it exceeds
  * max_allowed_packet. */
 MUST_USE enum status json_give_sealed(struct buffer *text, struct slice tags,
@@ -77,8 +77,8 @@ MUST_USE enum status json_read_choice(const struct expr *expr, struct eval_conte
                                       bool *wants_one_out, bool *is_null_out);
 
 /* Raises ER_INVALID_JSON_TEXT_IN_PARAM (3141) for an argument that is not valid JSON. */
-MUST_USE enum status json_tell_text(const struct expr *expr, struct eval_context *context,
-                                    uint32_t arg, const struct json_fault *fault);
+MUST_USE enum status json_report_invalid_text(const struct expr *expr, struct eval_context *context,
+                                              uint32_t arg, const struct json_fault *fault);
 /* The resolve callback of a function that returns JSON. */
 MUST_USE enum status json_resolve(struct function_call *call);
 

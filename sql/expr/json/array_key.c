@@ -97,7 +97,7 @@ static enum status key_add(struct key_set *set, const struct json *element) {
 
 /* Raises the error for a row whose keys exceed the limit. The message says by how much, so the
  * `count` remaining elements are assumed to be distinct. */
-static enum status tell_full(const struct key_set *set, const struct json *rest, uint32_t count) {
+static enum status report_full(const struct key_set *set, const struct json *rest, uint32_t count) {
     struct diagnostics *diagnostics = set->context->diagnostics;
     if (!column_kind_is_string(set->index->type.kind))
         return diagnostics_error(diagnostics, ER_EXCEEDED_MV_KEYS_NUM, set->index->name,
@@ -122,11 +122,11 @@ static enum status keys_add(struct key_set *set, const struct json *document) {
         return diagnostics_unsupported(diagnostics, "CAST-ing JSON BOOLEAN type to array");
     const struct array_wanted all = elements_of(document);
     struct json_walk walk = {.context = set->context};
-    for (uint32_t i = 0; i < all.count && json_goes_on(&walk); i++) {
+    for (uint32_t i = 0; i < all.count && json_walk_step(&walk); i++) {
         enum status status = key_add(set, &all.items[i]);
         if (status != STATUS_OK) return status;
         if (set->bytes > ARRAY_KEY_BYTES_MAX)
-            return tell_full(set, all.items + i + 1, all.count - i - 1);
+            return report_full(set, all.items + i + 1, all.count - i - 1);
     }
     return walk.status;
 }

@@ -117,7 +117,7 @@ enum status json_column_read(const struct json_column *column, struct json *docu
     bool is_list = place->kind >= JSON_ARRAY && column->type.kind != COLUMN_JSON;
     if (is_list && column->name != NULL) return give_fault(column, FAULT_LIST, context, out);
     enum status status = json_column_convert(&column->type, place, context, out);
-    bool is_told = context->diagnostics->error.number != 0;
-    return status == STATUS_INVALID && !is_told ? give_fault(column, FAULT_VALUE, context, out)
-                                                : status;
+    bool is_reported = context->diagnostics->error.number != 0;
+    return status == STATUS_INVALID && !is_reported ? give_fault(column, FAULT_VALUE, context, out)
+                                                    : status;
 }

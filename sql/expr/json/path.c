@@ -140,7 +140,7 @@ enum status json_path_parse(struct slice text, struct arena *arena, struct json_
 
 #define YIELD_ITEMS 1024
 
-bool json_goes_on(struct json_walk *walk) {
+bool json_walk_step(struct json_walk *walk) {
     /* One item may take much memory, such as a path with long keys in JSON_SEARCH. */
     bool is_due = ++walk->since_yield >= YIELD_ITEMS || arena_over_budget(walk->context->arena);
     if (walk->status == STATUS_OK && is_due) {
@@ -215,7 +215,7 @@ static void find_all(const struct json_path *path, uint32_t from, struct json *p
 
 void json_path_find(const struct json_path *path, uint32_t from, struct json *place,
                     struct json_places *places) {
-    if (!json_goes_on(&places->walk)) return;
+    if (!json_walk_step(&places->walk)) return;
     if (from == path->count) {
         add_place(places, place);
         return;

@@ -49,7 +49,7 @@ struct json_walk {
 };
 /* Counts one visited item, and yields when that is due. Returns false if the statement was killed
  * or is out of memory. */
-bool json_goes_on(struct json_walk *walk);
+bool json_walk_step(struct json_walk *walk);
 
 struct json_places {
     struct json_walk walk;

@@ -263,7 +263,7 @@ static uint32_t count_tables(const struct planner *planner, const struct bound_s
 
 static void merge_table(struct planner *planner, const struct bound_select *outer,
                         struct bound_table *table) {
-    const struct bound_select *select = table->stays ? NULL : plain_block(planner, outer, table);
+    const struct bound_select *select = table->no_merge ? NULL : plain_block(planner, outer, table);
     bool is_done = select == NULL || merged_find(planner, table) != NULL;
     if (is_done || has_join(select->from, BOUND_STRAIGHT)) return;
     if (is_read_early(planner, outer, table)) return;

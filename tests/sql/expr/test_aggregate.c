@@ -32,7 +32,7 @@ static const char *aggregate_of(struct bind_world *world, const char *text, cons
         struct aggregate_state *to = i < cut ? &state : &more;
         cr_assert_eq(aggregate_add(aggregate, to, &context), STATUS_OK);
     }
-    if (cut < count) cr_assert_eq(aggregate_unite(aggregate, &state, &more, &context), STATUS_OK);
+    if (cut < count) cr_assert_eq(aggregate_combine(aggregate, &state, &more, &context), STATUS_OK);
     struct value value;
     cr_assert_eq(aggregate_result(aggregate, &state, &context, &value), STATUS_OK);
     if (value_is_null(&value)) return "NULL";
