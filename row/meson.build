@@ -38,14 +38,14 @@ row_sources = files(
     'type/value_text.c',
 )
 
-# Weights of Perl's copy of the DUCET; the script asks Perl where that is.
+# Generates the collation weights from the Unicode table (DUCET) that is installed with Perl.
 collation_tables = custom_target('collation_tables',
     output: 'collation_tables.c',
     command: [find_program('python3'), files('text/collation_tables.py')],
     depend_files: files('text/collation_tables.py', 'text/unicode_old.def'),
     capture: true)
 
-# Codes of characters, from Python's codecs.
+# Generates the conversion tables of the East Asian character sets from Python's codecs.
 charset_tables = custom_target('charset_tables',
     output: 'charset_tables.c',
     command: [find_program('python3'), files('text/charset_tables.py')],

@@ -115,8 +115,8 @@ MUST_USE enum status key_range_like(const struct key_layout *layout, const struc
 
 /* --- buckets --- */
 
-/* Builds the layout of the key that chooses a row's bucket, and so its shard. It consists of the
- * first partition_part_count parts of the primary key, and is unrelated to PARTITION BY. */
+/* Builds the layout of the sharding key, which chooses a row's bucket and so its shard. It consists
+ * of the first partition_part_count parts of the primary key. */
 struct key_layout *key_layout_of_partition(const struct table_definition *table,
                                            const struct row_layout *row, struct arena *arena);
 /* Returns the hash bucket of a row, from 0 to BUCKET_COUNT - 1. Each bucket belongs to one shard.

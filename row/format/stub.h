@@ -3,7 +3,7 @@
  * Such a row is stored as a stub and a set of parts. The stub is the row with each long value
  * truncated ("cut"). The parts hold the complete bytes of those values, in chunks of about 1 MiB.
  *
- *   stub      | row with ROW_STUB in its header | cuts | tag: u64 | part size: u32 | cuts: u16 |
+ *   stub      | row flagged ROW_STUB | cut | cut .. | tag: u64 | part size: u32 | cut count: u16 |
  *   cut       | column: u16 | size of the complete value: u32 |
  *   part      | ROW_PART: u16 | bytes of the value |
  *   part key  | the row's primary key | tag: u64 | column: u16 | part number: u16 |

@@ -1,23 +1,27 @@
 #!/usr/bin/env python3
-"""collation_tables.py: the weight tables of row/text/collation.c, as C on standard output.
+"""collation_tables.py: generates the collation weight tables.
 
-    collation_tables.py allkeys.txt     (or no argument: Perl is asked where its copy is)
+    collation_tables.py [allkeys.txt]
 
-Three kinds of tables:
+The output is C source for row/text/collation.c. allkeys.txt is the DUCET, the default weight table
+of the Unicode Collation Algorithm. Without an argument, the script uses the copy that comes with
+Perl. It generates four kinds of tables:
 
-  ducet_N  of version N, one 32-bit entry for each code point that the DUCET lists: a single collation element packed as
-           primary << 14 | secondary << 5 | tertiary, or DUCET_EXPANSION with the place and count of several.
-           Contractions are left out. Code points without an entry get implicit weights in C. Versions 4 and 5 are
-           in unicode_old.def, with their primary weights alone.
-  general  one 16-bit difference for each code point of the BMP: its upper-case base letter, by Unicode 3.2,
-           which Python keeps frozen, less itself; so every build makes the same table. Its exceptions are in
-           unicode_old.def, too.
+  ducet_N    DUCET version N, with one 32-bit entry for each code point. An entry is either one
+             collation element, packed as primary << 14 | secondary << 5 | tertiary, or
+             DUCET_EXPANSION with the index and count of several. Contractions are left out. The C
+             code computes implicit weights for code points without an entry. Versions 4 and 5 come
+             from unicode_old.def and have only primary weights.
+  general    The weights of the *_general_ci collations for the Basic Multilingual Plane. A weight
+             is the character's upper-case base letter, stored as its difference from the code
+             point. The base letters come from Unicode 3.2, which Python keeps frozen so that they
+             are the same in every build. unicode_old.def lists the exceptions.
+  tailoring  For each language, the characters and contractions (such as Czech "ch") that it orders
+             differently. The tailorings of version 13 come from Perl's locale files. Those of
+             version 4, such as old_polish, come from unicode_old.def.
+  pinyin     The position of each Chinese character in pinyin order, from Perl's list.
 
-  tailoring  for each language what it orders otherwise: characters and sequences of them (Czech ch) with their
-           elements, from Perl's locales, which are made for the same DUCET; old_polish and its like are those that
-           stand above version 4, from unicode_old.def.
-
-Pages hold 256 code points; equal pages are kept once.
+The tables that are indexed by code point have pages of 256 entries, and equal pages are shared.
 """
 import os
 import re
@@ -31,7 +35,8 @@ EXPANSION = 0x40000000
 UCD = unicodedata.ucd_3_2_0
 
 
-# Name here: file of Perl's. Latin is MySQL's own: I is J, U is V.
+# Maps each tailoring's name to Perl's locale file. Latin is not taken from Perl: as in MySQL, its
+# tailoring makes J equal to I and V equal to U.
 LANGUAGES = {name: name for name in "cs da eo es es_trad et hr hu is lt lv nb nn pl ro sk sl sv tr vi".split()}
 LANGUAGES["de_pb"] = "de_phone"
 LATIN = {"J": "I", "j": "i", "V": "U", "v": "u"}
@@ -48,7 +53,7 @@ def elements_of(text):
 
 
 def read_locale(path):
-    """[(code points, elements)]"""
+    """Reads one of Perl's locale files and returns [(code points, elements)]."""
     entries = []
     with open(path, encoding="utf-8") as lines:
         for line in lines:
@@ -59,7 +64,7 @@ def read_locale(path):
 
 
 def read_allkeys(path):
-    """{code point: [(primary, secondary, tertiary), ...]}"""
+    """Reads the DUCET and returns {code point: [(primary, secondary, tertiary), ...]}."""
     entries = {}
     version_seen = False
     with open(path, encoding="utf-8") as lines:
@@ -80,7 +85,11 @@ def read_allkeys(path):
 
 
 def read_old(path):
-    """({version: {code point: elements}}, {language: [(code points, elements)]}, {code point: elements} of general)"""
+    """Reads unicode_old.def and returns three tables.
+
+    They are the DUCET versions as {version: {code point: elements}}, the tailorings as
+    {language: [(code points, elements)]}, and the general_ci exceptions as {code point: elements}.
+    """
     versions, languages, general, section = {}, {}, {}, None
     with open(path, encoding="ascii") as lines:
         for line in lines:
@@ -113,7 +122,7 @@ def pack(element):
 
 
 def pages_of(count, page_of):
-    """(index, pages) of `count` pages, equal ones shared."""
+    """Builds a two-level table of `count` pages, sharing equal ones. Returns (index, pages)."""
     index, pages, places = [], [], {}
     for number in range(count):
         page = tuple(page_of(number))
@@ -161,7 +170,7 @@ def print_ducet(version, entries):
 
 
 def print_tailoring(name, entries, expansions):
-    """What begins with the same character stands together, the longest first."""
+    """Prints a tailoring, sorted by first character and then with the longest contraction first."""
     entries = sorted(entries, key=lambda entry: (entry[0][0], -len(entry[0]), entry[0]))
     ascii_starts = 0
     print(f"static const struct tailored {name}_entries[] = {{")
@@ -217,7 +226,7 @@ def print_general(exceptions):
 
 
 def print_pinyin(path):
-    """Of two readings the first counts, as in Perl's zh__pinyin."""
+    """Prints the position of each Chinese character in the order of Perl's zh__pinyin locale."""
     with open(path, encoding="utf-8") as lines:
         names = lines.read().partition("__DATA__")[2].partition("__END__")[0].split()
     places = {int(name, 16): place for place, name in enumerate(names, 1) if "-" not in name}
