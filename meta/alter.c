@@ -114,7 +114,7 @@ bool alter_next(const struct table_definition *now, const struct table_definitio
 }
 
 bool alter_is_done(const struct table_definition *now, const struct table_definition *target) {
-    if (now->index_count != target->index_count || table_has_coming(now)) return false;
+    if (now->index_count != target->index_count || table_has_pending_constraints(now)) return false;
     for (uint32_t i = 1; i < now->index_count; i++)
         if (now->indexes[i].state != INDEX_PUBLIC) return false;
     return true;

@@ -25,11 +25,12 @@ bool constraints_step(struct table_definition *next, const struct table_definiti
     bool is_unused = table_has_constraint(target, CONSTRAINT_UNUSED);
     bool is_trusted = !is_unused && !table_has_constraint(target, CONSTRAINT_UNPROVEN);
     if (!alter_has_indexes(next, target)) {
-        if (!is_unused) *next = table_without_coming(next, arena); /* CONSTRAINT-1 */
-    } else if (is_trusted || (table_has_coming(now) && alter_has_indexes(now, target))) {
-        *next = table_with_coming(next, arena);
+        if (!is_unused) *next = table_without_pending(next, arena); /* CONSTRAINT-1 */
+    } else if (is_trusted ||
+               (table_has_pending_constraints(now) && alter_has_indexes(now, target))) {
+        *next = table_with_pending(next, arena);
     }
-    return table_has_coming(now) != table_has_coming(next);
+    return table_has_pending_constraints(now) != table_has_pending_constraints(next);
 }
 
 static struct slice bytes_of_rest(const struct table_definition *definition, struct arena *arena) {
@@ -41,7 +42,7 @@ static struct slice bytes_of_rest(const struct table_definition *definition, str
 
 bool constraints_step_alone(const struct table_definition *before,
                             const struct table_definition *after, struct arena *arena) {
-    return table_has_coming(before) != table_has_coming(after) &&
+    return table_has_pending_constraints(before) != table_has_pending_constraints(after) &&
            slice_equal(bytes_of_rest(before, arena), bytes_of_rest(after, arena));
 }
 

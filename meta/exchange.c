@@ -34,14 +34,14 @@ static void swap_ids(struct table_definition *table, struct partition_definition
     uint64_t *hidden = arena_array(arena, uint64_t, table->index_count);
     for (uint32_t i = 0; i < table->index_count; i++) {
         indexes[i] = table->indexes[i];
-        hidden[i] = indexes[i].hidden_table_id;
-        indexes[i].hidden_table_id = partition->hidden_table_ids[i];
+        hidden[i] = indexes[i].index_table_id;
+        indexes[i].index_table_id = partition->index_table_ids[i];
     }
     uint64_t id = table->id;
     table->id = partition->table_id;
     table->indexes = indexes;
     partition->table_id = id;
-    partition->hidden_table_ids = hidden;
+    partition->index_table_ids = hidden;
 }
 
 /* What the two shall come to, into the job. */

@@ -260,8 +260,8 @@ static void job_next_step(struct controller *controller, struct decision *decisi
         job_finish(decision, &job);
         return;
     }
-    if (table_has_coming(current) && !table_has_coming(&next)) {
-        *target = table_with_coming(target, decision->arena);
+    if (table_has_pending_constraints(current) && !table_has_pending_constraints(&next)) {
+        *target = table_with_pending(target, decision->arena);
         job.target = job_definition_bytes(target, decision->arena);
     }
     job_put(decision, &job, &next);
@@ -274,13 +274,13 @@ static void job_drop_coming(struct decision *decision, struct job *job,
     struct index_definition *kept =
         arena_array(decision->arena, struct index_definition, target->index_count);
     uint16_t count = 0;
-    uint32_t gone_id = table_has_coming(target) ? job->first_index_id : UINT32_MAX;
+    uint32_t gone_id = table_has_pending_constraints(target) ? job->first_index_id : UINT32_MAX;
     for (uint32_t i = 0; i < target->index_count; i++) {
         const struct index_definition *index = alter_index(now, target->indexes[i].id);
         if (i == 0 || (index != NULL && index->state == INDEX_PUBLIC && index->id < gone_id))
             kept[count++] = target->indexes[i];
     }
-    *target = table_without_coming(target, decision->arena);
+    *target = table_without_pending(target, decision->arena);
     const struct table_definition whole = *target;
     target->indexes = kept;
     target->index_count = count;
@@ -296,11 +296,12 @@ static void job_give_up(struct controller *controller, struct decision *decision
     struct table_definition *target = job_definition(job.target, decision->arena);
     job_drop_coming(decision, &job, current, target);
     job.status = (uint8_t)status;
-    struct table_definition next = table_without_coming(current, decision->arena);
+    struct table_definition next = table_without_pending(current, decision->arena);
     job.version = decision_next_version(decision);
     job.phase = JOB_SHARDS;
     job.step = 0;
-    if (!table_has_coming(current)) (void)alter_next(current, target, decision->arena, &next);
+    if (!table_has_pending_constraints(current))
+        (void)alter_next(current, target, decision->arena, &next);
     job_put(decision, &job, &next);
 }
 
@@ -345,7 +346,7 @@ static void job_go_back(struct controller *controller, struct decision *decision
 /* Whether indexes or constraints that are to be public are not yet. */
 static bool job_is_coming(const struct table_definition *now,
                           const struct table_definition *target) {
-    return !alter_has_indexes(now, target) || table_has_coming(now);
+    return !alter_has_indexes(now, target) || table_has_pending_constraints(now);
 }
 
 /* While statements still use the version before: the way back begins behind them. When only what
@@ -365,7 +366,7 @@ static bool job_drain(struct controller *controller, struct decision *decision) 
         changes->job_request.request_id = 0;
         return false;
     }
-    if (table_has_coming(current)) { /* whoever has not heard of them need not */
+    if (table_has_pending_constraints(current)) { /* whoever has not heard of them need not */
         job_give_up(controller, decision, status);
         return true;
     }

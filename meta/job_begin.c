@@ -14,8 +14,8 @@ void job_number(struct decision *decision, struct table_definition *definition,
     for (uint32_t i = 1; i < definition->index_count; i++) {
         if (indexes[i].id == 0) indexes[i].id = (*next_index_id)++;
         indexes[i].state = INDEX_PUBLIC;
-        if (indexes[i].kind == INDEX_UNIQUE && indexes[i].hidden_table_id == 0)
-            indexes[i].hidden_table_id = decision_next_table_id(decision);
+        if (indexes[i].kind == INDEX_UNIQUE && indexes[i].index_table_id == 0)
+            indexes[i].index_table_id = decision_next_table_id(decision);
     }
     definition->indexes = indexes;
     stored_number(decision, definition, before);

@@ -28,9 +28,9 @@ static const struct partition_definition *partition_by_id(const struct table_def
  * */
 static uint64_t hidden_before(const struct table_definition *before,
                               const struct partition_definition *partition, uint32_t index_id) {
-    if (partition == NULL || partition->hidden_table_ids == NULL) return 0;
+    if (partition == NULL || partition->index_table_ids == NULL) return 0;
     for (uint32_t i = 1; i < before->index_count; i++)
-        if (before->indexes[i].id == index_id) return partition->hidden_table_ids[i];
+        if (before->indexes[i].id == index_id) return partition->index_table_ids[i];
     return 0;
 }
 
@@ -47,7 +47,7 @@ static void partition_number(struct decision *decision, const struct table_defin
         hidden[i] = hidden_before(before, same, index->id);
         if (hidden[i] == 0) hidden[i] = decision_next_table_id(decision);
     }
-    partition->hidden_table_ids = hidden;
+    partition->index_table_ids = hidden;
 }
 
 struct partition_definition *stored_own_partitions(struct table_definition *definition,
@@ -82,7 +82,7 @@ void stored_follow(struct table_definition *definition, const struct table_defin
             hidden[p] = p == 0 ? 0 : hidden_before(target, &target->partitioning->items[i], id);
             if (p > 0 && hidden[p] == 0) hidden[p] = hidden_before(now, same, id);
         }
-        items[i].hidden_table_ids = hidden;
+        items[i].index_table_ids = hidden;
     }
 }
 
@@ -92,7 +92,7 @@ void stored_forget(struct table_definition *definition, struct arena *arena) {
     for (uint32_t i = 0; i < definition->index_count; i++) {
         indexes[i] = definition->indexes[i];
         indexes[i].id = 0;
-        indexes[i].hidden_table_id = 0;
+        indexes[i].index_table_id = 0;
     }
     definition->indexes = indexes;
     if (definition->partitioning == NULL) return;

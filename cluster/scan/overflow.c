@@ -105,7 +105,7 @@ static enum status overflow_fetch(struct overflow *overflow) {
     key_of_row(table->index_keys[0], overflow->row, &key);
     overflow->key = buffer_slice(&key);
     overflow->row =
-        stub_make_room(&overflow->stub, table->layout, scan->home.program, overflow->arena);
+        stub_expand(&overflow->stub, table->layout, scan->home.program, overflow->arena);
     struct stub_part part = {0};
     while (status == STATUS_OK && stub_next_part(&overflow->stub, &part)) {
         const struct slice hole = stub_part_place(table->layout, overflow->row, &part);

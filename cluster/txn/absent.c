@@ -6,7 +6,7 @@
 bool absent_is_lockable(const struct txn *txn, const struct absent_key *key) {
     return key->table->partitions == NULL && key->index != 0 &&
            key->position_kind == POSITION_POINTS && key->position_count == 1 &&
-           key_marks_are_found(key->table->index_keys[key->index]) &&
+           key_can_drop_null_markers(key->table->index_keys[key->index]) &&
            txn_locks_ranges(txn, key->wait_policy);
 }
 
@@ -16,7 +16,7 @@ static struct slice entry_point(const struct absent_key *key, struct arena *aren
     struct reader reader = reader_of(key->positions);
     struct slice point = SLICE_EMPTY;
     CHECK(unpack_point(&reader, &point));
-    key_drop_marks(key->table->index_keys[key->index], point, &entry);
+    key_drop_null_markers(key->table->index_keys[key->index], point, &entry);
     pack_point(&points, buffer_slice(&entry));
     return buffer_slice(&points);
 }

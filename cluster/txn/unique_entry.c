@@ -55,7 +55,7 @@ static enum status partition_read(struct txn *txn, const struct entry_spec *spec
     struct table_definition definition = *entries.schema_table.table.definition;
     const struct partitioning *partitioning = spec->table->definition->partitioning;
     if (partitioning != NULL)
-        definition.id = partitioning->items[partition].hidden_table_ids[spec->index];
+        definition.id = partitioning->items[partition].index_table_ids[spec->index];
     definition.options |= spec->table->definition->options & TABLE_FROZEN;
     entries.schema_table.table.definition = &definition;
     const struct scan_spec scan_spec = {.table = &entries.schema_table.table,

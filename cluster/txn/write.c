@@ -136,9 +136,9 @@ static struct slice batch_add_long(struct write_batch *batch, const struct write
                                    const struct batch_op *op) {
     struct cluster *cluster = batch->txn->cluster;
     const struct table *table = batch->spec->table;
-    const struct stub_recipe recipe = {table->definition, table->layout,
-                                       random_u64(&cluster->random) ^ cluster->nonce,
-                                       cluster->options.part_bytes};
+    const struct stub_options recipe = {table->definition, table->layout,
+                                        random_u64(&cluster->random) ^ cluster->nonce,
+                                        cluster->options.part_bytes};
     const struct slice stub = stub_of_row(&recipe, op->row, batch->arena);
     batch->is_too_large |= stub.size > STUB_ROW_BYTES_MAX;
     if (batch->is_too_large) return SLICE_EMPTY;
@@ -300,7 +300,7 @@ static struct write_targets *targets_open(const struct write_batch *batch, uint3
     targets->targets = arena_array(batch->arena, struct write_target, index_count);
     for (uint32_t i = 0; i < index_count; i++) {
         uint64_t hidden =
-            own == NULL ? definition->indexes[i].hidden_table_id : own->hidden_table_ids[i];
+            own == NULL ? definition->indexes[i].index_table_id : own->index_table_ids[i];
         uint64_t rows = own == NULL ? definition->id : own->table_id;
         targets->targets[i] =
             (struct write_target){.table_id = (uint32_t)(i == 0 ? rows : hidden), .index = i};

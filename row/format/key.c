@@ -214,7 +214,7 @@ static const struct row_column *part_column(const struct key_layout *layout, uin
     return &layout->row->columns[layout->parts[part].column];
 }
 
-bool key_marks_are_found(const struct key_layout *layout) {
+bool key_can_drop_null_markers(const struct key_layout *layout) {
     bool is_behind_text = false;
     for (uint32_t i = 0; i < layout->part_count; i++) {
         const struct row_column *column = part_column(layout, i);
@@ -224,9 +224,9 @@ bool key_marks_are_found(const struct key_layout *layout) {
     return true;
 }
 
-void key_drop_marks(const struct key_layout *layout, struct slice key, struct buffer *out) {
+void key_drop_null_markers(const struct key_layout *layout, struct slice key, struct buffer *out) {
     size_t at = 0;
-    CHECK(key_marks_are_found(layout));
+    CHECK(key_can_drop_null_markers(layout));
     for (uint32_t i = 0; i < layout->part_count && at < key.size; i++) {
         const struct row_column *column = part_column(layout, i);
         at += column->is_nullable;
@@ -277,7 +277,7 @@ static enum status range_end(const struct range_part *range, const struct value 
 
 /* Returns the bound that excludes NULLs in the range's column. NULLs sort first in an ascending
  * column, so it is a lower bound there and an upper bound in a descending one. */
-static struct slice beside_nulls(const struct range_part *range) {
+static struct slice bound_excluding_nulls(const struct range_part *range) {
     bool descending = (range->part->flags & INDEX_PART_DESCENDING) != 0;
     struct buffer key = buffer_of(range->arena);
     buffer_append(&key, range->equal->key);
@@ -302,7 +302,8 @@ enum status key_range_between(const struct key_layout *layout, const struct key_
     bool low_inclusive = bounds->low_kind == KEY_BOUND_INCLUSIVE || is_cut;
     bool high_inclusive = bounds->high_kind == KEY_BOUND_INCLUSIVE || is_cut;
     enum status status = STATUS_OK;
-    if (column->is_nullable) *(descending ? &out->upper : &out->lower) = beside_nulls(&range);
+    if (column->is_nullable)
+        *(descending ? &out->upper : &out->lower) = bound_excluding_nulls(&range);
     if (!low_open) {
         enum range_place place = descending == low_inclusive ? AFTER_VALUE : BEFORE_VALUE;
         status = range_end(&range, &bounds->low, place, descending ? &out->upper : &out->lower);

@@ -61,13 +61,14 @@ bool key_row_has_null(const struct key_layout *layout, struct slice row);
 MUST_USE enum status key_append_value(const struct column_type *type, const struct value *value,
                                       uint16_t part_flags, struct buffer *out);
 
-/* Returns whether key_drop_marks works for this layout. It does not if a nullable part follows a
- * string, because the variable length of the string hides the position of the NULL marker byte. */
-bool key_marks_are_found(const struct key_layout *layout);
+/* Returns whether key_drop_null_markers works for this layout. It does not if a nullable part
+ * follows a string, because the variable length of the string hides the position of the NULL marker
+ * byte. */
+bool key_can_drop_null_markers(const struct key_layout *layout);
 /* Appends a complete key, which must contain no NULL, without its NULL marker bytes. The result is
  * the key that the same columns have when they are NOT NULL, as in the index table of a unique
  * index. */
-void key_drop_marks(const struct key_layout *layout, struct slice key, struct buffer *out);
+void key_drop_null_markers(const struct key_layout *layout, struct slice key, struct buffer *out);
 
 /* --- ranges --- */
 

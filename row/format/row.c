@@ -568,11 +568,11 @@ struct slice row_encode_fitting(const struct row_layout *layout, const struct va
 
 enum status row_encode(const struct row_layout *layout, const struct value *values,
                        struct buffer *out, struct slice *row_out) {
-    return row_encode_passing(layout, values, NULL, out, row_out);
+    return row_encode_yielding(layout, values, NULL, out, row_out);
 }
 
-enum status row_encode_passing(const struct row_layout *layout, const struct value *values,
-                               struct waiter *waiter, struct buffer *out, struct slice *row_out) {
+enum status row_encode_yielding(const struct row_layout *layout, const struct value *values,
+                                struct waiter *waiter, struct buffer *out, struct slice *row_out) {
     for (uint32_t i = 0; i < layout->column_count; i++) {
         const struct row_column *column = &layout->columns[i];
         bool fits = column->read == READ_NULL ? values[i].kind == VALUE_NULL

@@ -84,9 +84,9 @@ size_t row_size_max(const struct row_layout *layout, const struct value *values)
 MUST_USE enum status row_encode(const struct row_layout *layout, const struct value *values,
                                 struct buffer *out, struct slice *row_out);
 /* Works like row_encode, but yields while it copies long values, unless `waiter` is NULL. */
-MUST_USE enum status row_encode_passing(const struct row_layout *layout, const struct value *values,
-                                        struct waiter *waiter, struct buffer *out,
-                                        struct slice *row_out);
+MUST_USE enum status row_encode_yielding(const struct row_layout *layout,
+                                         const struct value *values, struct waiter *waiter,
+                                         struct buffer *out, struct slice *row_out);
 /* Appends a row that has only the given columns of `row`. `projected` must come from
  * row_layout_project with the same columns, and `row` must be valid. */
 void row_project(const struct row_layout *layout, struct slice row, const uint16_t *columns,

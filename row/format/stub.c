@@ -50,37 +50,38 @@ static bool is_key_list(const struct table_definition *table, uint32_t column) {
 
 /* Turns the row in the last `size` bytes of the buffer into a stub: appends the trailer and sets
  * ROW_STUB in the header. */
-static struct slice mark_stub(struct buffer *bytes, size_t size, struct slice behind) {
-    buffer_append(bytes, behind);
-    uint8_t *stub = bytes->data + bytes->size - behind.size - size;
+static struct slice mark_stub(struct buffer *bytes, size_t size, struct slice trailer) {
+    buffer_append(bytes, trailer);
+    uint8_t *stub = bytes->data + bytes->size - trailer.size - size;
     store_le16(stub, load_le16(stub) | ROW_STUB);
-    return slice_of(stub, size + behind.size);
+    return slice_of(stub, size + trailer.size);
 }
 
-struct slice stub_of_row(const struct stub_recipe *recipe, struct slice row, struct arena *arena) {
-    const struct row_layout *layout = recipe->layout;
+struct slice stub_of_row(const struct stub_options *options, struct slice row,
+                         struct arena *arena) {
+    const struct row_layout *layout = options->layout;
     struct value *values = arena_array(arena, struct value, layout->column_count);
     size_t room = (size_t)layout->column_count * CUT_BYTES + TAIL_BYTES;
-    struct writer behind = writer_of(arena_alloc(arena, room), room);
+    struct writer trailer = writer_of(arena_alloc(arena, room), room);
     uint32_t stored_count = row_open(layout, row.data).count;
     uint16_t count = 0;
     row_values(layout, row, arena, values);
     for (uint32_t i = 0; i < stored_count; i++) {
         /* Indexes need the whole key list (STUB-1). */
-        if (!is_long(&values[i]) || is_key_list(recipe->table, i)) continue;
-        writer_u16(&behind, (uint16_t)i);
-        writer_u32(&behind, values[i].size);
+        if (!is_long(&values[i]) || is_key_list(options->table, i)) continue;
+        writer_u16(&trailer, (uint16_t)i);
+        writer_u32(&trailer, values[i].size);
         values[i].size = STUB_KEPT_BYTES;
         count++;
     }
     if (count == 0) return row;
-    writer_u64(&behind, recipe->tag);
-    writer_u32(&behind, MAX(recipe->part_bytes, (uint32_t)(row.size / FULL_PARTS_MAX + 1)));
-    writer_u16(&behind, count);
+    writer_u64(&trailer, options->tag);
+    writer_u32(&trailer, MAX(options->part_bytes, (uint32_t)(row.size / FULL_PARTS_MAX + 1)));
+    writer_u16(&trailer, count);
     struct buffer bytes = buffer_of(arena);
     buffer_reserve(&bytes, row_size_max(layout, values) + room);
     size_t size = row_encode_fitting(layout, values, NULL, &bytes).size;
-    return mark_stub(&bytes, size, writer_written(&behind));
+    return mark_stub(&bytes, size, writer_written(&trailer));
 }
 
 void stub_append_uncut(struct slice row, struct buffer *out) {
@@ -104,22 +105,22 @@ void stub_project(const struct row_layout *layout, struct slice row, const uint1
     row_encode_fitting(projected, values, NULL, out);
 }
 
-void stub_follow(struct slice stub, struct buffer *bytes, struct slice *row_io) {
+void stub_inherit_parts(struct slice stub, struct buffer *bytes, struct slice *row_io) {
     CHECK(row_io->data + row_io->size == bytes->data + bytes->size);
     *row_io = mark_stub(bytes, row_io->size, slice_part(stub, stub_open(stub).row.size, stub.size));
 }
 
 /* ---- reading ---- */
 
-static size_t behind_bytes(struct slice bytes) {
+static size_t trailer_bytes(struct slice bytes) {
     return (size_t)load_le16(bytes.data + bytes.size - 2) * CUT_BYTES + TAIL_BYTES;
 }
 
 struct stub stub_open(struct slice bytes) {
-    size_t behind = behind_bytes(bytes), row_size = bytes.size - behind;
+    size_t trailer = trailer_bytes(bytes), row_size = bytes.size - trailer;
     const uint8_t *tail = bytes.data + bytes.size - TAIL_BYTES;
     return (struct stub){.row = slice_part(bytes, 0, row_size),
-                         .cuts = slice_part(bytes, row_size, behind - TAIL_BYTES),
+                         .cuts = slice_part(bytes, row_size, trailer - TAIL_BYTES),
                          .tag = load_le64(tail),
                          .part_bytes = load_le32(tail + 8)};
 }
@@ -139,7 +140,7 @@ static bool cuts_legal(const struct row_layout *layout, const struct stub *stub)
 
 enum status stub_verify(const struct row_layout *layout, struct slice bytes) {
     if (!row_is_stub(bytes)) return row_verify(layout, bytes);
-    if (bytes.size < behind_bytes(bytes)) return STATUS_CORRUPT;
+    if (bytes.size < trailer_bytes(bytes)) return STATUS_CORRUPT;
     const struct stub stub = stub_open(bytes);
     bool is_legal = stub.part_bytes > 0 &&
                     row_verify_marked(layout, stub.row, ROW_STUB) == STATUS_OK &&
@@ -147,8 +148,8 @@ enum status stub_verify(const struct row_layout *layout, struct slice bytes) {
     return is_legal ? STATUS_OK : STATUS_CORRUPT;
 }
 
-bool stub_misleads(struct slice bytes, const struct program *program,
-                   enum program_section section) {
+bool stub_lacks_used_value(struct slice bytes, const struct program *program,
+                           enum program_section section) {
     const struct stub stub = stub_open(bytes);
     for (uint32_t i = 0; i < cut_count(&stub); i++)
         if (program_uses_value(program, section, cut_at(&stub, i).column)) return true;
@@ -167,8 +168,8 @@ size_t stub_whole_bytes(const struct stub *stub, const struct program *program) 
     return size;
 }
 
-struct slice stub_make_room(const struct stub *stub, const struct row_layout *layout,
-                            const struct program *program, struct arena *arena) {
+struct slice stub_expand(const struct stub *stub, const struct row_layout *layout,
+                         const struct program *program, struct arena *arena) {
     struct value *values = arena_array(arena, struct value, layout->column_count);
     row_values(layout, stub->row, arena, values);
     for (uint32_t i = 0; i < cut_count(stub); i++) {

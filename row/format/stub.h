@@ -50,7 +50,7 @@ struct stub {
 
 /* --- creating stubs --- */
 
-struct stub_recipe {
+struct stub_options {
     const struct table_definition *table;
     const struct row_layout *layout;
     uint64_t tag;
@@ -58,7 +58,7 @@ struct stub_recipe {
 };
 /* Builds the stub of a row in `arena`. Returns the row itself if it has no value that can be
  * truncated. */
-struct slice stub_of_row(const struct stub_recipe *recipe, struct slice row, struct arena *arena);
+struct slice stub_of_row(const struct stub_options *options, struct slice row, struct arena *arena);
 /* Appends a complete row marked as a stub with no truncated values, or copies an existing stub. A
  * shard returns a row in this form to make the SQL daemon run the pushed-down program on it. The
  * form is never stored. */
@@ -69,7 +69,7 @@ void stub_project(const struct row_layout *layout, struct slice row, const uint1
                   const struct row_layout *projected, struct buffer *out);
 /* Turns an updated row back into a stub that shares the parts of `stub`. The row *row_io must be at
  * the end of `bytes`, and the update must not have changed a truncated value. */
-void stub_follow(struct slice stub, struct buffer *bytes, struct slice *row_io);
+void stub_inherit_parts(struct slice stub, struct buffer *bytes, struct slice *row_io);
 
 /* --- reading: these functions trust the stub, so verify untrusted bytes first --- */
 
@@ -78,13 +78,14 @@ MUST_USE enum status stub_verify(const struct row_layout *layout, struct slice b
 struct stub stub_open(struct slice bytes);
 /* Returns whether a section of the program uses a truncated value, so that running it on the stub
  * could give a wrong result. */
-bool stub_misleads(struct slice stub, const struct program *program, enum program_section section);
-/* stub_make_room builds a row in which each truncated value that `program` reads has its full size.
+bool stub_lacks_used_value(struct slice stub, const struct program *program,
+                           enum program_section section);
+/* stub_expand builds a row in which each truncated value that `program` reads has its full size.
  * If `program` is NULL, all values do. The caller then copies the parts into that space
  * (stub_part_place). stub_whole_bytes returns an upper bound on the size of this row. */
 size_t stub_whole_bytes(const struct stub *stub, const struct program *program);
-struct slice stub_make_room(const struct stub *stub, const struct row_layout *layout,
-                            const struct program *program, struct arena *arena);
+struct slice stub_expand(const struct stub *stub, const struct row_layout *layout,
+                         const struct program *program, struct arena *arena);
 
 /* --- parts --- */
 
@@ -103,7 +104,7 @@ void stub_part_key(const struct stub *stub, struct slice row_key, const struct s
 struct slice stub_row_key(struct slice part_key);
 /* Returns whether `part_key` names one of the stub's parts and `part` has that part's size. */
 bool stub_has_part(const struct stub *stub, struct slice part_key, struct slice part);
-/* Returns the bytes that a part covers in a complete row, or in a row from stub_make_room. Returns
+/* Returns the bytes that a part covers in a complete row, or in a row from stub_expand. Returns
  * an empty slice if the value is still truncated in that row. */
 struct slice stub_part_place(const struct row_layout *layout, struct slice row,
                              const struct stub_part *part);

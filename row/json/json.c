@@ -18,11 +18,11 @@
 
 struct json_parser {
     const uint8_t *start, *at, *end;
-    const uint8_t *paused_at;
+    const uint8_t *yielded_at;
     struct arena *arena;
     struct json_reading *reading;
-    struct slice tags;   /* the type tags of the values from `at` on */
-    struct json *unkept; /* When only validating: one reused node for each nesting depth. */
+    struct slice tags;          /* the type tags of the values from `at` on */
+    struct json *scratch_nodes; /* When only validating: one reused node for each nesting depth. */
     uint32_t depth;
 };
 
@@ -33,13 +33,13 @@ static enum status fail_at(struct json_parser *p, const uint8_t *at, const char 
 
 static enum status yield_now(struct json_parser *p) {
     struct waiter *waiter = p->reading->waiter;
-    p->paused_at = p->at;
+    p->yielded_at = p->at;
     bool goes_on = waiter == NULL || waiter_wait(waiter, WAIT_YIELD) == WAIT_WOKEN;
     return goes_on ? STATUS_OK : STATUS_CANCELLED;
 }
 
 static enum status yield_sometimes(struct json_parser *p) {
-    return (size_t)(p->at - p->paused_at) < PIECE_BYTES ? STATUS_OK : yield_now(p);
+    return (size_t)(p->at - p->yielded_at) < PIECE_BYTES ? STATUS_OK : yield_now(p);
 }
 
 static bool next_is(const struct json_parser *p, uint8_t byte) {
@@ -193,7 +193,7 @@ static enum status read_digits(struct json_parser *p, bool *is_integer_out) {
 /* Returns whether a number with a point must have been printed from a DECIMAL. A double prints
  * without trailing zeros and with the fewest digits that identify it. This recognises decimals in
  * stored documents that have no type tags. */
-static bool has_own_digits(struct slice text, double d) {
+static bool looks_like_decimal(struct slice text, double d) {
     const uint8_t *last = text.data + text.size - 1;
     if (*last == '0' && last[-1] != '.') return true;
     if (text.size <= 16) return false;
@@ -230,8 +230,8 @@ static enum status read_number(struct json_parser *p, struct json *out) {
     if (status != STATUS_OK) return fail_at(p, start, "Number too big to be stored in double.");
     bool is_plain_number =
         text.size <= DECIMAL_TEXT_BYTES_MAX && memchr(text.data, 'e', text.size) == NULL;
-    bool is_decimal =
-        p->reading->is_normal && is_plain_number && (is_integer || has_own_digits(text, out->d));
+    bool is_decimal = p->reading->is_normal && is_plain_number &&
+                      (is_integer || looks_like_decimal(text, out->d));
     if (is_decimal) *out = (struct json){.kind = JSON_DECIMAL, .text = text};
     return STATUS_OK;
 }
@@ -297,14 +297,14 @@ static enum status read_value(struct json_parser *p, struct json *out);
  * is full when its count is 0 or a power of two. */
 static bool is_full(const struct json *list) { return (list->count & (list->count - 1)) == 0; }
 
-static struct json *twice_the_room(const struct json *list, struct arena *arena) {
+static struct json *alloc_doubled(const struct json *list, struct arena *arena) {
     size_t capacity = list->count == 0 ? 1 : (size_t)list->count * 2;
     return arena_alloc(arena, capacity * sizeof(struct json));
 }
 
 struct json *json_insert(struct json *list, uint32_t at, struct arena *arena) {
     if (is_full(list)) {
-        struct json *items = twice_the_room(list, arena);
+        struct json *items = alloc_doubled(list, arena);
         if (list->count > 0) memcpy(items, list->items, list->count * sizeof(*items));
         list->items = items;
     }
@@ -321,7 +321,7 @@ static enum status grow(struct json_parser *p, struct json *list) {
     enum status status = STATUS_OK;
     if (!arena_has_room(p->arena, (size_t)list->count * 2 * sizeof(struct json)))
         return STATUS_FULL;
-    struct json *items = twice_the_room(list, p->arena);
+    struct json *items = alloc_doubled(list, p->arena);
     for (uint32_t at = 0; at < list->count && status == STATUS_OK; at += ITEMS_MOVED_AT_ONCE) {
         uint32_t count = MIN(list->count - at, ITEMS_MOVED_AT_ONCE);
         memcpy(&items[at], &list->items[at], count * sizeof(*items));
@@ -332,8 +332,8 @@ static enum status grow(struct json_parser *p, struct json *list) {
 }
 
 static enum status push_item(struct json_parser *p, struct json *list, struct json **item_out) {
-    if (p->reading->is_looked_at) {
-        *item_out = &p->unkept[p->depth];
+    if (p->reading->is_validation_only) {
+        *item_out = &p->scratch_nodes[p->depth];
         **item_out = (struct json){0};
         return STATUS_OK;
     }
@@ -460,10 +460,11 @@ enum status json_read(struct slice text, struct arena *arena, struct json_readin
                             .tags = parts.tags,
                             .at = text.data,
                             .end = bytes_after(text.data, parts.text.size),
-                            .paused_at = text.data,
+                            .yielded_at = text.data,
                             .arena = arena,
                             .reading = reading};
-    if (reading->is_looked_at) p.unkept = arena_array(arena, struct json, JSON_DEPTH_MAX + 1);
+    if (reading->is_validation_only)
+        p.scratch_nodes = arena_array(arena, struct json, JSON_DEPTH_MAX + 1);
     *out = (struct json){0};
     skip_space(&p);
     if (p.at == p.end) return fail_at(&p, p.at, "The document is empty.");

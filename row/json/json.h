@@ -73,7 +73,7 @@ struct json_reading {
     struct waiter *waiter; /* if not NULL, the fiber yields during a long document */
     /* The input is a stored VALUE_JSON, so it may contain decimals and type tags. */
     bool is_normal;
-    bool is_looked_at;       /* only validate the syntax and build no tree */
+    bool is_validation_only; /* only validate the syntax and build no tree */
     struct json_fault fault; /* set when json_read returns INVALID */
 };
 /* Parses a JSON document into a tree in `arena`. Returns OK or
@@ -121,7 +121,7 @@ struct json_writer {
     struct waiter *waiter; /* if not NULL, the fiber yields during a long document */
     enum json_layout layout;
     uint32_t depth;
-    size_t paused_at;
+    size_t yielded_at;
     /* The first error, after which the text is incomplete: TOO_LARGE if the text exceeds bytes_max,
      * INVALID if the nesting exceeds JSON_DEPTH_MAX, or CANCELLED. */
     enum status status;
@@ -156,7 +156,7 @@ struct value json_number_value(const struct json *json, struct arena *arena);
  * into trees. Documents that compare equal have the same json_text_hash. */
 int json_text_compare(struct slice a, struct slice b);
 /* Works like json_text_compare, but the fiber yields during long documents. */
-int json_text_compare_passing(struct slice a, struct slice b, struct waiter *waiter);
+int json_text_compare_yielding(struct slice a, struct slice b, struct waiter *waiter);
 uint64_t json_text_hash(struct slice text, uint64_t seed);
 /* Returns the truth value of a stored document in a condition. Only the number 0 is false. */
 bool json_text_truth(struct slice text);

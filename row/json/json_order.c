@@ -358,10 +358,10 @@ static int compare_values(struct cursor *a, struct cursor *b, uint32_t depth) {
 }
 
 int json_text_compare(struct slice a, struct slice b) {
-    return json_text_compare_passing(a, b, NULL);
+    return json_text_compare_yielding(a, b, NULL);
 }
 
-int json_text_compare_passing(struct slice a, struct slice b, struct waiter *waiter) {
+int json_text_compare_yielding(struct slice a, struct slice b, struct waiter *waiter) {
     struct cursor left = cursor_of_stored(a), right = cursor_of_stored(b);
     left.waiter = waiter;
     return compare_values(&left, &right, 0);

@@ -22,7 +22,7 @@ static const char *escape_of(uint8_t byte) {
 }
 
 /* Appends a string's content with JSON escapes, but without the quotes. */
-static void print_inside(struct slice text, struct buffer *out) {
+static void print_escaped(struct slice text, struct buffer *out) {
     size_t plain = 0; /* the start of the current run that needs no escape */
     for (size_t i = 0; i < text.size; i++) {
         uint8_t byte = text.data[i];
@@ -41,7 +41,7 @@ static void print_inside(struct slice text, struct buffer *out) {
 
 void json_print_string(struct slice text, struct buffer *out) {
     buffer_append_byte(out, '"');
-    print_inside(text, out);
+    print_escaped(text, out);
     buffer_append_byte(out, '"');
 }
 
@@ -59,12 +59,12 @@ size_t json_double_text(char *out, double d) {
 
 /* Enforces the size limit and yields after every YIELD_BYTES of output. Returns false once the
  * writer has failed. */
-static bool may_go_on(struct json_writer *writer) {
+static bool writer_may_continue(struct json_writer *writer) {
     size_t size = writer->text->size;
     if (writer->status == STATUS_OK && size > writer->bytes_max) writer->status = STATUS_TOO_LARGE;
-    bool is_due = writer->waiter != NULL && size - writer->paused_at >= YIELD_BYTES;
+    bool is_due = writer->waiter != NULL && size - writer->yielded_at >= YIELD_BYTES;
     if (writer->status != STATUS_OK || !is_due) return writer->status == STATUS_OK;
-    writer->paused_at = size;
+    writer->yielded_at = size;
     if (waiter_wait(writer->waiter, WAIT_YIELD) == WAIT_WOKEN) return true;
     writer->status = STATUS_CANCELLED;
     return false;
@@ -73,8 +73,8 @@ static bool may_go_on(struct json_writer *writer) {
 /* Writes a quoted string in pieces, so that the fiber can yield during a long one. */
 static void write_string(struct json_writer *writer, struct slice text) {
     buffer_append_byte(writer->text, '"');
-    for (size_t at = 0; at < text.size && may_go_on(writer); at += YIELD_BYTES) {
-        print_inside(slice_part(text, at, YIELD_BYTES), writer->text);
+    for (size_t at = 0; at < text.size && writer_may_continue(writer); at += YIELD_BYTES) {
+        print_escaped(slice_part(text, at, YIELD_BYTES), writer->text);
     }
     buffer_append_byte(writer->text, '"');
 }
@@ -129,7 +129,7 @@ void json_write(const struct json *json, struct json_writer *writer) {
     char digits[TEXT_DOUBLE_BYTES_MAX];
     static_assert(TEXT_U64_BYTES_MAX <= TEXT_DOUBLE_BYTES_MAX, "any number");
     struct slice text = SLICE_EMPTY;
-    if (!may_go_on(writer)) return;
+    if (!writer_may_continue(writer)) return;
     enum json_tag tag = writer->tags != NULL ? tag_of(json) : JSON_TAG_NONE;
     if (tag != JSON_TAG_NONE) json_tags_add(writer->tags, writer->text->size, tag);
     switch ((enum json_kind)json->kind) {

@@ -48,10 +48,10 @@ static inline void bloom_filter_add(uint8_t *bloom_filter, uint32_t bytes,
 }
 
 static inline bool bloom_filter_may_contain(struct slice bloom_filter, const struct value *number) {
-    bool is_one = bloom_filter.size >= BLOOM_FILTER_BYTES_MIN &&
-                  (bloom_filter.size & (bloom_filter.size - 1)) == 0 &&
-                  bloom_filter.size <= BLOOM_FILTER_BYTES_MAX;
-    if (!is_one) return true;
+    bool is_valid = bloom_filter.size >= BLOOM_FILTER_BYTES_MIN &&
+                    (bloom_filter.size & (bloom_filter.size - 1)) == 0 &&
+                    bloom_filter.size <= BLOOM_FILTER_BYTES_MAX;
+    if (!is_valid) return true;
     const struct bloom_filter_places places =
         bloom_filter_places_of(number->u, (uint32_t)bloom_filter.size);
     bool has_all = true;

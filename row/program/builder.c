@@ -6,7 +6,7 @@
  */
 #include "row/program/private.h"
 
-#define JUMP_NOT_LANDED 0xffff
+#define JUMP_UNPATCHED 0xffff
 
 void program_builder_open(struct program_builder *builder, struct arena *arena,
                           uint32_t column_count) {
@@ -174,17 +174,17 @@ void program_emit_move(struct program_builder *builder, program_operand to, prog
 uint32_t program_emit_jump(struct program_builder *builder, enum program_op op, program_operand a) {
     CHECK(op >= PROGRAM_JUMP && op <= PROGRAM_JUMP_IF_NOT_NULL);
     uint32_t jump = code_count(builder);
-    emit(builder, (struct program_code){.op = (uint8_t)op, .a = a, .d = JUMP_NOT_LANDED});
+    emit(builder, (struct program_code){.op = (uint8_t)op, .a = a, .d = JUMP_UNPATCHED});
     return jump;
 }
 
-void program_land(struct program_builder *builder, uint32_t jump) {
+void program_patch_jump(struct program_builder *builder, uint32_t jump) {
     if (builder->too_large) return;
     CHECK(jump < code_count(builder));
     struct program_code code;
     uint8_t *at = builder->code.data + jump * sizeof(code);
     memcpy(&code, at, sizeof(code));
-    CHECK(code.d == JUMP_NOT_LANDED);
+    CHECK(code.d == JUMP_UNPATCHED);
     code.d = (uint16_t)code_count(builder);
     memcpy(at, &code, sizeof(code));
 }

@@ -92,7 +92,7 @@ static void slots_grow(struct collected *c, struct arena *arena) {
 }
 
 static struct value value_keep(const struct program_run *run, const struct value *value) {
-    return value_copy_passing(value, run->arena, run->work_budget.waiter);
+    return value_copy_yielding(value, run->arena, run->work_budget.waiter);
 }
 
 static struct group *group_new(struct program_run *run, struct slice key, uint64_t hash) {
@@ -231,8 +231,8 @@ static enum status accumulate(struct program_run *run, const struct program_aggr
         if (status == STATUS_UNSUPPORTED) return status;
         if (a->count++ > 0) {
             work_budget_add(&run->work_budget, program_value_work(&a->value));
-            int order = value_compare_passing(&fitting, &a->value, type->collation,
-                                              run->work_budget.waiter);
+            int order = value_compare_yielding(&fitting, &a->value, type->collation,
+                                               run->work_budget.waiter);
             bool better = item->function == AGGREGATE_MIN ? order < 0 : order > 0;
             if (!better) return STATUS_OK;
         }
@@ -551,8 +551,8 @@ static enum status keep_group(struct program_run *run, struct group *group, uint
     }
     struct slice row;
     run->collected->scratch_row.size = 0;
-    enum status status = row_encode_passing(program->output, values, run->work_budget.waiter,
-                                            &run->collected->scratch_row, &row);
+    enum status status = row_encode_yielding(program->output, values, run->work_budget.waiter,
+                                             &run->collected->scratch_row, &row);
     if (status == STATUS_OK) keep_row(run, row, limit);
     return status;
 }

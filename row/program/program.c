@@ -346,10 +346,10 @@ const uint16_t *program_assigned_columns(const struct program *program, uint32_t
  * may look like one, which errs on the safe side. */
 static bool code_uses_value(const struct program_code *code, uint32_t column) {
     const program_operand operand = operand_column(column);
-    bool asks_null = code->op == PROGRAM_IS_NULL || code->op == PROGRAM_IS_NOT_NULL ||
-                     code->op == PROGRAM_JUMP_IF_NULL || code->op == PROGRAM_JUMP_IF_NOT_NULL;
+    bool tests_null = code->op == PROGRAM_IS_NULL || code->op == PROGRAM_IS_NOT_NULL ||
+                      code->op == PROGRAM_JUMP_IF_NULL || code->op == PROGRAM_JUMP_IF_NOT_NULL;
     if (code->op == PROGRAM_STORE && code->d == column) return true;
-    return !asks_null && (code->a == operand || code->b == operand || code->d == operand);
+    return !tests_null && (code->a == operand || code->b == operand || code->d == operand);
 }
 
 static bool lists_use_value(const struct program *program, program_operand operand) {

@@ -179,11 +179,11 @@ program_operand program_emit_cast(struct program_builder *builder, program_opera
  * and short-circuit logic. */
 program_operand program_new_register(struct program_builder *builder);
 void program_emit_move(struct program_builder *builder, program_operand to, program_operand from);
-/* Emits a jump without a target and returns its handle for program_land. `a` is the condition, or
- * OPERAND_NONE for PROGRAM_JUMP. */
+/* Emits a jump without a target and returns its handle for program_patch_jump. `a` is the
+ * condition, or OPERAND_NONE for PROGRAM_JUMP. */
 uint32_t program_emit_jump(struct program_builder *builder, enum program_op op, program_operand a);
 /* Makes the next instruction that is emitted the target of `jump`. */
-void program_land(struct program_builder *builder, uint32_t jump);
+void program_patch_jump(struct program_builder *builder, uint32_t jump);
 
 void program_set_filter(struct program_builder *builder, program_operand condition);
 /* Adds a column to the output row. A program has either outputs or groups and aggregates. In the

@@ -86,7 +86,7 @@ static enum status order_of_others(struct program_run *run, uint16_t collation,
     if (status != STATUS_OK) return status;
     if (a->kind != VALUE_JSON || b->kind != VALUE_JSON)
         return value_compare_under(a, b, collation, order_out);
-    *order_out = value_compare_passing(a, b, collation, run->work_budget.waiter);
+    *order_out = value_compare_yielding(a, b, collation, run->work_budget.waiter);
     return STATUS_OK;
 }
 
@@ -171,7 +171,7 @@ static enum status like(struct program_run *run, const struct program_code *code
 
 /* Handles the status of an arithmetic operation. An error is returned. A warning is counted and
  * becomes OK, except in a strict assignment, where it is returned too. */
-static enum status settle(struct program_run *run, enum status status) {
+static enum status handle_arithmetic_status(struct program_run *run, enum status status) {
     if (status == STATUS_OK || status == STATUS_OUT_OF_RANGE) return status;
     bool is_warning =
         status == STATUS_DIVISION_BY_ZERO || status == STATUS_TRUNCATED || status == STATUS_INVALID;
@@ -213,9 +213,9 @@ static enum status store(struct program_run *run, const struct program_code *cod
 
 static struct value in_bloom_filter(const struct value *a, const struct value *bloom_filter) {
     if (a->kind == VALUE_NULL) return value_null();
-    bool is_asked =
+    bool can_probe =
         (a->kind == VALUE_INT || a->kind == VALUE_UINT) && bloom_filter->kind == VALUE_STRING;
-    return truth(!is_asked || bloom_filter_may_contain(value_slice(bloom_filter), a));
+    return truth(!can_probe || bloom_filter_may_contain(value_slice(bloom_filter), a));
 }
 
 /* --- string functions --- */
@@ -344,8 +344,8 @@ static uint64_t text_work(struct program_run *run, const struct program_code *co
     }
 }
 
-static inline enum status pay_for(struct program_run *run, const struct program_code *code,
-                                  const struct value *operand) {
+static inline enum status charge_operand(struct program_run *run, const struct program_code *code,
+                                         const struct value *operand) {
     if (program_value_work(operand) == 0) return STATUS_OK;
     return program_spend(run, text_work(run, code, operand));
 }
@@ -354,20 +354,20 @@ static inline enum status pay_for(struct program_run *run, const struct program_
 static enum status operate(struct program_run *run, const struct program_code *code) {
     struct value a_place, b_place, *dst = &run->registers[code->dst];
     const struct value *a = program_operand_value(run, code->a, &a_place), *b;
-    if (pay_for(run, code, a) != STATUS_OK) return STATUS_BUSY;
+    if (charge_operand(run, code, a) != STATUS_OK) return STATUS_BUSY;
     switch ((enum program_op)code->op) {
     case PROGRAM_AND:
     case PROGRAM_OR:
     case PROGRAM_XOR:
         b = program_operand_value(run, code->b, &b_place);
-        if (pay_for(run, code, b) != STATUS_OK) return STATUS_BUSY;
+        if (charge_operand(run, code, b) != STATUS_OK) return STATUS_BUSY;
         *dst = logic(code->op, truth_in(a), truth_in(b));
         return STATUS_OK;
     case PROGRAM_ARITHMETIC:
         b = program_operand_value(run, code->b, &b_place);
-        if (pay_for(run, code, b) != STATUS_OK) return STATUS_BUSY;
-        return settle(run,
-                      value_arithmetic((enum arithmetic_op)code->aux, a, b, run->scratch, dst));
+        if (charge_operand(run, code, b) != STATUS_OK) return STATUS_BUSY;
+        return handle_arithmetic_status(
+            run, value_arithmetic((enum arithmetic_op)code->aux, a, b, run->scratch, dst));
     case PROGRAM_LIKE:
         b = program_operand_value(run, code->b, &b_place);
         return like(run, code, a, b, dst);
@@ -396,8 +396,8 @@ static enum status operate(struct program_run *run, const struct program_code *c
     case PROGRAM_IS_NOT_NULL: *dst = truth(a->kind != VALUE_NULL); return STATUS_OK;
     case PROGRAM_IS_TRUE: *dst = truth(truth_in(a) > 0); return STATUS_OK;
     case PROGRAM_IS_FALSE: *dst = truth(truth_in(a) == 0); return STATUS_OK;
-    case PROGRAM_NEGATE: return settle(run, value_negate(a, run->scratch, dst));
-    case PROGRAM_BIT_NOT: return settle(run, value_bit_not(a, dst));
+    case PROGRAM_NEGATE: return handle_arithmetic_status(run, value_negate(a, run->scratch, dst));
+    case PROGRAM_BIT_NOT: return handle_arithmetic_status(run, value_bit_not(a, dst));
     case PROGRAM_CAST: return cast(run, code, a, dst);
     case PROGRAM_STORE: return store(run, code, a);
     case PROGRAM_EQ:
@@ -443,7 +443,7 @@ enum status program_run_section(struct program_run *run, enum program_section se
         } else if (code->op > PROGRAM_JUMP && code->op <= PROGRAM_JUMP_IF_NOT_NULL) {
             struct value place;
             const struct value *a = program_operand_value(run, code->a, &place);
-            status = pay_for(run, code, a);
+            status = charge_operand(run, code, a);
             if (status == STATUS_OK && jumps(code->op, a)) next = first + code->d;
         } else {
             status = operate(run, code);
@@ -533,8 +533,8 @@ enum status program_output(struct program_run *run, struct slice row, struct buf
         enum status status = program_run_section(run, SECTION_OUTPUT, row);
         if (status == STATUS_OK) status = output_values(run);
         if (status != STATUS_OK) return status;
-        return row_encode_passing(program->output, run->output_values, run->work_budget.waiter, out,
-                                  row_out);
+        return row_encode_yielding(program->output, run->output_values, run->work_budget.waiter,
+                                   out, row_out);
     }
     *row_out = slice_of(out->data + start, out->size - start);
     return STATUS_OK;

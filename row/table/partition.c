@@ -84,8 +84,8 @@ static const struct value *values_of(const struct key_layout *key,
 /* Returns the bound for a number outside the column's range (TABLE-PARTITION-1). A negative number
  * sorts below all values but above NULL (TABLE-PARTITION-2), and any other number sorts above all
  * values. */
-static struct partition_bound bound_beside(const struct row_column *column,
-                                           const struct value *value) {
+static struct partition_bound bound_out_of_range(const struct row_column *column,
+                                                 const struct value *value) {
     if (!is_negative(value)) return (struct partition_bound){.is_above_all = true};
     return (struct partition_bound){.key =
                                         column->is_nullable ? SLICE_LITERAL("\x01") : SLICE_EMPTY};
@@ -99,7 +99,7 @@ static struct partition_bound bound_of_range(const struct key_layout *key,
     if (partition->value_count == 0) return (struct partition_bound){.is_above_all = true};
     const struct row_column *column = column_of(key, 0);
     if (!value_fits(first, &column->type) && value_is_number(first))
-        return bound_beside(column, first);
+        return bound_out_of_range(column, first);
     struct buffer bytes = buffer_of(arena);
     enum status status = key_of_values(key, first, partition->value_count, &bytes);
     if (status != STATUS_OK) return (struct partition_bound){.is_above_all = true};
@@ -180,7 +180,7 @@ static bool bound_rises(const struct partition_rule *rule, uint32_t at) {
     return !low->is_above_all && (high->is_above_all || slice_compare(low->key, high->key) < 0);
 }
 
-bool partition_rule_is_clear(const struct partition_rule *rule) {
+bool partition_rule_is_unambiguous(const struct partition_rule *rule) {
     for (uint32_t i = 1; i < rule->bound_count; i++) {
         if (rule->partitioning->kind == PARTITION_BY_RANGE) {
             if (!bound_rises(rule, i)) return false;

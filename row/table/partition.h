@@ -37,7 +37,7 @@ struct partition_rule *partition_rule_of_level(const struct partitioning *partit
 
 /* Returns whether a rule is unambiguous: RANGE bounds must strictly increase, and no LIST value may
  * appear twice. */
-bool partition_rule_is_clear(const struct partition_rule *rule);
+bool partition_rule_is_unambiguous(const struct partition_rule *rule);
 
 #define PARTITION_NONE (-1)
 /* Returns the index of the row's partition or subpartition, or PARTITION_NONE if none accepts the

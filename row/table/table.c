@@ -164,7 +164,7 @@ void table_split_spatial_keys(struct table_definition *table, struct arena *aren
     table->index_count = kept;
 }
 
-static bool is_listed(const uint16_t *columns, uint16_t count, uint16_t column) {
+static bool contains_column(const uint16_t *columns, uint16_t count, uint16_t column) {
     for (uint16_t i = 0; i < count; i++) {
         if (columns[i] == column) return true;
     }
@@ -184,7 +184,7 @@ static uint16_t unique_columns(const struct table_definition *table, uint32_t in
     for (size_t list = 0; list < ARRAY_COUNT(lists); list++) {
         for (uint16_t i = 0; i < lists[list]->part_count; i++) {
             uint16_t column = lists[list]->parts[i].column;
-            if (!is_listed(columns, count, column)) columns[count++] = column;
+            if (!contains_column(columns, count, column)) columns[count++] = column;
         }
     }
     return count;
@@ -228,7 +228,7 @@ struct table_definition *table_of_unique_index(const struct table_definition *ta
     *base_columns_out = base;
     struct table_definition *hidden = arena_new(arena, struct table_definition);
     *hidden = (struct table_definition){
-        .id = unique->hidden_table_id,
+        .id = unique->index_table_id,
         .schema_version = table->schema_version,
         .bucket_map_version = table->bucket_map_version,
         .base_table_id = table->id,

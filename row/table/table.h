@@ -108,7 +108,7 @@ struct index_definition {
     uint8_t names_btree; /* declared with USING BTREE, which SHOW CREATE TABLE repeats */
     uint16_t part_count;
     const struct index_part *parts;
-    uint64_t hidden_table_id; /* UNIQUE: the id of the index table with its entries; otherwise 0 */
+    uint64_t index_table_id; /* UNIQUE: the id of the index table with its entries; otherwise 0 */
     struct slice comment;
 };
 
@@ -193,10 +193,10 @@ enum partition_kind {
 };
 enum partitioning_flag {
     PARTITIONING_LINEAR = 1,
-    PARTITIONING_COLUMNS = 2, /* RANGE COLUMNS, LIST COLUMNS */
-    PARTITIONING_COUNTED = 4, /* declared as PARTITIONS n, without names */
-    PARTITIONING_PRIMARY = 8, /* declared as KEY (), which uses the primary key */
-    PARTITIONING_UNSAID = 16, /* declared without a count, so there is one partition */
+    PARTITIONING_COLUMNS = 2,        /* RANGE COLUMNS, LIST COLUMNS */
+    PARTITIONING_COUNTED = 4,        /* declared as PARTITIONS n, without names */
+    PARTITIONING_PRIMARY = 8,        /* declared as KEY (), which uses the primary key */
+    PARTITIONING_COUNT_OMITTED = 16, /* declared without a count, so there is one partition */
 };
 /* A partition or subpartition. The shards store its rows as a separate table, and it has its own
  * index table for each unique index. That enforces uniqueness across partitions, because every
@@ -208,7 +208,7 @@ struct partition_definition {
     uint64_t table_id; /* 0 for a new partition, until the controller assigns an id */
     /* The ids of the partition's index tables, in the order of the table's indexes. NULL for a new
      * partition. */
-    const uint64_t *hidden_table_ids;
+    const uint64_t *index_table_ids;
     /* For RANGE, the values are the upper bound, one per column, and missing trailing values mean
      * MAXVALUE. For LIST, they are the listed tuples in sequence, with one value per column. */
     uint32_t value_count;
@@ -295,13 +295,13 @@ const struct check_definition **table_checks_by_name(const struct table_definiti
 /* These two return whether the table has a constraint in the given state, or in any state other
  * than public (table_constraint.c). */
 bool table_has_constraint(const struct table_definition *table, enum constraint_state state);
-bool table_has_coming(const struct table_definition *table);
+bool table_has_pending_constraints(const struct table_definition *table);
 /* These two return the definition with its pending constraints rolled back, or made public. If
  * there are any, the result has new constraint lists in `arena`. */
-struct table_definition table_without_coming(const struct table_definition *table,
-                                             struct arena *arena);
-struct table_definition table_with_coming(const struct table_definition *table,
-                                          struct arena *arena);
+struct table_definition table_without_pending(const struct table_definition *table,
+                                              struct arena *arena);
+struct table_definition table_with_pending(const struct table_definition *table,
+                                           struct arena *arena);
 
 /* Returns the definition as it was declared, with the SPATIAL keys among the indexes. */
 struct table_definition table_with_spatial_keys(const struct table_definition *table,

@@ -45,7 +45,7 @@ static void put_index(struct buffer *out, const struct index_definition *index) 
     put_varint(out, index->kind);
     put_varint(out, index->state);
     put_varint(out, index->is_invisible + 2u * index->names_btree);
-    put_varint(out, index->hidden_table_id);
+    put_varint(out, index->index_table_id);
     put_text(out, index->comment);
     put_varint(out, index->part_count);
     for (uint16_t i = 0; i < index->part_count; i++) {
@@ -92,9 +92,9 @@ static void put_partition(struct buffer *out, const struct table_definition *tab
     if (table->partitioning->sub != NULL) put_text(out, partition->sub_name);
     put_text(out, partition->comment);
     put_varint(out, partition->table_id);
-    put_varint(out, partition->hidden_table_ids == NULL ? 0 : table->index_count);
-    for (uint32_t i = 0; partition->hidden_table_ids != NULL && i < table->index_count; i++)
-        put_varint(out, partition->hidden_table_ids[i]);
+    put_varint(out, partition->index_table_ids == NULL ? 0 : table->index_count);
+    for (uint32_t i = 0; partition->index_table_ids != NULL && i < table->index_count; i++)
+        put_varint(out, partition->index_table_ids[i]);
     if (!is_first) return;
     put_varint(out, partition->value_count);
     for (uint32_t i = 0; i < partition->value_count; i++) value_encode(&partition->values[i], out);
@@ -196,7 +196,7 @@ static void take_index(struct decoder *decoder, struct index_definition *index) 
     uint64_t flags = take_number(decoder, 3);
     index->is_invisible = (flags & 1) != 0;
     index->names_btree = (flags & 2) != 0;
-    index->hidden_table_id = take_number(decoder, UINT64_MAX);
+    index->index_table_id = take_number(decoder, UINT64_MAX);
     index->comment = take_text(decoder);
     index->part_count = take_count(decoder, INDEX_PART_COUNT_MAX);
     struct index_part *parts = arena_array(decoder->arena, struct index_part, index->part_count);
@@ -265,11 +265,12 @@ static void take_partition(struct decoder *decoder, const struct table_definitio
     if (table->partitioning->sub != NULL) partition->sub_name = take_text(decoder);
     partition->comment = take_text(decoder);
     partition->table_id = take_number(decoder, UINT64_MAX);
-    uint16_t hidden_count = take_count(decoder, table->index_count);
-    if (hidden_count != 0 && hidden_count != table->index_count) reader_fail(&decoder->reader);
-    uint64_t *hidden = arena_array(decoder->arena, uint64_t, hidden_count);
-    for (uint32_t i = 0; i < hidden_count; i++) hidden[i] = take_number(decoder, UINT64_MAX);
-    partition->hidden_table_ids = hidden_count == 0 ? NULL : hidden;
+    uint16_t index_table_count = take_count(decoder, table->index_count);
+    if (index_table_count != 0 && index_table_count != table->index_count)
+        reader_fail(&decoder->reader);
+    uint64_t *hidden = arena_array(decoder->arena, uint64_t, index_table_count);
+    for (uint32_t i = 0; i < index_table_count; i++) hidden[i] = take_number(decoder, UINT64_MAX);
+    partition->index_table_ids = index_table_count == 0 ? NULL : hidden;
     if (!is_first) return;
     uint64_t value_count = take_number(decoder, reader_left(&decoder->reader));
     struct value *values = arena_array(decoder->arena, struct value, value_count);

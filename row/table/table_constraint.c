@@ -17,7 +17,7 @@ bool table_has_constraint(const struct table_definition *table, enum constraint_
     return false;
 }
 
-bool table_has_coming(const struct table_definition *table) {
+bool table_has_pending_constraints(const struct table_definition *table) {
     return table_has_constraint(table, CONSTRAINT_UNPROVEN) ||
            table_has_constraint(table, CONSTRAINT_UNUSED) ||
            table_has_constraint(table, CONSTRAINT_TRUSTED);
@@ -25,14 +25,15 @@ bool table_has_coming(const struct table_definition *table) {
 
 enum side { SIDE_WITHOUT, SIDE_WITH };
 
-static void checks_settle(struct table_definition *table, enum side side, struct arena *arena) {
+static void checks_resolve_pending(struct table_definition *table, enum side side,
+                                   struct arena *arena) {
     struct check_definition *kept = arena_array(arena, struct check_definition, table->check_count);
     uint16_t count = 0;
     for (uint32_t i = 0; i < table->check_count; i++) {
         struct check_definition check = table->checks[i];
-        bool is_coming = check.state != CONSTRAINT_PUBLIC;
-        if (is_coming && side == SIDE_WITHOUT && check.is_enforced) continue;
-        if (is_coming && side == SIDE_WITH) check.is_enforced = 1;
+        bool is_pending = check.state != CONSTRAINT_PUBLIC;
+        if (is_pending && side == SIDE_WITHOUT && check.is_enforced) continue;
+        if (is_pending && side == SIDE_WITH) check.is_enforced = 1;
         check.state = CONSTRAINT_PUBLIC;
         kept[count++] = check;
     }
@@ -40,8 +41,8 @@ static void checks_settle(struct table_definition *table, enum side side, struct
     table->check_count = count;
 }
 
-static void foreign_keys_settle(struct table_definition *table, enum side side,
-                                struct arena *arena) {
+static void foreign_keys_resolve_pending(struct table_definition *table, enum side side,
+                                         struct arena *arena) {
     struct foreign_key_definition *kept =
         arena_array(arena, struct foreign_key_definition, table->foreign_key_count);
     uint16_t count = 0;
@@ -54,21 +55,21 @@ static void foreign_keys_settle(struct table_definition *table, enum side side,
     table->foreign_key_count = count;
 }
 
-static struct table_definition table_settled(const struct table_definition *table, enum side side,
-                                             struct arena *arena) {
+static struct table_definition table_resolve_pending(const struct table_definition *table,
+                                                     enum side side, struct arena *arena) {
     struct table_definition settled = *table;
-    if (!table_has_coming(table)) return settled;
-    checks_settle(&settled, side, arena);
-    foreign_keys_settle(&settled, side, arena);
+    if (!table_has_pending_constraints(table)) return settled;
+    checks_resolve_pending(&settled, side, arena);
+    foreign_keys_resolve_pending(&settled, side, arena);
     return settled;
 }
 
-struct table_definition table_without_coming(const struct table_definition *table,
-                                             struct arena *arena) {
-    return table_settled(table, SIDE_WITHOUT, arena);
+struct table_definition table_without_pending(const struct table_definition *table,
+                                              struct arena *arena) {
+    return table_resolve_pending(table, SIDE_WITHOUT, arena);
 }
 
-struct table_definition table_with_coming(const struct table_definition *table,
-                                          struct arena *arena) {
-    return table_settled(table, SIDE_WITH, arena);
+struct table_definition table_with_pending(const struct table_definition *table,
+                                           struct arena *arena) {
+    return table_resolve_pending(table, SIDE_WITH, arena);
 }

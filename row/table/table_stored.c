@@ -9,11 +9,11 @@
 
 static uint64_t stored_id(const struct table_definition *table, const struct stored_table *stored) {
     if (stored->partition == 0)
-        return stored->index == 0 ? table->id : table->indexes[stored->index].hidden_table_id;
+        return stored->index == 0 ? table->id : table->indexes[stored->index].index_table_id;
     const struct partition_definition *partition =
         &table->partitioning->items[stored->partition - 1];
     if (stored->index == 0) return partition->table_id;
-    return partition->hidden_table_ids == NULL ? 0 : partition->hidden_table_ids[stored->index];
+    return partition->index_table_ids == NULL ? 0 : partition->index_table_ids[stored->index];
 }
 
 bool table_next_stored(const struct table_definition *table, struct stored_table *stored_io) {
@@ -50,8 +50,8 @@ static struct table_definition *table_of_partition(const struct table_definition
     for (uint32_t i = 0; i < table->index_count; i++) {
         indexes[i] = table->indexes[i];
         if (indexes[i].kind == INDEX_UNIQUE)
-            indexes[i].hidden_table_id =
-                partition->hidden_table_ids == NULL ? 0 : partition->hidden_table_ids[i];
+            indexes[i].index_table_id =
+                partition->index_table_ids == NULL ? 0 : partition->index_table_ids[i];
     }
     *own = *table;
     own->id = partition->table_id;
@@ -100,7 +100,7 @@ static struct slice stored_form(const struct table_definition *table, struct are
     }
     for (uint32_t i = 0; i < form.index_count; i++) {
         indexes[i] = table->indexes[i];
-        indexes[i].hidden_table_id = indexes[i].is_invisible = 0;
+        indexes[i].index_table_id = indexes[i].is_invisible = 0;
         indexes[i].comment = SLICE_EMPTY;
     }
     for (uint32_t i = 0; i < form.check_count; i++)

@@ -134,13 +134,13 @@ size_t charset_fitting(uint8_t charset, struct slice text, size_t size) {
         return size >= text.size ? text.size : charset_check(charset, slice_part(text, 0, size));
     }
     const uint8_t *at = text.data, *end = text.data + text.size;
-    size_t own_size = 0;
+    size_t native_size = 0;
     while (at < end) {
-        uint8_t own[OWN_BYTES_MAX];
-        uint32_t kept_size, kept = kept_at(at, end, &kept_size);
-        own_size += own_char_put(charset, kept, own);
-        if (own_size > size) break;
-        at += kept_size;
+        uint8_t native[NATIVE_BYTES_MAX];
+        uint32_t internal_size, internal = internal_point_at(at, end, &internal_size);
+        native_size += native_char_put(charset, internal, native);
+        if (native_size > size) break;
+        at += internal_size;
     }
     return (size_t)(at - text.data);
 }
@@ -148,14 +148,14 @@ size_t charset_fitting(uint8_t charset, struct slice text, size_t size) {
 size_t charset_size(uint8_t charset, struct slice text) {
     if (!charset_is_recoded(charset)) return text.size;
     const uint8_t *at = text.data, *end = text.data + text.size;
-    size_t own_size = 0;
+    size_t native_size = 0;
     while (at < end) {
-        uint8_t own[OWN_BYTES_MAX];
-        uint32_t kept_size, kept = kept_at(at, end, &kept_size);
-        own_size += own_char_put(charset, kept, own);
-        at += kept_size;
+        uint8_t native[NATIVE_BYTES_MAX];
+        uint32_t internal_size, internal = internal_point_at(at, end, &internal_size);
+        native_size += native_char_put(charset, internal, native);
+        at += internal_size;
     }
-    return own_size;
+    return native_size;
 }
 
 /* Returns the length of the string's ASCII prefix. */
@@ -212,7 +212,7 @@ static bool char_encode(const struct encoder *encoder, uint32_t code_point, stru
                                                            : 0x7f;
     if (charset_is_recoded(charset)) {
         bool is_there = charset_has(charset, code_point);
-        if (is_there) kept_append(out, code_point);
+        if (is_there) internal_point_append(out, code_point);
         return is_there;
     }
     if (code_point <= code_point_max) {
@@ -233,10 +233,10 @@ static bool char_encode(const struct encoder *encoder, uint32_t code_point, stru
 static size_t read_cut_unit(uint8_t charset, struct slice bytes, struct buffer *out) {
     uint32_t unit = charset_unit(charset), size;
     size_t there = bytes.size % unit;
-    uint8_t whole[OWN_BYTES_MAX] = {0};
+    uint8_t whole[NATIVE_BYTES_MAX] = {0};
     if (there == 0) return 0;
     memcpy(whole + unit - there, bytes.data, there);
-    kept_append(out, own_char_at(charset, whole, whole + unit, &size));
+    internal_point_append(out, native_char_at(charset, whole, whole + unit, &size));
     return there;
 }
 
@@ -246,37 +246,37 @@ void charset_read(uint8_t charset, struct slice bytes, size_t *at, struct buffer
     size_t enough = MIN(*at + READ_BYTES, bytes.size);
     while (*at < enough) {
         uint32_t size;
-        kept_append(out, own_char_at(charset, bytes.data + *at, end, &size));
+        internal_point_append(out, native_char_at(charset, bytes.data + *at, end, &size));
         *at += size;
     }
 }
 
 size_t charset_whole(uint8_t charset, struct slice bytes) {
     const uint8_t *at = bytes.data, *end = bytes.data + bytes.size;
-    while (end - at >= OWN_BYTES_MAX) {
+    while (end - at >= NATIVE_BYTES_MAX) {
         uint32_t size;
-        own_char_at(charset, at, end, &size);
+        native_char_at(charset, at, end, &size);
         at += size;
     }
     return (size_t)(at - bytes.data);
 }
 
-static struct slice text_of_own_bytes(uint8_t charset, struct slice bytes, struct arena *arena) {
+static struct slice text_of_native_bytes(uint8_t charset, struct slice bytes, struct arena *arena) {
     struct buffer text = buffer_of(arena);
     buffer_reserve(&text, bytes.size);
     for (size_t at = 0; at < bytes.size;) charset_read(charset, bytes, &at, &text);
     return buffer_slice(&text);
 }
 
-static struct slice own_bytes_of_text(uint8_t charset, struct slice text, struct arena *arena) {
+static struct slice native_bytes_of_text(uint8_t charset, struct slice text, struct arena *arena) {
     struct buffer bytes = buffer_of(arena);
     buffer_reserve(&bytes, text.size);
     const uint8_t *at = text.data, *end = text.data + text.size;
     while (at < end) {
-        uint8_t own[OWN_BYTES_MAX];
-        uint32_t kept_size, kept = kept_at(at, end, &kept_size);
-        buffer_append(&bytes, slice_of(own, own_char_put(charset, kept, own)));
-        at += kept_size;
+        uint8_t native[NATIVE_BYTES_MAX];
+        uint32_t internal_size, internal = internal_point_at(at, end, &internal_size);
+        buffer_append(&bytes, slice_of(native, native_char_put(charset, internal, native)));
+        at += internal_size;
     }
     return buffer_slice(&bytes);
 }
@@ -290,10 +290,10 @@ static enum status char_convert(const struct encoder *encoder, const uint8_t *at
     bool is_stray = *size_out == 1 && *at >= 0x80 && code_point == CODE_POINT_STRAY;
     if (is_stray && charset_is_utf8(from) && charset_is_recoded(encoder->charset)) {
         /* Preserve an ill-formed byte from a literal, so that charset_check can report it. */
-        kept_append(out, kept_at(at, end, size_out));
+        internal_point_append(out, internal_point_at(at, end, size_out));
         return STATUS_INVALID;
     }
-    if (charset_is_recoded(from)) code_point = point_of_kept(from, code_point);
+    if (charset_is_recoded(from)) code_point = point_of_internal(from, code_point);
     if (!is_stray && code_point != POINT_NONE && char_encode(encoder, code_point, out))
         return STATUS_OK;
     buffer_append_byte(out, '?');
@@ -313,8 +313,8 @@ enum status charset_convert(uint8_t from, uint8_t to, struct slice text, struct 
     *out = text;
     if (is_same_text(from, to, text)) return STATUS_OK;
     if (to == CHARSET_BINARY || (from == CHARSET_BINARY && charset_is_recoded(to))) {
-        *out = to == CHARSET_BINARY ? own_bytes_of_text(from, text, arena)
-                                    : text_of_own_bytes(to, text, arena);
+        *out = to == CHARSET_BINARY ? native_bytes_of_text(from, text, arena)
+                                    : text_of_native_bytes(to, text, arena);
         return STATUS_OK;
     }
     /* Binary input is taken to be in the target character set. */
@@ -348,7 +348,7 @@ struct slice charset_piece(uint8_t charset, struct slice text, size_t at, size_t
     return slice_part(text, at, end - at);
 }
 
-size_t charset_check_passing(uint8_t charset, struct slice text, struct waiter *waiter) {
+size_t charset_check_yielding(uint8_t charset, struct slice text, struct waiter *waiter) {
     for (size_t at = 0;; waiter_yield(waiter)) {
         const struct slice piece = charset_piece(charset, text, at, YIELDING_COPY_CHUNK_BYTES);
         size_t valid = charset_check(charset, piece);
@@ -359,7 +359,7 @@ size_t charset_check_passing(uint8_t charset, struct slice text, struct waiter *
 
 /* Decodes the native bytes of a recoded character set, yielding between pieces. The input cannot be
  * split in advance, because its character boundaries are found only by decoding from the start. */
-static struct slice read_passing(uint8_t charset, struct slice bytes, struct charset_work work) {
+static struct slice read_yielding(uint8_t charset, struct slice bytes, struct charset_work work) {
     struct buffer text = buffer_of(work.arena);
     buffer_reserve(&text, bytes.size);
     for (size_t at = 0; at < bytes.size; waiter_yield(work.waiter))
@@ -393,11 +393,11 @@ static void piece_keep(struct slice before, struct slice piece, struct slice con
     yielding_append(waiter, made, converted);
 }
 
-enum status charset_convert_passing(uint8_t from, uint8_t to, struct slice text,
-                                    struct charset_work work, struct slice *out) {
+enum status charset_convert_yielding(uint8_t from, uint8_t to, struct slice text,
+                                     struct charset_work work, struct slice *out) {
     if (text.size <= READ_BYTES) return charset_convert(from, to, text, work.arena, out);
     if (from == CHARSET_BINARY && charset_is_recoded(to)) {
-        *out = read_passing(to, text, work);
+        *out = read_yielding(to, text, work);
         return STATUS_OK;
     }
     struct buffer made = buffer_of(work.arena), converted = made;

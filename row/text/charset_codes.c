@@ -21,8 +21,8 @@
 
 #include "row/text/collation_private.h"
 
-#define KEPT_CODE  0xf0000u
-#define KEPT_STRAY 0xdc00u
+#define INTERNAL_CODE_BASE  0xf0000u
+#define INTERNAL_STRAY_BASE 0xdc00u
 
 struct code_table {
     /* The page indexes of two lookup tables: from native code to code point, and the reverse. */
@@ -38,26 +38,28 @@ static uint32_t number_at(const uint16_t *places, uint32_t at) {
 
 /* --- internal code points as UTF-8 --- */
 
-static bool is_stray(uint32_t kept) { return kept >= KEPT_STRAY && kept < KEPT_STRAY + 0x100; }
+static bool is_stray(uint32_t internal) {
+    return internal >= INTERNAL_STRAY_BASE && internal < INTERNAL_STRAY_BASE + 0x100;
+}
 
-void kept_append(struct buffer *out, uint32_t kept) {
+void internal_point_append(struct buffer *out, uint32_t internal) {
     uint8_t bytes[UTF8_BYTES_MAX];
     uint32_t size = 3;
-    if (is_stray(kept)) {
+    if (is_stray(internal)) {
         bytes[0] = 0xed;
-        bytes[1] = (uint8_t)(0x80 | (kept >> 6 & 0x3f));
-        bytes[2] = (uint8_t)(0x80 | (kept & 0x3f));
+        bytes[1] = (uint8_t)(0x80 | (internal >> 6 & 0x3f));
+        bytes[2] = (uint8_t)(0x80 | (internal & 0x3f));
     } else {
-        size = (uint32_t)utf8_encode(kept, bytes);
+        size = (uint32_t)utf8_encode(internal, bytes);
     }
     buffer_append(out, slice_of(bytes, size));
 }
 
-uint32_t kept_at(const uint8_t *at, const uint8_t *end, uint32_t *size_out) {
-    uint32_t kept = code_point_at(at, end, size_out);
+uint32_t internal_point_at(const uint8_t *at, const uint8_t *end, uint32_t *size_out) {
+    uint32_t internal = code_point_at(at, end, size_out);
     bool is_there = *size_out == 1 && end - at >= 3 && at[0] == 0xed && (at[1] & 0xfc) == 0xb0 &&
                     (at[2] & 0xc0) == 0x80;
-    if (!is_there) return kept;
+    if (!is_there) return internal;
     *size_out = 3;
     return 0xd000u | (uint32_t)(at[1] & 0x3f) << 6 | (at[2] & 0x3f);
 }
@@ -74,15 +76,15 @@ static uint32_t wide_char_at(uint8_t charset, const uint8_t *at, const uint8_t *
     uint32_t unit = *size_out = charset_unit(charset);
     if ((size_t)(end - at) < unit) {
         *size_out = 1;
-        return KEPT_STRAY + *at;
+        return INTERNAL_STRAY_BASE + *at;
     }
     uint32_t point = unit_at(charset, at);
-    if (point > 0x10ffff) return KEPT_STRAY + *at;
+    if (point > 0x10ffff) return INTERNAL_STRAY_BASE + *at;
     if (point < 0xd800 || point > 0xdfff) return point;
-    if (charset == CHARSET_UCS2) return KEPT_CODE + point;
+    if (charset == CHARSET_UCS2) return INTERNAL_CODE_BASE + point;
     bool may_be_pair = unit == 2 && point < 0xdc00 && end - at >= 4;
     uint32_t second = may_be_pair ? unit_at(charset, at + 2) : 0;
-    if (second < 0xdc00 || second > 0xdfff) return KEPT_STRAY + *at;
+    if (second < 0xdc00 || second > 0xdfff) return INTERNAL_STRAY_BASE + *at;
     *size_out = 4;
     return 0x10000 + ((point - 0xd800) << 10 | (second - 0xdc00));
 }
@@ -93,17 +95,17 @@ static void put_unit(uint8_t charset, uint32_t unit, uint8_t *to) {
     to[1 - high] = (uint8_t)unit;
 }
 
-static uint32_t wide_char_put(uint8_t charset, uint32_t kept, uint8_t *to) {
+static uint32_t wide_char_put(uint8_t charset, uint32_t internal, uint8_t *to) {
     if (charset == CHARSET_UTF32) {
-        store_be32(to, kept);
+        store_be32(to, internal);
         return 4;
     }
-    if (kept < 0x10000 || charset == CHARSET_UCS2) {
-        put_unit(charset, kept & 0xffff, to);
+    if (internal < 0x10000 || charset == CHARSET_UCS2) {
+        put_unit(charset, internal & 0xffff, to);
         return 2;
     }
-    put_unit(charset, 0xd800 + ((kept - 0x10000) >> 10), to);
-    put_unit(charset, 0xdc00 + ((kept - 0x10000) & 0x3ff), to + 2);
+    put_unit(charset, 0xd800 + ((internal - 0x10000) >> 10), to);
+    put_unit(charset, 0xdc00 + ((internal - 0x10000) & 0x3ff), to + 2);
     return 4;
 }
 
@@ -119,7 +121,7 @@ static uint32_t swedish_point(uint8_t byte) {
     for (size_t i = 0; i < ARRAY_COUNT(swedish); i++) {
         if (swedish[i].byte == byte) return swedish[i].point;
     }
-    return byte < 0x80 ? byte : KEPT_STRAY + byte;
+    return byte < 0x80 ? byte : INTERNAL_STRAY_BASE + byte;
 }
 
 /* Returns the swe7 byte for a code point, or POINT_NONE if swe7 lacks the character. */
@@ -253,15 +255,17 @@ static uint32_t code_of_point(uint8_t charset, uint32_t point) {
     return point < 0x10000 ? number_at(tables[charset].codes, point) : 0;
 }
 
-uint32_t kept_code(uint8_t charset, uint32_t kept) {
-    return kept >= KEPT_CODE && kept < KEPT_CODE + 0x10000 && charset != CHARSET_GB18030
-               ? kept - KEPT_CODE
-               : code_of_point(charset, kept);
+uint32_t native_code_of(uint8_t charset, uint32_t internal) {
+    return internal >= INTERNAL_CODE_BASE && internal < INTERNAL_CODE_BASE + 0x10000 &&
+                   charset != CHARSET_GB18030
+               ? internal - INTERNAL_CODE_BASE
+               : code_of_point(charset, internal);
 }
 
 /* --- entry points --- */
 
-uint32_t own_char_at(uint8_t charset, const uint8_t *at, const uint8_t *end, uint32_t *size_out) {
+uint32_t native_char_at(uint8_t charset, const uint8_t *at, const uint8_t *end,
+                        uint32_t *size_out) {
     if (charset_unit(charset) > 1) return wide_char_at(charset, at, end, size_out);
     *size_out = 1;
     if (charset == CHARSET_SWE7) return swedish_point(*at);
@@ -272,23 +276,23 @@ uint32_t own_char_at(uint8_t charset, const uint8_t *at, const uint8_t *end, uin
         return four;
     }
     uint32_t code = code_at(charset, at, end, size_out);
-    if (code == 0) return KEPT_STRAY + *at;
+    if (code == 0) return INTERNAL_STRAY_BASE + *at;
     uint32_t point = number_at(tables[charset].points, code);
-    bool is_its_own = point >= 0x80 && code_of_point(charset, point) == code;
-    return is_its_own ? point : KEPT_CODE + code;
+    bool round_trips = point >= 0x80 && code_of_point(charset, point) == code;
+    return round_trips ? point : INTERNAL_CODE_BASE + code;
 }
 
-uint32_t own_char_put(uint8_t charset, uint32_t kept, uint8_t *to) {
-    if (is_stray(kept)) {
-        to[0] = (uint8_t)kept;
+uint32_t native_char_put(uint8_t charset, uint32_t internal, uint8_t *to) {
+    if (is_stray(internal)) {
+        to[0] = (uint8_t)internal;
         return 1;
     }
-    if (charset_unit(charset) > 1) return wide_char_put(charset, kept, to);
-    if (charset == CHARSET_SWE7) kept = swedish_byte(kept);
-    if (kept < 0x80) return put_code(charset, kept, to);
-    uint32_t code = kept_code(charset, kept);
+    if (charset_unit(charset) > 1) return wide_char_put(charset, internal, to);
+    if (charset == CHARSET_SWE7) internal = swedish_byte(internal);
+    if (internal < 0x80) return put_code(charset, internal, to);
+    uint32_t code = native_code_of(charset, internal);
     if (code == 0 && charset == CHARSET_GB18030) {
-        put_four(kept, to);
+        put_four(internal, to);
         return 4;
     }
     return put_code(charset, code == 0 ? '?' : code, to);
@@ -296,28 +300,29 @@ uint32_t own_char_put(uint8_t charset, uint32_t kept, uint8_t *to) {
 
 /* Returns whether an internal code point has the form U+F0000 + native code. Only character sets
  * that are limited to the Basic Multilingual Plane use that form. */
-static bool is_code(uint8_t charset, uint32_t kept) {
+static bool is_code(uint8_t charset, uint32_t internal) {
     bool has_codes =
         charset == CHARSET_UCS2 || (tables[charset].points != NULL && charset != CHARSET_GB18030);
-    return has_codes && kept >= KEPT_CODE && kept < KEPT_CODE + 0x10000;
+    return has_codes && internal >= INTERNAL_CODE_BASE && internal < INTERNAL_CODE_BASE + 0x10000;
 }
 
-uint32_t point_of_kept(uint8_t charset, uint32_t kept) {
-    if (is_stray(kept)) return POINT_NONE;
-    if (!is_code(charset, kept)) return kept;
-    uint32_t point =
-        charset == CHARSET_UCS2 ? 0 : number_at(tables[charset].points, kept - KEPT_CODE);
+uint32_t point_of_internal(uint8_t charset, uint32_t internal) {
+    if (is_stray(internal)) return POINT_NONE;
+    if (!is_code(charset, internal)) return internal;
+    uint32_t point = charset == CHARSET_UCS2
+                         ? 0
+                         : number_at(tables[charset].points, internal - INTERNAL_CODE_BASE);
     return point == 0 ? POINT_NONE : point;
 }
 
-bool charset_has(uint8_t charset, uint32_t kept) {
-    if (is_code(charset, kept)) {
-        uint8_t own[OWN_BYTES_MAX];
-        uint32_t size = own_char_put(charset, kept, own);
-        return own_char_at(charset, own, own + size, &size) == kept;
+bool charset_has(uint8_t charset, uint32_t internal) {
+    if (is_code(charset, internal)) {
+        uint8_t native[NATIVE_BYTES_MAX];
+        uint32_t size = native_char_put(charset, internal, native);
+        return native_char_at(charset, native, native + size, &size) == internal;
     }
-    if (charset == CHARSET_SWE7) return swedish_byte(kept) != POINT_NONE;
-    if (charset == CHARSET_UCS2) return kept < 0x10000;
-    if (kept < 0x80 || charset_unit(charset) > 1 || charset == CHARSET_GB18030) return true;
-    return code_of_point(charset, kept) != 0;
+    if (charset == CHARSET_SWE7) return swedish_byte(internal) != POINT_NONE;
+    if (charset == CHARSET_UCS2) return internal < 0x10000;
+    if (internal < 0x80 || charset_unit(charset) > 1 || charset == CHARSET_GB18030) return true;
+    return code_of_point(charset, internal) != 0;
 }

@@ -246,25 +246,26 @@ static size_t back_to_character(struct slice text, size_t at) {
 
 /* Returns whether the byte at `at` is an ASCII character that does not begin a contraction in this
  * string. */
-static bool stands_alone(const struct collation *collation, struct slice text, size_t at) {
-    const uint8_t *next = text.data + at + 1, *behind = next;
+static bool begins_no_contraction(const struct collation *collation, struct slice text, size_t at) {
+    const uint8_t *next = text.data + at + 1, *after = next;
     const uint32_t *elements;
     if (text.data[at] >= 0x80) return false;
-    tailored_find(collation, text.data[at], &behind, text.data + text.size, &elements);
-    return behind == next;
+    tailored_find(collation, text.data[at], &after, text.data + text.size, &elements);
+    return after == next;
 }
 
 /* Shortens a common prefix of `at` bytes so that no contraction crosses its end (COLLATION-4). A
  * contraction has at most four characters, so the prefix may end after three that begin none.
  * Returns 0 if there is no such point within 64 bytes. */
-static size_t back_to_settled(const struct collation *collation, struct slice a, struct slice b,
-                              size_t at) {
+static size_t back_to_contraction_boundary(const struct collation *collation, struct slice a,
+                                           struct slice b, size_t at) {
     const size_t enough = ARRAY_COUNT(collation->tailoring->entries->points) - 1, looks_max = 64;
-    for (size_t back = 1, calm = 0; back <= MIN(at, looks_max); back++) {
-        calm = stands_alone(collation, a, at - back) && stands_alone(collation, b, at - back)
-                   ? calm + 1
-                   : 0;
-        if (calm == enough) return at - back + enough;
+    for (size_t back = 1, plain_count = 0; back <= MIN(at, looks_max); back++) {
+        plain_count = begins_no_contraction(collation, a, at - back) &&
+                              begins_no_contraction(collation, b, at - back)
+                          ? plain_count + 1
+                          : 0;
+        if (plain_count == enough) return at - back + enough;
     }
     return 0;
 }
@@ -309,10 +310,11 @@ static size_t alike_size_paid(const uint16_t *weights, struct slice a, struct sl
 
 /* Compares two strings whose first `same` bytes are equal. It is not inlined, because setting up
  * its cursors would slow down the callers' fast paths. */
-__attribute__((noinline)) static int compare_behind(const struct collation *collation,
-                                                    struct slice a, struct slice b, size_t same,
-                                                    struct work_budget *work_budget) {
-    if (collation->tailoring != NULL) same = back_to_settled(collation, a, b, same);
+__attribute__((noinline)) static int compare_after_prefix(const struct collation *collation,
+                                                          struct slice a, struct slice b,
+                                                          size_t same,
+                                                          struct work_budget *work_budget) {
+    if (collation->tailoring != NULL) same = back_to_contraction_boundary(collation, a, b, same);
     if (charset_is_utf8(collation->charset)) same = back_to_character(a, same);
     a = slice_part(a, same, a.size);
     b = slice_part(b, same, b.size);
@@ -343,7 +345,7 @@ int collation_compare(uint16_t id, struct slice a, struct slice b) {
         int v = collation->ducet->ascii[a.data[same]], w = collation->ducet->ascii[b.data[same]];
         if (v != 0 && w != 0 && v != w) return (v > w) - (v < w);
     }
-    return compare_behind(collation, a, b, same, NULL);
+    return compare_after_prefix(collation, a, b, same, NULL);
 }
 
 int collation_compare_long(uint16_t id, struct slice a, struct slice b,
@@ -356,7 +358,7 @@ int collation_compare_long(uint16_t id, struct slice a, struct slice b,
         if (!work_budget_spend(work_budget, work_of_copy(more))) return 0;
     } while (more == WEIGHTS_BYTES);
     if (same == a.size && same == b.size) return 0;
-    return compare_behind(collation, a, b, same, work_budget);
+    return compare_after_prefix(collation, a, b, same, work_budget);
 }
 
 bool collation_equal(uint16_t id, struct slice a, struct slice b) {
@@ -364,7 +366,8 @@ bool collation_equal(uint16_t id, struct slice a, struct slice b) {
     return collation_compare(id, a, b) == 0;
 }
 
-uint64_t collation_head(uint16_t id, struct slice text, struct work_budget *work_budget) {
+uint64_t collation_abbreviated_key(uint16_t id, struct slice text,
+                                   struct work_budget *work_budget) {
     const struct collation *collation = collation_known(id);
     if (collation->order == COLLATION_ORDER_BYTES && !collation->pad_space) return slice_head(text);
     if (is_plain_ducet(collation) && text.size >= 8 && are_plain_ascii(text.data)) {
@@ -374,14 +377,14 @@ uint64_t collation_head(uint16_t id, struct slice text, struct work_budget *work
     }
     const uint32_t bits = 8 * weight_bytes(collation);
     /* Pad a short string as the comparison does (COLLATION-1). */
-    const int32_t behind = MAX(pad_weight(collation), 0);
+    const int32_t after = MAX(pad_weight(collation), 0);
     struct cursor cursor;
     cursor_open(&cursor, collation, text, 1);
     cursor_charge(&cursor, work_budget);
     uint64_t head = 0;
     for (uint32_t filled = 0; filled < 64; filled += bits) {
         int32_t weight = cursor_next(&cursor);
-        head = head << bits | (uint64_t)(weight == WEIGHT_END ? behind : weight);
+        head = head << bits | (uint64_t)(weight == WEIGHT_END ? after : weight);
     }
     return head;
 }
@@ -626,7 +629,8 @@ bool collation_weights(struct weights_reader *reader, struct buffer *out) {
 
 /* Removes the trailing characters of a LIKE prefix that could begin a contraction, because their
  * weights depend on the characters that follow (COLLATION-4). */
-static struct slice settled_prefix(const struct collation *collation, struct slice prefix) {
+static struct slice prefix_before_contraction(const struct collation *collation,
+                                              struct slice prefix) {
     const struct tailoring *tailoring = collation->tailoring;
     size_t settled = 0;
     for (size_t at = 0; at < prefix.size;) {
@@ -641,6 +645,6 @@ static struct slice settled_prefix(const struct collation *collation, struct sli
 
 void collation_prefix_key(uint16_t id, struct slice prefix, struct buffer *out) {
     const struct collation *collation = collation_known(id);
-    if (collation->tailoring != NULL) prefix = settled_prefix(collation, prefix);
+    if (collation->tailoring != NULL) prefix = prefix_before_contraction(collation, prefix);
     key_of_text(id, prefix, KEY_GOES_ON, out);
 }

@@ -185,7 +185,7 @@ void collation_sort_key(uint16_t id, struct slice text, struct buffer *out);
 /* Returns the abbreviated key of a string, which is the first 64 bits of its weights. A smaller
  * abbreviated key implies a smaller string, but equal ones need a full comparison. The work budget
  * may be NULL and must have no limit. */
-uint64_t collation_head(uint16_t id, struct slice text, struct work_budget *work_budget);
+uint64_t collation_abbreviated_key(uint16_t id, struct slice text, struct work_budget *work_budget);
 /* The state of collation_weights, which implements WEIGHT_STRING. Set `text` and `collation`, and
  * zero the other fields. */
 struct weights_reader {
@@ -217,7 +217,7 @@ struct like_search *collation_like_open(uint16_t id, struct slice text, struct s
                                         uint32_t escape, struct arena *arena);
 /* Lets the match also yield within a step. One step may read an arbitrarily long part of the
  * pattern. */
-void collation_like_pace(struct like_search *search, struct waiter *waiter);
+void collation_like_set_waiter(struct like_search *search, struct waiter *waiter);
 MUST_USE enum status collation_like_step(struct like_search *search, bool *matches_out);
 /* Returns whether matching may take time proportional to the text length times the pattern length.
  * That happens if a long segment between two % contains _. A pattern above 64 KiB always counts as
@@ -231,22 +231,22 @@ struct slice collation_like_prefix(uint16_t id, struct slice pattern, uint32_t e
 /* --- substring search --- */
 
 /* A rolling polynomial hash over the weights of a string's prefix (search.c). */
-struct weight_sums {
+struct rolling_hash {
     uint64_t sums[3], powers[3]; /* one hash and one power for each weight level */
 };
 struct collation_search {
     struct waiter *waiter; /* if set, the fiber yields while it verifies a long match */
     uint16_t id;
-    struct slice text, what;
-    struct weight_sums whole, from, to;
+    struct slice text, needle;
+    struct rolling_hash whole, from, to;
     /* `read` is the number of hashed bytes of the search string. The other two are the start and
      * end of the current window in `text`. */
-    size_t read, at, behind;
+    size_t read, at, window_end;
 };
 /* The longest search string for memmem, whose setup cannot yield and grows with that length. */
 #define SEARCH_BYTES_SHORT 262144
 void collation_search_open(struct collation_search *search, uint16_t id, struct slice text,
-                           struct slice what);
+                           struct slice needle);
 /* Continues the search for a bounded number of characters. Returns BUSY if it needs another call,
  * END if there is no match, and OK with the byte offset of the first match. A match consists of
  * whole characters, has as many bytes as the search string, and equals it under the collation. The
@@ -287,9 +287,9 @@ struct charset_work {
     struct arena *arena;
     struct waiter *waiter; /* NULL means never yield */
 };
-size_t charset_check_passing(uint8_t charset, struct slice text, struct waiter *waiter);
-MUST_USE enum status charset_convert_passing(uint8_t from, uint8_t to, struct slice text,
-                                             struct charset_work work, struct slice *out);
+size_t charset_check_yielding(uint8_t charset, struct slice text, struct waiter *waiter);
+MUST_USE enum status charset_convert_yielding(uint8_t from, uint8_t to, struct slice text,
+                                              struct charset_work work, struct slice *out);
 /* Returns up to `size` bytes of `text`, starting at `at` and ending on a character boundary. */
 struct slice charset_piece(uint8_t charset, struct slice text, size_t at, size_t size);
 /* Decodes the native bytes of a recoded character set incrementally. Each call appends the UTF-8

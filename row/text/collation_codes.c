@@ -20,7 +20,7 @@
 #define SIGN_LAST_BYTE  0xa9u /* the highest lead byte of a two-byte symbol */
 #define FOUR_BYTES_MARK 0xaau
 #define READINGS_FIRST  0xae00u
-#define OWN_MARK        0xffu
+#define UNLISTED_MARK   0xffu
 
 static uint8_t upper(uint8_t byte) { return byte >= 'a' && byte <= 'z' ? byte ^ 0x20 : byte; }
 
@@ -58,25 +58,26 @@ static uint32_t put_two(uint32_t number, uint8_t *weights) {
     return 2;
 }
 
-static uint32_t pinyin_weights(uint8_t charset, uint32_t kept, uint8_t *weights) {
-    if (charset == CHARSET_GB18030) kept = (uint32_t)u_toupper((UChar32)kept);
-    uint32_t reading = kept < 0x10000 ? pinyin_pages[pinyin_index[kept >> 8]][kept & 0xff] : 0;
+static uint32_t pinyin_weights(uint8_t charset, uint32_t internal, uint8_t *weights) {
+    if (charset == CHARSET_GB18030) internal = (uint32_t)u_toupper((UChar32)internal);
+    uint32_t reading =
+        internal < 0x10000 ? pinyin_pages[pinyin_index[internal >> 8]][internal & 0xff] : 0;
     if (reading != 0) return put_two(READINGS_FIRST + reading, weights);
-    uint32_t code = kept_code(charset, kept);
+    uint32_t code = native_code_of(charset, internal);
     if (code == 0) {
         weights[0] = FOUR_BYTES_MARK;
-        weights[1] = (uint8_t)(kept >> 16);
-        return 2 + put_two(kept & 0xffff, weights + 2);
+        weights[1] = (uint8_t)(internal >> 16);
+        return 2 + put_two(internal & 0xffff, weights + 2);
     }
     if (code >> 8 <= SIGN_LAST_BYTE) return put_two(code, weights);
-    weights[0] = weights[1] = OWN_MARK;
+    weights[0] = weights[1] = UNLISTED_MARK;
     return 2 + put_two(code, weights + 2);
 }
 
-uint32_t code_weights(const struct collation *collation, uint32_t kept, uint8_t *weights) {
-    if (collation->codes == CODES_PINYIN && kept >= 0x80)
-        return pinyin_weights(collation->charset, kept, weights);
-    uint32_t count = own_char_put(collation->charset, kept, weights);
+uint32_t code_weights(const struct collation *collation, uint32_t internal, uint8_t *weights) {
+    if (collation->codes == CODES_PINYIN && internal >= 0x80)
+        return pinyin_weights(collation->charset, internal, weights);
+    uint32_t count = native_char_put(collation->charset, internal, weights);
     if (count > 1 || collation->codes == CODES_AS_THEY_ARE) return count;
     weights[0] = collation->codes == CODES_SWEDISH
                      ? swedish_weight(weights[0])

@@ -103,13 +103,13 @@ uint32_t tailored_first(const struct tailoring *tailoring, uint32_t code_point) 
 /* Returns whether the remaining characters of a contraction follow at `at`. If so, it stores the
  * position after them. */
 static bool tailored_follows(const struct tailored *entry, uint8_t charset, const uint8_t *at,
-                             const uint8_t *end, const uint8_t **behind_out) {
+                             const uint8_t *end, const uint8_t **end_out) {
     for (uint32_t i = 1; i < ARRAY_COUNT(entry->points) && entry->points[i] != 0; i++) {
         uint32_t size;
         if (at == end || char_at(charset, at, end, &size) != entry->points[i]) return false;
         at += size;
     }
-    *behind_out = at;
+    *end_out = at;
     return true;
 }
 

@@ -103,22 +103,22 @@ static inline uint32_t general_weight(uint32_t code_point) {
 /* code_weights (collation_codes.c) writes the one-byte weights of a character under a
  * COLLATION_ORDER_CODES collation, and returns their count. This is the largest count. */
 #define CODE_WEIGHTS_MAX 4
-uint32_t code_weights(const struct collation *collation, uint32_t kept, uint8_t *weights);
+uint32_t code_weights(const struct collation *collation, uint32_t internal, uint8_t *weights);
 
 /* --- rolling hashes of weights (search.c) --- */
 
 /* The characters that one search step examines, which takes a millisecond or two. */
 #define SEARCH_CHARS_A_STEP 262144u
 
-void weight_sums_open(struct weight_sums *sums);
+void rolling_hash_open(struct rolling_hash *sums);
 /* Adds the weights of the character at `at` to a rolling hash, and returns the character's size in
  * bytes. */
-uint32_t weight_sums_add(struct weight_sums *sums, const struct collation *collation,
-                         const uint8_t *at, const uint8_t *end);
+uint32_t rolling_hash_add(struct rolling_hash *sums, const struct collation *collation,
+                          const uint8_t *at, const uint8_t *end);
 /* Returns whether the substring between two prefixes has the same hash as the search string. `from`
  * and `to` are the hashes of the prefixes, and `whole` is that of the search string. */
-bool weight_sums_may_equal(const struct weight_sums *from, const struct weight_sums *to,
-                           const struct weight_sums *whole);
+bool rolling_hash_may_equal(const struct rolling_hash *from, const struct rolling_hash *to,
+                            const struct rolling_hash *whole);
 
 /* --- decoding --- */
 

@@ -42,7 +42,7 @@ static inline struct like_char like_char_at(const struct like *like, const uint8
 
 /* Returns whether two characters differ in their first primary weight. This quick test rejects most
  * unequal pairs. */
-static inline bool differ_at_once(const struct collation *collation, uint32_t a, uint32_t b) {
+static inline bool first_weights_differ(const struct collation *collation, uint32_t a, uint32_t b) {
     if (collation->tailoring != NULL) return false;
     uint32_t v = ducet_first_weight(collation->ducet, a),
              w = ducet_first_weight(collation->ducet, b);
@@ -83,7 +83,7 @@ __attribute__((noinline)) static bool weights_equal(const struct like *like, uin
         return like->collation->table8[a & 0xff] == like->collation->table8[b & 0xff];
     case COLLATION_ORDER_GENERAL: return general_weight(a) == general_weight(b);
     case COLLATION_ORDER_DUCET:
-        return !differ_at_once(like->collation, a, b) && ducet_equal(like->collation, a, b);
+        return !first_weights_differ(like->collation, a, b) && ducet_equal(like->collation, a, b);
     case COLLATION_ORDER_CODES: return code_equal(like->collation, a, b);
     }
     UNREACHABLE();
@@ -184,8 +184,8 @@ struct like_search {
     struct segment segment; /* the segment that is being searched for, from `t` on */
     /* The rolling hashes for a long segment: of the segment itself, and of the text up to the start
      * and the end of the current window. */
-    struct weight_sums whole, from, to;
-    const uint8_t *behind;
+    struct rolling_hash whole, from, to;
+    const uint8_t *match_end;
     uint64_t taken; /* the characters examined in the current step */
     bool has_begun;
 };
@@ -202,22 +202,22 @@ static void segment_begin(struct like_search *search) {
     const struct segment *segment = &search->segment;
     const struct like *like = &search->like;
     if (!is_long(segment)) return;
-    search->behind = search->t;
-    weight_sums_open(&search->whole);
-    weight_sums_open(&search->from);
-    weight_sums_open(&search->to);
+    search->match_end = search->t;
+    rolling_hash_open(&search->whole);
+    rolling_hash_open(&search->from);
+    rolling_hash_open(&search->to);
     for (const uint8_t *p = segment->start; p < segment->end;) {
         struct pattern_item item = pattern_at(like, p, segment->end);
         struct like_char first = like_char_at(like, p, segment->end);
         uint32_t escaped = first.size < item.size ? first.size : 0;
-        weight_sums_add(&search->whole, like->collation, p + escaped, segment->end);
+        rolling_hash_add(&search->whole, like->collation, p + escaped, segment->end);
         p += item.size;
     }
     for (uint64_t i = 0; i < segment->char_count; i++) {
-        if (search->behind == search->t_end) return;
+        if (search->match_end == search->t_end) return;
         waiter_count(like->waiter, 1);
-        search->behind +=
-            weight_sums_add(&search->to, like->collation, search->behind, search->t_end);
+        search->match_end +=
+            rolling_hash_add(&search->to, like->collation, search->match_end, search->t_end);
     }
 }
 
@@ -243,24 +243,25 @@ static bool segment_advance(struct like_search *search) {
         search->t += like_char_at(like, search->t, search->t_end).size;
         return true;
     }
-    if (search->behind == search->t_end) return false;
-    search->behind += weight_sums_add(&search->to, like->collation, search->behind, search->t_end);
-    search->t += weight_sums_add(&search->from, like->collation, search->t, search->t_end);
+    if (search->match_end == search->t_end) return false;
+    search->match_end +=
+        rolling_hash_add(&search->to, like->collation, search->match_end, search->t_end);
+    search->t += rolling_hash_add(&search->from, like->collation, search->t, search->t_end);
     return true;
 }
 
 /* Searches for the leftmost match of the current segment. Returns OK and stores the end of the
  * match, END if there is no match, or BUSY if this step has examined enough characters. */
-static enum status segment_find(struct like_search *search, const uint8_t **behind_out) {
+static enum status segment_find(struct like_search *search, const uint8_t **end_out) {
     const struct segment *segment = &search->segment;
     /* the most work that one position can take */
     uint64_t each = is_long(segment) ? 1 : segment->char_count + 1;
     for (; search->taken < SEARCH_CHARS_A_STEP; search->taken += each) {
         if (!is_long(segment)) search->taken += skip_others(search);
         bool may_match =
-            !is_long(segment) || weight_sums_may_equal(&search->from, &search->to, &search->whole);
-        *behind_out = may_match ? match_at(&search->like, segment, search->t, search->t_end) : NULL;
-        if (*behind_out != NULL) return STATUS_OK;
+            !is_long(segment) || rolling_hash_may_equal(&search->from, &search->to, &search->whole);
+        *end_out = may_match ? match_at(&search->like, segment, search->t, search->t_end) : NULL;
+        if (*end_out != NULL) return STATUS_OK;
         if (!segment_advance(search)) return STATUS_END;
     }
     return STATUS_BUSY;
@@ -319,21 +320,21 @@ static const uint8_t *match_begin(struct like_search *search) {
 
 enum status collation_like_step(struct like_search *search, bool *matches_out) {
     const struct like *like = &search->like;
-    const uint8_t *behind;
+    const uint8_t *match_end;
     *matches_out = false;
     search->taken = 0;
     if (!search->has_begun) {
         const uint8_t *pattern = search->segment.end;
         search->has_begun = true;
-        behind = match_begin(search);
+        match_end = match_begin(search);
         search->taken = (uint64_t)(search->segment.end - pattern);
-        *matches_out = behind == search->t_end;
-        if (behind == NULL || search->segment.is_last) return STATUS_OK;
+        *matches_out = match_end == search->t_end;
+        if (match_end == NULL || search->segment.is_last) return STATUS_OK;
     } else {
-        enum status status = segment_find(search, &behind);
+        enum status status = segment_find(search, &match_end);
         if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
     }
-    search->t = behind;
+    search->t = match_end;
     search->segment = segment_at(like, search->segment.end + 1, search->p_end);
     search->taken += search->segment.char_count;
     *matches_out =
@@ -343,7 +344,7 @@ enum status collation_like_step(struct like_search *search, bool *matches_out) {
     return STATUS_BUSY;
 }
 
-void collation_like_pace(struct like_search *search, struct waiter *waiter) {
+void collation_like_set_waiter(struct like_search *search, struct waiter *waiter) {
     if (search->p_end - search->segment.end > COLLATION_BYTES_SHORT) search->like.waiter = waiter;
 }
 
@@ -362,7 +363,7 @@ bool collation_like_long(uint16_t id, struct slice text, struct slice pattern, u
     bool matches = false, goes_on = work_budget_spend(work_budget, pattern.size);
     search.like = like_of(id, escape);
     like_begin(&search, text, pattern);
-    collation_like_pace(&search, work_budget->waiter);
+    collation_like_set_waiter(&search, work_budget->waiter);
     while (goes_on) {
         enum status status = collation_like_step(&search, &matches);
         goes_on = work_budget_spend(work_budget, search.taken) && status == STATUS_BUSY;

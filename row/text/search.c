@@ -21,16 +21,16 @@
 /* The base of the rolling hash. It is odd, so that its powers never become 0 modulo 2^64. */
 #define SUM_BASE UINT64_C(0x9e3779b97f4a7c15)
 
-void weight_sums_open(struct weight_sums *sums) {
-    *sums = (struct weight_sums){.powers = {1, 1, 1}};
+void rolling_hash_open(struct rolling_hash *sums) {
+    *sums = (struct rolling_hash){.powers = {1, 1, 1}};
 }
 
-static void sum_add(struct weight_sums *sums, uint32_t level, uint32_t weight, uint32_t pad) {
+static void sum_add(struct rolling_hash *sums, uint32_t level, uint32_t weight, uint32_t pad) {
     sums->sums[level] += ((uint64_t)weight - pad) * sums->powers[level];
     sums->powers[level] *= SUM_BASE;
 }
 
-static void sums_add_elements(struct weight_sums *sums, const struct collation *collation,
+static void sums_add_elements(struct rolling_hash *sums, const struct collation *collation,
                               uint32_t code_point) {
     uint32_t made[4];
     const uint32_t *elements;
@@ -44,15 +44,15 @@ static void sums_add_elements(struct weight_sums *sums, const struct collation *
     }
 }
 
-static void sums_add_codes(struct weight_sums *sums, const struct collation *collation,
+static void sums_add_codes(struct rolling_hash *sums, const struct collation *collation,
                            uint32_t code_point) {
     uint8_t weights[CODE_WEIGHTS_MAX];
     uint32_t count = code_weights(collation, code_point, weights);
     for (uint32_t i = 0; i < count; i++) sum_add(sums, 0, weights[i], ' ');
 }
 
-uint32_t weight_sums_add(struct weight_sums *sums, const struct collation *collation,
-                         const uint8_t *at, const uint8_t *end) {
+uint32_t rolling_hash_add(struct rolling_hash *sums, const struct collation *collation,
+                          const uint8_t *at, const uint8_t *end) {
     uint32_t pad = collation->pad_space ? ' ' : 0, size = 1, code_point = *at;
     bool is_decoded =
         charset_is_utf8(collation->charset) || collation->order == COLLATION_ORDER_DUCET;
@@ -74,8 +74,8 @@ uint32_t weight_sums_add(struct weight_sums *sums, const struct collation *colla
     return size;
 }
 
-bool weight_sums_may_equal(const struct weight_sums *from, const struct weight_sums *to,
-                           const struct weight_sums *whole) {
+bool rolling_hash_may_equal(const struct rolling_hash *from, const struct rolling_hash *to,
+                            const struct rolling_hash *whole) {
     for (uint32_t level = 0; level < 3; level++) {
         uint64_t part = to->sums[level] - from->sums[level];
         if (part != whole->sums[level] * from->powers[level]) return false;
@@ -86,20 +86,20 @@ bool weight_sums_may_equal(const struct weight_sums *from, const struct weight_s
 /* ---- searching ---- */
 
 void collation_search_open(struct collation_search *search, uint16_t id, struct slice text,
-                           struct slice what) {
-    *search = (struct collation_search){.id = id, .text = text, .what = what};
-    weight_sums_open(&search->whole);
-    weight_sums_open(&search->from);
-    weight_sums_open(&search->to);
+                           struct slice needle) {
+    *search = (struct collation_search){.id = id, .text = text, .needle = needle};
+    rolling_hash_open(&search->whole);
+    rolling_hash_open(&search->from);
+    rolling_hash_open(&search->to);
 }
 
 /* Searches with memmem under a binary collation. A UTF-8 search string that starts with a
  * continuation byte is never found, because it would match inside a character. */
 static enum status search_bytes(const struct collation *collation, struct collation_search *search,
                                 size_t *place_out) {
-    struct slice text = search->text, what = search->what;
-    bool is_whole = !charset_is_utf8(collation->charset) || (what.data[0] & 0xc0) != 0x80;
-    const uint8_t *found = is_whole ? memmem(text.data, text.size, what.data, what.size) : NULL;
+    struct slice text = search->text, needle = search->needle;
+    bool is_whole = !charset_is_utf8(collation->charset) || (needle.data[0] & 0xc0) != 0x80;
+    const uint8_t *found = is_whole ? memmem(text.data, text.size, needle.data, needle.size) : NULL;
     if (found == NULL) return STATUS_END;
     *place_out = (size_t)(found - text.data);
     return STATUS_OK;
@@ -107,39 +107,39 @@ static enum status search_bytes(const struct collation *collation, struct collat
 
 /* Continues hashing the search string, for at most *left characters, and decreases *left
  * accordingly. */
-static void read_what(const struct collation *collation, struct collation_search *search,
-                      uint32_t *left) {
-    const uint8_t *what = search->what.data, *end = what + search->what.size;
-    for (; search->read<search->what.size && * left> 0; --*left)
-        search->read += weight_sums_add(&search->whole, collation, what + search->read, end);
+static void hash_needle(const struct collation *collation, struct collation_search *search,
+                        uint32_t *left) {
+    const uint8_t *needle = search->needle.data, *end = needle + search->needle.size;
+    for (; search->read<search->needle.size && * left> 0; --*left)
+        search->read += rolling_hash_add(&search->whole, collation, needle + search->read, end);
 }
 
 enum status collation_search_step(struct collation_search *search, size_t *place_out) {
     const struct collation *collation = collation_find(search->id);
     CHECK(collation != NULL);
-    struct slice text = search->text, what = search->what;
+    struct slice text = search->text, needle = search->needle;
     uint32_t left = SEARCH_CHARS_A_STEP;
     struct work_budget work_budget = {.waiter = search->waiter};
     *place_out = 0;
-    if (what.size == 0) return STATUS_OK;
-    if (text.size < what.size) return STATUS_END;
-    if (collation->is_binary && what.size <= SEARCH_BYTES_SHORT)
+    if (needle.size == 0) return STATUS_OK;
+    if (text.size < needle.size) return STATUS_END;
+    if (collation->is_binary && needle.size <= SEARCH_BYTES_SHORT)
         return search_bytes(collation, search, place_out);
-    read_what(collation, search, &left);
+    hash_needle(collation, search, &left);
     const uint8_t *end = text.data + text.size;
-    while (search->at + what.size <= text.size) {
-        size_t until = search->at + what.size;
-        for (; search->behind < until && left > 0; left--)
-            search->behind +=
-                weight_sums_add(&search->to, collation, text.data + search->behind, end);
+    while (search->at + needle.size <= text.size) {
+        size_t until = search->at + needle.size;
+        for (; search->window_end < until && left > 0; left--)
+            search->window_end +=
+                rolling_hash_add(&search->to, collation, text.data + search->window_end, end);
         if (left == 0) return STATUS_BUSY;
-        bool may_be = search->behind == until &&
-                      weight_sums_may_equal(&search->from, &search->to, &search->whole);
+        bool may_be = search->window_end == until &&
+                      rolling_hash_may_equal(&search->from, &search->to, &search->whole);
         *place_out = search->at;
-        if (may_be && collation_compare_long(search->id, slice_part(text, search->at, what.size),
-                                             what, &work_budget) == 0)
+        if (may_be && collation_compare_long(search->id, slice_part(text, search->at, needle.size),
+                                             needle, &work_budget) == 0)
             return STATUS_OK; /* The full comparison confirmed the hash match (SEARCH-1). */
-        search->at += weight_sums_add(&search->from, collation, text.data + search->at, end);
+        search->at += rolling_hash_add(&search->from, collation, text.data + search->at, end);
     }
     return STATUS_END;
 }

@@ -235,7 +235,7 @@ static bool is_unsigned_result(enum arithmetic_op op, enum number_class a, enum 
     return a == CLASS_UINT || (b == CLASS_UINT && op != ARITHMETIC_MOD);
 }
 
-static bool operate_wrapped(enum arithmetic_op op, int64_t a, int64_t b, int64_t *out) {
+static bool operate_checked(enum arithmetic_op op, int64_t a, int64_t b, int64_t *out) {
     switch (op) {
     case ARITHMETIC_ADD: return !__builtin_add_overflow(a, b, out);
     case ARITHMETIC_SUB: return !__builtin_sub_overflow(a, b, out);
@@ -260,12 +260,12 @@ static bool with_places(int64_t *coefficient, uint32_t places) {
 
 /* Tries the fast path: +, - and * in 64 bits on signed integers and decimals of up to 18 digits.
  * Returns false if the operator, an operand or the result needs the general path. */
-static bool operate_quickly(enum arithmetic_op op, const struct value *a, const struct value *b,
-                            struct value *out) {
+static bool operate_fast_path(enum arithmetic_op op, const struct value *a, const struct value *b,
+                              struct value *out) {
     int64_t x = a->i, y = b->i, result;
     if (!is_small(a) || !is_small(b)) return false;
     if (a->kind == VALUE_INT && b->kind == VALUE_INT) {
-        if (!operate_wrapped(op, x, y, &result)) return false;
+        if (!operate_checked(op, x, y, &result)) return false;
         value_put(out, value_head_of(VALUE_INT, 0), (uint64_t)result);
         return true;
     }
@@ -275,7 +275,7 @@ static bool operate_quickly(enum arithmetic_op op, const struct value *a, const 
         scale = a_scale + b_scale;
     else if (!with_places(&x, scale - a_scale) || !with_places(&y, scale - b_scale))
         return false;
-    if (scale > DECIMAL_SCALE_MAX || !operate_wrapped(op, x, y, &result)) return false;
+    if (scale > DECIMAL_SCALE_MAX || !operate_checked(op, x, y, &result)) return false;
     const int64_t limit = INT64_C(1000000000000000000);
     if (result <= -limit || result >= limit) return false;
     value_put(out, value_head_of(VALUE_DECIMAL, (uint8_t)scale), (uint64_t)result);
@@ -284,7 +284,7 @@ static bool operate_quickly(enum arithmetic_op op, const struct value *a, const 
 
 enum status value_arithmetic(enum arithmetic_op op, const struct value *a, const struct value *b,
                              struct arena *arena, struct value *out) {
-    if (operate_quickly(op, a, b, out)) return STATUS_OK;
+    if (operate_fast_path(op, a, b, out)) return STATUS_OK;
     if (a->kind == VALUE_NULL || b->kind == VALUE_NULL) {
         *out = value_null();
         return STATUS_OK;

@@ -166,14 +166,14 @@ static enum status text_of(const struct conversion *c, struct slice *out) {
     }
     const struct charset_work work = {c->arena, c->options->waiter};
     if (from == CHARSET_BINARY && charset_is_recoded(to)) {
-        enum status status = charset_convert_passing(from, to, *out, work, out);
+        enum status status = charset_convert_yielding(from, to, *out, work, out);
         CHECK(status == STATUS_OK);
     } else if (from != to && from != CHARSET_BINARY) {
-        enum status status = charset_convert_passing(from, to, *out, work, out);
+        enum status status = charset_convert_yielding(from, to, *out, work, out);
         return status == STATUS_OK ? STATUS_OK : STATUS_INVALID;
     }
     /* The bytes need no conversion. Keep them up to the first ill-formed one. */
-    size_t valid = charset_check_passing(to, *out, work.waiter);
+    size_t valid = charset_check_yielding(to, *out, work.waiter);
     bool is_text = valid == out->size;
     out->size = valid;
     return is_text ? STATUS_OK : STATUS_INVALID;
@@ -237,7 +237,7 @@ static enum status to_string(const struct conversion *c, struct value *out) {
     return read != STATUS_OK ? read : cut;
 }
 
-static struct slice trim_spaces_behind(struct slice text) {
+static struct slice trim_trailing_spaces(struct slice text) {
     while (text.size > 0 && text.data[text.size - 1] == ' ') text.size--;
     return text;
 }
@@ -264,7 +264,7 @@ static enum status to_enum(const struct conversion *c, struct value *out) {
     struct slice text;
     if (c->value->kind == VALUE_ENUM || value_is_number(c->value)) return enum_of_number(c, out);
     enum status status = text_of(c, &text);
-    uint32_t member = member_of(c, trim_spaces_behind(text));
+    uint32_t member = member_of(c, trim_trailing_spaces(text));
     if (member != 0) {
         *out = (struct value){.kind = VALUE_ENUM, .u = member};
         return status;
@@ -287,7 +287,7 @@ static enum status set_of_text(const struct conversion *c, struct slice text, ui
         if (count == SET_NAMES_MAX) return STATUS_TRUNCATED;
         const uint8_t *comma = memchr(text.data, ',', text.size);
         size_t size = comma == NULL ? text.size : (size_t)(comma - text.data);
-        uint32_t member = member_of(c, trim_spaces_behind(slice_part(text, 0, size)));
+        uint32_t member = member_of(c, trim_trailing_spaces(slice_part(text, 0, size)));
         if (member == 0) {
             status = STATUS_TRUNCATED;
         } else {

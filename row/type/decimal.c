@@ -222,7 +222,7 @@ struct decimal_scan {
     const uint8_t *digits, *end; /* the range of the digits, including the point */
     int64_t point;               /* digits before the point, after applying the exponent */
     int64_t count;               /* total number of digits */
-    bool negative, rubbish_follows;
+    bool negative, has_trailing_garbage;
 };
 
 static const uint8_t *scan_exponent(const uint8_t *at, const uint8_t *end, int64_t *exponent_out) {
@@ -268,7 +268,7 @@ static bool decimal_scan(struct slice text, struct decimal_scan *scan) {
     at = scan_exponent(at, end, &exponent);
     scan->point += exponent;
     while (at < end && is_space(*at)) at++;
-    scan->rubbish_follows = at < end;
+    scan->has_trailing_garbage = at < end;
     return true;
 }
 
@@ -310,7 +310,7 @@ enum status decimal_from_text(struct slice text, struct decimal *out) {
     if (scan.count == 0) { /* Zero keeps its scale, as in 0.00. */
         int64_t places = MAX(-scan.point, 0);
         *out = decimal_from_uint(0, (uint8_t)MIN(places, DECIMAL_SCALE_MAX));
-        return scan.rubbish_follows ? STATUS_TRUNCATED : STATUS_OK;
+        return scan.has_trailing_garbage ? STATUS_TRUNCATED : STATUS_OK;
     }
     if (scan.point > DECIMAL_PRECISION_MAX) {
         *out = decimal_nines(DECIMAL_PRECISION_MAX, 0, SIGN_IF(scan.negative));
@@ -327,7 +327,7 @@ enum status decimal_from_text(struct slice text, struct decimal *out) {
     }
     enum status status = wide_finish(&wide, (uint32_t)places_kept, SIGN_IF(scan.negative), out);
     if (status == STATUS_OUT_OF_RANGE) return status;
-    return scan.rubbish_follows || places > places_kept ? STATUS_TRUNCATED : status;
+    return scan.has_trailing_garbage || places > places_kept ? STATUS_TRUNCATED : status;
 }
 
 /* --- inspection and conversion --- */

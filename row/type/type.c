@@ -11,7 +11,7 @@
 #define INT24_MIN (-8388608)
 #define INT24_MAX 8388607
 
-struct kind_facts {
+struct kind_info {
     const char *name;
     uint8_t mysql_type;  /* enum mysql_type */
     uint8_t int_bits;    /* the width of an integer type, in bits */
@@ -19,7 +19,7 @@ struct kind_facts {
     uint32_t blob_bytes; /* the maximum size of a TEXT, BLOB or JSON value */
 };
 
-static const struct kind_facts kinds[COLUMN_KIND_COUNT] = {
+static const struct kind_info kinds[COLUMN_KIND_COUNT] = {
     [COLUMN_NULL] = {"null", MYSQL_TYPE_NULL, 0, 0, 0},
     [COLUMN_TINYINT] = {"tinyint", MYSQL_TYPE_TINY, 8, 4, 0},
     [COLUMN_SMALLINT] = {"smallint", MYSQL_TYPE_SHORT, 16, 6, 0},
@@ -52,12 +52,12 @@ static const struct kind_facts kinds[COLUMN_KIND_COUNT] = {
     [COLUMN_JSON] = {"json", MYSQL_TYPE_JSON, 0, 0, UINT32_MAX},
 };
 
-static const struct kind_facts *facts_of(uint8_t kind) {
+static const struct kind_info *info_of(uint8_t kind) {
     CHECK(kind < COLUMN_KIND_COUNT);
     return &kinds[kind];
 }
 
-const char *column_kind_name(uint8_t kind) { return facts_of(kind)->name; }
+const char *column_kind_name(uint8_t kind) { return info_of(kind)->name; }
 
 const char *column_type_name(const struct column_type *type) {
     static const char *const spatial[] = {"geometry",     "point",         "linestring",
@@ -179,7 +179,7 @@ static uint64_t members_chars(const struct column_type *type) {
 
 uint32_t column_type_bytes_max(const struct column_type *type) {
     uint32_t bytes_per_char = collation_charset(type->collation)->bytes_per_char_max;
-    if (facts_of(type->kind)->blob_bytes != 0) return facts_of(type->kind)->blob_bytes;
+    if (info_of(type->kind)->blob_bytes != 0) return info_of(type->kind)->blob_bytes;
     if (column_kind_is_text(type->kind)) return saturated((uint64_t)type->length * bytes_per_char);
     if (column_kind_is_string(type->kind)) return type->length;
     if (type->kind == COLUMN_BIT) return (type->length + 7) / 8;
@@ -221,13 +221,13 @@ uint32_t column_type_key_bytes(const struct column_type *type, uint32_t prefix_c
 
 int64_t column_type_int_min(const struct column_type *type) {
     if (column_type_is_unsigned(type)) return 0;
-    uint8_t bits = facts_of(type->kind)->int_bits;
+    uint8_t bits = info_of(type->kind)->int_bits;
     CHECK(bits > 0);
     return (int64_t)(~UINT64_C(0) << (bits - 1));
 }
 
 uint64_t column_type_int_max(const struct column_type *type) {
-    uint8_t bits = facts_of(type->kind)->int_bits;
+    uint8_t bits = info_of(type->kind)->int_bits;
     CHECK(bits > 0);
     return UINT64_MAX >> (64 - bits + !column_type_is_unsigned(type));
 }
@@ -236,29 +236,28 @@ uint64_t column_type_int_max(const struct column_type *type) {
 
 enum mysql_type column_type_mysql(const struct column_type *type) {
     if (column_type_is_spatial(type)) return MYSQL_TYPE_GEOMETRY;
-    return (enum mysql_type)facts_of(type->kind)->mysql_type;
+    return (enum mysql_type)info_of(type->kind)->mysql_type;
 }
 
 uint32_t column_type_display_length(const struct column_type *type, uint32_t bytes_per_char) {
-    const struct kind_facts *facts = facts_of(type->kind);
+    const struct kind_info *info = info_of(type->kind);
     bool is_unsigned = column_type_is_unsigned(type);
     if (column_kind_is_integer(type->kind)) {
         if (type->length > 0) return type->length;
         bool has_sign_place = !is_unsigned || type->kind == COLUMN_BIGINT;
-        return facts->display - !has_sign_place;
+        return info->display - !has_sign_place;
     }
-    if (facts->blob_bytes != 0) {
+    if (info->blob_bytes != 0) {
         bool is_text = column_kind_is_text(type->kind);
-        return saturated((uint64_t)facts->blob_bytes * (is_text ? bytes_per_char : 1));
+        return saturated((uint64_t)info->blob_bytes * (is_text ? bytes_per_char : 1));
     }
     switch (type->kind) {
     case COLUMN_DECIMAL: return (uint32_t)type->precision + (type->scale > 0) + !is_unsigned;
     case COLUMN_FLOAT:
-    case COLUMN_DOUBLE: return type->length > 0 ? type->length : facts->display;
+    case COLUMN_DOUBLE: return type->length > 0 ? type->length : info->display;
     case COLUMN_TIME:
     case COLUMN_DATETIME:
-    case COLUMN_TIMESTAMP:
-        return facts->display + (type->scale > 0 ? type->scale + UINT32_C(1) : 0);
+    case COLUMN_TIMESTAMP: return info->display + (type->scale > 0 ? type->scale + UINT32_C(1) : 0);
     case COLUMN_BIT:
     case COLUMN_BINARY:
     case COLUMN_VARBINARY: return type->length;
@@ -266,7 +265,7 @@ uint32_t column_type_display_length(const struct column_type *type, uint32_t byt
     case COLUMN_VARCHAR: return saturated((uint64_t)type->length * bytes_per_char);
     case COLUMN_ENUM:
     case COLUMN_SET: return saturated(members_chars(type) * bytes_per_char);
-    default: return facts->display;
+    default: return info->display;
     }
 }
 

@@ -63,7 +63,7 @@ struct value value_copy(const struct value *value, struct arena *arena) {
 
 #define LONG_BYTES 4096
 
-uint32_t value_twin(const struct value *values, uint32_t at) {
+uint32_t value_first_alias(const struct value *values, uint32_t at) {
     const struct value *value = &values[at];
     if (!has_bytes(value) || value->size < LONG_BYTES) return at;
     for (uint32_t i = 0; i < at; i++) {
@@ -76,27 +76,27 @@ uint32_t value_twin(const struct value *values, uint32_t at) {
 
 void values_copy(const struct value *values, uint32_t count, struct value *out,
                  struct arena *arena) {
-    values_copy_passing(values, count, out, arena, NULL);
+    values_copy_yielding(values, count, out, arena, NULL);
 }
 
-struct value value_copy_passing(const struct value *value, struct arena *arena,
-                                struct waiter *waiter) {
+struct value value_copy_yielding(const struct value *value, struct arena *arena,
+                                 struct waiter *waiter) {
     if (!has_bytes(value) || value->size < LONG_BYTES) return value_copy(value, arena);
     struct value copy = *value;
     copy.bytes = yielding_arena_copy(waiter, arena, value_slice(value)).data;
     return copy;
 }
 
-void values_copy_passing(const struct value *values, uint32_t count, struct value *out,
-                         struct arena *arena, struct waiter *waiter) {
+void values_copy_yielding(const struct value *values, uint32_t count, struct value *out,
+                          struct arena *arena, struct waiter *waiter) {
     for (uint32_t i = 0; i < count; i++) {
         out[i] = values[i];
         if (values[i].size == 0 && !has_bytes(&values[i])) continue;
-        uint32_t twin = value_twin(values, i);
+        uint32_t twin = value_first_alias(values, i);
         if (twin < i)
             out[i].bytes = out[twin].bytes;
         else
-            out[i] = value_copy_passing(&values[i], arena, waiter);
+            out[i] = value_copy_yielding(&values[i], arena, waiter);
     }
 }
 
@@ -203,14 +203,14 @@ int value_compare_total(const struct value *a, const struct value *b, uint16_t c
     return status == STATUS_OK || order != 0 ? order : ORDER(a->kind, b->kind);
 }
 
-int value_compare_passing(const struct value *a, const struct value *b, uint16_t collation,
-                          struct waiter *waiter) {
+int value_compare_yielding(const struct value *a, const struct value *b, uint16_t collation,
+                           struct waiter *waiter) {
     if (value_orders_by_int(a, b)) return ORDER(a->i, b->i);
     if (value_are_long_texts(a, b))
         return collation_compare_long(collation, value_slice(a), value_slice(b),
                                       &(struct work_budget){.waiter = waiter});
     if (a->kind == VALUE_JSON && b->kind == VALUE_JSON)
-        return json_text_compare_passing(value_slice(a), value_slice(b), waiter);
+        return json_text_compare_yielding(value_slice(a), value_slice(b), waiter);
     return value_compare_total(a, b, collation);
 }
 
@@ -530,10 +530,10 @@ static bool kind_has_scale(uint8_t kind) {
 }
 
 void value_encode(const struct value *value, struct buffer *out) {
-    value_encode_passing(value, NULL, out);
+    value_encode_yielding(value, NULL, out);
 }
 
-void value_encode_passing(const struct value *value, struct waiter *waiter, struct buffer *out) {
+void value_encode_yielding(const struct value *value, struct waiter *waiter, struct buffer *out) {
     uint8_t head[2] = {value->kind, kind_has_scale(value->kind) ? value->scale : 0};
     bool is_large = value->kind == VALUE_DECIMAL && value->size != 0;
     if (is_large) {

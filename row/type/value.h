@@ -125,16 +125,16 @@ bool value_is_number(const struct value *value);
 struct value value_copy(const struct value *value, struct arena *arena);
 /* Returns the index of the first value that points to the same long string as values[at], or `at`
  * if no earlier value does. Callers use it to copy a long string only once for a row. */
-uint32_t value_twin(const struct value *values, uint32_t at);
+uint32_t value_first_alias(const struct value *values, uint32_t at);
 void values_copy(const struct value *values, uint32_t count, struct value *out,
                  struct arena *arena);
 /* These variants of value_copy and values_copy yield while they copy a long value, unless `waiter`
  * is NULL. */
 struct waiter;
-struct value value_copy_passing(const struct value *value, struct arena *arena,
-                                struct waiter *waiter);
-void values_copy_passing(const struct value *values, uint32_t count, struct value *out,
-                         struct arena *arena, struct waiter *waiter);
+struct value value_copy_yielding(const struct value *value, struct arena *arena,
+                                 struct waiter *waiter);
+void values_copy_yielding(const struct value *values, uint32_t count, struct value *out,
+                          struct arena *arena, struct waiter *waiter);
 
 /* --- comparison and hashing --- */
 
@@ -164,8 +164,8 @@ static inline bool value_are_long_texts(const struct value *a, const struct valu
 }
 /* Works like value_compare_total, but yields while it compares long values, unless `waiter` is
  * NULL. */
-int value_compare_passing(const struct value *a, const struct value *b, uint16_t collation,
-                          struct waiter *waiter);
+int value_compare_yielding(const struct value *a, const struct value *b, uint16_t collation,
+                           struct waiter *waiter);
 /* Hashes a value so that values that compare equal get the same hash. Strings are hashed under
  * their collation and numbers by value. The exception is a FLOAT or DOUBLE that equals an exact
  * number of more than 15 digits. Where such a pair can occur, use value_hash_rounded. It rounds
@@ -246,7 +246,7 @@ MUST_USE enum status value_to_decimal(const struct value *value, struct decimal 
 /* Appends the serialised value: its kind, its scale, then its content. */
 void value_encode(const struct value *value, struct buffer *out);
 /* Works like value_encode, but yields while it copies a long value. */
-void value_encode_passing(const struct value *value, struct waiter *waiter, struct buffer *out);
+void value_encode_yielding(const struct value *value, struct waiter *waiter, struct buffer *out);
 /* Decodes a value. A string borrows the reader's bytes, and a large decimal is allocated in
  * `arena`. A bad encoding marks the reader as failed and gives NULL. */
 struct value value_decode(struct reader *reader, struct arena *arena);

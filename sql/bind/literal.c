@@ -294,7 +294,7 @@ static enum status introduced_value(struct binder *binder, const struct ast_expr
     } else {
         text = bytes;
     }
-    size_t valid = charset_check_passing(charset->id, text, binder->input->waiter);
+    size_t valid = charset_check_yielding(charset->id, text, binder->input->waiter);
     *out = value_of_string(text, collation);
     if (valid == text.size) return STATUS_OK;
     return diagnostics_error(

@@ -66,7 +66,7 @@ static enum status rows_of_usage(struct info_row *row, const struct table_defini
             status = info_emit(row);
         }
     }
-    const struct table_definition shown = table_without_coming(definition, row->arena);
+    const struct table_definition shown = table_without_pending(definition, row->arena);
     for (uint32_t i = 0; i < shown.foreign_key_count && status == STATUS_OK; i++)
         status = usage_of_foreign_key(row, definition, &shown.foreign_keys[i]);
     return status;
@@ -106,7 +106,7 @@ static enum status rows_of_constraints(struct info_row *row,
                                            i == 0 ? "PRIMARY KEY" : "UNIQUE", 1};
         if (is_constraint(definition, i)) status = emit_constraint(row, definition, &key);
     }
-    const struct table_definition shown = table_without_coming(definition, row->arena);
+    const struct table_definition shown = table_without_pending(definition, row->arena);
     for (uint32_t i = 0; i < shown.foreign_key_count && status == STATUS_OK; i++) {
         const struct constraint_row key = {shown.foreign_keys[i].name, "FOREIGN KEY", 1};
         status = emit_constraint(row, definition, &key);
@@ -129,7 +129,7 @@ static enum status rows_of_checks(struct info_row *row, const struct table_defin
                                   const struct table *base) {
     enum status status = STATUS_OK;
     if (base == NULL) return STATUS_OK;
-    const struct table_definition shown = table_without_coming(definition, row->arena);
+    const struct table_definition shown = table_without_pending(definition, row->arena);
     const struct check_definition **checks = table_checks_by_name(&shown, row->arena);
     for (uint32_t i = 0; i < shown.check_count && status == STATUS_OK; i++) {
         info_literal(row, CATALOG);

@@ -173,7 +173,7 @@ static void put_method(struct buffer *out, const struct table_definition *defini
     partition_print_chooser(out, definition, partitioning,
                             has_columns || is_key ? PARTITION_NAMES_PLAIN : PARTITION_NAMES_QUOTED);
     append(out, ")");
-    if (is_counted && (partitioning->flags & PARTITIONING_UNSAID) == 0)
+    if (is_counted && (partitioning->flags & PARTITIONING_COUNT_OMITTED) == 0)
         buffer_printf(out, "\n%sS %u", word, (unsigned)partitioning->count);
 }
 

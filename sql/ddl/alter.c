@@ -260,7 +260,7 @@ static enum status alter_open(struct ddl_alter *alter, struct session *session,
     table_encode(old->definition, &bytes);
     status = table_decode(buffer_slice(&bytes), session->frame->arena, &copy);
     CHECK(status == STATUS_OK);
-    *copy = table_without_coming(copy, session->frame->arena); /* another's: ALTER-3 follows */
+    *copy = table_without_pending(copy, session->frame->arena); /* another's: ALTER-3 follows */
     alter->old = copy;
     ddl_table_of(&alter->table, session, copy);
     alter->table.before = copy;
@@ -277,7 +277,7 @@ static bool is_same(const struct ddl_alter *alter, const struct table_definition
 
 /* (ALTER-2) Something new that may fail on the rows, and not it alone. */
 static bool is_mixed(const struct ddl_alter *alter, const struct table_definition *wanted) {
-    struct table_definition rest = table_without_coming(wanted, alter->table.arena);
+    struct table_definition rest = table_without_pending(wanted, alter->table.arena);
     struct index_definition *kept =
         arena_array(alter->table.arena, struct index_definition, wanted->index_count);
     bool has_unique = false;
@@ -290,7 +290,7 @@ static bool is_mixed(const struct ddl_alter *alter, const struct table_definitio
     }
     kept[0].id = alter->old->indexes[0].id; /* that of a row id was made anew */
     rest.indexes = kept;
-    if (has_unique) return table_has_coming(wanted) || !is_same(alter, &rest);
+    if (has_unique) return table_has_pending_constraints(wanted) || !is_same(alter, &rest);
     return table_has_constraint(wanted, CONSTRAINT_UNPROVEN) && !is_same(alter, &rest);
 }
 
@@ -313,7 +313,7 @@ static enum status alter_change(struct ddl_alter *alter, struct ddl_change *chan
 /* Whether the definition differs from the old one in more than new indexes and constraints. */
 static bool has_other_changes(const struct ddl_alter *alter,
                               const struct table_definition *definition) {
-    struct table_definition rest = table_without_coming(definition, alter->table.arena);
+    struct table_definition rest = table_without_pending(definition, alter->table.arena);
     struct index_definition *kept =
         arena_array(alter->table.arena, struct index_definition, rest.index_count);
     uint16_t count = 0;
@@ -340,7 +340,7 @@ static bool adds_index(const struct table_definition *wanted) {
 static void note_leftovers(const struct ddl_alter *alter, const struct table_definition *wanted) {
     struct session *session = alter->table.session;
     const struct table *table = schema_table_by_id(session->schema, alter->old->id);
-    bool has_coming = adds_index(wanted) || table_has_coming(wanted);
+    bool has_coming = adds_index(wanted) || table_has_pending_constraints(wanted);
     if (table == NULL || !has_coming || !has_other_changes(alter, wanted)) return;
     if (has_other_changes(alter, table->definition))
         session->frame->answer->has_changed_dictionary = 1;

@@ -322,7 +322,7 @@ static enum status make_partitions(struct ddl_table *table, const struct ast_par
         return diagnostics_error(table->diagnostics, ER_PARTITIONS_MUST_BE_DEFINED_ERROR,
                                  out->made.kind == PARTITION_BY_RANGE ? "RANGE" : "LIST");
     if (ast->partitions.count == 0) {
-        if (wanted == 0) out->made.flags |= PARTITIONING_UNSAID;
+        if (wanted == 0) out->made.flags |= PARTITIONING_COUNT_OMITTED;
         make_counted(table, (uint32_t)MAX(wanted, (uint64_t)1), out);
         return STATUS_OK;
     }
@@ -346,7 +346,7 @@ static enum status count_subpartitions(struct ddl_table *table, const struct ast
     uint64_t count = MAX(wanted, listed);
     if (count > PARTITION_COUNT_MAX) return refuse(table, ER_TOO_MANY_PARTITIONS_ERROR);
     if (listed == 0) sub->flags |= PARTITIONING_COUNTED;
-    if (count == 0) sub->flags |= PARTITIONING_UNSAID;
+    if (count == 0) sub->flags |= PARTITIONING_COUNT_OMITTED;
     sub->count = (uint16_t)MAX(count, (uint64_t)1);
     return STATUS_OK;
 }
@@ -494,7 +494,7 @@ static const struct partition_definition *items_of(const struct ddl_table *table
     bool has_same = table->before != NULL && table->before->index_count == definition->index_count;
     for (uint32_t i = 0; i < made->count; i++) {
         items[i] = made->items[i];
-        if (!has_same) items[i].hidden_table_ids = NULL;
+        if (!has_same) items[i].index_table_ids = NULL;
     }
     return items;
 }

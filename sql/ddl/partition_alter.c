@@ -126,7 +126,7 @@ static enum status add_partitions(struct ddl_alter *alter, const struct ast_alte
         return diagnostics_error(alter->table.diagnostics, ER_PARTITIONS_MUST_BE_DEFINED_ERROR,
                                  made->kind == PARTITION_BY_RANGE ? "RANGE" : "LIST");
     if (!has_list && action->number == 0) return refuse(alter, ER_ADD_PARTITION_NO_NEW_PARTITION);
-    made->flags &= (uint8_t)~PARTITIONING_UNSAID;
+    made->flags &= (uint8_t)~PARTITIONING_COUNT_OMITTED;
     alter->needs_copy |= is_hashed(made);
     if (!has_list) return add_counted(alter, action->number);
     uint32_t listed = action->partitions.items[0]->subpartitions.count;

@@ -201,7 +201,8 @@ static enum status take_subpartition(const struct listing *list, uint32_t number
             arena_printf(table->arena, "%ssp%u", ddl_text(table, item->name), (unsigned)number));
         return ddl_name_fits(table->session, item->sub_name);
     }
-    list->partitioning->sub->made.flags &= (uint8_t) ~(PARTITIONING_COUNTED | PARTITIONING_UNSAID);
+    list->partitioning->sub->made.flags &=
+        (uint8_t) ~(PARTITIONING_COUNTED | PARTITIONING_COUNT_OMITTED);
     item->sub_name = arena_copy(table->arena, listed->items[number]->name);
     return take_head(list, listed->items[number], item);
 }
@@ -284,7 +285,7 @@ enum status ddl_partitions_check(struct ddl_table *table,
                                  const struct ddl_partitioning *partitioning) {
     enum status status = check_names(table, &partitioning->made);
     if (status != STATUS_OK || partitioning->made.kind < PARTITION_BY_RANGE) return status;
-    if (partition_rule_is_clear(rule_of(table, partitioning))) return STATUS_OK;
+    if (partition_rule_is_unambiguous(rule_of(table, partitioning))) return STATUS_OK;
     return refuse(table, partitioning->made.kind == PARTITION_BY_RANGE
                              ? ER_RANGE_NOT_INCREASING_ERROR
                              : ER_MULTIPLE_DEF_CONST_IN_LIST_PART_ERROR);

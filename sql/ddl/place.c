@@ -23,7 +23,7 @@ static void parts_follow(struct ddl_table *table, struct index_definition *index
         parts[count] = index->parts[i];
         parts[count++].column = (uint16_t)to;
     }
-    if (count < index->part_count) index->id = 0, index->hidden_table_id = 0; /* another key */
+    if (count < index->part_count) index->id = 0, index->index_table_id = 0; /* another key */
     index->parts = parts;
     index->part_count = count;
 }

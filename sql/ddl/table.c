@@ -367,7 +367,7 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
     struct slice database = table->definition.database, name = table->definition.name;
     enum status status = catalog_base_table(table->session, &create->like, &like);
     if (status != STATUS_OK) return status;
-    const struct table_definition shown = table_without_coming(like->definition, table->arena);
+    const struct table_definition shown = table_without_pending(like->definition, table->arena);
     ddl_table_of(table, table->session, &shown);
     table->definition.database = database;
     table->definition.name = name;
@@ -377,7 +377,7 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
     for (uint32_t i = 0; i < table->column_count; i++)
         table->columns[i].absent_value = value_null();
     for (uint32_t i = 0; i < table->index_count; i++)
-        table->indexes[i].id = 0, table->indexes[i].hidden_table_id = 0;
+        table->indexes[i].id = 0, table->indexes[i].index_table_id = 0;
     table->foreign_key_count = table->kept_foreign_key_count = 0; /* as MySQL */
     const struct check_definition **sorted = table_checks_by_name(&shown, table->arena);
     for (uint32_t i = 0; i < table->check_count; i++) {

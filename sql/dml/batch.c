@@ -43,7 +43,7 @@ enum status dml_encode(struct execution *execution, const struct row_layout *lay
     if (size > ROW_BYTES_MAX) return STATUS_TOO_LARGE;
     if (dml_row_is_long(size) && !arena_has_room(arena, size)) return STATUS_FULL;
     buffer_reserve(&bytes, size);
-    return row_encode_passing(layout, values, execution->context->waiter, &bytes, row_out);
+    return row_encode_yielding(layout, values, execution->context->waiter, &bytes, row_out);
 }
 
 /* Each word or element of a row is an entry of its own, and a shard takes a batch in one step. */

@@ -67,8 +67,8 @@ static enum status run_scalar(struct execution *execution, const struct bound_su
     if (status != STATUS_OK) return status;
     const struct bound_item *items = subquery->query->items;
     for (uint32_t i = 0; i < width_of(subquery); i++) {
-        execution->slots[subquery->slot + i] =
-            value_copy_passing(&execution->slots[items[i].slot], arena, execution->context->waiter);
+        execution->slots[subquery->slot + i] = value_copy_yielding(
+            &execution->slots[items[i].slot], arena, execution->context->waiter);
     }
     status = stage_step(root, execution);
     if (status == STATUS_OK) return tell_rows(execution, subquery);

@@ -124,7 +124,7 @@ static int rollup_order(const void *a, const void *b, void *context) {
         if (is_left_rolled != is_right_rolled) return is_left_rolled ? 1 : -1;
         if (is_left_rolled) return 0;
         uint16_t collation = plan->keys[i]->type.collation;
-        int order = value_compare_passing(&left[i], &right[i], collation, self->waiter);
+        int order = value_compare_yielding(&left[i], &right[i], collation, self->waiter);
         if (order != 0) return order;
     }
     return 0;

@@ -93,15 +93,15 @@ struct ends {
 
 static void end_move(struct end *end, const struct value *row, struct waiter *waiter) {
     arena_reset(end->arena);
-    values_copy_passing(row, ARRAY_COUNT(end->values), end->values, end->arena, waiter);
+    values_copy_yielding(row, ARRAY_COUNT(end->values), end->values, end->arena, waiter);
 }
 
 static void ends_widen(struct ends *ends, const struct value *row, uint16_t collation,
                        struct waiter *waiter) {
     bool is_first = value_is_null(ends->least.values);
-    if (is_first || value_compare_passing(row, ends->least.values, collation, waiter) < 0)
+    if (is_first || value_compare_yielding(row, ends->least.values, collation, waiter) < 0)
         end_move(&ends->least, row, waiter);
-    if (is_first || value_compare_passing(row, ends->greatest.values, collation, waiter) > 0)
+    if (is_first || value_compare_yielding(row, ends->greatest.values, collation, waiter) > 0)
         end_move(&ends->greatest, row, waiter);
 }
 

@@ -24,8 +24,8 @@ void row_store_add(struct row_store *store, const struct value *slots, struct wa
     if (store->count == store->capacity) row_store_grow(store);
     struct value *taken = store->values + store->capacity * store->slot_count;
     for (uint32_t i = 0; i < store->slot_count; i++) taken[i] = slots[store->slots[i]];
-    values_copy_passing(taken, store->slot_count,
-                        store->values + store->count++ * store->slot_count, store->arena, waiter);
+    values_copy_yielding(taken, store->slot_count,
+                         store->values + store->count++ * store->slot_count, store->arena, waiter);
 }
 
 void row_store_load(const struct row_store *store, uint64_t row, struct value *slots) {

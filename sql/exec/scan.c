@@ -33,7 +33,7 @@ static enum status parameters_append(struct execution *execution, struct expr **
         if (encoded->size + size > bytes_max) return STATUS_UNSUPPORTED;
         if (size > MIB && !arena_has_room(encoded->arena, encoded->size + size))
             return exec_refused(execution, STATUS_FULL);
-        value_encode_passing(&value, execution->context->waiter, encoded);
+        value_encode_yielding(&value, execution->context->waiter, encoded);
     }
     return STATUS_OK;
 }

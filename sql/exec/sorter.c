@@ -122,9 +122,9 @@ static int key_compare(const struct sorter *sorter, uint32_t key, const struct v
     struct waiter *waiter = sorter->execution->context->waiter;
     if (value_orders_by_int(a, b)) return (a->i > b->i) - (a->i < b->i);
     if (a->kind != VALUE_STRING || b->kind != VALUE_STRING)
-        return value_compare_passing(a, b, COLLATION_BINARY, waiter);
+        return value_compare_yielding(a, b, COLLATION_BINARY, waiter);
     if (value_are_long_texts(a, b))
-        return value_compare_passing(a, b, sorter->collations[key], waiter);
+        return value_compare_yielding(a, b, sorter->collations[key], waiter);
     waiter_count(waiter, a->size);
     return collation_compare(sorter->collations[key], value_slice(a), value_slice(b));
 }
@@ -153,8 +153,8 @@ static int things_compare(const void *a, const void *b, void *sorter) {
 
 static uint64_t head_of_text(const struct sorter *sorter, const struct value *key) {
     struct work_budget work_budget = {.waiter = sorter->execution->context->waiter};
-    return collation_head(sorter->collations[0], value_slice(key),
-                          key->size < COLLATION_BYTES_SHORT ? NULL : &work_budget);
+    return collation_abbreviated_key(sorter->collations[0], value_slice(key),
+                                     key->size < COLLATION_BYTES_SHORT ? NULL : &work_budget);
 }
 
 /* Signed and unsigned on one line, which is 65 bits long: without the last bit. */

@@ -49,7 +49,7 @@ static size_t tail_size(const struct value *value) {
 static size_t packed_size(const struct value *values, uint32_t count) {
     size_t size = sizeof(struct packed_row) + count * sizeof(struct value);
     for (uint32_t i = 0; i < count; i++)
-        if (value_twin(values, i) == i) size += tail_size(&values[i]);
+        if (value_first_alias(values, i) == i) size += tail_size(&values[i]);
     return size;
 }
 
@@ -74,7 +74,7 @@ struct packed_row *row_pack(struct execution *execution, struct arena *arena,
     for (uint32_t i = 0; i < count; i++) {
         row->values[i] = values[i];
         if (!has_bytes(&values[i]) && !is_large_decimal(&values[i])) continue;
-        uint32_t twin = value_twin(values, i);
+        uint32_t twin = value_first_alias(values, i);
         row->values[i].bytes = twin < i ? row->values[twin].bytes : tail;
         if (twin < i) continue;
         tail_write(execution->context->waiter, &values[i], tail);

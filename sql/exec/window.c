@@ -177,8 +177,8 @@ static enum status value_in_frame(struct window_stage *self, struct execution *e
     enum status status = value_at(self, execution, function, frame->from + skipped);
     bool is_fixed = frame->window->start.kind == AST_BOUND_UNBOUNDED_PRECEDING;
     if (status != STATUS_OK || !is_fixed) return status;
-    function->value = value_copy_passing(&function->value, self->partition,
-                                         execution->context->waiter); /* EXEC-WINDOW-2 */
+    function->value = value_copy_yielding(&function->value, self->partition,
+                                          execution->context->waiter); /* EXEC-WINDOW-2 */
     function->is_kept = true;
     function->cursor.at = UINT64_MAX;
     return status;

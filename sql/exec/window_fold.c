@@ -156,7 +156,7 @@ static struct aggregate_state *states_copy(const struct window_fold *fold,
     for (uint32_t i = 0; i < fold->width; i++) {
         copy[i] = states[i];
         copy[i].arena = arena;
-        copy[i].value = value_copy_passing(&states[i].value, arena, states[i].waiter);
+        copy[i].value = value_copy_yielding(&states[i].value, arena, states[i].waiter);
         copy[i].room = 0;
     }
     return copy;

@@ -166,7 +166,7 @@ static bool keys_are_equal(const struct window_key *keys, uint32_t count, const 
                            const struct value *b, struct waiter *waiter) {
     for (uint32_t i = 0; i < count; i++) {
         uint32_t place = keys[i].place;
-        if (value_compare_passing(&a[place], &b[place], keys[i].collation, waiter) != 0)
+        if (value_compare_yielding(&a[place], &b[place], keys[i].collation, waiter) != 0)
             return false;
     }
     return true;

@@ -145,7 +145,7 @@ static void keep_value(struct aggregate_state *state, const struct value *value)
 static bool is_new_extreme(const struct bound_aggregate *aggregate, const struct value *value,
                            const struct aggregate_state *state) {
     int order =
-        value_compare_passing(value, &state->value, aggregate->args[0]->collation, state->waiter);
+        value_compare_yielding(value, &state->value, aggregate->args[0]->collation, state->waiter);
     return aggregate_kind_of(aggregate) == AGGREGATE_KIND_MIN ? order < 0 : order > 0;
 }
 
@@ -478,7 +478,7 @@ static int entry_order(const void *a, const void *b, void *of) {
         const struct bound_order *by = &aggregate->order[i];
         uint32_t at = aggregate->arg_count + i;
         int order =
-            value_compare_passing(&left[at], &right[at], by->expr->collation, ordering->waiter);
+            value_compare_yielding(&left[at], &right[at], by->expr->collation, ordering->waiter);
         if (order != 0) return by->is_descending ? -order : order;
     }
     return 0;

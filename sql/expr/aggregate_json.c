@@ -80,7 +80,7 @@ void aggregate_json_add_member(struct aggregate_state *state, const struct value
     if (row == ROW_NONE) {
         value_table_add(state->entries, hash, member, 2);
     } else {
-        state->entries->rows[row][1] = value_copy_passing(&member[1], state->arena, state->waiter);
+        state->entries->rows[row][1] = value_copy_yielding(&member[1], state->arena, state->waiter);
     }
 }
 
@@ -96,7 +96,7 @@ static enum status member_print(const struct value *member, struct eval_context 
     struct buffer *text = &object->text;
     const struct json name = {.kind = JSON_STRING, .text = value_slice(&member[0])};
     struct json_writer writer = {
-        .text = text, .bytes_max = SIZE_MAX, .waiter = context->waiter, .paused_at = text->size};
+        .text = text, .bytes_max = SIZE_MAX, .waiter = context->waiter, .yielded_at = text->size};
     yielding_reserve(context->waiter, text, name.text.size + member[1].size);
     json_write(&name, &writer);
     if (writer.status != STATUS_OK) return diagnostics_status(context->diagnostics, writer.status);

@@ -155,7 +155,7 @@ static struct slice converted(struct eval_context *context, uint8_t from, uint8_
     *status_out = STATUS_OK;
     if (from == to || (to == CHARSET_BINARY && !charset_is_recoded(from))) return text;
     const struct charset_work work = {context->arena, context->waiter};
-    enum status status = charset_convert_passing(from, to, text, work, &text);
+    enum status status = charset_convert_yielding(from, to, text, work, &text);
     if (status != STATUS_INVALID) *status_out = status;
     return text;
 }
@@ -183,7 +183,7 @@ static enum status cast_to_text(const struct expr *expr, struct eval_context *co
     if (status == STATUS_TOO_LARGE)
         return diagnostics_error(context->diagnostics, ER_TOO_LONG_STRING);
     if (status != STATUS_OK && is_charset_cast) return report_unconvertible(expr, context);
-    size_t valid = is_checked ? charset_check_passing(to->id, text, context->waiter) : text.size;
+    size_t valid = is_checked ? charset_check_yielding(to->id, text, context->waiter) : text.size;
     if (valid < text.size && is_charset_cast && !is_recoded)
         return diagnostics_error(
             context->diagnostics, ER_CANNOT_CONVERT_STRING,

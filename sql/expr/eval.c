@@ -174,7 +174,7 @@ static enum status order_of(const struct expr *expr, struct eval_context *contex
         return STATUS_OK;
     }
     if (value_are_long_texts(a, b) || (a->kind == VALUE_JSON && b->kind == VALUE_JSON)) {
-        *order_out = value_compare_passing(a, b, expr->collation, context->waiter);
+        *order_out = value_compare_yielding(a, b, expr->collation, context->waiter);
         return STATUS_OK;
     }
     struct value left = *a;
@@ -312,7 +312,7 @@ static enum status like_matches(const struct expr *expr, struct eval_context *co
     waiter_count(context->waiter, text.size);
     struct like_search *search =
         collation_like_open(expr->collation, text, pattern, escape, context->arena);
-    collation_like_pace(search, context->waiter);
+    collation_like_set_waiter(search, context->waiter);
     while (collation_like_step(search, matches_out) == STATUS_BUSY) {
         enum status status = expr_yield(context);
         if (status != STATUS_OK) return status;

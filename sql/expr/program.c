@@ -93,7 +93,7 @@ static enum status emit_logic(const struct expr *expr, struct expr_program *prog
         operand = program_emit_logic(builder, is_and ? PROGRAM_AND : PROGRAM_OR, result, operand);
         program_emit_move(builder, result, operand);
     }
-    for (uint32_t i = 1; i < expr->arg_count; i++) program_land(builder, jumps[i]);
+    for (uint32_t i = 1; i < expr->arg_count; i++) program_patch_jump(builder, jumps[i]);
     *operand_out = result;
     return STATUS_OK;
 }
@@ -269,7 +269,7 @@ static enum status emit_coalesce(const struct expr *expr, struct expr_program *p
         if (status != STATUS_OK) return status;
         program_emit_move(builder, result, operand);
     }
-    for (uint32_t i = 1; i < expr->arg_count; i++) program_land(builder, jumps[i]);
+    for (uint32_t i = 1; i < expr->arg_count; i++) program_patch_jump(builder, jumps[i]);
     *operand_out = result;
     return STATUS_OK;
 }
@@ -299,10 +299,10 @@ static enum status emit_case(const struct expr *expr, struct expr_program *progr
         status = emit_choice(expr->args[2 * i + 1], program, result);
         if (status != STATUS_OK) return status;
         done[i] = program_emit_jump(builder, PROGRAM_JUMP, OPERAND_NONE);
-        program_land(builder, next);
+        program_patch_jump(builder, next);
     }
     status = emit_choice(expr->args[expr->arg_count - 1], program, result);
-    for (uint32_t i = 0; i < branch_count; i++) program_land(builder, done[i]);
+    for (uint32_t i = 0; i < branch_count; i++) program_patch_jump(builder, done[i]);
     *operand_out = result;
     return status;
 }
@@ -403,7 +403,7 @@ struct jumps {
 };
 
 static void jumps_land(const struct jumps *jumps, struct program_builder *builder) {
-    for (uint32_t i = 0; i < jumps->count; i++) program_land(builder, jumps->items[i]);
+    for (uint32_t i = 0; i < jumps->count; i++) program_patch_jump(builder, jumps->items[i]);
 }
 
 static bool is_branched(const struct expr *expr, const struct expr_program *program) {

@@ -38,7 +38,7 @@ uint64_t value_table_hash(const struct value_table *table, const struct value *k
 static bool keys_are_equal(const struct value_table *table, uint32_t key, const struct value *a,
                            const struct value *b) {
     if (value_orders_by_int(a, b)) return a->i == b->i;
-    return value_compare_passing(a, b, table->collations[key], table->waiter) == 0;
+    return value_compare_yielding(a, b, table->collations[key], table->waiter) == 0;
 }
 
 static uint32_t chain_find(const struct value_table *table, uint32_t row, uint32_t hash,
@@ -114,6 +114,6 @@ uint32_t value_table_add(struct value_table *table, uint64_t hash, const struct 
     uint8_t *memory = arena_alloc(table->arena, table->note_bytes + count * sizeof *values);
     struct value *own = (struct value *)(memory + table->note_bytes);
     if (table->note_bytes > 0) memset(memory, 0, table->note_bytes);
-    values_copy_passing(values, count, own, table->arena, table->waiter);
+    values_copy_yielding(values, count, own, table->arena, table->waiter);
     return value_table_add_placed(table, hash, own);
 }

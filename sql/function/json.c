@@ -24,7 +24,7 @@ static enum status eval_valid(const struct expr *expr, struct eval_context *cont
     bool is_valid = value.kind == VALUE_JSON;
     if (value.kind == VALUE_STRING && value.collation != COLLATION_BINARY) {
         struct json json;
-        struct json_reading reading = {.is_looked_at = true};
+        struct json_reading reading = {.is_validation_only = true};
         status = json_read_text(context, json_text_of(context, &value), &reading, &json);
         if (status == STATUS_CANCELLED) return status;
         is_valid = status == STATUS_OK;

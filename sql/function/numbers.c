@@ -382,7 +382,7 @@ static enum status extreme(const struct expr *expr, struct eval_context *context
         if (status != STATUS_OK || value_is_null(&arg)) return status;
         if (waiter_must_stop(context->waiter)) return expr_yield(context);
         int order = wanted;
-        if (i > 0) order = value_compare_passing(&arg, &best, expr->collation, context->waiter);
+        if (i > 0) order = value_compare_yielding(&arg, &best, expr->collation, context->waiter);
         if (i == 0 || order * wanted > 0) best = arg;
     }
     *out = best;

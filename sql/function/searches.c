@@ -135,7 +135,7 @@ static enum status eval_field(const struct expr *expr, struct eval_context *cont
     for (uint32_t i = 1; i < expr->arg_count; i++) {
         status = expr_eval(expr->args[i], context, &item);
         if (status != STATUS_OK) return status;
-        if (value_compare_passing(&what, &item, expr->collation, context->waiter) != 0) continue;
+        if (value_compare_yielding(&what, &item, expr->collation, context->waiter) != 0) continue;
         *out = value_of_int((int64_t)i);
         return STATUS_OK;
     }

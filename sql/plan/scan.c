@@ -103,7 +103,8 @@ static void filter_add(struct filter_code *code, program_operand condition) {
         program_emit_move(code->builder, code->result, condition);
     code->done++;
     if (!is_last) return;
-    for (uint32_t i = 0; i + 1 < code->count; i++) program_land(code->builder, code->jumps[i]);
+    for (uint32_t i = 0; i + 1 < code->count; i++)
+        program_patch_jump(code->builder, code->jumps[i]);
     program_set_filter(code->builder, code->result);
 }
 

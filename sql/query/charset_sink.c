@@ -40,9 +40,9 @@ static struct slice text_for_client(const struct session *session, uint8_t from,
     uint8_t to = results_charset(session);
     if (is_same(from, to)) return text;
     const struct charset_work work = {arena, session->waiter};
-    enum status status = charset_convert_passing(from, to, text, work, &out);
+    enum status status = charset_convert_yielding(from, to, text, work, &out);
     if (charset_is_recoded(to))
-        status = charset_convert_passing(to, CHARSET_BINARY, out, work, &out);
+        status = charset_convert_yielding(to, CHARSET_BINARY, out, work, &out);
     (void)status; /* '?' is what the client gets to see */
     return out;
 }

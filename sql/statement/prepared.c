@@ -261,7 +261,7 @@ static const struct value *values_of(struct session *session,
         if (is_converted(from, collation_charset(collation)->id)) {
             const struct charset_work work = {arena, session->waiter};
             enum status status =
-                charset_convert_passing(from, collation_charset(collation)->id, text, work, &text);
+                charset_convert_yielding(from, collation_charset(collation)->id, text, work, &text);
             (void)status; /* '?' for what it does not have */
         }
         *value = value_of_string(text, collation);

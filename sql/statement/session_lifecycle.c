@@ -170,11 +170,11 @@ struct slice statement_in_utf8(struct session *session, struct slice text) {
     if (charset_is_part_of_utf8mb4(charset)) return text;
     uint8_t connection = collation_charset(session->settings->connection_collation)->id;
     if (charset_is_recoded(charset)) {
-        enum status status = charset_convert_passing(CHARSET_BINARY, charset, text, work, &text);
+        enum status status = charset_convert_yielding(CHARSET_BINARY, charset, text, work, &text);
         CHECK(status == STATUS_OK);
         if (charset == connection) return text; /* its literals are what they were */
     }
-    enum status status = charset_convert_passing(charset, CHARSET_UTF8MB4, text, work, &converted);
+    enum status status = charset_convert_yielding(charset, CHARSET_UTF8MB4, text, work, &converted);
     (void)status; /* '?' for bytes that are none */
     return converted;
 }

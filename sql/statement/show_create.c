@@ -245,7 +245,7 @@ struct slice show_create_table(struct session *session, const struct table_defin
         if (declared.indexes[i].state == INDEX_PUBLIC)
             put_index(session, &out, definition, &declared.indexes[i]);
     }
-    const struct table_definition shown = table_without_coming(definition, session->frame->arena);
+    const struct table_definition shown = table_without_pending(definition, session->frame->arena);
     put_foreign_keys(&out, &shown);
     put_checks(session, &out, &shown);
     bool has_counter = base != NULL && table_auto_increment_column(definition) >= 0;

@@ -194,7 +194,7 @@ static inline enum status read_put(struct position_scan *scan, struct slice key,
 static bool read_needs_parts(const struct position_scan *scan, struct slice stub) {
     const struct read_answer *answer = scan->context;
     if (scan->program == NULL) return !answer->is_keys_only;
-    return !answer->is_keys_only && stub_misleads(stub, scan->program, SECTION_OUTPUT);
+    return !answer->is_keys_only && stub_lacks_used_value(stub, scan->program, SECTION_OUTPUT);
 }
 
 /* (PARTICIPANT-READ-6), (PARTICIPANT-READ-7) */

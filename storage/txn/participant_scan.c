@@ -125,7 +125,7 @@ static bool scan_is_spent(struct position_scan *scan) {
 
 /* The filter reads a value of which only the beginning is here. */
 static inline bool scan_cannot_judge(const struct position_scan *scan, struct slice row) {
-    return row_is_stub(row) && stub_misleads(row, scan->program, SECTION_FILTER);
+    return row_is_stub(row) && stub_lacks_used_value(row, scan->program, SECTION_FILTER);
 }
 
 /* A row that is visible, and locked if it has to be. One that is passed on without a judgement

@@ -329,7 +329,7 @@ static enum scan_stop change_assign(struct position_scan *scan, struct slice row
     if (scan->status != STATUS_OK) return SCAN_STOP_FAILED;
     if (!result.changed) return SCAN_STOP_NONE;
     write->row = result.row;
-    if (row_is_stub(row)) stub_follow(row, &work->row, &write->row);
+    if (row_is_stub(row)) stub_inherit_parts(row, &work->row, &write->row);
     bool skip;
     enum scan_stop stop = change_pass_ranges(scan, write, row, &skip);
     if (skip) write->row = SLICE_EMPTY;
@@ -339,7 +339,8 @@ static enum scan_stop change_assign(struct position_scan *scan, struct slice row
 /* Its parts may be as many as a step has rows. */
 static enum scan_stop change_meet_stub(struct position_scan *scan, struct slice stub) {
     const struct program *program = scan->program;
-    if (program != NULL && stub_misleads(stub, program, SECTION_ASSIGN)) return change_refuse(scan);
+    if (program != NULL && stub_lacks_used_value(stub, program, SECTION_ASSIGN))
+        return change_refuse(scan);
     bool is_spent = scan->run->shard->participants->work_left == 0 && scan->has_progress;
     return is_spent ? SCAN_STOP_FULL : SCAN_STOP_NONE;
 }

@@ -62,7 +62,7 @@ enum status test_cluster_add_index(struct test_cluster_fiber *fiber, const char 
     indexes[definition.index_count] = indexes[1];
     indexes[definition.index_count].name = slice_of_text(name);
     indexes[definition.index_count].id = 0;
-    indexes[definition.index_count].hidden_table_id = 0;
+    indexes[definition.index_count].index_table_id = 0;
     indexes[definition.index_count].kind =
         kind == TEST_CLUSTER_UNIQUE ? INDEX_UNIQUE : INDEX_ORDERED;
     definition.index_count++;

@@ -44,7 +44,7 @@ static inline struct table_definition *table_sample(struct arena *arena) {
                                            .kind = INDEX_UNIQUE,
                                            .part_count = 1,
                                            .parts = parts + 3,
-                                           .hidden_table_id = 77};
+                                           .index_table_id = 77};
     struct check_definition *checks = arena_array(arena, struct check_definition, 2);
     checks[0] = (struct check_definition){.name = SLICE_LITERAL("sample_chk_3"),
                                           .ordinal = 3,

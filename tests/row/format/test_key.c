@@ -102,9 +102,9 @@ Test(key, without_its_marks_it_is_that_of_columns_that_are_not_null, .timeout = 
             key_layout_of_parts(row_layout_of_types(nullable, 3, scratch), parts, 3, scratch);
         const struct key_layout *plain =
             key_layout_of_parts(row_layout_of_types(strict, 3, scratch), parts, 3, scratch);
-        if (key_marks_are_found(marked)) {
+        if (key_can_drop_null_markers(marked)) {
             struct buffer dropped = buffer_of(scratch);
-            key_drop_marks(marked, key_of(marked, values, 3, scratch), &dropped);
+            key_drop_null_markers(marked, key_of(marked, values, 3, scratch), &dropped);
             cr_assert(slice_equal(buffer_slice(&dropped), key_of(plain, values, 3, scratch)));
             found_count++;
         }

@@ -15,7 +15,7 @@ struct sample {
     struct column_definition columns[COLUMN_COUNT];
     struct index_definition indexes[2];
     struct index_part parts[2];
-    struct stub_recipe recipe;
+    struct stub_options recipe;
 };
 
 /* (id BIGINT PRIMARY KEY, text LONGTEXT, bytes LONGBLOB, KEY (text(3072))) */
@@ -36,7 +36,7 @@ static void sample_open(struct sample *s) {
                                          .columns = s->columns,
                                          .indexes = s->indexes};
     s->recipe =
-        (struct stub_recipe){&s->table, row_layout_of_table(&s->table, &s->arena), 77, PART_BYTES};
+        (struct stub_options){&s->table, row_layout_of_table(&s->table, &s->arena), 77, PART_BYTES};
 }
 
 static struct slice sample_row(struct sample *s, uint32_t chars, uint32_t size) {
@@ -55,7 +55,7 @@ static struct slice sample_row(struct sample *s, uint32_t chars, uint32_t size) 
 static struct slice put_together(struct sample *s, struct slice row, struct slice stub_bytes) {
     const struct row_layout *layout = s->recipe.layout;
     const struct stub stub = stub_open(stub_bytes);
-    const struct slice whole = stub_make_room(&stub, layout, NULL, &s->arena);
+    const struct slice whole = stub_expand(&stub, layout, NULL, &s->arena);
     for (struct stub_part part = {0}; stub_next_part(&stub, &part);) {
         struct buffer key = buffer_of(&s->arena), bytes = key;
         stub_part_key(&stub, SLICE_LITERAL("key"), &part, &key);

@@ -241,14 +241,14 @@ Test(program, cases_jump) {
     uint32_t to_second = program_emit_jump(&b.builder, PROGRAM_JUMP_UNLESS_TRUE, negative);
     program_emit_move(&b.builder, result, operand_param(1));
     uint32_t end_first = program_emit_jump(&b.builder, PROGRAM_JUMP, OPERAND_NONE);
-    program_land(&b.builder, to_second);
+    program_patch_jump(&b.builder, to_second);
     uint32_t to_else = program_emit_jump(&b.builder, PROGRAM_JUMP_IF_NOT_NULL, operand_column(K));
     program_emit_move(&b.builder, result, operand_column(NAME));
     uint32_t end_second = program_emit_jump(&b.builder, PROGRAM_JUMP, OPERAND_NONE);
-    program_land(&b.builder, to_else);
+    program_patch_jump(&b.builder, to_else);
     program_emit_move(&b.builder, result, operand_param(2));
-    program_land(&b.builder, end_first);
-    program_land(&b.builder, end_second);
+    program_patch_jump(&b.builder, end_first);
+    program_patch_jump(&b.builder, end_second);
     program_add_output(&b.builder, result, &type);
     b.params[0] = value_of_int(0);
     b.params[1] = text_value("neg", 255);
@@ -537,7 +537,7 @@ static struct slice everything(struct bench *b, int grouped) {
                                                    operand_param(2), 255));
     uint32_t jump = program_emit_jump(&b->builder, PROGRAM_JUMP_IF_TRUE, in);
     in = program_emit_logic(&b->builder, PROGRAM_OR, in, like);
-    program_land(&b->builder, jump);
+    program_patch_jump(&b->builder, jump);
     program_set_filter(&b->builder, in);
     if (grouped) {
         build_groups(b);

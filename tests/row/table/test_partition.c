@@ -45,7 +45,7 @@ Test(partition, a_range_ends_below_its_bound) {
     struct arena *arena = fixture_open(&fixture);
     struct partitioning partitioning = ranges(arena);
     const struct partition_rule *rule = rule_of(&partitioning, arena);
-    cr_assert(partition_rule_is_clear(rule));
+    cr_assert(partition_rule_is_unambiguous(rule));
     cr_assert_eq(place_of(rule, value_null(), arena), 0);
     cr_assert_eq(place_of(rule, value_of_int(-6), arena), 0);
     cr_assert_eq(place_of(rule, value_of_int(-5), arena), 1);
@@ -99,7 +99,7 @@ Test(partition, the_shards_have_a_table_of_each_and_of_its_unique_keys) {
     struct partitioning partitioning = ranges(arena);
     struct partition_definition *items =
         (struct partition_definition *)(uintptr_t)partitioning.items;
-    for (uint32_t i = 0; i < 3; i++) items[i].hidden_table_ids = hidden;
+    for (uint32_t i = 0; i < 3; i++) items[i].index_table_ids = hidden;
     partitioning.column_count = 1;
     partitioning.columns = &column_k;
     struct table_definition *table = table_sample(arena), *read;

@@ -129,10 +129,10 @@ static void expect_same_in_pieces(uint8_t from, uint8_t to, struct slice text,
     struct slice whole, pieced;
     enum status status = charset_convert(from, to, text, arena, &whole);
     const struct charset_work work = {arena, NULL};
-    cr_assert_eq(charset_convert_passing(from, to, text, work, &pieced), status);
+    cr_assert_eq(charset_convert_yielding(from, to, text, work, &pieced), status);
     cr_assert(slice_equal(whole, pieced), "%u to %u", from, to);
     cr_assert_eq(whole.data == text.data, pieced.data == text.data);
-    cr_assert_eq(charset_check_passing(from, text, NULL), charset_check(from, text));
+    cr_assert_eq(charset_check_yielding(from, text, NULL), charset_check(from, text));
 }
 
 Test(charset, a_long_text_is_converted_in_pieces_as_in_one) {

@@ -151,8 +151,8 @@ Test(collation, keys_heads_and_hashes_agree_with_compare, .timeout = 200) {
             struct slice x = key(ids[i], a, arena), y = key(ids[i], b, arena);
             cr_assert_eq(sign_of(slice_compare(x, y)), compared, "collation %u", ids[i]);
             cr_assert_eq(sign_of(collation_compare(ids[i], b, a)), -compared);
-            uint64_t a_head = collation_head(ids[i], a, NULL),
-                     b_head = collation_head(ids[i], b, NULL);
+            uint64_t a_head = collation_abbreviated_key(ids[i], a, NULL),
+                     b_head = collation_abbreviated_key(ids[i], b, NULL);
             if (a_head != b_head)
                 cr_assert_eq(a_head < b_head ? -1 : 1, compared, "collation %u", ids[i]);
             if (compared == 0) {
@@ -184,11 +184,11 @@ Test(collation, texts_that_differ_late_compare_as_their_keys_do, .timeout = 200)
             int compared = sign_of(slice_compare(key(ids[i], a, arena), key(ids[i], b, arena)));
             cr_assert_eq(sign_of(collation_compare(ids[i], a, b)), compared, "collation %u",
                          ids[i]);
-            uint64_t head = collation_head(ids[i], a, NULL);
-            cr_assert_eq(collation_head(ids[i], slice_of(x, 20), NULL), head);
+            uint64_t head = collation_abbreviated_key(ids[i], a, NULL);
+            cr_assert_eq(collation_abbreviated_key(ids[i], slice_of(x, 20), NULL), head);
             if (collation_find(ids[i])->tailoring == NULL &&
                 collation_find(ids[i])->order == COLLATION_ORDER_DUCET)
-                cr_assert_eq(collation_head(ids[i], slice_of(x, 4), NULL), head);
+                cr_assert_eq(collation_abbreviated_key(ids[i], slice_of(x, 4), NULL), head);
             arena_reset(arena);
         }
     }
