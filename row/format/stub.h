@@ -75,6 +75,7 @@ void stub_inherit_parts(struct slice stub, struct buffer *bytes, struct slice *r
 
 /* Works like row_verify, but accepts a row or a stub. */
 MUST_USE enum status stub_verify(const struct row_layout *layout, struct slice bytes);
+/* Splits the bytes of a stub into the truncated row and the trailer's fields. */
 struct stub stub_open(struct slice bytes);
 /* Returns whether a section of the program uses a truncated value, so that running it on the stub
  * could give a wrong result. */
@@ -97,6 +98,7 @@ struct stub_part {
 /* Advances *part_io to the stub's next part. Start with a zeroed struct. Returns false after the
  * last part. */
 bool stub_next_part(const struct stub *stub, struct stub_part *part_io);
+/* Appends the key under which a part is stored. `row_key` is the primary key of the stub's row. */
 void stub_part_key(const struct stub *stub, struct slice row_key, const struct stub_part *part,
                    struct buffer *out);
 /* Returns the primary key of the row to which a part's key belongs, or an empty slice if the key is
@@ -108,6 +110,7 @@ bool stub_has_part(const struct stub *stub, struct slice part_key, struct slice 
  * an empty slice if the value is still truncated in that row. */
 struct slice stub_part_place(const struct row_layout *layout, struct slice row,
                              const struct stub_part *part);
+/* Appends the stored form of a part: the ROW_PART header, then `bytes`. */
 void stub_part_encode(struct slice bytes, struct buffer *out);
 static inline struct slice stub_part_bytes(struct slice part) {
     return slice_part(part, ROW_HEADER_BYTES, part.size);

@@ -157,6 +157,7 @@ struct check_definition {
     uint8_t state;
     struct slice text; /* the condition as SQL text, printed from the parse tree */
 };
+/* Returns whether writes must satisfy the CHECK, which holds if it is enforced or pending. */
 static inline bool check_refuses(const struct check_definition *check) {
     return check->is_enforced || check->state != CONSTRAINT_PUBLIC;
 }
@@ -253,6 +254,7 @@ struct table_definition {
     /* The dictionary version in which the table's rows begin to exist. An older snapshot cannot
      * read them. */
     uint64_t born_version;
+    /* This number is stored with the definition, but no code assigns it a value other than 0. */
     uint64_t bucket_map_version;
     uint64_t base_table_id; /* for an index table or a partition: the owning table; else 0 */
     struct slice database, name;
@@ -265,6 +267,7 @@ struct table_definition {
      * selects the default. */
     uint32_t auto_id_cache;
     uint16_t collation;
+    /* The COLLATION_WEIGHTS_VERSION with which the table's index keys are built. */
     uint16_t collation_weights_version;
     uint16_t column_count;
     uint16_t index_count;
@@ -362,6 +365,7 @@ bool table_stored_alike(const struct table_definition *a, const struct table_def
 /* Validates a definition's limits and internal references. Returns INVALID if it is unsafe to use.
  */
 MUST_USE enum status table_check(const struct table_definition *table);
+/* Appends the serialised definition, which table_decode reads. */
 void table_encode(const struct table_definition *table, struct buffer *out);
 /* The leading fields of a serialised definition. table_read_head reads them without decoding the
  * rest, and returns CORRUPT for bad bytes. The names borrow from the input. */

@@ -168,6 +168,7 @@ const struct charset *collation_charset(uint16_t id);
 
 /* --- comparison: the collation id must be known, but the strings may hold any bytes --- */
 
+/* Compares two strings and returns a negative number, 0 or a positive number. */
 int collation_compare(uint16_t id, struct slice a, struct slice b);
 #define COLLATION_BYTES_SHORT 256 /* Work on a shorter string is not charged to the work budget. */
 struct work_budget;

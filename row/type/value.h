@@ -126,6 +126,7 @@ struct value value_copy(const struct value *value, struct arena *arena);
 /* Returns the index of the first value that points to the same long string as values[at], or `at`
  * if no earlier value does. Callers use it to copy a long string only once for a row. */
 uint32_t value_first_alias(const struct value *values, uint32_t at);
+/* Deep-copies `count` values into `arena`. Values that share a long string also share its copy. */
 void values_copy(const struct value *values, uint32_t count, struct value *out,
                  struct arena *arena);
 /* These variants of value_copy and values_copy yield while they copy a long value, unless `waiter`
