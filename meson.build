@@ -1,5 +1,5 @@
 # The tree is one static library for each directory, linked in the order of the arrows in
-# ARCHITECTURE.md. A directory's meson.build lists its sources and names the directories below it;
+# docs/internals/modules.md. A directory's meson.build lists its sources and names the directories below it;
 # tests/<dir>/meson.build lists its tests.
 project('tessera', 'c',
     version: '0.1.0',

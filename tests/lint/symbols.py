@@ -2,11 +2,11 @@
 """symbols.py: what decides is pure. Proved on the archives, not promised.
 
     tests/lint/symbols.py BUILD_DIR    checks <BUILD_DIR>/<dir>/libtessera_<dir>.a of every pure directory, and
-                                  libtessera_<dir>_<room>.a of every room that has one
+                                  libtessera_<dir>_<module>.a of every module that has one
     tests/lint/symbols.py --self-test  checks the check on a few lines that break it
 
 Every undefined symbol of an archive is defined in the archive of a directory that it may include, in a
-library that the table in ARCHITECTURE.md gives it (and there among the calls that LIBRARIES admits), or
+library that the table in docs/internals/modules.md gives it (and there among the calls that LIBRARIES admits), or
 named in tests/lint/symbols.allow with a reason. No clock, socket, file, thread or random call can be: those
 names are refused in symbols.allow too. And no archive has a variable outside functions.
 
@@ -24,7 +24,7 @@ import tidy
 
 PURE = ["base", "row", "wire", "storage", "meta", "cluster", "sql", "protocol"]
 
-# name in ARCHITECTURE.md: (shared objects, calls that are pure)
+# name in docs/internals/modules.md: (shared objects, calls that are pure)
 LIBRARIES = {
     "ISA-L": (["libisal.so"], r"crc\w+"),
     "libcrypto": (["libcrypto.so"],
@@ -103,12 +103,12 @@ def path_of(build, place):
 
 
 def within(place, archives):
-    """The place itself and its rooms."""
+    """The place itself and its modules."""
     return [name for name in archives if name == place or name.startswith(place + "/")]
 
 
 def may_call(place, table, archives):
-    """Whose symbols a directory or a room may use: a directory all rooms of its own, a room those named beside it."""
+    """Whose symbols a directory or a module may use: a directory all modules of its own, a module those named beside it."""
     parent = place.partition("/")[0]
     lower = [name for directory in table[parent][0] for name in within(directory, archives)]
     if place == parent:
@@ -183,7 +183,7 @@ def self_test(table):
 
 
 def main(argument):
-    table = tidy.read_table(tidy.load("ARCHITECTURE.md"))
+    table = tidy.read_table(tidy.load(tidy.MODULES))
     if argument == "--self-test":
         return self_test(table)
     allow, errors = read_allow(tidy.load("tests/lint/symbols.allow"))

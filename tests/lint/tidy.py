@@ -1,32 +1,33 @@
 #!/usr/bin/env python3
-"""tidy.py: the rules of our C that a compiler does not check.
+"""tidy.py: the style rules that a compiler does not check. CONTRIBUTING.md explains them.
 
-    tests/lint/tidy.py [DIR]...      checks the tree, or these directories of it (row, tests/row, ...)
-    tests/lint/tidy.py --self-test   checks the checks on the fixtures in tests/lint/fixtures/
+    tests/lint/tidy.py [DIR]...      checks the tree, or the given directories (row, tests/row, ...)
+    tests/lint/tidy.py --self-test   checks that each rule finds its fixture in tests/lint/fixtures/
 
-It reads C with a scanner, not a parser: comments and strings are blanked, then functions are found by
-their braces at depth 0. That is enough because clang-format keeps the layout. Generated code is in the build
-directories and .def files are data: neither is read. Every finding has the name of its rule; RULES has
-them all.
+The C rules use a scanner instead of a parser. It blanks comments and strings, and then finds each function by
+its outermost braces. That is enough because clang-format fixes the layout. The C rules skip generated code and
+.def files. prose.py has the rules for words, titles and links. Each finding names its rule, and RULES lists them.
 """
 import concurrent.futures
-import glob
 import os
 import re
 import subprocess
 import sys
 from collections import namedtuple
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+import prose
+from prose import COMMENT_OR_STRING, ROOT
+
+MODULES = "docs/internals/modules.md"
 FILE_LINES_MAX = 1000
 FUNCTION_LINES_MAX = 70
 COLUMNS_MAX = 100
 PARAMETERS_MAX = 5
 
 RULES = {
-    "arrow": "an include against the table in ARCHITECTURE.md",
+    "arrow": "an include against the table in docs/internals/modules.md",
     "private": "from another directory only dir/dir.h may be included (base/, row/ and wire/ are open), from another "
-               "room of the same one no private.h",
+               "module of the same one no private.h",
     "library": "a header of a library or of the system that the table does not give this directory",
     "root": "includes are written from the root of the tree",
     "file-size": f"more than {FILE_LINES_MAX} lines",
@@ -44,11 +45,12 @@ RULES = {
     "sleep": "a test that sleeps outside tests/live",
     "if": "#if in a function body",
     "typedef": "a typedef that defines a struct, union or enum",
-    "later": "a word that puts work off",
-    "label": "names of rules, such as (REDO-1): defined once, in the essay of the file that they are named after",
-    "writes": "a field that only the functions of its own part write",
+    "later": "a word that postpones work, such as TODO",
+    "label": "an invariant such as (REDO-1) must be defined once, at the top of the file that it is named after",
+    "writes": "a write to a field that only the file which defines it may write",
     "cited": "a document names a file that is not there, or a function that its file does not have",
     "header-alone": "a header that does not compile alone",
+    **prose.RULES,
 }
 
 WORLD = {"io", "server", "sim", "tests", "bench"}
@@ -84,7 +86,7 @@ SLEEPS = "nanosleep clock_nanosleep usleep sleep"
 
 
 def calls_of(names):
-    """Matches a call of one of the names that is not a member, a declaration's tail or another name's."""
+    """Matches a call of one of these functions, but not of a struct member or a longer name."""
     return re.compile(r"(?<![\w.>])(?:%s)\s*\(" % "|".join(names.split()))
 
 
@@ -99,7 +101,7 @@ LATER = re.compile(r"\b(TODO|FIXME|XXX|HACK|(?i:for now|not implemented yet))\b"
 TYPEDEF = re.compile(r"\btypedef\s+(struct|union|enum)\b(\s+\w+)?\s*(\{|\2\s*;)")
 ERRNO = re.compile(r"\berrno\b")
 
-# Parts whose fields everybody reads and only their own functions write.
+# All of storage/ reads these fields, but only the named file may write them.
 PARTS = {"storage/state/times.h": re.compile(r"\btimes(?:\.|->)\w+\s*(?:[-+|&]?=(?!=)|\+\+|--)"),
          "storage/shard_service.c": re.compile(r"\bshard->horizon\w*(?:\.\w+)?\s*(?:[-+|&]?=(?!=)|\+\+|--)")}
 
@@ -124,14 +126,14 @@ def blank(match):
     return re.sub(r"[^\n]", " ", match.group(0))
 
 
-COMMENT_OR_STRING = re.compile(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'', re.DOTALL)
 DIRECTIVE = re.compile(r"^[ \t]*#(?:[^\n]*\\\n)*[^\n]*", re.MULTILINE)
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"\n]+)[>"]', re.MULTILINE)
 CONDITIONAL = re.compile(r"^[ \t]*#[ \t]*(if|ifdef|ifndef|elif|else)\b", re.MULTILINE)
 
 
 class Source:
-    """One file, and its text with less and less in it; all of the same length, so that places agree."""
+    """One C file. `code` is its text without comments and strings, and `bare` also lacks the directives.
+    All three texts have the same length, so a place in one is the same place in the others."""
 
     def __init__(self, path, text):
         self.path, self.text = path, text
@@ -146,7 +148,7 @@ class Source:
         return self.text.count("\n", 0, place) + 1
 
     def scan(self):
-        """Cuts the file at the ; and {} of depth 0 and keeps what is a function or a prototype."""
+        """Splits the file at its outermost semicolons and braces, and records functions and prototypes."""
         depth, start, body = 0, 0, 0
         for match in re.finditer(r"[{};]", self.bare):
             place, mark = match.start(), match.group(0)
@@ -225,8 +227,8 @@ def split_parameters(text):
 
 
 def read_table(text):
-    """{directory: (directories it may include, names of libraries)} of ARCHITECTURE.md. A room, such as sql/parse, names
-    the rooms beside it that it may include, or "those above" in the table; out of its directory it may what that one may."""
+    """Returns {directory: (directories it may include, names of libraries)} from the tables in MODULES.
+    A module, such as sql/parse, has the modules of its own directory that it may include."""
     rows = re.findall(r"^\| ([\w/]+)/ \| ([^|]+?) \|", text, re.MULTILINE)
     directories = {name for name, _ in rows if "/" not in name}
     table = {}
@@ -235,10 +237,10 @@ def read_table(text):
         libraries = {part.strip() for part in rest.split(",") if part.strip()}
         parent = name.partition("/")[0]
         if first.startswith("those above"):
-            above = {room for room in table if room.startswith(parent + "/")}
+            above = {module for module in table if module.startswith(parent + "/")}
             table[name] = (above, table[parent][1])
         elif name != parent:
-            beside = {room for room, _ in rows if room.startswith(parent + "/")} | {parent}
+            beside = {module for module, _ in rows if module.startswith(parent + "/")} | {parent}
             named = {f"{parent}/{word}" for word in re.findall(r"\w+", first)} | set(re.findall(r"\w+", first))
             table[name] = (named & beside, table[parent][1])
         elif first.startswith("all"):
@@ -262,24 +264,24 @@ def check_library(source, header, libraries):
         yield "library", f"<{header}> in {source.directory}/"
 
 
-def room_of(path, table):
-    """A folder that the table does not name is a part of the room or directory around it."""
+def module_of(path, table):
+    """A folder that the table does not name is a part of the module or directory around it."""
     folder = os.path.dirname(path)
     while folder not in table:
         folder = os.path.dirname(folder)
     return folder
 
 
-def check_room(source, header, table):
-    """An include within one directory: from room to room."""
-    own, room = room_of(source.path, table), room_of(header, table)
-    if room == own or header == f"{source.directory}/{source.directory}.h":
+def check_module(source, header, table):
+    """An include within one directory: from module to module."""
+    own, module = module_of(source.path, table), module_of(header, table)
+    if module == own or header == f"{source.directory}/{source.directory}.h":
         return
     if own == source.directory:
-        return  # above all its rooms
-    if room not in table[own][0]:
-        yield "arrow", f"{own}/ may not include {room}/"
-    elif header.endswith("private.h") and room != source.directory:
+        return  # above all its modules
+    if module not in table[own][0]:
+        yield "arrow", f"{own}/ may not include {module}/"
+    elif header.endswith("private.h") and module != source.directory:
         yield "private", f'"{header}"'
 
 
@@ -302,7 +304,7 @@ def check_includes(source, table):
         elif "/" not in header or target not in table:
             found_here = [("root", f'"{header}"')]
         elif target == source.directory:
-            found_here = check_room(source, header, table)
+            found_here = check_module(source, header, table)
         else:
             found_here = check_arrow(source, header, table)
         for rule, text in found_here:
@@ -423,7 +425,7 @@ def check_labels(texts):
 
 
 def check_cited(texts):
-    """Findings in {path: text}: what documents say of the code can be found there."""
+    """Checks that each file that a document cites exists, and contains the functions cited with it."""
     for path, text in texts.items():
         for match in CITED.finditer(text):
             file, names = match.groups()
@@ -438,7 +440,7 @@ def check_cited(texts):
 
 
 def label_name(path):
-    """storage/log/redo_start.c: STORAGE-LOG-REDO-START; labels have its end, as much as makes them unique."""
+    """Returns STORAGE-LOG-REDO-START for storage/log/redo_start.c. A label uses a suffix of this name."""
     parts = re.sub(r"[/_]private$", "", os.path.splitext(path)[0]).upper().replace("_", "-").split("/")
     return "-".join(part for at, part in enumerate(parts) if at == 0 or part != parts[at - 1])
 
@@ -485,7 +487,7 @@ def load(path):
 
 
 def check_tree(directories):
-    table = read_table(load("ARCHITECTURE.md"))
+    table = read_table(load(MODULES))
     inside = tuple(directory.rstrip("/") + "/" for directory in directories) or ("",)
     paths = [path for path in tree_files(table) if path.startswith(inside)]
     sources, findings, grammars = [], [], {}
@@ -503,9 +505,12 @@ def check_tree(directories):
         findings += check_source(source, table)
     headers = [s.path for s in sources if s.is_header]
     findings += check_headers(headers)
+    checker = prose.Checker()
+    for path in checker.paths:
+        if path.startswith(inside) and prose.has_prose(path):
+            findings += [Finding(path, *finding) for finding in checker.check(path, load(path))]
     if not directories:  # a rule may be cited from anywhere
-        names = ["ARCHITECTURE.md"] + sorted(glob.glob("docs/**/*.md", root_dir=ROOT, recursive=True))
-        documents = {path: load(path) for path in names}
+        documents = {path: load(path) for path in checker.paths if path.endswith(".md") and prose.has_prose(path)}
         findings += check_labels({source.path: source.text for source in sources} | grammars | documents)
         findings += check_cited(documents)
     for finding in sorted(findings):
@@ -525,7 +530,8 @@ def check_tree(directories):
 
 
 def self_test():
-    table = read_table(load("ARCHITECTURE.md"))
+    table = read_table(load(MODULES))
+    checker = prose.Checker()
     passed, failed, covered = 0, 0, set()
     directory = os.path.join(ROOT, "tests/lint/fixtures")
     for name in sorted(os.listdir(directory)):
@@ -533,7 +539,8 @@ def self_test():
         path, expected = re.match(r"/[/*] as (\S+):([^*\n]*)", text).groups()
         expected = sorted(expected.split())
         covered.update(expected)
-        findings = check_source(Source(path, text), table)
+        findings = [] if path.endswith(".md") else check_source(Source(path, text), table)
+        findings += [Finding(path, *finding) for finding in checker.check(path, text.replace(f"as {path}:", "as", 1))]
         if "label" in expected:
             findings += check_labels({path: text})
         if "cited" in expected:
