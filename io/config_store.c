@@ -1,17 +1,16 @@
-/* config_store.c: meta's four operations on one SQLite database.
+/* config_store.c: the configuration store, kept in one SQLite database.
  *
  * The tables: pair(key, value, revision), where revision is that of the pair's last change, and
  * store(revision), the number of changes there ever were. A CHANGE is one transaction: all expected
  * revisions are compared, then all values set, then the store's revision raised by one.
  *
  *   (IO-CONFIG-STORE-1) OK is answered after COMMIT, which SQLite syncs (synchronous=FULL).
- *   (IO-CONFIG-STORE-2) A watcher hears of all changes in the order of commits, of its own ones,
- *       too.
- *   (IO-CONFIG-STORE-3) Nobody else opens the database while we have it (locking_mode=EXCLUSIVE),
- *       so watches see everything and a lease is ours for as long as we run.
- *   (IO-CONFIG-STORE-4) A failed sync ends the process (D3).
- *   - Removed pairs stay as rows with an empty value: a watch from an earlier revision hears of
- *     them. There are a few for each object that ever was: no need to collect them.
+ *   (IO-CONFIG-STORE-2) No other process can open the database while this one has it open
+ *       (locking_mode=EXCLUSIVE). This lock keeps a second controller from starting.
+ *   (IO-CONFIG-STORE-3) A failed sync ends the process (D3).
+ *
+ * A removed pair stays as a row with an empty value, and reads skip it. Each dropped object leaves
+ * only a few such rows, so they are not collected.
  */
 #include "io/config_store.h"
 
@@ -30,14 +29,12 @@
 #include "io/file.h"
 #include "io/ownership.h"
 
-enum { WATCHES_MAX = 16 };
-
 enum { QUERY_PREFIX, QUERY_REVISION_OF, QUERY_PUT, QUERY_REVISION, QUERY_RAISE, QUERY_COUNT };
 
 static const char *const query_texts[QUERY_COUNT] = {
     [QUERY_PREFIX] =
         "SELECT key, value, revision FROM pair WHERE substr(key, 1, length(?1)) = ?1 AND "
-        "revision >= ?2 ORDER BY key",
+        "length(value) > 0 ORDER BY key",
     [QUERY_REVISION_OF] = "SELECT revision, length(value) FROM pair WHERE key = ?1",
     [QUERY_PUT] = "INSERT INTO pair(key, value, revision) VALUES(?1, ?2, ?3) ON CONFLICT(key) DO "
                   "UPDATE SET value = ?2, revision = ?3",
@@ -54,8 +51,6 @@ struct config_store {
     char directory[PATH_MAX];
     /* The thread's own from here on. */
     sqlite3_stmt *queries[QUERY_COUNT];
-    struct config_job *watches[WATCHES_MAX];
-    uint32_t watch_count;
     uint64_t revision;
 };
 
@@ -141,20 +136,16 @@ static struct slice query_blob(sqlite3_stmt *statement, int at) {
     return slice_of(bytes, (size_t)sqlite3_column_bytes(statement, at));
 }
 
-enum absent_pairs { ABSENT_SKIPPED, ABSENT_TOLD };
-
-/* All pairs under the prefix whose last change is at or after from_revision. */
-static enum status config_collect(struct config_store *store, struct config_answer *answer,
-                                  uint64_t from_revision, enum absent_pairs absent) {
+/* Adds all pairs whose key starts with the prefix of the job to the answer. */
+static enum status config_collect(struct config_store *store, struct config_answer *answer) {
     sqlite3_stmt *statement = query_start(store, QUERY_PREFIX);
     int outcome;
     query_bind(statement, 1, answer->job->prefix);
-    sqlite3_bind_int64(statement, 2, (sqlite3_int64)from_revision);
     while ((outcome = sqlite3_step(statement)) == SQLITE_ROW) {
         struct config_pair pair = {.key = query_blob(statement, 0),
                                    .value = query_blob(statement, 1),
                                    .revision = (uint64_t)sqlite3_column_int64(statement, 2)};
-        if (pair.value.size > 0 || absent == ABSENT_TOLD) answer_add(answer, &pair);
+        answer_add(answer, &pair);
     }
     sqlite3_reset(statement);
     return outcome == SQLITE_DONE ? STATUS_OK : STATUS_UNAVAILABLE;
@@ -193,7 +184,7 @@ static enum status config_refusal(const struct config_store *store) {
 static enum status config_run(struct config_store *store, const char *text) {
     if (sqlite3_exec(store->database, text, NULL, NULL, NULL) == SQLITE_OK) return STATUS_OK;
     int error = sqlite3_extended_errcode(store->database);
-    if (error == SQLITE_IOERR_FSYNC || error == SQLITE_IOERR_DIR_FSYNC) /* IO-CONFIG-STORE-4 */
+    if (error == SQLITE_IOERR_FSYNC || error == SQLITE_IOERR_DIR_FSYNC) /* IO-CONFIG-STORE-3 */
         die_unsynced(store->directory, "cannot sync the configuration store");
     return config_refusal(store);
 }
@@ -225,26 +216,6 @@ static enum status config_change_inside(struct config_store *store, const struct
     return status;
 }
 
-static bool slice_has_prefix(struct slice bytes, struct slice prefix) {
-    return bytes.size >= prefix.size && slice_equal(slice_part(bytes, 0, prefix.size), prefix);
-}
-
-/* IO-CONFIG-STORE-2 */
-static void config_tell_watches(struct config_store *store, const struct config_job *change) {
-    for (uint32_t i = 0; i < store->watch_count; i++) {
-        struct config_answer *answer = answer_open(store, store->watches[i]);
-        for (uint32_t k = 0; k < change->pair_count; k++) {
-            struct config_pair pair = change->pairs[k];
-            pair.revision = store->revision;
-            if (slice_has_prefix(pair.key, answer->job->prefix)) answer_add(answer, &pair);
-        }
-        if (answer->pair_count > 0)
-            answer_post(store, answer);
-        else
-            answer_free(answer);
-    }
-}
-
 static void config_change(struct config_store *store, struct config_job *job) {
     enum status status = config_run(store, "BEGIN IMMEDIATE");
     if (status == STATUS_OK) {
@@ -257,8 +228,6 @@ static void config_change(struct config_store *store, struct config_job *job) {
     if (status == STATUS_OK) store->revision++;
     struct config_answer *answer = answer_open(store, job);
     answer->status = status;
-    /* The job and its bytes are its owner's again once the answer is posted. */
-    if (status == STATUS_OK) config_tell_watches(store, job);
     answer_post(store, answer);
 }
 
@@ -268,20 +237,9 @@ static void config_do(struct config_store *store, struct config_job *job) {
     case CONFIG_CHANGE: config_change(store, job); return;
     case CONFIG_READ:
         answer = answer_open(store, job);
-        answer->status = config_collect(store, answer, 0, ABSENT_SKIPPED);
+        answer->status = config_collect(store, answer);
         answer_post(store, answer);
         return;
-    case CONFIG_WATCH:
-        if (store->watch_count == WATCHES_MAX) die("too many watches of the configuration store");
-        store->watches[store->watch_count++] = job;
-        answer = answer_open(store, job);
-        answer->status = config_collect(store, answer, job->from_revision, ABSENT_TOLD);
-        if (answer->pair_count > 0 || answer->status != STATUS_OK)
-            answer_post(store, answer);
-        else
-            answer_free(answer);
-        return;
-    case CONFIG_LEASE: answer_post(store, answer_open(store, job)); return; /* IO-CONFIG-STORE-3 */
     }
     UNREACHABLE();
 }

@@ -1,4 +1,4 @@
-/* io/config_store.h: the configuration store on SQLite: read, change, watch, lease.
+/* io/config_store.h: the configuration store on SQLite: reads and atomic changes of key-value pairs.
  *
  * One process has the database open; its thread answers through the loop. What is answered OK is on
  * disk (synchronous=FULL).
@@ -13,24 +13,22 @@
 
 struct config_store;
 
-enum config_job_kind { CONFIG_READ, CONFIG_CHANGE, CONFIG_WATCH, CONFIG_LEASE };
+enum config_job_kind { CONFIG_READ, CONFIG_CHANGE };
 
 struct config_pair {
     struct slice key, value; /* an empty value deletes */
     uint64_t revision; /* READ: of the last change. CHANGE: expected, 0: absent, UINT64_MAX: any */
 };
 
-/* The owner fills the first part; a WATCH job stays with the store until it closes, and done() is
- * called for every change at or after from_revision. Results live until done() returns. */
+/* The caller fills in the fields before the results, and keeps the job until done() is called. The
+ * pairs that done() receives are valid until it returns. */
 struct config_job {
     struct mail mail;
     void (*done)(struct config_job *job, const struct config_pair *pairs, uint32_t pair_count);
     enum config_job_kind kind;
-    struct slice prefix;       /* READ, WATCH */
+    struct slice prefix;       /* READ */
     struct config_pair *pairs; /* CHANGE: all or none */
     uint32_t pair_count;
-    uint64_t from_revision; /* WATCH */
-    uint32_t lease_ms;      /* LEASE */
     /* Results. INVALID: an expected revision did not match, nothing was changed. UNAVAILABLE: the
      * database refused, nothing was changed. */
     enum status status;

@@ -1,7 +1,6 @@
 /* controller.c: one decision after the other, each in the store before anybody hears of it.
  *
- *   leasing -> loading -> leading <-> deciding         a lost or refused CHANGE: back to loading
- *      ^__________|___________|___________'            a lost lease: back to leasing
+ *   loading -> leading <-> deciding         a lost or refused CHANGE: back to loading
  *
  *   - One CHANGE is under way at a time. What happens meanwhile waits in lists, and is decided from
  *     the state that the store then holds.
@@ -14,20 +13,18 @@
 
 #include "meta/controller_private.h"
 
-#define LEASE_MS           10000
 #define RETRY_US           100000
 #define STALL_US           50000
 #define FAILURE_MS_DEFAULT 200
 
-enum controller_state { LEASING, LOADING, LEADING, DECIDING };
+enum controller_state { LOADING, LEADING, DECIDING };
 static const struct machine_state states[] = {
-    [LEASING] = {"leasing", TO(LOADING)},
-    [LOADING] = {"loading", TO(LEADING) | TO(LEASING)},
-    [LEADING] = {"leading", TO(DECIDING) | TO(LEASING)},
+    [LOADING] = {"loading", TO(LEADING)},
+    [LEADING] = {"leading", TO(DECIDING)},
     [DECIDING] = {"deciding", TO(LEADING) | TO(LOADING)},
 };
 
-static void controller_lease(struct controller *controller);
+static void controller_read(struct controller *controller);
 
 struct controller *controller_open(const struct controller_options *options, uint64_t now_us,
                                    struct effects *out) {
@@ -44,14 +41,14 @@ struct controller *controller_open(const struct controller_options *options, uin
     controller->now_us = controller->expected_us = now_us;
     controller->failure_us =
         1000 * (uint64_t)(options->failure_ms != 0 ? options->failure_ms : FAILURE_MS_DEFAULT);
-    controller->retry_at_us = controller->lease_at_us = controller->beat_at_us = UINT64_MAX;
+    controller->retry_at_us = controller->beat_at_us = UINT64_MAX;
     arena_open(&controller->load_arena, options->source, 0);
     state_open(&controller->state, options->source);
     list_open(&controller->inbox);
     list_open(&controller->free_pending_requests);
     dictionary_open(controller);
-    machine_open(&controller->machine, states, LEASING);
-    controller_lease(controller);
+    machine_open(&controller->machine, states, LOADING);
+    controller_read(controller);
     return controller;
 }
 
@@ -104,16 +101,7 @@ static void controller_push_all(struct controller *controller) {
 static void controller_store(struct controller *controller, struct config_store_op *op) {
     op->tag = ++controller->tag_last;
     effects_store(controller->out, op);
-    if (op->kind == STORE_LEASE)
-        controller->lease_tag = op->tag;
-    else
-        controller->operation_tag = op->tag;
-}
-
-static void controller_lease(struct controller *controller) {
-    struct config_store_op op = {.kind = STORE_LEASE, .lease_ms = LEASE_MS};
-    controller->lease_at_us = UINT64_MAX;
-    controller_store(controller, &op);
+    controller->operation_tag = op->tag;
 }
 
 static void controller_read(struct controller *controller) {
@@ -126,21 +114,6 @@ static void controller_load_again(struct controller *controller) {
     CONTAINER_OF(link, struct pending_request, link)->is_decided = false;
     machine_move(&controller->machine, LOADING);
     controller->retry_at_us = controller->now_us; /* reads in this step */
-}
-
-static void on_lease(struct controller *controller, const struct config_store_done *done) {
-    if (done->tag != controller->lease_tag) return;
-    bool is_leasing = controller->machine.state == LEASING;
-    if (done->status != STATUS_OK) {
-        if (!is_leasing && done->status == STATUS_INVALID && controller->machine.state != DECIDING)
-            machine_move(&controller->machine, LEASING); /* somebody else leads */
-        controller->lease_at_us = controller->now_us + RETRY_US;
-        return;
-    }
-    controller->lease_at_us = controller->now_us + LEASE_MS * UINT64_C(1000) / 3;
-    if (!is_leasing) return;
-    machine_move(&controller->machine, LOADING);
-    controller_read(controller);
 }
 
 static void on_loaded(struct controller *controller, const struct config_store_done *done) {
@@ -483,10 +456,6 @@ static void on_changed(struct controller *controller, const struct config_store_
 /* ---- events ---- */
 
 static void on_store_done(struct controller *controller, const struct config_store_done *done) {
-    if (done->kind == STORE_LEASE) {
-        on_lease(controller, done);
-        return;
-    }
     if (done->tag != controller->operation_tag) return;
     controller->operation_tag = 0;
     if (done->kind == STORE_READ && controller->machine.state == LOADING)
@@ -561,7 +530,6 @@ static void on_message(struct controller *controller, const struct message *mess
 }
 
 static void on_deadline(struct controller *controller) {
-    if (controller->lease_at_us <= controller->now_us) controller_lease(controller);
     if (controller->retry_at_us <= controller->now_us) {
         controller->retry_at_us = UINT64_MAX;
         if (controller->machine.state == LOADING && controller->operation_tag == 0)
@@ -572,8 +540,7 @@ static void on_deadline(struct controller *controller) {
 }
 
 static void controller_set_deadline(struct controller *controller) {
-    uint64_t at_us = MIN(controller->lease_at_us, controller->retry_at_us);
-    at_us = MIN(at_us, members_deadline(controller));
+    uint64_t at_us = MIN(controller->retry_at_us, members_deadline(controller));
     if (controller->machine.state == LEADING) { /* else the store's answer is waited for first */
         at_us = MIN(at_us, placement_deadline(controller));
         at_us = MIN(at_us, dictionary_deadline(controller));

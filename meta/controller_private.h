@@ -372,10 +372,10 @@ struct controller {
     struct effects *out;
     uint64_t now_us;
     uint64_t failure_us;
-    uint64_t retry_at_us, lease_at_us, expected_us;
+    uint64_t retry_at_us, expected_us;
     uint64_t full_since_us; /* the store's disk has no room; 0: it has */
     uint64_t operation_tag; /* of the store operation under way */
-    uint64_t lease_tag, tag_last;
+    uint64_t tag_last;
     struct arena load_arena; /* of the decision under way */
     struct decision decision;
     bool is_decision_wanted;

@@ -1,6 +1,6 @@
 /* meta/meta.h: the controller: who is in the cluster, who leads each shard, what tables there are.
  *
- * A machine over a configuration store (wire/step.h: read, change, watch, lease). It decides
+ * A machine over a configuration store (wire/step.h: read and change). It decides
  * nothing that is not in the store first: a decision is one compare-and-set, and what it tells
  * anybody is what the store holds. A lost answer of the store (UNKNOWN_OUTCOME) is a normal event:
  * it reads again. Rows and transactions never pass through it.

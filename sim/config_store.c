@@ -2,8 +2,7 @@
  *
  * An operation takes effect at one moment between its submission and its answer; the answer may be
  * late or lost. A lost answer of a CHANGE is UNKNOWN_OUTCOME, whether or not it took effect; of a
- * READ, UNAVAILABLE. A WATCH gives one more done event for each change of a key under its prefix,
- * in order.
+ * READ, UNAVAILABLE.
  */
 #include "sim/config_store.h"
 
@@ -21,28 +20,16 @@ struct entries {
     uint64_t revision;
 };
 
-struct watch {
-    uint16_t node;
-    uint32_t generation;
-    uint64_t tag;
-    uint8_t *prefix;
-    size_t prefix_size;
-};
-
 struct sim_config_store {
     struct sim *sim;
     struct entries now, kept;
-    struct watch *watches;
-    uint32_t watch_count;
     enum sim_reach reach;
     struct config_store_pair *answer; /* of the last perform; borrows from entries and payloads */
 };
 
-/* What travels in a SIM_STORE event: the operation with its slices in one block, or a watch's
- * news. */
+/* What travels in a SIM_STORE event: the operation with its slices in one block. */
 struct payload {
     struct config_store_op op;
-    bool is_news;
     struct config_store_pair *pairs;
     uint8_t *block;
 };
@@ -90,8 +77,6 @@ struct sim_config_store *sim_config_store_open(struct sim *sim) {
 void sim_config_store_close(struct sim_config_store *store) {
     entries_clear(&store->now);
     entries_clear(&store->kept);
-    for (uint32_t i = 0; i < store->watch_count; i++) free(store->watches[i].prefix);
-    free(store->watches);
     free(store->answer);
     free(store);
 }
@@ -104,17 +89,6 @@ void sim_config_store_keep(struct sim_config_store *store) {
 }
 void sim_config_store_restore(struct sim_config_store *store) {
     entries_copy(&store->now, &store->kept);
-}
-
-void sim_config_store_forget(struct sim_config_store *store, uint16_t node) {
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < store->watch_count; i++) {
-        if (store->watches[i].node == node)
-            free(store->watches[i].prefix);
-        else
-            store->watches[kept++] = store->watches[i];
-    }
-    store->watch_count = kept;
 }
 
 static uint32_t entries_place(const struct entries *entries, struct slice key) {
@@ -203,39 +177,18 @@ static struct payload *payload_make(const struct config_store_op *op, size_t *si
     return payload;
 }
 
-static void payload_push(struct sim_config_store *store, const struct watch *to,
-                         struct payload *payload, size_t size) {
-    uint64_t takes_us = random_range(sim_random(store->sim), 200, 3000);
-    if (sim_chance(store->sim, sim_faults(store->sim)->slow_store_chance)) takes_us += 100000;
-    sim_push(store->sim, (struct sim_event){.at_us = sim_now(store->sim) + takes_us,
-                                            .kind = SIM_STORE,
-                                            .node = to->node,
-                                            .generation = to->generation,
-                                            .payload = payload,
-                                            .payload_size = size});
-}
-
 void sim_config_store_submit(struct sim_config_store *store, uint16_t node, uint32_t generation,
                              const struct config_store_op *op) {
     size_t size;
     struct payload *payload = payload_make(op, &size);
-    struct watch to = {.node = node, .generation = generation};
-    payload_push(store, &to, payload, size);
-}
-
-static void tell_watches(struct sim_config_store *store, const struct config_store_pair *pair) {
-    for (uint32_t i = 0; i < store->watch_count; i++) {
-        const struct watch *watch = &store->watches[i];
-        if (!has_prefix(pair->key, slice_of(watch->prefix, watch->prefix_size))) continue;
-        struct config_store_pair news = *pair;
-        news.revision = store->now.revision;
-        struct config_store_op op = {
-            .kind = STORE_WATCH, .tag = watch->tag, .pairs = &news, .pair_count = 1};
-        size_t size;
-        struct payload *payload = payload_make(&op, &size);
-        payload->is_news = true;
-        payload_push(store, watch, payload, size);
-    }
+    uint64_t takes_us = random_range(sim_random(store->sim), 200, 3000);
+    if (sim_chance(store->sim, sim_faults(store->sim)->slow_store_chance)) takes_us += 100000;
+    sim_push(store->sim, (struct sim_event){.at_us = sim_now(store->sim) + takes_us,
+                                            .kind = SIM_STORE,
+                                            .node = node,
+                                            .generation = generation,
+                                            .payload = payload,
+                                            .payload_size = size});
 }
 
 static enum status perform_change(struct sim_config_store *store, const struct payload *payload) {
@@ -247,10 +200,7 @@ static enum status perform_change(struct sim_config_store *store, const struct p
             return STATUS_INVALID;
     }
     store->now.revision++;
-    for (uint32_t i = 0; i < op->pair_count; i++) {
-        entries_put(&store->now, &payload->pairs[i]);
-        tell_watches(store, &payload->pairs[i]);
-    }
+    for (uint32_t i = 0; i < op->pair_count; i++) entries_put(&store->now, &payload->pairs[i]);
     return STATUS_OK;
 }
 
@@ -268,38 +218,20 @@ static void perform_read(struct sim_config_store *store, const struct payload *p
     done->pairs = store->answer;
 }
 
-static void perform_watch(struct sim_config_store *store, const struct sim_event *event,
-                          const struct payload *payload) {
-    store->watches = realloc(store->watches, (store->watch_count + 1) * sizeof *store->watches);
-    CHECK(store->watches != NULL);
-    store->watches[store->watch_count++] =
-        (struct watch){event->node, event->generation, payload->op.tag,
-                       bytes_copy(payload->op.prefix), payload->op.prefix.size};
-}
-
-static bool answer_is_lost(struct sim_config_store *store, const struct payload *payload) {
-    return payload->op.kind != STORE_WATCH &&
-           sim_chance(store->sim, sim_faults(store->sim)->lost_answer_chance);
-}
-
 void sim_config_store_perform(struct sim_config_store *store, const struct sim_event *event,
                               struct config_store_done *done_out) {
     struct payload *payload = event->payload;
     const struct config_store_op *op = &payload->op;
     *done_out = (struct config_store_done){.tag = op->tag, .kind = op->kind, .status = STATUS_OK};
-    bool is_lost = answer_is_lost(store, payload);
+    bool is_lost = sim_chance(store->sim, sim_faults(store->sim)->lost_answer_chance);
     bool takes_effect =
         store->reach == SIM_REACHABLE && (!is_lost || random_chance(sim_random(store->sim), 0.5));
-    if (payload->is_news) {
-        done_out->pairs = payload->pairs;
-        done_out->pair_count = op->pair_count;
-    } else if (takes_effect) {
+    if (takes_effect) {
         if (op->kind == STORE_READ) perform_read(store, payload, done_out);
         if (op->kind == STORE_CHANGE) done_out->status = perform_change(store, payload);
-        if (op->kind == STORE_WATCH) perform_watch(store, event, payload);
     }
     done_out->revision = store->now.revision;
-    if (payload->is_news || (takes_effect && !is_lost)) return;
+    if (takes_effect && !is_lost) return;
     sim_counts_mutable(store->sim)->lost_answers++;
     done_out->status = op->kind == STORE_CHANGE ? STATUS_UNKNOWN_OUTCOME : STATUS_UNAVAILABLE;
     done_out->pair_count = 0;
@@ -307,7 +239,7 @@ void sim_config_store_perform(struct sim_config_store *store, const struct sim_e
 
 void sim_config_store_orphan(struct sim_config_store *store, const struct sim_event *event) {
     const struct payload *payload = event->payload;
-    if (payload->is_news || payload->op.kind != STORE_CHANGE) return;
+    if (payload->op.kind != STORE_CHANGE) return;
     if (store->reach != SIM_REACHABLE || random_chance(sim_random(store->sim), 0.5)) return;
     if (perform_change(store, payload) == STATUS_OK)
         sim_counts_mutable(store->sim)->orphan_changes++;

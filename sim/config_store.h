@@ -17,8 +17,6 @@ void sim_config_store_orphan(struct sim_config_store *store, const struct sim_ev
 /* Unreachable: every operation answers UNAVAILABLE or, for a change, UNKNOWN_OUTCOME. */
 enum sim_reach { SIM_REACHABLE, SIM_UNREACHABLE };
 void sim_config_store_reach(struct sim_config_store *store, enum sim_reach reach);
-/* Forgets the watches of a node that crashed. */
-void sim_config_store_forget(struct sim_config_store *store, uint16_t node);
 /* A copy of now, and going back to it: a restored backup (R6). */
 void sim_config_store_keep(struct sim_config_store *store);
 void sim_config_store_restore(struct sim_config_store *store);

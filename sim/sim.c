@@ -454,7 +454,6 @@ static void process_end(struct sim *sim, uint32_t process, enum exit_kind exit_k
         node_forget(node);
         tell_of_death(sim, node);
         node->incarnation = 0;
-        sim_config_store_forget(sim->store, node->node);
         if (exit_kind == EXIT_CRASH) sim_disk_crash(node->disk);
     }
     sim_break_connections(sim, process);

@@ -64,9 +64,9 @@ struct disk_done {
     uint32_t listed_count;
 };
 
-/* ---- configuration store: meta's four operations ---- */
+/* ---- configuration store: meta's two operations ---- */
 
-enum config_store_op_kind { STORE_READ, STORE_CHANGE, STORE_WATCH, STORE_LEASE };
+enum config_store_op_kind { STORE_READ, STORE_CHANGE };
 struct config_store_pair {
     struct slice key, value; /* an empty value deletes */
     uint64_t
@@ -75,15 +75,12 @@ struct config_store_pair {
 struct config_store_op {
     enum config_store_op_kind kind;
     uint64_t tag;
-    struct slice prefix;                   /* READ, WATCH: all keys with it; empty: all */
+    struct slice prefix;                   /* READ: all keys with it; empty: all */
     const struct config_store_pair *pairs; /* CHANGE: all or none, one compare-and-set */
     uint32_t pair_count;
-    uint64_t from_revision; /* WATCH */
-    uint32_t lease_ms;      /* LEASE: granted or kept until now + lease_ms */
 };
 /* status OK; CHANGE: INVALID when an expected revision did not match (nothing changed),
- * UNKNOWN_OUTCOME when the answer was lost: read again; UNAVAILABLE: nothing was done. A WATCH
- * stays until the machine ends, each change is one more done event with the same tag. */
+ * UNKNOWN_OUTCOME when the answer was lost: read again; UNAVAILABLE: nothing was done. */
 struct config_store_done {
     uint64_t tag;
     enum config_store_op_kind kind;

@@ -1,7 +1,7 @@
 /* config_store_jobs.c: a machine's store operation becomes a job with its own copy of keys and
  * values.
  *
- * There are few of them, so each is allocated; a watch lives as long as the store. */
+ * There are few of them, so each is allocated. */
 #include "server/driver/config_store_jobs.h"
 
 #include <stdlib.h>
@@ -11,8 +11,7 @@
 struct config_store_jobs {
     struct config_store_jobs_options options;
     struct config_store *store;
-    struct list watches; /* struct store_job of WATCH operations */
-    struct list jobs;    /* the others that are under way */
+    struct list jobs; /* struct store_job that are under way */
 };
 
 struct store_job {
@@ -45,7 +44,7 @@ static void config_store_jobs_on_done(struct config_job *config_job,
                                      .pairs = found,
                                      .pair_count = pair_count};
     struct config_store_jobs *ops = job->ops;
-    if (job->kind != STORE_WATCH) store_job_free(job);
+    store_job_free(job);
     ops->options.done(ops->options.context, &done);
     free(found);
 }
@@ -55,7 +54,6 @@ enum status config_store_jobs_open(const struct config_store_jobs_options *optio
     struct config_store_jobs *ops = calloc(1, sizeof *ops);
     if (ops == NULL) die("no memory for the configuration store");
     ops->options = *options;
-    list_open(&ops->watches);
     list_open(&ops->jobs);
     enum status status = config_store_open(options->loop, options->path, &ops->store);
     if (status == STATUS_OK)
@@ -67,7 +65,6 @@ enum status config_store_jobs_open(const struct config_store_jobs_options *optio
 
 void config_store_jobs_close(struct config_store_jobs *ops) {
     config_store_close(ops->store);
-    LIST_EACH(link, &ops->watches) store_job_free(CONTAINER_OF(link, struct store_job, link));
     LIST_EACH(link, &ops->jobs) store_job_free(CONTAINER_OF(link, struct store_job, link));
     free(ops);
 }
@@ -90,8 +87,6 @@ static enum config_job_kind job_kind_of(enum config_store_op_kind kind) {
     switch (kind) {
     case STORE_READ: return CONFIG_READ;
     case STORE_CHANGE: return CONFIG_CHANGE;
-    case STORE_WATCH: return CONFIG_WATCH;
-    case STORE_LEASE: return CONFIG_LEASE;
     }
     UNREACHABLE();
 }
@@ -109,14 +104,12 @@ void config_store_jobs_submit(struct config_store_jobs *ops, const struct config
     job->job.kind = job_kind_of(op->kind);
     job->job.done = config_store_jobs_on_done;
     job->job.prefix = bytes_put(&at, op->prefix);
-    job->job.from_revision = op->from_revision;
-    job->job.lease_ms = op->lease_ms;
     job->job.pair_count = op->pair_count;
     for (uint32_t i = 0; i < op->pair_count; i++) {
         job->job.pairs[i].key = bytes_put(&at, op->pairs[i].key);
         job->job.pairs[i].value = bytes_put(&at, op->pairs[i].value);
         job->job.pairs[i].revision = op->pairs[i].revision;
     }
-    list_push_last(op->kind == STORE_WATCH ? &ops->watches : &ops->jobs, &job->link);
+    list_push_last(&ops->jobs, &job->link);
     config_store_submit(ops->store, &job->job);
 }

@@ -1,4 +1,4 @@
-/* test_config_store.c: the four operations on a real SQLite database. */
+/* test_config_store.c: reads and changes on a real SQLite database. */
 #include <criterion/criterion.h>
 #include <sqlite3.h>
 #include <stdio.h>
@@ -114,22 +114,6 @@ Test(config_store, a_removed_pair_is_absent) {
     cr_assert_eq(change(&world, "a", "", 1), STATUS_OK);
     cr_assert_eq(read_prefix(&world, "a").pair_count, 0);
     cr_assert_eq(change(&world, "a", "2", 0), STATUS_OK);
-    world_close(&world);
-}
-
-Test(config_store, a_watch_hears_of_every_change_under_its_prefix) {
-    struct world world;
-    world_open(&world);
-    cr_assert_eq(change(&world, "a/1", "before", 0), STATUS_OK);
-    struct asked watch = {
-        .job = {.kind = CONFIG_WATCH, .done = on_done, .prefix = SLICE_LITERAL("a/")}};
-    config_store_submit(world.store, &watch.job);
-    cr_assert_eq(change(&world, "b/1", "elsewhere", 0), STATUS_OK);
-    cr_assert_eq(change(&world, "a/1", "after", 1), STATUS_OK);
-    while (watch.done_count < 2) loop_turn(world.loop, UINT64_MAX);
-    cr_assert_eq(watch.done_count, 2);
-    cr_assert_str_eq(watch.last_value, "after");
-    cr_assert_eq(watch.last_revision, 3);
     world_close(&world);
 }
 
