@@ -308,8 +308,6 @@ static void cluster_lose_outdated(struct cluster *cluster) {
 static void on_configuration(struct cluster *cluster, const struct message *message) {
     const struct configuration *pushed = &message->configuration;
     if (route_take(&cluster->route, pushed->configuration, pushed->revision) != STATUS_OK) return;
-    struct message *known = cluster_message(cluster, MESSAGE_KNOWN, cluster->options.meta_node);
-    known->known = (struct known){cluster->options.node, pushed->revision};
     if (cluster->incarnation != 0 && cluster_incarnation_is_over(cluster, cluster->incarnation)) {
         cluster_begin_anew(cluster);
     } else {

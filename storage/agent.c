@@ -146,7 +146,7 @@ static void agent_take_peers(struct store *store) {
     agent->peer_count = count;
 }
 
-/* AGENT-2: logged, KNOWN when it is on disk. */
+/* Logs the revision, so that the node can report it when it registers after a restart (R6). */
 static void agent_log_revision(struct store *store, struct slice bytes, struct effects *out) {
     struct agent *agent = &store->agent;
     if (!agent_speaks(store) || !redo_has_room(store->common.redo)) return;
@@ -160,20 +160,8 @@ static void agent_log_revision(struct store *store, struct slice bytes, struct e
         record.revision.configuration = SLICE_EMPTY;
     enum status status = redo_append(store->common.redo, record_append(&buffer, &record));
     if (status != STATUS_OK) return;
-    agent->known_position = record.position;
     redo_applied(store->common.redo, 0, record.position);
     store_want_turn_end(&store->common);
-}
-
-void agent_on_synced(struct store *store, struct effects *out) {
-    CHECK(store->common.is_recovered);
-    struct agent *agent = &store->agent;
-    if (agent->known_position == 0) return;
-    if (redo_synced_position(store->common.redo, 0) < agent->known_position) return;
-    agent->known_position = 0;
-    struct message *message =
-        agent_message(store, MESSAGE_KNOWN, store->common.options.meta_node, out);
-    message->known = (struct known){store->common.options.node, agent->revision};
 }
 
 static void agent_on_configuration(struct store *store, const struct message *message,

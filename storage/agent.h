@@ -6,8 +6,8 @@
  *       answered, and whenever its connection to meta opens again, serving or not (with the same
  *       nonce: meta answers with the same incarnation, and a controller that has started anew
  *       learns whom to send configurations to).
- *   (AGENT-2) A configuration is taken when its revision is higher than the last; KNOWN follows
- *       once it is in the log, on disk (R6).
+ *   (AGENT-2) A configuration is taken when its revision is higher than the last. The revision
+ *       is then written to the log (R6).
  *   (AGENT-3) A configuration that gives this node a later incarnation than ours ends the process
  *       (STOP).
  *   (AGENT-4) Beats go to meta and to the nodes of the group every BEAT_US, unanswered; a node
@@ -41,8 +41,7 @@ struct agent_peer {
 
 struct agent {
     struct machine machine;
-    uint64_t revision;       /* of the configuration in force */
-    uint64_t known_position; /* of the REVISION record in the store's own log; 0: reported */
+    uint64_t revision;                           /* of the configuration in force */
     struct cluster_configuration *configuration; /* in one of two arenas that take turns */
     struct arena arenas[2];
     uint32_t arena_used;
@@ -59,8 +58,6 @@ void agent_begin(struct store *store, struct effects *out);
 void agent_on_message(struct store *store, const struct message *message, struct effects *out);
 void agent_on_deadline(struct store *store, struct effects *out);
 uint64_t agent_deadline(const struct store *store);
-/* The store's own log has been synced further. */
-void agent_on_synced(struct store *store, struct effects *out);
 /* Recovery: the last revision that this node served. */
 void agent_recover_revision(struct store *store, uint64_t revision);
 

@@ -351,7 +351,6 @@ static void store_on_log_moved(struct store *store, struct effects *out) {
                       redo_synced_position(store->common.redo, shard->id), out);
         if (shard_leads(shard)) participant_run(shard, out);
     }
-    agent_on_synced(store, out);
 }
 
 static void store_on_disk_done(struct store *store, const struct event *event,

@@ -41,10 +41,8 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
 
 /* CONFIGURATION: meta -> every node, whole, whenever it changes: nodes, groups, shards with (term,
  * version), primary, in-sync set as (node, incarnation), ended incarnations, bucket maps. Encoded
- * by wire/configuration.h; the process reads it, too (DRIVER-6). KNOWN: node -> meta: logged and in
- * force here up to this revision (R6). */
+ * by wire/configuration.h; the process reads it, too (DRIVER-6). */
 #define CONFIGURATION_FIELDS(F) F(u64, revision) F(bytes, configuration)
-#define KNOWN_FIELDS(F)         F(u16, node) F(u64, revision)
 
 /* BEAT: node <-> meta and node <-> node: I am alive. With answer 0 the receiver is asked for his
  * own, with the same sequence; what nobody has asked for has answer 1 and sequence 0. */
@@ -72,7 +70,6 @@ MESSAGE_STRUCT(peer, PEER_FIELDS)
 MESSAGE_STRUCT(register_node, REGISTER_FIELDS)
 MESSAGE_STRUCT(registered, REGISTERED_FIELDS)
 MESSAGE_STRUCT(configuration, CONFIGURATION_FIELDS)
-MESSAGE_STRUCT(known, KNOWN_FIELDS)
 MESSAGE_STRUCT(beat, BEAT_FIELDS)
 MESSAGE_STRUCT(suspect, SUSPECT_FIELDS)
 MESSAGE_STRUCT(propose, PROPOSE_FIELDS)

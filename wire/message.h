@@ -17,9 +17,9 @@
 #include "wire/request.h"
 #include "wire/shard_to_shard.h"
 
-#define WIRE_VERSION 4
+#define WIRE_VERSION 5
 
-/* (number, NAME, struct and member name, FIELDS). Numbers are for ever; 62 and 63 were used
+/* (number, NAME, struct and member name, FIELDS). Numbers are for ever; 62, 63 and 85 were used
  * once. */
 #define MESSAGE_LIST(M)                                                                            \
     M(1, READ, read, READ_FIELDS)                                                                  \
@@ -79,7 +79,6 @@
     M(82, REGISTER, register_node, REGISTER_FIELDS)                                                \
     M(83, REGISTERED, registered, REGISTERED_FIELDS)                                               \
     M(84, CONFIGURATION, configuration, CONFIGURATION_FIELDS)                                      \
-    M(85, KNOWN, known, KNOWN_FIELDS)                                                              \
     M(86, BEAT, beat, BEAT_FIELDS)                                                                 \
     M(87, SUSPECT, suspect, SUSPECT_FIELDS)                                                        \
     M(88, PROPOSE, propose, PROPOSE_FIELDS)                                                        \
