@@ -1,4 +1,4 @@
-/* ast.c: names of the tree's kinds, and of a query's columns. */
+/* ast.c: printable names of syntax tree nodes, and the names of result columns. */
 #include "sql/parse/ast.h"
 
 #define KIND_NAME(name, member, text) [AST_##name] = text,
@@ -67,7 +67,7 @@ static bool is_plain_text(const struct ast_expr *expr) {
 }
 
 struct slice ast_select_item_name(const struct ast_select_item *item) {
-    CHECK(item->expr != NULL); /* a star has no name of its own */
+    CHECK(item->expr != NULL); /* A * item has no single name. */
     if (item->has_alias) return item->alias;
     const struct ast_expr *expr = item->expr;
     if (expr->kind == AST_EXPR_COLUMN) return expr->column.column;

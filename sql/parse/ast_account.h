@@ -1,4 +1,7 @@
-/* sql/parse/ast_account.h: statements about accounts, roles and privileges; rules are in ast.h. */
+/* sql/parse/ast_account.h: syntax tree nodes for statements on accounts, roles and privileges.
+ *
+ * ast.h states the conventions that all nodes follow.
+ */
 #ifndef SQL_PARSE_AST_ACCOUNT_H
 #define SQL_PARSE_AST_ACCOUNT_H
 
@@ -15,8 +18,8 @@ struct ast_user_spec {
     struct ast_account account;
     struct slice plugin;
     enum ast_password_kind password_kind;
-    struct slice password; /* text or hash */
-    bool has_replaced;     /* REPLACE 'current' */
+    struct slice password; /* The password or its hash, as password_kind says. */
+    bool has_replaced;     /* The statement has REPLACE 'current password'. */
     struct slice replaced;
     bool retain_current, discard_old;
 };
@@ -55,7 +58,7 @@ enum ast_user_option_kind {
 struct ast_user_option {
     enum ast_user_option_kind kind;
     uint64_t number;
-    bool is_default; /* PASSWORD HISTORY DEFAULT and the like */
+    bool is_default; /* The value is DEFAULT, as in PASSWORD HISTORY DEFAULT. */
     struct slice text;
 };
 
@@ -64,11 +67,11 @@ struct ast_user_options {
     uint32_t count, capacity;
 };
 
-/* CREATE, ALTER and DROP USER, CREATE and DROP ROLE. */
+/* A CREATE USER, ALTER USER, DROP USER, CREATE ROLE or DROP ROLE statement. */
 struct ast_user {
-    bool if_exists; /* or IF NOT EXISTS */
+    bool if_exists; /* IF EXISTS, or IF NOT EXISTS in a CREATE statement. */
     struct ast_user_specs users;
-    struct ast_accounts default_roles; /* ALTER USER .. DEFAULT ROLE too */
+    struct ast_accounts default_roles; /* The DEFAULT ROLE clause of CREATE USER or ALTER USER. */
     bool default_role_all, default_role_none;
     struct ast_user_options options;
 };
@@ -77,9 +80,12 @@ struct ast_rename_user {
     struct ast_accounts from, to;
 };
 
+/* One privilege or one role in the list of a GRANT or REVOKE statement. */
 struct ast_privilege {
-    struct slice name;    /* upper case, one space: "CREATE VIEW"; a role has an account instead */
-    struct slice written; /* the same as the text has it: of one word, a role's name */
+    struct slice name; /* The privilege in upper case with single spaces, such as "CREATE VIEW". */
+    /* The same words in their original case, because a single word may turn out to be a role name.
+     */
+    struct slice written;
     struct ast_account role;
     bool is_role;
     struct ast_identifiers columns;
@@ -101,16 +107,17 @@ enum ast_grant_level {
 };
 
 struct ast_grant {
-    bool if_exists, ignore_unknown_user; /* REVOKE */
-    bool is_all;                         /* ALL [PRIVILEGES] */
+    bool if_exists, ignore_unknown_user; /* Only REVOKE has these options. */
+    bool is_all;                         /* The list is ALL [PRIVILEGES]. */
     struct ast_privileges privileges;
     enum ast_grant_level level;
-    bool current_database;  /* ON *: the database in use */
-    struct ast_name object; /* DATABASE: only schema (a pattern) */
+    bool current_database; /* The object is *, which means the current database. */
+    /* The object after ON. At the database level only `schema` is set, and it is a pattern. */
+    struct ast_name object;
     struct ast_account proxy;
-    struct ast_accounts accounts; /* TO or FROM */
-    bool everything;              /* REVOKE ALL PRIVILEGES, GRANT OPTION FROM .. */
-    bool with_grant;              /* WITH GRANT OPTION, or ADMIN OPTION for roles */
+    struct ast_accounts accounts; /* The accounts after TO or FROM. */
+    bool everything; /* The statement is REVOKE ALL PRIVILEGES, GRANT OPTION FROM ... */
+    bool with_grant; /* WITH GRANT OPTION, or WITH ADMIN OPTION for roles. */
 };
 
 enum ast_role_choice {
@@ -124,7 +131,7 @@ enum ast_role_choice {
 struct ast_set_role {
     enum ast_role_choice choice;
     struct ast_accounts roles;
-    struct ast_accounts accounts; /* SET DEFAULT ROLE .. TO */
+    struct ast_accounts accounts; /* The accounts after SET DEFAULT ROLE ... TO. */
 };
 
 struct ast_set_password {

@@ -1,23 +1,27 @@
-/* sql/parse/ast_expr.h: names, lists, expressions and types; rules are in ast.h. */
+/* sql/parse/ast_expr.h: syntax tree nodes for names, expressions and data types.
+ *
+ * ast.h states the conventions that all nodes follow.
+ */
 #ifndef SQL_PARSE_AST_EXPR_H
 #define SQL_PARSE_AST_EXPR_H
 
 #include "base/arena.h"
 
 #define AST_DEPTH_MAX 200
-/* Ordinal of a literal that is part of the text, not of the list. */
+/* The ordinal of a literal that was not lifted into a parameter, and so is a constant of the plan.
+ */
 #define AST_NOT_LIFTED UINT32_MAX
 
 struct ast_query;
 struct ast_expr;
 struct ast_type;
 
-/* A table, view, routine or index name with its optional database. */
+/* The name of a table, view, routine or index, optionally qualified by a database. */
 struct ast_name {
     struct slice schema, object;
-    uint32_t offset; /* of its first byte in the text */
-    /* The table that the name was already resolved to, in a statement that the server has built.
-     * The parser always leaves it 0. */
+    uint32_t offset; /* The offset of the name in the SQL text. */
+    /* The id of the table that the name was already resolved to, in a statement that the server
+     * built itself. The parser always leaves it 0. */
     uint64_t table_id;
 };
 
@@ -34,27 +38,28 @@ struct ast_names {
 struct ast_exprs {
     struct ast_expr **items;
     uint32_t count, capacity;
-    uint16_t depth; /* of the deepest item */
+    uint16_t depth; /* The depth of the deepest item. */
 };
 
 /* ---- Expressions ---- */
 
-/* The operators' text is what EXPLAIN and SHOW CREATE print between or before the args. */
+/* The kinds of expressions, each with the operator or keyword that is used to print it. A kind that
+ * can have a NOT form, such as NOT IN, uses ast_expr.is_negated for it. */
 #define AST_EXPR_LIST(E)                                                                           \
     E(LITERAL, "literal")                                                                          \
     E(COLUMN, "column")                                                                            \
-    E(PARAMETER, "parameter")      /* ? */                                                         \
-    E(USER_VARIABLE, "variable")   /* @x */                                                        \
-    E(SYSTEM_VARIABLE, "variable") /* @@x */                                                       \
-    E(STAR, "*")                   /* only the arg of COUNT(*) */                                  \
-    E(DEFAULT, "default")          /* bare DEFAULT in VALUES and SET */                            \
-    E(ASSIGN, ":=")                /* @x := a */                                                   \
-    E(OR, "or")                    /* n args */                                                    \
-    E(XOR, "xor")                  /* n args */                                                    \
-    E(AND, "and")                  /* n args */                                                    \
+    E(PARAMETER, "parameter")      /* a ? placeholder */                                           \
+    E(USER_VARIABLE, "variable")   /* a user variable, @x */                                       \
+    E(SYSTEM_VARIABLE, "variable") /* a system variable, @@x */                                    \
+    E(STAR, "*")                   /* the argument of COUNT(*) */                                  \
+    E(DEFAULT, "default")          /* the keyword DEFAULT in VALUES or SET */                      \
+    E(ASSIGN, ":=")                /* an assignment, @x := a */                                    \
+    E(OR, "or")                    /* two or more operands */                                      \
+    E(XOR, "xor")                  /* two or more operands */                                      \
+    E(AND, "and")                  /* two or more operands */                                      \
     E(NOT, "not")                                                                                  \
-    E(IS_NULL, "is null") /* negated: IS NOT NULL */                                               \
-    E(IS_TRUE, "is true") /* negated likewise, as the next two */                                  \
+    E(IS_NULL, "is null") /* IS [NOT] NULL */                                                      \
+    E(IS_TRUE, "is true") /* IS [NOT] TRUE */                                                      \
     E(IS_FALSE, "is false")                                                                        \
     E(IS_UNKNOWN, "is unknown")                                                                    \
     E(EQUAL, "=")                                                                                  \
@@ -64,12 +69,12 @@ struct ast_exprs {
     E(LESS_EQUAL, "<=")                                                                            \
     E(GREATER, ">")                                                                                \
     E(GREATER_EQUAL, ">=")                                                                         \
-    E(QUANTIFIED, "any")  /* a = ANY (query): comparison and quantifier below */                   \
-    E(IN_LIST, "in")      /* args[0] IN (args[1..]); may be negated */                             \
-    E(IN_QUERY, "in")     /* args[0] IN (query); may be negated */                                 \
-    E(BETWEEN, "between") /* three args; may be negated */                                         \
-    E(LIKE, "like")       /* two args or three with ESCAPE; may be negated */                      \
-    E(REGEXP, "regexp")   /* may be negated */                                                     \
+    E(QUANTIFIED, "any")  /* a comparison with ANY or ALL (query) */                               \
+    E(IN_LIST, "in")      /* args[0] [NOT] IN (args[1], ...) */                                    \
+    E(IN_QUERY, "in")     /* args[0] [NOT] IN (query) */                                           \
+    E(BETWEEN, "between") /* args[0] [NOT] BETWEEN args[1] AND args[2] */                          \
+    E(LIKE, "like")       /* args[0] [NOT] LIKE args[1] [ESCAPE args[2]] */                        \
+    E(REGEXP, "regexp")   /* args[0] [NOT] REGEXP args[1] */                                       \
     E(SOUNDS_LIKE, "sounds like")                                                                  \
     E(MEMBER_OF, "member of")                                                                      \
     E(BIT_OR, "|")                                                                                 \
@@ -77,58 +82,59 @@ struct ast_exprs {
     E(BIT_XOR, "^")                                                                                \
     E(SHIFT_LEFT, "<<")                                                                            \
     E(SHIFT_RIGHT, ">>")                                                                           \
-    E(ADD, "+") /* n args, computed from left to right */                                          \
+    E(ADD, "+") /* two or more operands, added left to right */                                    \
     E(SUBTRACT, "-")                                                                               \
-    E(MULTIPLY, "*") /* n args, computed from left to right */                                     \
+    E(MULTIPLY, "*") /* two or more operands, multiplied left to right */                          \
     E(DIVIDE, "/")                                                                                 \
     E(INTEGER_DIVIDE, "div")                                                                       \
     E(MODULO, "%")                                                                                 \
-    E(ADD_INTERVAL, "+")      /* args[0] + INTERVAL args[1] unit; DATE_ADD, ADDDATE */             \
-    E(SUBTRACT_INTERVAL, "-") /* args[0] - INTERVAL args[1] unit; DATE_SUB, SUBDATE */             \
+    E(ADD_INTERVAL, "+")      /* args[0] + INTERVAL args[1] unit, or DATE_ADD */                   \
+    E(SUBTRACT_INTERVAL, "-") /* args[0] - INTERVAL args[1] unit, or DATE_SUB */                   \
     E(NEGATE, "-")                                                                                 \
     E(BIT_NOT, "~")                                                                                \
-    E(CONCAT, "||")                  /* n args; only with PIPES_AS_CONCAT */                       \
-    E(BINARY, "binary")              /* BINARY a */                                                \
-    E(COLLATE, "collate")            /* name is the collation */                                   \
-    E(ROW, "row")                    /* (a, b) or ROW(a, b) */                                     \
-    E(SUBQUERY, "subquery")          /* (query) as a scalar or row */                              \
+    E(CONCAT, "||")                  /* a || b || ..., only under PIPES_AS_CONCAT */               \
+    E(BINARY, "binary")              /* BINARY args[0] */                                          \
+    E(COLLATE, "collate")            /* args[0] COLLATE name */                                    \
+    E(ROW, "row")                    /* a row constructor, (a, b) or ROW(a, b) */                  \
+    E(SUBQUERY, "subquery")          /* a scalar or row subquery */                                \
     E(EXISTS, "exists")              /* EXISTS (query) */                                          \
-    E(CASE, "case")                  /* see has_operand and has_else */                            \
-    E(CAST, "cast")                  /* CAST(a AS type), CONVERT(a, type) */                       \
+    E(CASE, "case")                  /* `branches` describes the operands */                       \
+    E(CAST, "cast")                  /* CAST(a AS type) or CONVERT(a, type) */                     \
     E(CONVERT_USING, "convert")      /* CONVERT(a USING name) */                                   \
     E(EXTRACT, "extract")            /* EXTRACT(unit FROM a) */                                    \
     E(TRIM, "trim")                  /* TRIM([trim] [args[1] FROM] args[0]) */                     \
     E(POSITION, "position")          /* POSITION(args[0] IN args[1]) */                            \
     E(CHAR_USING, "char")            /* CHAR(args USING name) */                                   \
-    E(TIMESTAMP_ADD, "timestampadd") /* (unit, args[0], args[1]) */                                \
+    E(TIMESTAMP_ADD, "timestampadd") /* TIMESTAMPADD(unit, args[0], args[1]) */                    \
     E(TIMESTAMP_DIFF, "timestampdiff")                                                             \
-    E(GET_FORMAT, "get_format")       /* (name, args[0]); name is DATE, TIME or DATETIME */        \
+    E(GET_FORMAT, "get_format")       /* GET_FORMAT(name, args[0]) */                              \
     E(MATCH, "match")                 /* MATCH (args[1..]) AGAINST (args[0] mode) */               \
     E(DEFAULT_OF, "default")          /* DEFAULT(args[0]) */                                       \
     E(VALUES_OF, "values")            /* VALUES(args[0]) in ON DUPLICATE KEY UPDATE */             \
-    E(WEIGHT_STRING, "weight_string") /* (args[0] [AS type]) */                                    \
+    E(WEIGHT_STRING, "weight_string") /* WEIGHT_STRING(args[0] [AS type]) */                       \
     E(JSON_EXTRACT, "->")             /* column -> 'path' */                                       \
     E(JSON_UNQUOTE, "->>")            /* column ->> 'path' */                                      \
-    E(JSON_VALUE, "json_value")       /* (args[0], args[1] [RETURNING type]) */                    \
-    E(CALL, "call")                   /* any other function, aggregate or window function */
+    E(JSON_VALUE, "json_value")       /* JSON_VALUE(args[0], args[1] ...) */                       \
+    E(CALL, "call")                   /* a call of any other function */
 
 #define AST_EXPR_ENUM(name, text) AST_EXPR_##name,
 enum ast_expr_kind { AST_EXPR_LIST(AST_EXPR_ENUM) };
 #undef AST_EXPR_ENUM
 
-/* As the text wrote it; what type it gets is the binder's matter. */
+/* The written form of a literal. The binder chooses its SQL type later. */
 enum ast_literal_kind {
     AST_LITERAL_NULL,
     AST_LITERAL_TRUE,
     AST_LITERAL_FALSE,
-    AST_LITERAL_INTEGER,  /* value of up to 2^64-1 in `integer`; larger ones are DECIMAL */
-    AST_LITERAL_DECIMAL,  /* digits with a point, exact, in `text` */
-    AST_LITERAL_FLOAT,    /* with an exponent, in `text` */
-    AST_LITERAL_STRING,   /* bytes in the connection's character set, or that of `charset` */
-    AST_LITERAL_NATIONAL, /* N'..': utf8mb3 */
-    AST_LITERAL_HEX,      /* X'..' and 0x..: `text` is the bytes */
-    AST_LITERAL_BIT,      /* B'..' and 0b..: `text` is the bytes, big endian */
-    AST_LITERAL_DATE,     /* DATE '..', {d '..'}: `text` is the string between the quotes */
+    AST_LITERAL_INTEGER, /* Up to 2^64-1, stored in `integer`. Larger numbers are DECIMAL. */
+    AST_LITERAL_DECIMAL, /* An exact number, whose digits are in `text`. */
+    AST_LITERAL_FLOAT,   /* A number with an exponent, stored in `text`. */
+    /* A string in the connection's character set, unless `charset` names another. */
+    AST_LITERAL_STRING,
+    AST_LITERAL_NATIONAL, /* N'...', a string in utf8mb3. */
+    AST_LITERAL_HEX,      /* X'...' or 0x..., with the decoded bytes in `text`. */
+    AST_LITERAL_BIT,      /* B'...' or 0b..., with the big-endian bytes in `text`. */
+    AST_LITERAL_DATE,     /* DATE '...' or {d '...'}, with the string in `text`. */
     AST_LITERAL_TIME,
     AST_LITERAL_TIMESTAMP,
 };
@@ -173,7 +179,7 @@ enum ast_match_mode {
     AST_MATCH_BOOLEAN,
     AST_MATCH_EXPANSION
 };
-/* How a value that does not fit or is missing is answered (JSON_VALUE, JSON_TABLE). */
+/* The action of an ON EMPTY or ON ERROR clause in JSON_VALUE and JSON_TABLE. */
 enum ast_json_on { AST_JSON_ON_UNSET, AST_JSON_ON_NULL, AST_JSON_ON_ERROR, AST_JSON_ON_DEFAULT };
 
 struct ast_order {
@@ -196,28 +202,29 @@ enum ast_bound_kind {
     AST_BOUND_UNBOUNDED_FOLLOWING
 };
 
+/* The start or the end of a window frame. */
 struct ast_bound {
     enum ast_bound_kind kind;
-    struct ast_expr *distance; /* PRECEDING and FOLLOWING */
-    bool has_unit;             /* distance is INTERVAL distance unit */
+    struct ast_expr *distance; /* The n of "n PRECEDING" or "n FOLLOWING". */
+    bool has_unit;             /* The distance is written as INTERVAL distance unit. */
     enum ast_interval_unit unit;
 };
 
 struct ast_frame {
     enum ast_frame_unit unit;
-    struct ast_bound start, end; /* "ROWS x" alone ends at the current row */
-    bool is_excluding;           /* EXCLUDE .. */
+    struct ast_bound start, end; /* A frame without BETWEEN ends at the current row. */
+    bool is_excluding;           /* The frame has an EXCLUDE clause. */
 };
 
-/* OVER name, OVER (spec), and WINDOW name AS (spec). */
+/* A window, as written in OVER name, OVER (specification) or WINDOW name AS (specification). */
 struct ast_window {
-    struct slice name; /* OVER name, or the name that WINDOW defines */
-    struct slice base; /* the window this one extends: (base ORDER BY ..) */
-    bool is_reference; /* OVER name without parentheses: only name is set */
+    struct slice name; /* The name after OVER, or the name that a WINDOW clause defines. */
+    struct slice base; /* The named window that this one extends, as in (base ORDER BY a). */
+    bool is_reference; /* The form is OVER name without parentheses, so only `name` is set. */
     uint16_t depth;
     struct ast_exprs partition;
     struct ast_orders order;
-    struct ast_frame *frame; /* or NULL */
+    struct ast_frame *frame; /* NULL if the window has no frame clause. */
 };
 
 struct ast_windows {
@@ -225,16 +232,17 @@ struct ast_windows {
     uint32_t count, capacity;
 };
 
-/* What only some calls have; NULL in ast_expr when there is nothing of it. */
+/* The optional clauses of a function call. A call without any of them has no such struct. */
 struct ast_call {
-    bool is_distinct;   /* COUNT(DISTINCT a, b) */
-    bool from_last;     /* NTH_VALUE(..) FROM LAST */
-    bool ignore_nulls;  /* .. IGNORE NULLS */
-    bool has_separator; /* GROUP_CONCAT(.. SEPARATOR ..) */
-    bool has_names;     /* f(1 AS a), as only loadable functions take it */
+    bool is_distinct;   /* As in COUNT(DISTINCT a, b). */
+    bool from_last;     /* As in NTH_VALUE(a, 2) FROM LAST. */
+    bool ignore_nulls;  /* As in LAG(a) IGNORE NULLS. */
+    bool has_separator; /* As in GROUP_CONCAT(a SEPARATOR ';'). */
+    /* An argument has an alias, as in f(1 AS a). MySQL allows that only for loadable functions. */
+    bool has_names;
     struct slice separator;
-    struct ast_orders order;   /* GROUP_CONCAT(.. ORDER BY ..) */
-    struct ast_window *window; /* OVER */
+    struct ast_orders order;   /* As in GROUP_CONCAT(a ORDER BY b). */
+    struct ast_window *window; /* The OVER clause, or NULL. */
 };
 
 struct ast_json_value {
@@ -243,10 +251,12 @@ struct ast_json_value {
 };
 
 struct ast_expr {
-    uint8_t kind;          /* enum ast_expr_kind */
-    bool is_negated;       /* NOT IN, NOT LIKE, IS NOT NULL ... */
-    bool is_parenthesised; /* in the text; nothing but printing and GROUP BY 1 depend on it */
-    uint8_t unit;          /* enum ast_interval_unit of the interval and EXTRACT kinds */
+    uint8_t kind;    /* enum ast_expr_kind */
+    bool is_negated; /* Set for the NOT forms, such as NOT IN, NOT LIKE and IS NOT NULL. */
+    /* The expression is in parentheses, which affects column names and positions such as GROUP BY
+     * (1). */
+    bool is_parenthesised;
+    uint8_t unit; /* The enum ast_interval_unit of interval arithmetic and EXTRACT. */
     uint16_t depth;
     struct slice source;
     struct ast_expr **args;
@@ -254,47 +264,57 @@ struct ast_expr {
     union {
         struct {
             enum ast_literal_kind kind;
-            uint32_t ordinal; /* in the lifted list, or AST_NOT_LIFTED */
+            uint32_t ordinal; /* The position among the lifted literals, or AST_NOT_LIFTED. */
             uint64_t integer;
             struct slice text;
-            struct slice charset; /* of the introducer _utf8mb4'..', without its underscore */
+            /* The character set of an introducer such as _utf8mb4'...', without the underscore. */
+            struct slice charset;
         } literal;
         struct {
             struct slice schema, table, column;
         } column;
         struct {
-            uint32_t ordinal;  /* of ?, from 0, in the order of the text */
-            struct slice name; /* of the variable of a stored program that it stands for */
+            uint32_t ordinal; /* The position among the statement's ? placeholders, from 0. */
+            /* In a stored program, the name of the variable that this parameter replaces. */
+            struct slice name;
         } parameter;
         struct {
             enum ast_scope scope;
-            struct slice name; /* without @ */
-            struct slice base; /* @@base.name: a structured variable */
-            /* Of a user's, one for all of its statement: that sets some from row to row. */
+            struct slice name; /* The variable's name without the @ signs. */
+            struct slice base; /* The first part of a structured system variable, @@base.name. */
+            /* All user variables of a statement point to one shared flag. It is true if the
+             * statement assigns any user variable, in which case values may change from row to row.
+             */
             bool *are_set;
         } variable;
         struct {
             struct slice schema, name;
-            struct ast_call *details; /* or NULL */
+            struct ast_call *details; /* Clauses such as DISTINCT and OVER, or NULL. */
         } call;
         struct {
-            struct ast_query *query; /* IN_QUERY, SUBQUERY, EXISTS, QUANTIFIED */
+            /* The subquery of IN_QUERY, SUBQUERY, EXISTS and QUANTIFIED. */
+            struct ast_query *query;
             enum ast_expr_kind comparison;
             enum ast_quantifier quantifier;
         } subquery;
         struct {
-            struct ast_type *type; /* CAST, WEIGHT_STRING, JSON_VALUE; NULL when left out */
-            bool is_array;         /* CAST(.. AS type ARRAY) */
-            bool has_time_zone;    /* CAST(a AT TIME ZONE args[1] AS type) */
+            /* The target type of CAST, WEIGHT_STRING or JSON_VALUE, or NULL if it was omitted. */
+            struct ast_type *type;
+            bool is_array;      /* As in CAST(a AS type ARRAY). */
+            bool has_time_zone; /* As in CAST(a AT TIME ZONE args[1] AS type). */
             struct ast_json_value *json;
         } cast;
         struct {
-            bool has_operand; /* args: [operand] (when then)* [else] */
+            /* The arguments of CASE are the optional operand, then the WHEN and THEN pairs, then
+             * the optional ELSE value. */
+            bool has_operand;
             bool has_else;
         } branches;
         enum ast_trim trim;
         enum ast_match_mode match;
-        struct slice name; /* COLLATE, CONVERT_USING, CHAR_USING, GET_FORMAT */
+        /* The collation of COLLATE, the character set of CONVERT_USING and CHAR_USING, or the type
+         * keyword of GET_FORMAT. */
+        struct slice name;
     };
 };
 
@@ -341,27 +361,29 @@ enum ast_type_kind {
     AST_TYPE_MULTIPOLYGON,
     AST_TYPE_GEOMETRYCOLLECTION,
     AST_TYPE_SIGNED,
-    AST_TYPE_UNSIGNED, /* only in casts */
+    AST_TYPE_UNSIGNED, /* SIGNED and UNSIGNED occur only in casts. */
 };
 
 struct ast_type {
     enum ast_type_kind kind;
     bool has_length, has_decimals;
     bool is_unsigned, is_zerofill;
-    bool is_binary;   /* CHAR BINARY: the _bin collation */
-    bool is_national; /* NCHAR, NATIONAL CHAR */
-    uint64_t length;  /* characters, digits, bits, or fraction digits of a time */
+    bool is_binary;   /* The attribute BINARY, which selects the _bin collation. */
+    bool is_national; /* The type was written as NCHAR or NATIONAL CHAR. */
+    /* The number in parentheses, which counts characters, digits, bits or fractional second digits.
+     */
+    uint64_t length;
     uint32_t decimals;
     struct slice charset, collation;
-    struct ast_identifiers values; /* of ENUM and SET */
+    struct ast_identifiers values; /* The members of an ENUM or SET. */
 };
 
 static inline bool ast_is_array_cast(const struct ast_expr *expr) {
     return expr->kind == AST_EXPR_CAST && expr->cast.is_array;
 }
-/* The operator or word of an expression kind, lower case; never NULL. */
+/* Returns the operator or keyword of an expression kind in lower case. */
 const char *ast_expr_text(enum ast_expr_kind kind);
-/* "SECOND", "DAY_HOUR" ...; never NULL. */
+/* Returns the SQL name of an interval unit, such as "DAY_HOUR". */
 const char *ast_unit_name(enum ast_interval_unit unit);
 
 #endif

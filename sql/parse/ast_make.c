@@ -1,7 +1,8 @@
-/* parse/ast_make.c: how does the server write a statement of its own?
+/* ast_make.c: builds the syntax trees of statements that the server runs itself.
  *
- * As a tree, not as a text: a part of a client's statement that goes into another one keeps its
- * parameters (FRAME-1), and names need no quotes. Nodes made here have no source: nobody is told of
+ * The server builds a tree and does not generate SQL text. That way a part of the client's
+ * statement keeps its parameters when it is embedded in another statement (FRAME-1), and names need
+ * no quoting. The new query and statement nodes have no source text, because the client never sees
  * them.
  */
 #include "sql/parse/ast_make.h"

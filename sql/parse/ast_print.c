@@ -1,8 +1,8 @@
-/* ast_print.c: expressions, types and names back as SQL text.
+/* ast_print.c: prints expressions and data types as SQL text.
  *
- * Every operator stands in parentheses, so precedence never matters; every name but a function's in
- * backticks, so reserved words do not either. Strings are written for the default sql_mode.
- * Recursion is bounded by the tree's depth (AST-1).
+ * Every operator is parenthesized, so precedence cannot change the meaning. Every identifier except
+ * a function name is in backticks, so reserved words cannot either. Strings are escaped for the
+ * default sql_mode. The recursion is bounded by the depth of the tree (AST-1).
  */
 #include "sql/parse/ast_print.h"
 #include "sql/common/quote.h"
@@ -178,7 +178,7 @@ static void print_args(struct buffer *out, const struct ast_expr *expr, uint32_t
     }
 }
 
-/* (a op b op c) */
+/* Prints an infix operator with any number of operands, as in (a + b + c). */
 static void print_infix(struct buffer *out, const struct ast_expr *expr) {
     put(out, "(");
     ast_print_expr(out, expr->args[0]);
@@ -190,7 +190,7 @@ static void print_infix(struct buffer *out, const struct ast_expr *expr) {
 }
 
 static void print_is(struct buffer *out, const struct ast_expr *expr) {
-    const char *what = ast_expr_text(expr->kind) + 3; /* behind "is " */
+    const char *what = ast_expr_text(expr->kind) + 3; /* Skip the leading "is ". */
     put(out, "(");
     ast_print_expr(out, expr->args[0]);
     buffer_printf(out, expr->is_negated ? " is not %s)" : " is %s)", what);
@@ -225,7 +225,8 @@ static void print_quantified(struct buffer *out, const struct ast_expr *expr) {
     put(out, ")");
 }
 
-/* a BETWEEN b AND c, a LIKE b ESCAPE c */
+/* Prints BETWEEN or LIKE. `second` is the keyword before the third operand, " and " or " escape ".
+ */
 static void print_ternary(struct buffer *out, const struct ast_expr *expr, const char *second) {
     put(out, "(");
     ast_print_expr(out, expr->args[0]);
@@ -262,14 +263,14 @@ static void print_case(struct buffer *out, const struct ast_expr *expr) {
     put(out, " end)");
 }
 
-/* (word arg) */
+/* Prints a prefix operator, as in (not a). */
 static void print_prefix(struct buffer *out, const struct ast_expr *expr, const char *word) {
     buffer_printf(out, "(%s", word);
     ast_print_expr(out, expr->args[0]);
     put(out, ")");
 }
 
-/* ---- Functions with a syntax of their own ---- */
+/* ---- Functions with special syntax ---- */
 
 static void print_cast(struct buffer *out, const struct ast_expr *expr) {
     put(out, "cast(");
@@ -312,7 +313,9 @@ static void print_json_on(struct buffer *out, enum ast_json_on on, const struct 
                           const char *what) {
     if (on == AST_JSON_ON_UNSET) return;
     put(out, on == AST_JSON_ON_NULL ? " null" : on == AST_JSON_ON_ERROR ? " error" : " default ");
-    if (value != NULL && value->kind == AST_EXPR_NEGATE) { /* a literal's sign, not an operator */
+    /* A negative default must be printed as a signed literal, because the grammar allows no
+     * expression here. */
+    if (value != NULL && value->kind == AST_EXPR_NEGATE) {
         put(out, "-");
         value = value->args[0];
     }
@@ -336,7 +339,7 @@ static void print_json_value(struct buffer *out, const struct ast_expr *expr) {
     put(out, ")");
 }
 
-/* name(args[from..] suffix) */
+/* Prints `open` and the comma-separated arguments. The caller adds the closing parenthesis. */
 static void print_named(struct buffer *out, const struct ast_expr *expr, const char *open) {
     put(out, open);
     print_args(out, expr, 0, ",");
@@ -388,8 +391,8 @@ void ast_print_window(struct buffer *out, const struct ast_window *window) {
     put(out, ")");
 }
 
-/* Reserved words that are functions' names stay as they are; other names that are reserved were
- * quoted. */
+/* Returns whether a function name can be printed without quotes. A reserved word needs quotes,
+ * unless the grammar accepts it as a function name, as it does for IF and LEFT. */
 static bool is_callable(struct slice name) {
     uint32_t hash = KEYWORD_HASH_START;
     for (size_t i = 0; i < name.size; i++) {
@@ -537,7 +540,7 @@ static void print_operator(struct buffer *out, const struct ast_expr *expr) {
     case AST_EXPR_LIKE: print_ternary(out, expr, " escape "); return;
     case AST_EXPR_ADD_INTERVAL:
     case AST_EXPR_SUBTRACT_INTERVAL: print_interval(out, expr); return;
-    case AST_EXPR_CONCAT: /* as a call: what || is depends on sql_mode */
+    case AST_EXPR_CONCAT: /* Print a call, because the meaning of || depends on sql_mode. */
         put(out, "concat(");
         print_args(out, expr, 0, ",");
         put(out, ")");

@@ -1,9 +1,10 @@
-/* sql/parse/ast_print.h: a tree back as SQL text.
+/* sql/parse/ast_print.h: prints a syntax tree as SQL text.
  *
- * For view, default, check and generated-column texts, EXPLAIN and round-trip tests: parsing the
- * printed text gives an equal tree in any sql_mode but ANSI_QUOTES and NO_BACKSLASH_ESCAPES (|| of
- * PIPES_AS_CONCAT is printed as a call of CONCAT). Identifiers are quoted with backticks, keywords
- * are lower case, and every operator is put in parentheses as MySQL's SHOW CREATE does.
+ * The printed text is stored for views, defaults, CHECK constraints and generated columns, and is
+ * also used by EXPLAIN and by tests. Parsing it gives an equal tree in every sql_mode except
+ * ANSI_QUOTES and NO_BACKSLASH_ESCAPES. For that reason, the || of PIPES_AS_CONCAT is printed as a
+ * call of CONCAT. As in MySQL's SHOW CREATE, identifiers are in backticks, keywords are in lower
+ * case, and every operator is parenthesized.
  */
 #ifndef SQL_PARSE_AST_PRINT_H
 #define SQL_PARSE_AST_PRINT_H
@@ -12,20 +13,21 @@
 
 void ast_print_expr(struct buffer *buffer, const struct ast_expr *expr);
 void ast_print_query(struct buffer *buffer, const struct ast_query *query);
-/* As in a column's definition: "varchar(10) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin". */
+/* Prints a data type as it appears in a column definition, including its character set and
+ * collation. */
 void ast_print_type(struct buffer *buffer, const struct ast_type *type);
-/* Queries, INSERT, REPLACE, UPDATE and DELETE from the tree; other statements by their source text.
- */
+/* Prints a statement. Queries, INSERT, REPLACE, UPDATE and DELETE are printed from the tree. Any
+ * other statement is printed as its original SQL text. */
 void ast_print_statement(struct buffer *buffer, const struct ast_statement *statement);
-/* `name` with backticks inside doubled. */
-/* 'text' with quotes and backslashes escaped. */
+/* Prints a string literal, escaping quotes, backslashes and NUL bytes. */
 void ast_print_string(struct buffer *buffer, struct slice text);
 
-/* Pieces for the printers themselves. */
+/* Prints an ORDER BY or GROUP BY list after the keywords in `word`. An empty list prints nothing.
+ */
 void ast_print_orders(struct buffer *buffer, const struct ast_orders *orders, const char *word);
-/* In its parentheses, without its name. */
+/* Prints a window specification in parentheses, without its name. */
 void ast_print_window(struct buffer *buffer, const struct ast_window *window);
-/* " null on empty error on error" */
+/* Prints the ON EMPTY and ON ERROR clauses of JSON_VALUE or of a JSON_TABLE column. */
 void ast_print_json_on(struct buffer *buffer, const struct ast_json_value *json);
 
 #endif

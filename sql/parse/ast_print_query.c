@@ -1,4 +1,4 @@
-/* ast_print_query.c: queries and row changes back as SQL text. */
+/* ast_print_query.c: prints queries, INSERT, REPLACE, UPDATE and DELETE as SQL text. */
 #include "base/utf8.h"
 #include "sql/common/quote.h"
 #include "sql/parse/ast_print.h"
@@ -149,7 +149,7 @@ static void print_tables(struct buffer *out, const struct ast_table_refs *tables
     }
 }
 
-/* ---- Bodies ---- */
+/* ---- Query bodies ---- */
 
 static void print_select_options(struct buffer *out, uint32_t options) {
     static const struct {
@@ -179,8 +179,9 @@ static bool can_be_name(struct slice text) {
            memchr(text.data, '\0', text.size) == NULL;
 }
 
-/* An expression is named by its text, which the printed one is not any more. As in MySQL, what
- * cannot be a name gets another by its place, from 1. */
+/* Prints an alias that preserves the name of a result column. An expression without an alias is
+ * named after its source text, which printing changes. If that text is not a valid name, the column
+ * becomes Name_exp_N as in MySQL, where N is `place`, counted from 1. */
 static void print_item_name(struct buffer *out, const struct ast_select_item *item,
                             uint32_t place) {
     bool is_column = !item->has_alias && item->expr->kind == AST_EXPR_COLUMN;
@@ -227,7 +228,8 @@ static void print_select(struct buffer *out, const struct ast_select *select) {
     }
     if (select->from.count > 0) put(out, " from ");
     print_tables(out, &select->from);
-    /* MySQL takes WHERE without FROM, but only from itself. */
+    /* A WHERE clause without tables is printed with FROM DUAL, the form that older MySQL versions
+     * require. */
     if (select->from.count == 0 && select->where != NULL) put(out, " from dual");
     print_clause(out, " where ", select->where);
     ast_print_orders(out, &select->group_by, " group by ");
@@ -358,7 +360,7 @@ void ast_print_query(struct buffer *out, const struct ast_query *query) {
     print_locks(out, &query->locks);
 }
 
-/* ---- Row changes ---- */
+/* ---- INSERT, UPDATE and DELETE ---- */
 
 static void print_priority(struct buffer *out, enum ast_priority priority) {
     static const char *const words[] = {"", " low_priority", " high_priority", " delayed"};

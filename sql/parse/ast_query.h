@@ -1,4 +1,7 @@
-/* sql/parse/ast_query.h: queries and changes of rows; rules are in ast.h. */
+/* sql/parse/ast_query.h: syntax tree nodes for queries, INSERT, UPDATE, DELETE and LOAD DATA.
+ *
+ * ast.h states the conventions that all nodes follow.
+ */
 #ifndef SQL_PARSE_AST_QUERY_H
 #define SQL_PARSE_AST_QUERY_H
 
@@ -12,7 +15,7 @@ enum ast_hint_scope { AST_HINT_FOR_ALL, AST_HINT_FOR_JOIN, AST_HINT_FOR_ORDER, A
 struct ast_index_hint {
     enum ast_hint_action action;
     enum ast_hint_scope scope;
-    struct ast_identifiers indexes; /* may be empty: USE INDEX () */
+    struct ast_identifiers indexes; /* May be empty, as in USE INDEX (). */
 };
 
 struct ast_index_hints {
@@ -51,33 +54,36 @@ struct ast_json_column {
     struct ast_json_columns nested;
 };
 
+/* One item of a FROM clause: a named table, a derived table, a join or a JSON_TABLE. */
 struct ast_table_ref {
     enum ast_table_kind kind;
     uint16_t depth;
     struct slice source;
     struct slice alias;
-    struct ast_identifiers alias_columns; /* DERIVED: AS t (a, b) */
-    /* NAMED */
+    /* The column names of a derived table, as in AS t (a, b). */
+    struct ast_identifiers alias_columns;
+    /* These fields belong to AST_TABLE_NAMED. */
     struct ast_name name;
-    struct ast_identifiers partitions; /* PARTITION (p0, p1) */
+    struct ast_identifiers partitions; /* The list in PARTITION (p0, p1). */
     struct ast_index_hints hints;
-    /* DERIVED */
+    /* These fields belong to AST_TABLE_DERIVED. */
     struct ast_query *query;
     bool is_lateral;
-    /* JOIN: a comma list is not one, see ast_table_refs */
+    /* These fields belong to AST_TABLE_JOIN. A comma-separated list of tables is an ast_table_refs
+     * instead. */
     enum ast_join_kind join;
     bool is_natural;
     bool is_parenthesised;
     struct ast_table_ref *left, *right;
     struct ast_expr *on;
     struct ast_identifiers using_columns;
-    /* JSON_TABLE(args COLUMNS (..)) AS alias */
+    /* These fields belong to AST_TABLE_JSON: JSON_TABLE(json, json_path COLUMNS (json_columns)). */
     struct ast_expr *json;
     struct slice json_path;
     struct ast_json_columns json_columns;
 };
 
-/* Separated by commas: cross joins that bind less than JOIN. */
+/* A comma-separated list of tables. The comma is a cross join with lower precedence than JOIN. */
 struct ast_table_refs {
     struct ast_table_ref **items;
     uint32_t count, capacity;
@@ -85,11 +91,12 @@ struct ast_table_refs {
 };
 
 struct ast_select_item {
-    struct ast_expr *expr;      /* NULL: * or table.* */
-    struct slice schema, table; /* of table.* */
+    struct ast_expr *expr;      /* NULL if the item is * or table.*. */
+    struct slice schema, table; /* The qualifiers of an item such as table.*. */
     struct slice alias;
     bool has_alias;
-    struct slice source; /* of the expression alone; names the column when there is no alias */
+    /* The SQL text of the expression, which names the column if there is no alias. */
+    struct slice source;
 };
 
 struct ast_select_items {
@@ -110,40 +117,44 @@ enum ast_select_option {
     AST_SELECT_CALC_FOUND_ROWS = 1 << 8,
 };
 
-/* SELECT up to and without ORDER BY. */
+/* One SELECT block. Its ORDER BY and LIMIT are in the enclosing ast_query. */
 struct ast_select {
     struct slice source;
-    uint32_t options;   /* of enum ast_select_option */
-    struct slice hints; /* text between the hint comment's marks, or empty */
+    uint32_t options;   /* Bits of enum ast_select_option. */
+    struct slice hints; /* The content of the optimizer hint comment, or empty. */
     struct ast_select_items items;
-    struct ast_table_refs from; /* empty: no table, or DUAL */
+    struct ast_table_refs from; /* Empty if there is no FROM clause, or if it names DUAL. */
     struct ast_expr *where;
-    struct ast_orders group_by; /* `descending` is never set */
+    struct ast_orders group_by; /* The GROUP BY list, in which `descending` is never set. */
     bool has_rollup;
     struct ast_expr *having;
     struct ast_windows windows;
-    struct ast_into *into; /* INTO before FROM; the same as the query's */
+    struct ast_into *into; /* An INTO clause before FROM. The enclosing query points to it too. */
 };
 
 struct ast_rows {
-    struct ast_exprs *items; /* one list of values a row; DEFAULT is AST_EXPR_DEFAULT */
+    /* One list of values per row. The keyword DEFAULT is an AST_EXPR_DEFAULT node. */
+    struct ast_exprs *items;
     uint32_t count, capacity;
     uint16_t depth;
 };
 
-/* A literal without a node; rows of them: sql/parse/packed_rows.h. */
-#define AST_PACKED_DEFAULT 255 /* kind of DEFAULT */
+/* Long INSERT statements store their plain literals in a packed form of 16 bytes each, without
+ * expression nodes (sql/parse/packed_rows.h). */
+#define AST_PACKED_DEFAULT 255 /* The `kind` of the keyword DEFAULT. */
 struct ast_packed_literal {
-    uint8_t kind;        /* enum ast_literal_kind, none with a prefix; AST_PACKED_DEFAULT */
-    uint8_t is_negative; /* a number with a '-', which stands right before `text` */
+    /* An enum ast_literal_kind other than the temporal ones, or AST_PACKED_DEFAULT. */
+    uint8_t kind;
+    uint8_t is_negative; /* The number has a minus sign, which is the byte just before `text`. */
     uint32_t size;
-    const uint8_t *text; /* as in a literal's node */
+    const uint8_t *text; /* The same bytes that a literal node would have in its `text`. */
 };
 
+/* Consecutive rows of a VALUES list that consist only of literals and are equally long. */
 struct ast_packed_run {
-    struct ast_packed_literal *literals; /* row after row */
-    uint32_t first_row;                  /* its place among all rows of the list */
-    uint32_t row_count, literal_count;   /* literals: of a row */
+    struct ast_packed_literal *literals; /* The literals in row-major order. */
+    uint32_t first_row; /* The position of the first row among all rows of the VALUES list. */
+    uint32_t row_count, literal_count; /* `literal_count` is the number of literals per row. */
 };
 
 struct ast_packed_runs {
@@ -162,33 +173,37 @@ enum ast_set_operator { AST_SET_FIRST, AST_SET_UNION, AST_SET_EXCEPT, AST_SET_IN
 
 struct ast_body;
 
+/* One operand of UNION, EXCEPT or INTERSECT. */
 struct ast_set_arm {
-    enum ast_set_operator op; /* how it joins the arms before it; AST_SET_FIRST: it is the first */
-    bool is_all;              /* keeps duplicates */
+    /* The operator that combines this operand with the preceding ones, or AST_SET_FIRST for the
+     * first operand. */
+    enum ast_set_operator op;
+    bool is_all; /* The operator has ALL, so duplicates are kept. */
     struct ast_body *body;
 };
 
-/* What a query is made of, without WITH, ORDER BY and LIMIT. */
+/* The body of a query, which is everything except WITH, ORDER BY, LIMIT and the locking clauses. */
 struct ast_body {
     enum ast_body_kind kind;
     uint16_t depth;
     struct slice source;
     union {
         struct ast_select *select;
-        struct ast_rows *rows;   /* VALUES ROW(..), ROW(..) */
-        struct ast_name *table;  /* TABLE t */
-        struct ast_query *query; /* (query) */
+        struct ast_rows *rows;   /* The form VALUES ROW(...), ROW(...). */
+        struct ast_name *table;  /* The form TABLE t. */
+        struct ast_query *query; /* A query in parentheses. */
         struct {
-            struct ast_set_arm
-                *arms; /* applied from left to right; INTERSECT binds first, by nesting */
+            /* The operands, combined from left to right. INTERSECT has higher precedence, so it
+             * forms a nested body. */
+            struct ast_set_arm *arms;
             uint32_t arm_count, arm_capacity;
         } set;
     };
 };
 
 struct ast_limit {
-    struct ast_expr *count;  /* literal, parameter or a local variable's column; NULL: no LIMIT */
-    struct ast_expr *offset; /* or NULL */
+    struct ast_expr *count;  /* A literal or a parameter, or NULL if there is no LIMIT. */
+    struct ast_expr *offset; /* NULL if there is no offset. */
 };
 
 enum ast_lock_strength { AST_LOCK_UPDATE, AST_LOCK_SHARE };
@@ -197,8 +212,8 @@ enum ast_lock_wait { AST_LOCK_WAIT, AST_LOCK_NOWAIT, AST_LOCK_SKIP_LOCKED };
 struct ast_lock {
     enum ast_lock_strength strength;
     enum ast_lock_wait wait;
-    struct ast_names tables; /* OF t1, t2; empty: all */
-    bool is_old_form;        /* LOCK IN SHARE MODE */
+    struct ast_names tables; /* The tables in OF t1, t2. An empty list means all tables. */
+    bool is_old_form;        /* The clause was written as LOCK IN SHARE MODE. */
 };
 
 struct ast_locks {
@@ -206,7 +221,8 @@ struct ast_locks {
     uint32_t count, capacity;
 };
 
-/* FIELDS and LINES of LOAD DATA and INTO OUTFILE; has_x says whether the text gave it. */
+/* The FIELDS and LINES clauses of LOAD DATA and INTO OUTFILE. Each has_ flag says whether the
+ * statement specified that option. */
 struct ast_file_format {
     struct slice charset;
     bool has_field_end, has_enclosed, is_optionally_enclosed, has_escape, has_line_start,
@@ -220,7 +236,8 @@ struct ast_into {
     enum ast_into_kind kind;
     struct slice path;
     struct ast_file_format format;
-    struct ast_exprs variables; /* USER_VARIABLE, or COLUMN for a routine's local one */
+    /* USER_VARIABLE nodes, or COLUMN nodes for the local variables of a stored program. */
+    struct ast_exprs variables;
 };
 
 struct ast_cte {
@@ -239,8 +256,8 @@ struct ast_with {
 
 struct ast_query {
     uint16_t depth;
-    struct slice source;   /* without enclosing parentheses */
-    const uint8_t *parens; /* their '(' in the text, or NULL */
+    struct slice source;   /* The SQL text without enclosing parentheses. */
+    const uint8_t *parens; /* The enclosing '(' in the SQL text, or NULL if there is none. */
     struct ast_with *with;
     struct ast_body *body;
     struct ast_orders order;
@@ -249,7 +266,7 @@ struct ast_query {
     struct ast_into *into;
 };
 
-/* ---- Changes of rows ---- */
+/* ---- INSERT, UPDATE, DELETE and LOAD DATA ---- */
 
 enum ast_priority {
     AST_PRIORITY_NORMAL,
@@ -259,8 +276,8 @@ enum ast_priority {
 };
 
 struct ast_assignment {
-    struct ast_expr *target; /* COLUMN; in LOAD DATA also USER_VARIABLE */
-    struct ast_expr *value;  /* may be AST_EXPR_DEFAULT */
+    struct ast_expr *target; /* A COLUMN node. In LOAD DATA it may also be a USER_VARIABLE node. */
+    struct ast_expr *value;  /* The new value, which may be an AST_EXPR_DEFAULT node. */
 };
 
 struct ast_assignments {
@@ -268,24 +285,28 @@ struct ast_assignments {
     uint32_t count, capacity;
 };
 
-/* INSERT and REPLACE. */
+/* An INSERT or REPLACE statement. */
 struct ast_insert {
     bool is_replace, is_ignore;
     enum ast_priority priority;
     struct slice hints;
     struct ast_name table;
     struct ast_identifiers partitions;
-    bool has_columns;         /* a list was given, perhaps () */
-    struct ast_exprs columns; /* COLUMN; of INSERT .. SET too */
-    struct ast_rows rows; /* VALUES or SET (one row): those that are not packed, in their order */
-    struct ast_packed_runs packed; /* the others, each run with its place in the list */
-    struct ast_query *query;       /* INSERT .. SELECT, TABLE, VALUES ROW(); NULL otherwise */
-    struct slice row_alias;        /* VALUES (..) AS row_alias (column_aliases) */
+    bool has_columns; /* The statement has a column list, which may be empty. */
+    /* COLUMN nodes from the column list, or from the targets of INSERT ... SET. */
+    struct ast_exprs columns;
+    /* The rows that were parsed as expressions, in order. INSERT ... SET has one such row. */
+    struct ast_rows rows;
+    /* The rows that consist only of literals. Each run records its position in the VALUES list. */
+    struct ast_packed_runs packed;
+    /* The source query of INSERT ... SELECT or INSERT ... TABLE, or NULL. */
+    struct ast_query *query;
+    struct slice row_alias; /* The alias in VALUES (...) AS row_alias (column_aliases). */
     struct ast_identifiers column_aliases;
     struct ast_assignments on_duplicate;
 };
 
-/* UPDATE; more than one table or a join makes it a multi-table one. */
+/* An UPDATE statement. It is a multi-table UPDATE if `tables` has several tables or a join. */
 struct ast_update {
     bool is_ignore;
     enum ast_priority priority;
@@ -303,8 +324,9 @@ struct ast_delete {
     enum ast_priority priority;
     struct slice hints;
     struct ast_with *with;
-    struct ast_names targets;     /* multi: the tables or aliases that lose rows */
-    struct ast_table_refs tables; /* single: one AST_TABLE_NAMED */
+    /* In a multi-table DELETE, the tables or aliases from which rows are deleted. */
+    struct ast_names targets;
+    struct ast_table_refs tables; /* In a single-table DELETE, this is one AST_TABLE_NAMED. */
     struct ast_expr *where;
     struct ast_orders order;
     struct ast_limit limit;
@@ -314,20 +336,21 @@ enum ast_load_duplicate { AST_LOAD_FAIL, AST_LOAD_IGNORE, AST_LOAD_REPLACE };
 
 struct ast_load {
     bool is_xml, is_local;
-    enum ast_priority priority; /* LOW, or HIGH for CONCURRENT */
+    enum ast_priority priority; /* LOW for LOW_PRIORITY, and HIGH for CONCURRENT. */
     enum ast_load_duplicate duplicate;
     struct slice path;
     struct ast_name table;
     struct ast_identifiers partitions;
     struct ast_file_format format;
-    struct slice row_tag; /* XML: ROWS IDENTIFIED BY */
+    struct slice row_tag; /* The tag in ROWS IDENTIFIED BY, for LOAD XML. */
     uint64_t ignore_lines;
-    struct ast_exprs targets; /* COLUMN or USER_VARIABLE; empty: all columns */
+    struct ast_exprs targets; /* COLUMN or USER_VARIABLE nodes. An empty list means all columns. */
     struct ast_assignments set;
 };
 
-/* The name of a result column that has no alias, by MySQL's rules: a column's own name, a string
- * literal's value, otherwise the source text. With an alias, the alias. Borrowed from the tree. */
+/* Returns the name of a result column by MySQL's rules. That is the alias if there is one, the name
+ * of a plain column, the value of a string literal, or else the expression's SQL text. The result
+ * lives as long as the tree. */
 struct slice ast_select_item_name(const struct ast_select_item *item);
 
 #endif

@@ -1,15 +1,16 @@
-/* sql/parse/ast_routine.h: a stored program as the parser leaves it: a list of steps.
+/* sql/parse/ast_routine.h: a parsed stored program, compiled to a flat list of steps.
  *
- * "Routine" means all of them here:
- * procedures, functions, triggers and events. Blocks, loops and branches are gone: what is left are
- * statements and expressions, jumps, and tables that say which handlers cover a step. See NOTES:
- * Stored programs.
+ * "Routine" here means any stored program: a procedure, function, trigger or event. A step is one
+ * instruction, such as running a statement, assigning a variable or jumping. Blocks, loops and
+ * branches have been translated into jumps, and into tables that say which condition handlers cover
+ * each step. sql/parse/README.md describes the design.
  *
- *   (AST-ROUTINE-1) Names are resolved. A variable in a statement or an expression is a parameter
- *       of it, as ? is: `variables` names its variable by number. In the text of a row statement
- *       each is written as ?, so it is the text of a prepared statement.
- *   (AST-ROUTINE-2) An error or a warning of a step concerns the handlers of its scope, else those
- *       of the scope around; what a handler covers does not include its own steps.
+ *   (AST-ROUTINE-1) Variable names are already resolved. A variable in a statement or expression is
+ *       a parameter of it, and the fragment's `variables` maps parameters to variable numbers. In
+ *       the stored text of a SELECT, INSERT, REPLACE, UPDATE or DELETE, each variable is written as
+ *       ?, so the text can run as a prepared statement.
+ *   (AST-ROUTINE-2) An error or warning of a step goes to the handlers of the step's scope, and
+ *       then to those of the enclosing scopes. A handler does not cover its own steps.
  */
 #ifndef SQL_PARSE_AST_ROUTINE_H
 #define SQL_PARSE_AST_ROUTINE_H
@@ -28,7 +29,8 @@ enum ast_data_access {
 enum ast_trigger_time { AST_BEFORE, AST_AFTER };
 enum ast_trigger_event { AST_ON_INSERT, AST_ON_UPDATE, AST_ON_DELETE };
 
-/* When an event runs and what becomes of it. ALTER EVENT may leave anything out. */
+/* The clauses of CREATE EVENT and ALTER EVENT. The UNSET values exist because ALTER EVENT may omit
+ * any clause. */
 enum ast_event_time { AST_EVENT_TIME_UNSET, AST_EVENT_AT, AST_EVENT_EVERY };
 enum ast_event_completion { AST_COMPLETION_UNSET, AST_COMPLETION_DROP, AST_COMPLETION_PRESERVE };
 enum ast_event_status {
@@ -39,41 +41,48 @@ enum ast_event_status {
 };
 struct ast_schedule {
     enum ast_event_time time;
-    struct ast_expr *at; /* EVERY: how many of */
+    struct ast_expr *at; /* The time after AT, or the number of units after EVERY. */
     enum ast_interval_unit unit;
-    struct ast_expr *starts, *ends; /* or NULL */
+    struct ast_expr *starts, *ends; /* The STARTS and ENDS times, or NULL if absent. */
     enum ast_event_completion completion;
     enum ast_event_status status;
-    struct ast_name new_name; /* RENAME TO; without an object: none */
+    /* The name after RENAME TO. Its `object` is empty if there is no such clause. */
+    struct ast_name new_name;
 };
 
-/* Parameters come first, in their order. */
+/* A parameter, a local variable, or a column of a trigger's row. The parameters come first in the
+ * list, in their declared order. */
 struct ast_routine_variable {
     struct slice name;
-    struct ast_type *type; /* NULL: of a trigger's row, as its column is */
-    struct slice source;   /* of the type */
+    /* The declared type. It is NULL for a trigger's column and for the hidden operand of CASE. */
+    struct ast_type *type;
+    struct slice source; /* The SQL text of the type. */
     enum ast_parameter_mode mode;
-    bool is_new, is_old; /* NEW.name, OLD.name */
+    bool is_new, is_old; /* The variable is NEW.name or OLD.name in a trigger. */
 };
 struct ast_routine_variables {
     struct ast_routine_variable *items;
     uint32_t count, capacity;
 };
 
-/* An expression or statement with its parameters. */
+/* One expression or one statement of a stored program, with the variables that it reads. */
 struct ast_fragment {
-    struct ast_expr *expr;           /* or */
-    struct ast_statement *statement; /* this */
-    struct slice text; /* of a row statement, or of SELECT expr if that may have to run as one */
+    struct ast_expr *expr;           /* The expression, or NULL if this is a statement. */
+    struct ast_statement *statement; /* The statement, or NULL if this is an expression. */
+    /* The text to run as a prepared statement, with ? for each variable. An expression that may
+     * call a stored function or has a subquery gets the text "SELECT expression". Other fragments
+     * have no text. */
+    struct slice text;
     struct {
         uint32_t *items;
         uint32_t count, capacity;
-    } variables; /* by the ordinal of their parameter */
+    } variables; /* The variable number of each parameter, indexed by its ordinal. */
 };
 
-/* Where a value goes. */
+/* The variable that receives a value from INTO, FETCH or GET DIAGNOSTICS. */
 struct ast_target {
-    struct slice user; /* @user; empty: */
+    /* The name of a user variable. If it is empty, the target is the local `variable`. */
+    struct slice user;
     uint32_t variable;
 };
 struct ast_targets {
@@ -81,7 +90,7 @@ struct ast_targets {
     uint32_t count, capacity;
 };
 
-/* MESSAGE_TEXT = 'x', or the other way round: @x = MESSAGE_TEXT. */
+/* The items of the diagnostics area, which SIGNAL sets and GET DIAGNOSTICS reads. */
 enum ast_condition_item {
     AST_ITEM_CLASS_ORIGIN,
     AST_ITEM_SUBCLASS_ORIGIN,
@@ -95,14 +104,14 @@ enum ast_condition_item {
     AST_ITEM_CURSOR_NAME,
     AST_ITEM_MESSAGE_TEXT,
     AST_ITEM_MYSQL_ERRNO,
-    AST_ITEM_RETURNED_SQLSTATE, /* only read */
-    AST_ITEM_NUMBER,            /* of the whole area, as the next */
+    AST_ITEM_RETURNED_SQLSTATE, /* SIGNAL cannot set this item. */
+    AST_ITEM_NUMBER, /* NUMBER and ROW_COUNT describe the statement, and not one condition. */
     AST_ITEM_ROW_COUNT,
 };
 struct ast_diagnostics_item {
     enum ast_condition_item item;
-    struct ast_fragment value; /* SIGNAL */
-    struct ast_target target;  /* GET DIAGNOSTICS */
+    struct ast_fragment value; /* The value that SIGNAL assigns to the item. */
+    struct ast_target target;  /* The variable into which GET DIAGNOSTICS stores the item. */
 };
 struct ast_diagnostics_items {
     struct ast_diagnostics_item *items;
@@ -127,28 +136,37 @@ struct ast_conditions {
 };
 
 enum ast_step_kind {
-    AST_STEP_STATEMENT, /* fragment; the rows of a query go into `targets`, if there are any */
-    AST_STEP_SET,       /* variable := fragment; without one: its type's NULL */
-    AST_STEP_UNLESS,    /* goes to `target` unless the fragment is true */
+    /* Runs the fragment. A query stores its row in `targets`, if there are any. */
+    AST_STEP_STATEMENT,
+    /* Assigns the fragment's value to variable `number`, or NULL if there is no fragment. */
+    AST_STEP_SET,
+    AST_STEP_UNLESS, /* Jumps to `target` unless the fragment is true. */
     AST_STEP_GO,
-    AST_STEP_RETURN,  /* fragment */
-    AST_STEP_HANDLED, /* end of handler `number` */
-    AST_STEP_OPEN,    /* cursor `number`; as the next two */
+    AST_STEP_RETURN,  /* Returns the fragment's value from a function. */
+    AST_STEP_HANDLED, /* Ends the body of handler `number`. */
+    AST_STEP_OPEN,    /* OPEN, FETCH and CLOSE act on cursor `number`. */
     AST_STEP_FETCH,
     AST_STEP_CLOSE,
-    AST_STEP_ENTER,       /* a block: its cursors, from `number` to `target`, are closed */
-    AST_STEP_SIGNAL,      /* condition, NULL for RESIGNAL alone; items */
-    AST_STEP_RESIGNAL,    /* likewise */
-    AST_STEP_DIAGNOSTICS, /* items of the condition fragment, or of the whole area */
-    AST_STEP_NO_CASE,     /* 1339 */
+    /* Enters a block, and closes the block's cursors, which are numbered from `number` up to
+     * `target`. */
+    AST_STEP_ENTER,
+    AST_STEP_SIGNAL, /* Raises `condition` with the values in `items`. */
+    /* Works like SIGNAL, but `condition` may be NULL to raise the handled condition again. */
+    AST_STEP_RESIGNAL,
+    /* Reads `items`. The fragment, if there is one, gives the number of the condition. */
+    AST_STEP_DIAGNOSTICS,
+    /* Fails with ER_SP_CASE_NOT_FOUND (1339), because no branch of a CASE matched. */
+    AST_STEP_NO_CASE,
 };
+/* One instruction of a stored program. */
 struct ast_step {
     enum ast_step_kind kind;
     uint32_t scope;
-    uint32_t target; /* a step */
-    uint32_t resume; /* where it goes on after a CONTINUE handler; 0: behind it */
-    uint32_t number; /* of the variable, cursor or handler */
-    bool is_stacked; /* GET STACKED DIAGNOSTICS */
+    uint32_t target; /* The index of the step to jump to. */
+    /* The step at which execution continues after a CONTINUE handler. 0 means the next step. */
+    uint32_t resume;
+    uint32_t number; /* The number of the variable, cursor or handler that the step acts on. */
+    bool is_stacked; /* The statement is GET STACKED DIAGNOSTICS. */
     struct ast_fragment fragment;
     struct ast_targets targets;
     struct ast_condition *condition;
@@ -160,20 +178,22 @@ struct ast_steps {
 };
 
 #define AST_NO_HANDLER UINT32_MAX
+/* A range of steps that the same condition handlers cover. */
 struct ast_routine_scope {
-    uint32_t outer;   /* whose handlers are asked next; its own number: none */
-    uint32_t handler; /* in whose steps it lies, or AST_NO_HANDLER */
+    /* The scope whose handlers are tried next. The outermost scope points to itself. */
+    uint32_t outer;
+    uint32_t handler; /* The handler whose body contains this scope, or AST_NO_HANDLER. */
 };
 struct ast_routine_scopes {
     struct ast_routine_scope *items;
     uint32_t count, capacity;
 };
 struct ast_handler {
-    uint32_t scope; /* that it covers */
+    uint32_t scope; /* The scope whose conditions this handler catches. */
     struct ast_conditions conditions;
-    uint32_t start; /* its first step */
+    uint32_t start; /* The first step of the handler's body. */
     bool is_exit;
-    uint32_t exit; /* the step behind the block */
+    uint32_t exit; /* The step after the declaring block, where an EXIT handler continues. */
 };
 struct ast_handlers {
     struct ast_handler *items;
@@ -190,34 +210,35 @@ struct ast_cursors {
 
 struct ast_routine {
     enum ast_routine_kind kind;
-    bool if_exists; /* or IF NOT EXISTS */
+    bool if_exists; /* IF EXISTS, or IF NOT EXISTS in a CREATE statement. */
     bool has_definer;
     struct ast_account definer;
     struct ast_name name;
-    /* characteristics; has_x: the text gave it */
+    /* The routine's characteristics. Each has_ flag says whether the statement specified one. */
     bool is_invoker, has_security, is_deterministic, has_comment;
     enum ast_data_access access;
     struct slice comment;
-    /* what it is made of, for the dictionary */
-    struct slice parameters; /* source between the parentheses */
+    /* The parts of the definition that the dictionary stores. */
+    struct slice parameters; /* The SQL text of the parameter list, without the parentheses. */
     struct slice body;
     struct ast_type *returns;
     struct slice returns_source;
-    /* triggers */
+    /* Only triggers have these fields. */
     enum ast_trigger_time time;
     enum ast_trigger_event event;
     struct ast_name table;
     bool follows, precedes;
-    struct slice other;           /* the trigger that it FOLLOWS or PRECEDES */
-    struct ast_schedule schedule; /* events */
-    /* what runs */
+    struct slice other;           /* The trigger that this one FOLLOWS or PRECEDES. */
+    struct ast_schedule schedule; /* Only events have a schedule. */
+    /* The compiled program. */
     uint32_t parameter_count;
     struct ast_routine_variables variables;
     struct ast_steps steps;
     struct ast_routine_scopes scopes;
     struct ast_handlers handlers;
     struct ast_cursors cursors;
-    bool has_result_set; /* a SELECT without INTO, a SHOW ... */
+    /* The body may send rows to the client, as SHOW or a SELECT without INTO does. */
+    bool has_result_set;
 };
 
 #endif

@@ -1,15 +1,18 @@
-/* sql/parse/ast_statement.h: the node above all others and its kinds, and the statements about
- * sessions and servers; rules are in ast.h. */
+/* sql/parse/ast_statement.h: the root of a syntax tree, and session and administration statements.
+ *
+ * ast.h states the conventions that all nodes follow.
+ */
 #ifndef SQL_PARSE_AST_STATEMENT_H
 #define SQL_PARSE_AST_STATEMENT_H
 
 #include "sql/parse/ast_account.h"
 
-/* kind, type and name of the struct in `union` of ast_statement, text for error 1235 and the logs.
- * Kinds whose member is `none` have nothing but their kind. */
+/* The kinds of statements. Each entry has the kind, the member of ast_statement's union that holds
+ * the details, and the name for logs and for ER_NOT_SUPPORTED_YET (1235). A kind whose member is
+ * `none` has no details. */
 #define AST_STATEMENT_LIST(S)                                                                      \
-    S(EMPTY, none, "empty statement") /* nothing but executable comments that expand to nothing */ \
-    S(SELECT, query, "SELECT")        /* and VALUES, TABLE */                                      \
+    S(EMPTY, none, "empty statement") /* the text has only comments */                             \
+    S(SELECT, query, "SELECT")        /* also the VALUES and TABLE statements */                   \
     S(INSERT, insert, "INSERT")                                                                    \
     S(REPLACE, insert, "REPLACE")                                                                  \
     S(UPDATE, update, "UPDATE")                                                                    \
@@ -54,8 +57,8 @@
     S(SET_TRANSACTION, set_transaction, "SET TRANSACTION")                                         \
     S(SHOW, show, "SHOW")                                                                          \
     S(USE, use, "USE")                                                                             \
-    S(DESCRIBE, describe, "DESCRIBE") /* of a table */                                             \
-    S(EXPLAIN, explain, "EXPLAIN")    /* of a statement or a connection */                         \
+    S(DESCRIBE, describe, "DESCRIBE") /* describes a table */                                      \
+    S(EXPLAIN, explain, "EXPLAIN")    /* explains a statement or a connection */                   \
     S(KILL, kill, "KILL")                                                                          \
     S(FLUSH, flush, "FLUSH")                                                                       \
     S(RESET, flush, "RESET")                                                                       \
@@ -80,14 +83,14 @@
     S(DEALLOCATE, prepare, "DEALLOCATE PREPARE")                                                   \
     S(DO, call, "DO")                                                                              \
     S(CALL, call, "CALL")                                                                          \
-    S(SIGNAL, routine, "SIGNAL") /* as its only step; so the next two */                           \
+    S(SIGNAL, routine, "SIGNAL") /* these three are one-step programs */                           \
     S(RESIGNAL, routine, "RESIGNAL")                                                               \
     S(GET_DIAGNOSTICS, routine, "GET DIAGNOSTICS")                                                 \
     S(HANDLER, table_handler, "HANDLER")                                                           \
     S(HELP, help, "HELP")                                                                          \
     S(SHUTDOWN, none, "SHUTDOWN")                                                                  \
     S(RESTART, none, "RESTART")                                                                    \
-    S(UNSUPPORTED, unsupported, "unsupported statement") /* see `name` there */
+    S(UNSUPPORTED, unsupported, "unsupported statement") /* see ast_unsupported */
 
 #define AST_STATEMENT_ENUM(name, member, text) AST_##name,
 enum ast_kind { AST_STATEMENT_LIST(AST_STATEMENT_ENUM) };
@@ -97,13 +100,15 @@ enum ast_kind { AST_STATEMENT_LIST(AST_STATEMENT_ENUM) };
 
 enum ast_set_kind { AST_SET_SYSTEM, AST_SET_USER, AST_SET_NAMES, AST_SET_CHARSET };
 
+/* One assignment in a SET statement. */
 struct ast_setting {
     enum ast_set_kind kind;
-    enum ast_scope scope;    /* of a system variable */
-    struct slice base, name; /* @@base.name */
-    struct ast_expr *value;  /* NULL: DEFAULT. A bare word (ON, utf8mb4) is a string literal */
-    struct slice charset;    /* NAMES, CHARACTER SET; empty: DEFAULT */
-    struct slice collation;  /* NAMES .. COLLATE */
+    enum ast_scope scope;    /* The scope of a system variable. */
+    struct slice base, name; /* The variable's name. `base` is set only for the form @@base.name. */
+    /* The new value, or NULL for DEFAULT. A bare word such as ON becomes a string literal. */
+    struct ast_expr *value;
+    struct slice charset; /* The argument of SET NAMES or SET CHARACTER SET. Empty means DEFAULT. */
+    struct slice collation; /* The collation in SET NAMES ... COLLATE. */
 };
 
 struct ast_set {
@@ -121,7 +126,7 @@ enum ast_isolation {
 enum ast_access { AST_ACCESS_UNSET, AST_READ_WRITE, AST_READ_ONLY };
 
 struct ast_set_transaction {
-    enum ast_scope scope; /* NONE: the next transaction */
+    enum ast_scope scope; /* AST_SCOPE_NONE means the next transaction only. */
     enum ast_isolation isolation;
     enum ast_access access;
 };
@@ -146,22 +151,21 @@ struct ast_set_transaction {
     S(ENGINE, "ENGINE")                                                                            \
     S(COLLATION, "COLLATION")                                                                      \
     S(CHARSET, "CHARACTER SET")                                                                    \
-    S(GRANTS, "GRANTS") S(PRIVILEGES, "PRIVILEGES") S(PLUGINS, "PLUGINS")                          \
-        S(CREATE_TABLE, "CREATE TABLE") S(CREATE_VIEW, "CREATE VIEW")                              \
-            S(CREATE_DATABASE, "CREATE DATABASE") S(CREATE_PROCEDURE, "CREATE PROCEDURE")          \
-                S(CREATE_FUNCTION, "CREATE FUNCTION") S(CREATE_TRIGGER, "CREATE TRIGGER")          \
-                    S(CREATE_EVENT, "CREATE EVENT") S(CREATE_USER, "CREATE USER")                  \
-                        S(BINARY_LOGS, "BINARY LOGS") S(BINARY_LOG_STATUS, "BINARY LOG STATUS")    \
-                            S(BINLOG_EVENTS, "BINLOG EVENTS")                                      \
-                                S(RELAYLOG_EVENTS, "RELAYLOG EVENTS") S(REPLICAS, "REPLICAS")      \
-                                    S(REPLICA_STATUS, "REPLICA STATUS")                            \
-                                        S(PROCEDURE_STATUS, "PROCEDURE STATUS")                    \
-                                            S(FUNCTION_STATUS, "FUNCTION STATUS")                  \
-                                                S(PROCEDURE_CODE, "PROCEDURE CODE")                \
-                                                    S(FUNCTION_CODE, "FUNCTION CODE")              \
-                                                        S(PROFILE, "PROFILE")                      \
-                                                            S(PROFILES, "PROFILES")                \
-                                                                S(PARSE_TREE, "PARSE_TREE")
+    S(GRANTS, "GRANTS")                                                                            \
+    S(PRIVILEGES, "PRIVILEGES") S(PLUGINS, "PLUGINS") S(CREATE_TABLE, "CREATE TABLE")              \
+        S(CREATE_VIEW, "CREATE VIEW") S(CREATE_DATABASE, "CREATE DATABASE") S(CREATE_PROCEDURE,    \
+                                                                              "CREATE PROCEDURE")  \
+            S(CREATE_FUNCTION, "CREATE FUNCTION") S(CREATE_TRIGGER, "CREATE TRIGGER")              \
+                S(CREATE_EVENT, "CREATE EVENT") S(CREATE_USER, "CREATE USER")                      \
+                    S(BINARY_LOGS, "BINARY LOGS") S(BINARY_LOG_STATUS, "BINARY LOG STATUS")        \
+                        S(BINLOG_EVENTS, "BINLOG EVENTS") S(RELAYLOG_EVENTS, "RELAYLOG EVENTS")    \
+                            S(REPLICAS, "REPLICAS") S(REPLICA_STATUS, "REPLICA STATUS")            \
+                                S(PROCEDURE_STATUS, "PROCEDURE STATUS")                            \
+                                    S(FUNCTION_STATUS, "FUNCTION STATUS")                          \
+                                        S(PROCEDURE_CODE, "PROCEDURE CODE")                        \
+                                            S(FUNCTION_CODE, "FUNCTION CODE")                      \
+                                                S(PROFILE, "PROFILE") S(PROFILES, "PROFILES")      \
+                                                    S(PARSE_TREE, "PARSE_TREE")
 
 #define AST_SHOW_ENUM(name, text) AST_SHOW_##name,
 enum ast_show_kind { AST_SHOW_LIST(AST_SHOW_ENUM) };
@@ -170,21 +174,24 @@ enum ast_show_kind { AST_SHOW_LIST(AST_SHOW_ENUM) };
 struct ast_show {
     enum ast_show_kind kind;
     bool is_full, is_extended;
-    bool if_not_exists;   /* SHOW CREATE DATABASE IF NOT EXISTS */
-    enum ast_scope scope; /* STATUS, VARIABLES */
-    struct ast_name name; /* table, view, routine; the database of SHOW CREATE DATABASE in object */
-    struct slice schema;  /* FROM or IN db */
+    bool if_not_exists;   /* As in SHOW CREATE DATABASE IF NOT EXISTS. */
+    enum ast_scope scope; /* The scope of SHOW STATUS and SHOW VARIABLES. */
+    /* The table, view or routine. SHOW CREATE DATABASE has its database in name.object. */
+    struct ast_name name;
+    struct slice schema; /* The database after FROM or IN. */
     bool has_like;
     struct slice like;
     struct ast_expr *where;
-    struct ast_limit limit; /* WARNINGS, ERRORS, BINLOG EVENTS */
-    bool has_account;       /* GRANTS FOR, CREATE USER */
+    struct ast_limit limit; /* The LIMIT of statements such as SHOW WARNINGS. */
+    bool has_account;       /* Set for SHOW GRANTS FOR and SHOW CREATE USER. */
     struct ast_account account;
-    struct ast_accounts roles; /* GRANTS .. USING */
-    struct slice word; /* ENGINE: name; STATUS, MUTEX or LOGS in `channel`; log name; channel */
+    struct ast_accounts roles; /* The roles in SHOW GRANTS ... USING. */
+    /* The engine of SHOW ENGINE, or the log file of SHOW BINLOG EVENTS and SHOW RELAYLOG EVENTS. */
+    struct slice word;
+    /* The replication channel. SHOW ENGINE stores STATUS, MUTEX or LOGS here. */
     struct slice channel;
-    uint64_t number;                 /* PROFILE FOR QUERY n, BINLOG EVENTS FROM n */
-    struct ast_statement *statement; /* PARSE_TREE */
+    uint64_t number; /* The n of SHOW PROFILE FOR QUERY n or SHOW BINLOG EVENTS FROM n. */
+    struct ast_statement *statement; /* The statement of SHOW PARSE_TREE. */
 };
 
 struct ast_use {
@@ -193,9 +200,11 @@ struct ast_use {
 
 struct ast_describe {
     struct ast_name table;
-    bool has_like; /* DESCRIBE t 'pattern' or DESCRIBE t column */
+    bool has_like; /* Set for DESCRIBE t 'pattern' and DESCRIBE t column. */
     struct slice like;
-    bool is_full, is_extended; /* EXPLAIN EXTENDED is refused in 8.4; kept for SHOW's sake */
+    /* These mirror SHOW COLUMNS. The grammar never sets them, because MySQL 8.4 rejects EXPLAIN
+     * EXTENDED. */
+    bool is_full, is_extended;
 };
 
 enum ast_explain_format {
@@ -208,11 +217,14 @@ enum ast_explain_format {
 struct ast_explain {
     bool is_analyze;
     enum ast_explain_format format;
-    struct slice format_name;        /* as written; an unknown one is error 1791 */
-    struct slice into;               /* INTO @variable */
-    struct slice schema;             /* FOR SCHEMA name */
-    struct ast_statement *statement; /* only its kind and node are set; or NULL: */
-    uint64_t connection;             /* FOR CONNECTION n */
+    /* The format as written. An unknown one is ER_UNKNOWN_EXPLAIN_FORMAT (1791). */
+    struct slice format_name;
+    struct slice into;   /* The user variable in EXPLAIN ... INTO @variable. */
+    struct slice schema; /* The database in EXPLAIN ... FOR SCHEMA. */
+    /* The statement to explain, or NULL for FOR CONNECTION. Only its kind and its union are filled
+     * in. */
+    struct ast_statement *statement;
+    uint64_t connection; /* The n of EXPLAIN FOR CONNECTION n. */
 };
 
 struct ast_kill {
@@ -220,24 +232,26 @@ struct ast_kill {
     struct ast_expr *connection;
 };
 
-/* FLUSH and RESET. */
+/* A FLUSH or RESET statement. */
 struct ast_flush {
     bool no_write_to_binlog;
-    struct ast_identifiers
-        what;                /* upper case: "PRIVILEGES", "ENGINE LOGS", "TABLES", "REPLICA" ... */
-    struct ast_names tables; /* FLUSH TABLES t1, t2 */
+    /* The things to flush or reset, in upper case, such as "PRIVILEGES" or "ENGINE LOGS". */
+    struct ast_identifiers what;
+    struct ast_names tables; /* The tables in FLUSH TABLES t1, t2. */
     bool with_read_lock, for_export;
-    struct slice channel; /* FLUSH RELAY LOGS FOR CHANNEL; RESET PERSIST name */
+    /* The channel of FLUSH RELAY LOGS FOR CHANNEL, or the variable of RESET PERSIST. */
+    struct slice channel;
     bool if_exists;
 };
 
+/* An ANALYZE, CHECK, CHECKSUM, OPTIMIZE or REPAIR TABLE statement. */
 struct ast_maintain {
     bool no_write_to_binlog;
     struct ast_names tables;
-    struct ast_identifiers options; /* QUICK, EXTENDED, FOR UPGRADE ... in upper case */
+    struct ast_identifiers options; /* Options such as QUICK and EXTENDED, in upper case. */
     bool update_histogram, drop_histogram;
-    struct ast_identifiers columns; /* of the histogram */
-    uint64_t buckets;               /* 0: not given */
+    struct ast_identifiers columns; /* The columns of UPDATE HISTOGRAM or DROP HISTOGRAM. */
+    uint64_t buckets; /* The number of histogram buckets, or 0 if it was not specified. */
 };
 
 struct ast_table_lock {
@@ -251,13 +265,13 @@ struct ast_lock_tables {
     uint32_t count, capacity;
 };
 
-/* BEGIN and START TRANSACTION. */
+/* A BEGIN or START TRANSACTION statement. */
 struct ast_begin {
     bool with_snapshot;
     enum ast_access access;
 };
 
-/* COMMIT and ROLLBACK; unset: as completion_type says. */
+/* The options of COMMIT and ROLLBACK. The variable completion_type decides those that are unset. */
 struct ast_end {
     enum ast_tristate chain, release;
 };
@@ -282,15 +296,16 @@ struct ast_xa {
     bool is_join, is_resume, is_suspend, for_migrate, one_phase, convert_xid;
 };
 
-/* PREPARE name FROM text or @variable; EXECUTE name USING @a, @b; DEALLOCATE PREPARE name. */
+/* A PREPARE, EXECUTE or DEALLOCATE PREPARE statement. */
 struct ast_prepare {
     struct slice name;
     bool from_variable;
-    struct slice text; /* statement text or variable name */
+    /* The SQL text to prepare, or the name of the user variable that holds it. */
+    struct slice text;
     struct ast_identifiers variables;
 };
 
-/* DO exprs; CALL name(args). */
+/* A CALL statement, or a DO statement, which has no name. */
 struct ast_call_statement {
     struct ast_name name;
     struct ast_exprs args;
@@ -306,14 +321,15 @@ enum ast_handler_way {
     AST_HANDLER_NEXT,
     AST_HANDLER_PREVIOUS,
     AST_HANDLER_LAST,
-    AST_HANDLER_KEY, /* `compare` values */
+    AST_HANDLER_KEY, /* Seek to the key in `values` with the operator `compare`. */
 };
 
 struct ast_table_handler {
     enum ast_handler_kind kind;
-    struct ast_name table; /* behind OPEN its alias alone */
-    struct slice alias;    /* OPEN .. AS */
-    struct slice index;    /* empty: the natural order */
+    /* The table for HANDLER OPEN. Later HANDLER statements name the handler's alias here. */
+    struct ast_name table;
+    struct slice alias; /* The alias in HANDLER ... OPEN AS. */
+    struct slice index; /* The index to read, or empty for the table's natural order. */
     enum ast_handler_way way;
     enum ast_expr_kind compare;
     struct ast_exprs values;
@@ -321,16 +337,19 @@ struct ast_table_handler {
     struct ast_limit limit;
 };
 
-/* A statement of MySQL's that is recognised by its first words and not looked into. */
+/* A MySQL statement that Tessera does not support. It is recognized by its first words and not
+ * parsed further. */
 struct ast_unsupported {
-    const char *name; /* "CREATE PROCEDURE" ... for error 1235 */
+    /* The statement's name for ER_NOT_SUPPORTED_YET (1235), such as "CREATE SERVER". */
+    const char *name;
 };
 
 struct ast_statement {
     enum ast_kind kind;
-    struct slice source;      /* without the ';' */
-    uint32_t parameter_count; /* of ? */
-    uint32_t literal_count;   /* of lifted literals; 0 unless asked for */
+    struct slice source;      /* The SQL text without the final ';'. */
+    uint32_t parameter_count; /* The number of ? placeholders. */
+    /* The number of lifted literals, which is 0 without PARSE_LIFT_LITERALS. */
+    uint32_t literal_count;
     union {
         void *none;
         struct ast_query *query;
@@ -374,11 +393,11 @@ struct ast_statement {
     };
 };
 
-/* "SELECT", "CREATE TABLE" ...; never NULL. */
+/* Returns the name of a statement kind, such as "CREATE TABLE". */
 const char *ast_kind_name(enum ast_kind kind);
-/* The same, but for an unsupported statement its own name. */
+/* Returns the name of the statement's kind. An unsupported statement gets its specific name. */
 const char *ast_statement_name(const struct ast_statement *statement);
-/* "TABLES", "CREATE VIEW" ...: what follows SHOW; never NULL. */
+/* Returns the keywords that follow SHOW for this kind, such as "CREATE VIEW". */
 const char *ast_show_name(enum ast_show_kind kind);
 
 #endif

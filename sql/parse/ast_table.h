@@ -1,4 +1,7 @@
-/* sql/parse/ast_table.h: what makes and changes tables, views and databases; rules are in ast.h. */
+/* sql/parse/ast_table.h: syntax tree nodes for DDL on tables, indexes, views and databases.
+ *
+ * ast.h states the conventions that all nodes follow.
+ */
 #ifndef SQL_PARSE_AST_TABLE_H
 #define SQL_PARSE_AST_TABLE_H
 
@@ -27,15 +30,15 @@ enum ast_match {
     AST_FOREIGN_KEY_MATCH_PARTIAL,
     AST_FOREIGN_KEY_MATCH_SIMPLE
 };
-/* Of INVISIBLE, NOT ENFORCED and others that may be left out. */
+/* An optional yes-or-no clause, such as VISIBLE or INVISIBLE. */
 enum ast_tristate { AST_UNSET, AST_YES, AST_NO };
 
 struct ast_key_part {
     struct slice column;
-    uint32_t length;       /* of a prefix; 0: whole */
-    struct ast_expr *expr; /* functional part: column is empty */
+    uint32_t length;       /* The prefix length, or 0 for the whole column. */
+    struct ast_expr *expr; /* The expression of a functional key part, whose `column` is empty. */
     bool descending;
-    bool has_order; /* ASC or DESC is written */
+    bool has_order; /* ASC or DESC was written explicitly. */
 };
 
 struct ast_key_parts {
@@ -52,10 +55,11 @@ struct ast_foreign_key {
 
 struct ast_key {
     enum ast_key_kind kind;
-    struct slice name, constraint; /* either may be empty */
+    /* The index name and the CONSTRAINT name. Either may be empty. */
+    struct slice name, constraint;
     enum ast_key_method method;
     struct ast_key_parts parts;
-    struct ast_foreign_key *foreign_key; /* FOREIGN */
+    struct ast_foreign_key *foreign_key; /* The REFERENCES clause of an AST_KEY_FOREIGN. */
     struct slice comment, parser;
     enum ast_tristate visible;
     uint64_t block_size;
@@ -65,7 +69,8 @@ struct ast_check {
     struct slice name;
     struct ast_expr *expr;
     enum ast_tristate enforced;
-    uint32_t offset; /* in the text: they are numbered from left to right */
+    /* The position in the SQL text, by which unnamed checks are numbered from left to right. */
+    uint32_t offset;
 };
 
 enum ast_column_null { AST_NULL_UNSET, AST_NULL_ALLOWED, AST_NULL_REFUSED };
@@ -81,20 +86,23 @@ struct ast_column {
     struct ast_type *type;
     enum ast_column_null null;
     bool is_auto_increment, is_primary, is_unique, is_key;
-    struct ast_expr *default_value; /* literal, NOW(n) call, or a parenthesised expression */
-    struct ast_expr *on_update;     /* NOW(n) call */
+    struct ast_expr *default_value; /* A literal, a call of NOW, or a parenthesized expression. */
+    struct ast_expr *on_update;     /* The call of NOW in an ON UPDATE clause. */
     enum ast_generated generated;
     struct ast_expr *generated_expr;
     enum ast_tristate visible;
     bool has_comment;
-    struct slice comment, format, storage; /* COLUMN_FORMAT, STORAGE as written */
-    struct slice collation;                /* COLLATE among the attributes */
+    /* The values of COMMENT, COLUMN_FORMAT and STORAGE, as written. */
+    struct slice comment, format, storage;
+    struct slice collation; /* A COLLATE clause among the column attributes. */
     struct ast_checks checks;
-    struct ast_foreign_key *foreign_key; /* parsed, and ignored by MySQL too */
+    /* An inline REFERENCES clause, which MySQL 8.4 also parses and ignores. */
+    struct ast_foreign_key *foreign_key;
     bool has_srid;
     uint64_t srid;
-    struct slice
-        source; /* of the generated or default expression: SHOW CREATE TABLE prints the tree */
+    /* Meant for the SQL text of a default or generated expression. The parser leaves it empty,
+     * because SHOW CREATE TABLE prints the tree. */
+    struct slice source;
 };
 
 struct ast_columns {
@@ -107,7 +115,8 @@ struct ast_keys {
     uint32_t count, capacity;
 };
 
-/* ENGINE, AUTO_INCREMENT, DEFAULT CHARSET ...: name in upper case, one spelling for each option. */
+/* The options of tables, partitions and databases. Synonyms such as CHARSET and CHARACTER SET share
+ * one value. */
 enum ast_option_kind {
     AST_OPTION_ENGINE,
     AST_OPTION_AUTO_INCREMENT,
@@ -147,9 +156,9 @@ enum ast_option_kind {
 
 struct ast_option {
     enum ast_option_kind kind;
-    struct slice value;      /* word or string; digits of a number too */
-    uint64_t number;         /* when the value is a number; DEFAULT gives an empty value */
-    struct ast_names tables; /* UNION */
+    struct slice value; /* The word, string or digits after the option's name. */
+    uint64_t number; /* The value of a numeric option. For DEFAULT it is 0, and `value` is empty. */
+    struct ast_names tables; /* The tables of the UNION option. */
 };
 
 struct ast_options {
@@ -173,24 +182,27 @@ struct ast_partitions {
 struct ast_partition {
     struct slice name;
     bool has_less_than, has_in;
-    struct ast_rows values; /* LESS THAN: one row; IN: one row a value. MAXVALUE is an item NULL */
+    /* The bounds. VALUES LESS THAN has one row, and VALUES IN has one row per value. MAXVALUE is a
+     * NULL pointer. */
+    struct ast_rows values;
     struct ast_options options;
     struct ast_partitions subpartitions;
 };
 
-#define AST_NO_PARTITIONS UINT64_MAX /* PARTITIONS 0 */
+#define AST_NO_PARTITIONS UINT64_MAX /* Represents an explicit PARTITIONS 0. */
 struct ast_partition_method {
     enum ast_partition_kind kind;
-    bool is_linear, is_columns; /* RANGE COLUMNS, LIST COLUMNS; KEY always */
+    bool is_linear, is_columns; /* `is_columns` is set for RANGE COLUMNS, LIST COLUMNS and KEY. */
     struct ast_expr *expr;
     struct ast_identifiers columns;
-    uint64_t algorithm; /* KEY ALGORITHM = n; 0: none */
-    uint64_t count;     /* PARTITIONS n, or AST_NO_PARTITIONS; 0: it was not said */
+    uint64_t algorithm; /* The n of KEY ALGORITHM = n, or 0 if absent. */
+    /* The n of PARTITIONS n. It is 0 if the clause is absent, and AST_NO_PARTITIONS if n is 0. */
+    uint64_t count;
 };
 
 struct ast_partitioning {
     struct ast_partition_method method;
-    struct ast_partition_method *sub; /* SUBPARTITION BY, or NULL */
+    struct ast_partition_method *sub; /* The SUBPARTITION BY clause, or NULL. */
     struct ast_partitions partitions;
 };
 
@@ -211,7 +223,7 @@ struct ast_create_table {
     struct ast_options options;
     struct ast_partitioning *partitioning;
     enum ast_duplicate duplicate;
-    struct ast_query *query; /* AS SELECT, or NULL */
+    struct ast_query *query; /* The query of CREATE TABLE ... AS SELECT, or NULL. */
 };
 
 enum ast_alter_kind {
@@ -253,26 +265,30 @@ enum ast_alter_kind {
     AST_ALTER_MAINTAIN_PARTITIONS,
 };
 
+/* One action of ALTER TABLE. Its kind decides which of the fields are set. */
 struct ast_alter {
     enum ast_alter_kind kind;
-    struct slice name;         /* column, key, constraint or partition it is about */
-    struct slice new_name;     /* of the RENAME kinds; for CHANGE see column->name */
-    struct ast_column *column; /* ADD, MODIFY, CHANGE */
+    struct slice name; /* The column, key, constraint or partition that the action applies to. */
+    /* The new name in RENAME COLUMN and RENAME KEY. CHANGE has its new name in column->name. */
+    struct slice new_name;
+    struct ast_column *column; /* The column definition of ADD, MODIFY and CHANGE. */
     bool is_first;
     struct slice after;
     struct ast_key *key;
     struct ast_check *check;
     struct ast_expr *default_value;
-    enum ast_tristate flag; /* visible, enforced, WITH VALIDATION */
-    struct ast_name table;  /* RENAME TO, EXCHANGE WITH TABLE */
+    /* The choice of VISIBLE, ENFORCED or WITH VALIDATION, or of its opposite. */
+    enum ast_tristate flag;
+    struct ast_name table; /* The table of RENAME TO or EXCHANGE PARTITION ... WITH TABLE. */
     struct ast_option option;
-    struct slice charset, collation; /* CONVERT TO; an empty charset is DEFAULT */
+    /* The target of CONVERT TO CHARACTER SET. An empty charset means DEFAULT. */
+    struct slice charset, collation;
     struct ast_orders order;
     struct ast_partitioning *partitioning;
     struct ast_partitions partitions;
-    struct ast_identifiers names; /* of partitions; empty: ALL */
-    uint64_t number;              /* ADD PARTITION PARTITIONS n, COALESCE PARTITION n */
-    struct slice word;            /* MAINTAIN: ANALYZE, CHECK, OPTIMIZE, REBUILD, REPAIR ... */
+    struct ast_identifiers names; /* The partition names. An empty list means ALL. */
+    uint64_t number;              /* The n of ADD PARTITION PARTITIONS n or COALESCE PARTITION n. */
+    struct slice word; /* The verb of a partition maintenance action, such as ANALYZE or REBUILD. */
 };
 
 struct ast_alters {
@@ -282,14 +298,15 @@ struct ast_alters {
 
 struct ast_alter_table {
     struct ast_name table;
-    struct ast_alters actions;    /* in the order of the text; ADD (a, b) gives two */
-    struct slice algorithm, lock; /* ALGORITHM =, LOCK =, as written */
+    /* The actions in their written order. ADD (a, b) becomes two actions. */
+    struct ast_alters actions;
+    struct slice algorithm, lock; /* The values of the ALGORITHM and LOCK options, as written. */
     enum ast_tristate validation;
 };
 
 enum ast_drop_behaviour { AST_DROP_UNSET, AST_DROP_RESTRICT, AST_DROP_CASCADE };
 
-/* DROP TABLE, DROP VIEW, TRUNCATE (one name). */
+/* A DROP TABLE, DROP VIEW or TRUNCATE TABLE statement. */
 struct ast_drop {
     bool is_temporary, if_exists;
     struct ast_names names;
@@ -297,7 +314,7 @@ struct ast_drop {
 };
 
 struct ast_rename {
-    struct ast_names from, to; /* of the same count */
+    struct ast_names from, to; /* The old and the new names, as lists of equal length. */
 };
 
 struct ast_create_index {
@@ -307,12 +324,13 @@ struct ast_create_index {
 };
 
 struct ast_drop_index {
-    struct slice name; /* PRIMARY in backticks: the primary key */
+    struct slice name; /* The index name. `PRIMARY` in backticks means the primary key. */
     struct ast_name table;
     struct slice algorithm, lock;
 };
 
-/* Account as user@host; an empty host means '%', is_current means CURRENT_USER. */
+/* An account name of the form user@host. A missing host means '%', and is_current means
+ * CURRENT_USER. */
 struct ast_account {
     struct slice user, host;
     bool has_host, is_current;
@@ -327,7 +345,7 @@ enum ast_view_check { AST_VIEW_CHECK_NONE, AST_VIEW_CHECK_CASCADED, AST_VIEW_CHE
 
 struct ast_create_view {
     bool or_replace, is_invoker;
-    struct slice algorithm; /* UNDEFINED, MERGE, TEMPTABLE, or empty */
+    struct slice algorithm; /* The view's ALGORITHM as written, or empty if absent. */
     bool has_definer;
     struct ast_account definer;
     struct ast_name name;
@@ -337,9 +355,9 @@ struct ast_create_view {
 };
 
 struct ast_database {
-    bool if_exists;             /* or IF NOT EXISTS */
-    struct slice name;          /* ALTER DATABASE without a name: empty */
-    struct ast_options options; /* CHARSET, COLLATE, ENCRYPTION, READ_ONLY */
+    bool if_exists;             /* IF EXISTS, or IF NOT EXISTS in a CREATE statement. */
+    struct slice name;          /* Empty if ALTER DATABASE names no database. */
+    struct ast_options options; /* The options CHARACTER SET, COLLATE, ENCRYPTION and READ ONLY. */
 };
 
 #endif
