@@ -1,8 +1,8 @@
-/* ast_build.c: errors, lists, names and texts of a tree that is being parsed.
+/* ast_build.c: parser actions for errors, lists, names and strings.
  *
- * Every list of the tree is { items, count, capacity } in this order, whatever its items are;
- * build_push grows any of them by doubling in the arena. Old places stay behind until the arena
- * dies, so a list costs at most twice its size.
+ * Every list in the tree begins with the fields items, count and capacity, so build_push can grow
+ * any of them. It doubles the array in the arena. The old arrays are freed only with the arena, and
+ * together they are smaller than the final one.
  */
 #include "sql/parse/ast_build.h"
 
@@ -33,7 +33,8 @@ void build_refusal(struct parser *p, enum mysql_error number, ...) {
     build_error(p, (uint16_t)number, "%s", text);
 }
 
-/* "... near 'rest of the text from the token on' at line n". */
+/* Records ER_PARSE_ERROR (1064) in MySQL's form, "... near '<text>' at line <n>". The message
+ * quotes up to 80 bytes from `at` on. */
 static void error_near(struct parser *p, const char *what, const uint8_t *at) {
     const uint8_t *text_end = p->text.data + p->text.size;
     int line = 1;
@@ -106,7 +107,7 @@ struct ast_identifiers *build_identifiers(struct parser *p, struct ast_identifie
 
 struct slice build_upper(struct parser *p, struct slice text) {
     struct slice copy = arena_copy(p->arena, text);
-    uint8_t *bytes = (uint8_t *)copy.data; /* our own copy */
+    uint8_t *bytes = (uint8_t *)copy.data; /* The cast is safe because this is our own copy. */
     for (size_t i = 0; i < copy.size; i++) {
         if (bytes[i] >= 'a' && bytes[i] <= 'z') bytes[i] = (uint8_t)(bytes[i] - 0x20);
     }
@@ -134,11 +135,11 @@ struct ast_names *build_names(struct parser *p, struct ast_names *list,
     return list;
 }
 
-/* ---- Names, texts, numbers ---- */
+/* ---- Names, strings and numbers ---- */
 
 struct slice build_identifier(struct parser *p, const struct token *token) {
-    if (token->flags & TOKEN_FLAG_CALL)
-        build_syntax_error(p, token); /* CREATE TABLE count(a INT) */
+    /* A function name before '(' is not an identifier, as in CREATE TABLE count(a INT). */
+    if (token->flags & TOKEN_FLAG_CALL) build_syntax_error(p, token);
     return token_text(p->arena, token, &p->lexer);
 }
 

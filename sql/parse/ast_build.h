@@ -1,9 +1,9 @@
-/* sql/parse/ast_build.h: what the grammar's actions call to make nodes.
+/* sql/parse/ast_build.h: the parser's state, and the node constructors that grammar actions call.
  *
- * For grammar/, parse.c and the ast_build*.c files only. Every list function takes NULL for a new
- * list and returns the list. Nothing here fails but by build_syntax_error and its like, which set
- * p->is_failed; the parser then stops at the next token, and what is returned is a valid node all
- * the same.
+ * This header is private to sql/parse/. A function that appends to a list creates the list if it is
+ * passed NULL, and returns it. No function here returns an error. A failure is recorded by
+ * build_error or one of its wrappers, which sets p->is_failed, and the parser stops at the next
+ * token. The function still returns a valid node, so actions need no error checks.
  */
 #ifndef SQL_PARSE_AST_BUILD_H
 #define SQL_PARSE_AST_BUILD_H
@@ -16,7 +16,8 @@
 
 struct steps_parser;
 
-/* In the text of a statement of a stored program: `size` bytes from `from` on become `text`. */
+/* A replacement in the SQL text of a stored program's statement, such as a ? for a variable name.
+ * The `size` bytes at `from` are replaced by `text`. */
 struct text_edit {
     const uint8_t *from;
     size_t size;
@@ -27,49 +28,58 @@ struct text_edits {
     uint32_t count, capacity;
 };
 
-/* The state of one parse; on the caller's stack. */
+/* The state of one run of the parser. It lives on the caller's stack. */
 struct parser {
     struct arena *arena;
     struct slice text;
-    size_t offset; /* where the statement starts */
+    size_t offset; /* The offset in `text` at which the statement starts. */
     struct lexer lexer;
     struct lift lift;
-    const uint8_t *end;              /* behind the last token shifted */
-    uint32_t ordinal, ordinal_ahead; /* of that token as a lifted literal, and of the next token */
+    const uint8_t *end; /* The end of the last token that the parser has shifted. */
+    /* The lifted-literal ordinals of the last shifted token and of the lookahead token, or
+     * AST_NOT_LIFTED. */
+    uint32_t ordinal, ordinal_ahead;
     uint32_t parameter_count, literal_count;
-    bool *sets_variables; /* ast_expr.variable.are_set; NULL: there was none yet */
+    /* The flag that all user variable nodes share (ast_expr.variable.are_set). NULL until the first
+     * one is parsed. */
+    bool *sets_variables;
     bool is_done, is_failed;
-    uint16_t start; /* the token that comes before the text's: what is read is no statement */
+    /* A synthetic first token that makes the grammar parse an expression, a type or a SET item. 0
+     * for a statement. */
+    uint16_t start;
     bool is_cancelled, is_packed_misplaced;
-    uint32_t token_count; /* since the fiber gave way */
+    uint32_t token_count; /* The tokens read since the fiber last yielded. */
     struct waiter *waiter;
     struct packed_walk packed_walk;
     struct ast_packed_runs packed;
-    uint32_t packed_row_count; /* of the runs that the grammar has taken */
+    /* The number of rows in the packed runs that the grammar has accepted. */
+    uint32_t packed_row_count;
     struct parse_result *result;
     struct ast_statement *statement;
     struct ast_expr *expr;
     struct ast_type *type;
     struct ast_setting *setting;
-    /* A part of a stored program (ast_build_routine.c); `routine` is NULL elsewhere. */
+    /* The next fields are used while parsing a part of a stored program (ast_build_routine.c).
+     * Otherwise `routine` is NULL. */
     struct steps_parser *routine;
-    const uint8_t *stop;        /* the part ends here; NULL: at a ; */
-    const uint8_t *content_end; /* behind the last token but the ; */
+    const uint8_t *stop;        /* The end of the part. If it is NULL, the part ends at a ';'. */
+    const uint8_t *content_end; /* The end of the last token other than ';'. */
     struct text_edits edits;
     struct ast_fragment fragment;
-    struct ast_targets targets; /* of INTO */
-    /* What the rules below the current statement fill in, for there is only one of each. */
+    struct ast_targets targets; /* The variables of an INTO clause. */
+    /* Grammar rules fill in the remaining fields as they are reduced. One copy suffices, because
+     * these constructs do not nest. */
     struct ast_insert *insert;
     struct ast_column *column;
     struct ast_key *key;
     struct ast_alter_table *alter_table;
-    bool is_first; /* column place in ALTER TABLE */
+    bool is_first; /* The FIRST or AFTER clause of a column in ALTER TABLE. */
     struct slice after;
-    struct slice algorithm, lock; /* of CREATE and DROP INDEX */
+    struct slice algorithm, lock; /* The options of CREATE INDEX and DROP INDEX. */
     struct ast_user user;
     struct ast_explain explain;
     struct ast_statement *explained;
-    struct ast_identifiers options; /* of CHECK TABLE and its like */
+    struct ast_identifiers options; /* The options of CHECK TABLE and similar statements. */
     struct slice channel;
     bool has_replaced, retain_current;
     struct slice replaced;
@@ -78,28 +88,33 @@ struct parser {
     struct ast_expr *show_where;
 };
 
-/* In the generated parser: runs it over the tokens of `next` until the statement's end or an
- * error. */
+/* Feeds the tokens from `next` to the generated parser until the statement ends or an error occurs.
+ * It is defined in grammar/feed.y. */
 void grammar_run(struct parser *p, struct token (*next)(struct parser *));
-/* The token is on the parser's stack now. */
+/* Records that the parser has shifted the token, so that new nodes know where their source text
+ * ends. */
 void build_shifted(struct parser *p, const struct token *token);
 
 #define build_new(p, type) arena_new((p)->arena, type)
 
 /* ---- Errors ---- */
 
+/* Records ER_PARSE_ERROR (1064), quoting the SQL text from the token on. */
 void build_syntax_error(struct parser *p, const struct token *token);
+/* Records ER_PARSE_ERROR (1064) for a statement that is nested too deeply. */
 void build_stack_error(struct parser *p);
+/* Records an error with a custom message. Only the first error of a parse is kept. */
 void build_error(struct parser *p, uint16_t number, const char *format, ...) PRINTF_LIKE(3, 4);
-/* With the text of row/mysql_error.def filled in. */
+/* Records an error with its standard message from mysql_error.def, filled in from the arguments. */
 void build_refusal(struct parser *p, enum mysql_error number, ...);
-/* 1 + depth, having checked AST_DEPTH_MAX. */
+/* Returns the depth of a node whose deepest child has `depth`. Records an error if that exceeds
+ * AST_DEPTH_MAX. */
 uint16_t build_depth(struct parser *p, uint16_t depth);
 
-/* ---- Lists, names and texts (ast_build.c) ---- */
+/* ---- Lists, names and strings (ast_build.c) ---- */
 
-/* What rules hand on that is no node; none above 16 bytes by value, for the sake of the parser's
- * stack. */
+/* The next structs are intermediate values that one grammar rule passes to another. A value above
+ * 16 bytes is passed by pointer, to keep the entries of the parser's stack small. */
 struct type_size {
     uint32_t length;
     uint16_t decimals;
@@ -124,7 +139,8 @@ struct aggregate_args {
     struct slice separator;
 };
 
-/* One more item at the end of a list, whose items, count and capacity start at `list`; zeroed. */
+/* Appends a zeroed item to a list and returns the item. `list` must point to the list's fields
+ * items, count and capacity, in that order. */
 void *build_push(struct parser *p, void *list, size_t item_size);
 struct slice build_identifier(struct parser *p, const struct token *token);
 struct slice build_string(struct parser *p, const struct token *token);
@@ -138,30 +154,36 @@ struct ast_identifiers *build_identifiers(struct parser *p, struct ast_identifie
                                           struct slice name);
 struct ast_identifiers *build_identifiers_empty(struct parser *p);
 struct slice build_upper(struct parser *p, struct slice text);
-/* The token's text in upper case. */
+/* Appends the token's text, in upper case, to the list. */
 struct ast_identifiers *build_words(struct parser *p, struct ast_identifiers *list,
                                     const struct token *token);
-/* The words with a space between. */
+/* Returns the words joined by single spaces. */
 struct slice build_joined_words(struct parser *p, const struct ast_identifiers *words);
+/* Makes `node` the result of the parse, as a statement of the given enum ast_kind. */
 void build_statement(struct parser *p, int kind, void *node);
+/* Returns a statement node that is nested in another statement, as in EXPLAIN. */
 struct ast_statement *build_inner(struct parser *p, int kind, void *node);
 
 /* ---- Names that may be variables of a stored program (ast_build_routine.c) ---- */
 
+/* Returns a parameter node if the name is a variable of the stored program, and otherwise `column`
+ * itself. */
 struct ast_expr *build_operand(struct parser *p, struct ast_expr *column);
 struct ast_expr *build_limit_variable(struct parser *p, const struct token *name);
 struct ast_into *build_into_variables(struct parser *p, const struct token *start,
                                       const struct ast_exprs *variables);
-/* A result column whose name the edits would change keeps it. */
+/* Adds an alias to the stored text of a select item that contains a variable. Replacing the
+ * variable by ? would otherwise change the name of the result column. */
 void build_keep_name(struct parser *p, const struct ast_select_item *item);
 
-/* ---- Words that are an enum's value (ast_build_word.c) ---- */
+/* ---- Mapping keywords to enum values (ast_build_word.c) ---- */
 
-int build_unit(const struct token *word);        /* enum ast_interval_unit */
-int build_type_word(const struct token *word);   /* enum ast_type_kind */
-int build_comparator(const struct token *word);  /* enum ast_expr_kind */
-int build_select_word(const struct token *word); /* enum ast_select_option */
-/* enum ast_option_kind */
+int build_unit(const struct token *word);        /* Returns an enum ast_interval_unit. */
+int build_type_word(const struct token *word);   /* Returns an enum ast_type_kind. */
+int build_comparator(const struct token *word);  /* Returns an enum ast_expr_kind. */
+int build_select_word(const struct token *word); /* Returns an enum ast_select_option. */
+/* These three return the enum ast_option_kind of a table option whose value is a string, a number
+ * or a word. */
 int build_text_option(const struct token *word);
 int build_number_option(const struct token *word);
 int build_word_option(const struct token *word);
@@ -169,9 +191,12 @@ int build_word_option(const struct token *word);
 /* ---- Expressions (ast_build_expr.c) ---- */
 
 struct ast_exprs *build_exprs(struct parser *p, struct ast_exprs *list, struct ast_expr *expr);
-/* Both return `expr`. */
+/* Sets the expression's source text to run from `start` to the last shifted token, and returns
+ * `expr`. */
 struct ast_expr *build_start_at(struct parser *p, struct ast_expr *expr, const uint8_t *start);
 struct ast_expr *build_not(struct ast_expr *expr);
+/* Returns `left op right`. If `left` already has this operator, `right` is appended to it, so that
+ * a long chain stays shallow (AST-1). */
 struct ast_expr *build_chain(struct parser *p, int kind, struct ast_expr *left,
                              struct ast_expr *right);
 struct ast_expr *build_unary(struct parser *p, int kind, const struct token *start,
@@ -183,7 +208,7 @@ struct ast_expr *build_ternary(struct parser *p, int kind, struct ast_expr *x, s
                                struct ast_expr *z);
 struct ast_expr *build_like(struct parser *p, struct ast_expr *left, struct ast_expr *pattern,
                             struct ast_expr *escape);
-/* first, then the list's items, as args. */
+/* Returns a node whose arguments are `first` followed by the items of `rest`. */
 struct ast_expr *build_nary(struct parser *p, int kind, const struct token *start,
                             struct ast_expr *first, const struct ast_exprs *rest);
 struct ast_expr *build_list_node(struct parser *p, int kind, const struct token *start,
@@ -219,12 +244,13 @@ struct ast_expr *build_column(struct parser *p, const struct token *schema,
 struct ast_expr *build_parameter(struct parser *p, const struct token *token);
 struct ast_expr *build_default(struct parser *p, const struct token *token);
 struct ast_expr *build_user_variable(struct parser *p, const struct token *token);
-/* By := or as LOAD DATA does; behind the variable. */
+/* Records that the statement assigns user variables, through := or LOAD DATA. Call it after
+ * building the variable's node. */
 void build_sets_variables(struct parser *p);
 struct ast_expr *build_system_variable(struct parser *p, const struct token *token);
 struct ast_expr *build_literal(struct parser *p, const struct token *token);
 struct ast_expr *build_literal_word(struct parser *p, int kind, const struct token *token);
-/* The word's text as a string. */
+/* Returns a string literal that holds the keyword's text, as for ON in SET x = ON. */
 struct ast_expr *build_word_literal(struct parser *p, const struct token *token);
 struct ast_expr *build_introduced(struct parser *p, const struct token *charset,
                                   const struct token *token);
@@ -238,7 +264,8 @@ struct ast_expr *build_call_star(struct parser *p, const struct token *name,
                                  const struct token *star);
 struct ast_expr *build_call_aggregate(struct parser *p, const struct token *name,
                                       const struct aggregate_args *args);
-/* NOW() by its name; another name is a syntax error. */
+/* Returns the call of NOW in a column's DEFAULT or ON UPDATE clause. Any other function name is a
+ * syntax error. */
 struct ast_expr *build_now(struct parser *p, const struct token *name, struct ast_expr *digits);
 struct ast_expr *build_over(struct parser *p, struct ast_expr *call, struct ast_window *window);
 struct aggregate_args *build_aggregate(struct parser *p, const struct ast_orders *order);
@@ -248,14 +275,14 @@ struct json_answer *build_json_answer(struct parser *p, int on, struct ast_expr 
 struct ast_json_value *build_json_on(struct parser *p, const struct json_answer *empty,
                                      const struct json_answer *error);
 
-/* ---- Queries and row changes (ast_build_query.c) ---- */
+/* ---- Queries, INSERT, UPDATE and DELETE (ast_build_query.c) ---- */
 
 struct ast_query *build_query(struct parser *p, struct ast_body *body,
                               const struct ast_orders *order, const struct ast_limit *limit,
                               const struct ast_locks *locks);
 void build_query_with(struct parser *p, struct ast_query *query, struct ast_with *with);
 struct ast_query *build_query_top(struct parser *p, struct ast_query *query, struct ast_into *into);
-/* A query inside of a statement: no INTO. */
+/* Checks that a subquery has no INTO clause, and returns it. */
 struct ast_query *build_query_nested(struct parser *p, struct ast_query *query);
 struct ast_with *build_with(struct parser *p, struct ast_with *list, const struct ast_cte *cte);
 struct ast_body *build_body_select(struct parser *p, struct ast_select *select);
@@ -267,12 +294,13 @@ struct ast_body *build_body_query(struct parser *p, struct ast_query *query);
 struct ast_body *build_body_set(struct parser *p, struct ast_body *left, int op, int is_all,
                                 struct ast_body *right);
 struct ast_rows *build_rows(struct parser *p, struct ast_rows *list, const struct ast_exprs *row);
-/* The newest run gets its place: behind all rows of `list` and all earlier runs. */
+/* Records the position of the latest run of packed rows, which follows all rows of `list` and all
+ * earlier runs. */
 struct ast_rows *build_packed_rows(struct parser *p, struct ast_rows *list);
 int build_select_option(struct parser *p, int options, int option);
 struct ast_select_item *build_select_item(struct parser *p, struct ast_expr *expr,
                                           const struct slice *alias);
-/* `schema` and `table` may be NULL: a star alone. */
+/* Returns the select item * or table.*. `schema` and `table` are NULL if they were not written. */
 struct ast_select_item *build_star_item(struct parser *p, const struct token *start,
                                         const struct token *schema, const struct token *table);
 struct ast_select_items *build_select_items(struct parser *p, struct ast_select_items *list,
@@ -351,7 +379,8 @@ struct ast_type *build_type(struct parser *p, int kind, struct type_size size);
 struct ast_type *build_type_national(struct parser *p, int kind, struct type_size size);
 struct ast_type *build_type_values(struct parser *p, int kind,
                                    const struct ast_identifiers *values);
-/* CHAR(n) BYTE is BINARY(n), and so on. */
+/* Applies the attribute BYTE, which turns a character type into its binary type. CHAR(n) BYTE is
+ * BINARY(n). */
 void build_type_byte(struct ast_type *type);
 struct ast_create_table *build_create_like(struct parser *p, const struct ast_name *like);
 struct ast_create_table *build_create_select(struct parser *p, struct ast_query *query);
@@ -428,7 +457,8 @@ struct ast_privileges *build_privileges(struct parser *p, struct ast_privileges 
                                         const struct ast_privilege *privilege);
 struct ast_grant *build_grant_object(struct parser *p, int level, const struct token *schema,
                                      const struct token *object);
-/* `object` NULL: roles. */
+/* Builds a GRANT or REVOKE statement. `object` is NULL if there is no ON clause, as when roles are
+ * granted. */
 struct ast_grant *build_grant(struct parser *p, int kind, const struct ast_privileges *privileges,
                               struct ast_grant *object, const struct ast_accounts *accounts);
 struct ast_grant *build_grant_proxy(struct parser *p, int kind, const struct ast_account *proxy,
@@ -444,7 +474,7 @@ struct ast_setting *build_setting(struct parser *p, const struct token *base,
                                   const struct token *name, struct ast_expr *value);
 struct ast_setting *build_set_names(struct parser *p, int kind, struct slice charset,
                                     struct slice collation);
-/* A bare name becomes a string. */
+/* Converts a bare name on the right of SET into a string literal, as in SET sql_mode = ANSI. */
 struct ast_expr *build_set_value(struct parser *p, struct ast_expr *value);
 void build_set_transaction(struct parser *p, int scope, struct ast_set_transaction *modes);
 void build_modes_merge(struct parser *p, struct ast_set_transaction *modes,
@@ -476,9 +506,10 @@ struct ast_flush *build_flush(struct parser *p, struct ast_flush *list,
                               const struct ast_identifiers *words);
 struct ast_flush *build_flush_tables(struct parser *p, const struct ast_names *tables);
 struct ast_table_handler *build_handler(struct parser *p, int kind, const struct ast_name *table);
-/* A syntax error unless the token is this word. */
+/* Records a syntax error unless the token is the given word. */
 void build_handler_word(struct parser *p, const struct token *token, const char *word);
-int build_handler_step(struct parser *p, const struct token *token); /* NEXT, PREV */
+/* Maps NEXT or PREV to its enum value. */
+int build_handler_step(struct parser *p, const struct token *token);
 struct ast_table_handler *build_handler_way(struct parser *p, struct slice index, int way);
 void build_handler_read(struct parser *p, const struct ast_name *table,
                         struct ast_table_handler *read, struct ast_expr *where,

@@ -1,8 +1,8 @@
-/* ast_build_expr.c: expressions of a tree that is being parsed.
+/* ast_build_expr.c: parser actions that build expressions.
  *
- * An expression's source ends where the last shifted token ends (p->end): a rule is reduced when
- * the token behind it is seen, before that one is shifted. Its depth is that of its deepest arg,
- * plus one; a chain of AND, OR, XOR, '+', '*' or '||' grows in place, so a thousand terms are one
+ * An expression's source text ends with the last shifted token (p->end), because the parser reduces
+ * a rule before it shifts the lookahead token. A node's depth is 1 more than that of its deepest
+ * argument. A chain of AND, OR, XOR, '+', '*' or '||' grows in place, so a thousand terms form one
  * node (AST-1).
  */
 #include "sql/parse/ast_build.h"
@@ -21,7 +21,7 @@ static void args_reserve(struct parser *p, struct ast_expr *expr, uint32_t count
     expr->arg_count = 0;
 }
 
-/* Into room that args_reserve made. */
+/* Appends an argument and updates the depth. The array must have room for it (args_reserve). */
 static void args_add(struct parser *p, struct ast_expr *expr, struct ast_expr *arg) {
     expr->args[expr->arg_count++] = arg;
     if (arg->depth >= expr->depth) expr->depth = build_depth(p, arg->depth);
@@ -46,7 +46,8 @@ struct ast_exprs *build_exprs(struct parser *p, struct ast_exprs *list, struct a
 
 /* ---- Operators ---- */
 
-/* A chain's args have room for the next power of two. */
+/* Appends an operand to a chain such as a + b + c. The array doubles whenever its count is a power
+ * of two, so the node needs no capacity field. */
 static void chain_add(struct parser *p, struct ast_expr *chain, struct ast_expr *arg) {
     uint32_t count = chain->arg_count;
     if ((count & (count - 1)) == 0) {
@@ -61,7 +62,7 @@ static void chain_add(struct parser *p, struct ast_expr *chain, struct ast_expr 
 struct ast_expr *build_chain(struct parser *p, int kind, struct ast_expr *left,
                              struct ast_expr *right) {
     if (left->kind != kind) return build_binary(p, kind, left, right);
-    left->is_parenthesised = false; /* (a + b) + c is a + b + c */
+    left->is_parenthesised = false; /* (a + b) + c becomes a + b + c. */
     chain_add(p, left, right);
     return left;
 }
@@ -174,7 +175,8 @@ struct ast_expr *build_interval(struct parser *p, int kind, struct ast_expr *lef
 
 struct ast_expr *build_interval_call(struct parser *p, const struct token *name,
                                      struct ast_expr *left, struct ast_expr *amount, int unit) {
-    uint8_t letter = name->data[0] | 0x20; /* SUBDATE, or the S of DATE_SUB */
+    /* SUBDATE begins with S, and DATE_SUB has S as its sixth letter. */
+    uint8_t letter = name->data[0] | 0x20;
     uint8_t sixth = name->size == 8 ? name->data[5] | 0x20 : 0;
     bool subtracts = letter == 's' || sixth == 's';
     int kind = subtracts ? AST_EXPR_SUBTRACT_INTERVAL : AST_EXPR_ADD_INTERVAL;
@@ -200,7 +202,8 @@ struct ast_expr *build_row(struct parser *p, const struct token *start, struct a
     return nary_from(p, AST_EXPR_ROW, start->data, first, rest);
 }
 
-/* {d '2020-01-31'} and its like are literals, {fn f(x)} and whatever else is the expression. */
+/* Handles an ODBC escape. {d '...'}, {t '...'} and {ts '...'} become temporal literals. Any other
+ * escape, such as {fn f(x)}, becomes the expression inside it. */
 struct ast_expr *build_odbc(struct parser *p, const struct token *start, const struct token *word,
                             struct ast_expr *expr) {
     struct slice name = slice_of(word->data, word->size);
@@ -299,7 +302,8 @@ static enum ast_scope scope_of(struct slice word) {
     return AST_SCOPE_NONE;
 }
 
-/* The part of "a.`b`.c" at *at, without quotes; moves on behind its dot. */
+/* Returns the next component of a dotted name such as a.`b`.c, without its quotes. Advances *at
+ * past the following dot. */
 static struct slice next_part(const uint8_t **at, const uint8_t *end) {
     const uint8_t *from = *at;
     bool is_quoted = *from == '`';
@@ -433,7 +437,8 @@ static bool is_word_of(const struct token *name, const char *const *words, size_
     return is_one;
 }
 
-/* Only some functions have DISTINCT in their parentheses, and one ORDER BY. */
+/* Reports a syntax error for a clause that the function does not accept. Only the listed aggregates
+ * take DISTINCT, and only GROUP_CONCAT takes ORDER BY and SEPARATOR. */
 static void check_aggregate(struct parser *p, const struct token *name,
                             const struct aggregate_args *args) {
     static const char *const of_different[] = {"GROUP_CONCAT", "COUNT", "SUM", "AVG", "MIN", "MAX"};

@@ -1,12 +1,13 @@
-/* ast_build_query.c: queries, their tables, and row changes of a tree that is being parsed.
+/* ast_build_query.c: parser actions that build queries, joins, INSERT, UPDATE and DELETE.
  *
- * Joins: the grammar joins from the right where a join has no condition (TOKENS-2);
- * build_join_bare hangs the new left table below the leftmost join of the right side:
+ * The grammar makes a join without a condition right-associative (TOKENS-2), but SQL reads joins
+ * from left to right. build_join_bare therefore moves the left table below the leftmost join of the
+ * right side:
  *
- *      a JOIN (b LEFT JOIN c ON x)   becomes   (a JOIN b) LEFT JOIN c ON x
+ *     a JOIN (b LEFT JOIN c ON x)   becomes   (a JOIN b) LEFT JOIN c ON x
  *
- * which is what the text says, read from left to right. Set operations of one precedence are one
- * node with arms; so are lists of every kind. Everything else nests, and its depth is counted.
+ * A sequence of set operations of equal precedence is one node with a list of arms. All other
+ * constructs nest, and their depth is counted against AST_DEPTH_MAX.
  */
 #include "sql/parse/ast_build.h"
 
@@ -39,7 +40,8 @@ struct ast_query *build_query(struct parser *p, struct ast_body *body,
 }
 
 void build_query_with(struct parser *p, struct ast_query *query, struct ast_with *with) {
-    if (query->with != NULL) { /* WITH .. (WITH .. SELECT): the inner one is a query of its own */
+    /* In WITH ... (WITH ... SELECT), the inner query keeps its own WITH. */
+    if (query->with != NULL) {
         struct ast_query *inner = build_new(p, struct ast_query);
         *inner = *query;
         *query = (struct ast_query){.body = build_body_query(p, inner), .depth = inner->depth};
@@ -200,7 +202,8 @@ struct ast_select_items *build_select_items(struct parser *p, struct ast_select_
     return list;
 }
 
-/* GROUP BY ROLLUP (a, b): to the grammar that is a call, since the word is not reserved. */
+/* Returns whether the expression is the ROLLUP (a, b) of a GROUP BY. The grammar parses it as a
+ * function call, because ROLLUP is not reserved. */
 static bool is_rollup(const struct ast_expr *expr) {
     return expr->kind == AST_EXPR_CALL && expr->arg_count > 0 && expr->call.schema.size == 0 &&
            slice_equal_nocase(expr->call.name, SLICE_LITERAL("ROLLUP"));
@@ -387,7 +390,9 @@ struct ast_table_ref *build_join(struct parser *p, int join, struct ast_table_re
     return ref;
 }
 
-/* The essay's picture. Depths of the joins on the way down are renewed on the way back. */
+/* Builds a join without a condition. If `right` is itself an unparenthesized join, `left` is joined
+ * to its leftmost table, which restores left-to-right order. The depths along that path are then
+ * recomputed. */
 struct ast_table_ref *build_join_bare(struct parser *p, int join, struct ast_table_ref *left,
                                       struct ast_table_ref *right) {
     if (right->kind != AST_TABLE_JOIN || right->is_parenthesised)
@@ -450,7 +455,7 @@ struct ast_json_columns *build_json_columns(struct parser *p, struct ast_json_co
     return list;
 }
 
-/* ---- Row changes ---- */
+/* ---- INSERT, UPDATE and DELETE ---- */
 
 struct ast_insert *build_insert(struct parser *p, const struct ast_name *table,
                                 const struct ast_identifiers *partitions, struct slice hints) {
@@ -462,7 +467,8 @@ struct ast_insert *build_insert(struct parser *p, const struct ast_name *table,
     return insert;
 }
 
-/* A bare VALUES ROW(..) is VALUES (..): DEFAULT may stand there, and rows need no common type. */
+/* Sets the source of INSERT ... query. A plain VALUES ROW(...) is treated like VALUES (...),
+ * because it may contain DEFAULT and its rows need no common type. */
 void build_insert_query(struct parser *p, struct ast_insert *insert, struct ast_query *query) {
     query = build_query_nested(p, query);
     bool is_bare = query->with == NULL && query->order.count == 0 && query->limit.count == NULL;

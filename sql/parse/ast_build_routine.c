@@ -1,9 +1,12 @@
-/* ast_build_routine.c: which names in a statement of a stored program are its variables?
+/* ast_build_routine.c: parser actions that resolve the variables of a stored program.
  *
- * The grammar asks where a value may stand; where only a column can (SET c = .., INSERT (c),
- * VALUES(c)) it does not ask, so that a variable never hides a column there. A variable becomes a
- * parameter, and in the text a ?: what runs later is the text of a prepared statement. That must
- * not change the names of result columns, so one that contains a variable gets its name as alias.
+ * The grammar looks a name up as a variable only where a value may appear. It does not where only a
+ * column is valid, as in SET c = 1, INSERT INTO t (c) or VALUES(c), so a variable never hides a
+ * column there.
+ *
+ * A variable becomes a parameter node in the tree and a ? in the statement's text, which later runs
+ * as a prepared statement. A select item that contains a variable gets an alias, so that the edit
+ * does not change the name of the result column.
  */
 #include "sql/common/quote.h"
 #include "sql/parse/steps/steps.h"
@@ -13,7 +16,8 @@ static void edit(struct parser *p, const uint8_t *from, size_t size, struct slic
     *edit = (struct text_edit){from, size, text};
 }
 
-/* NEW.c and OLD.c of triggers, or a bare name. */
+/* Returns the number of the variable that a column reference names, or STEPS_NONE. The reference
+ * may be a bare name, or NEW.c or OLD.c in a trigger. */
 static uint32_t variable_of(struct parser *p, const struct ast_expr *column) {
     if (column->column.schema.size > 0) return STEPS_NONE;
     if (column->column.table.size > 0)
@@ -47,7 +51,7 @@ struct ast_expr *build_limit_variable(struct parser *p, const struct token *name
 
 void build_keep_name(struct parser *p, const struct ast_select_item *item) {
     const struct text_edit *last = &p->edits.items[p->edits.count - 1];
-    if (last->from < item->source.data) return; /* not in this one */
+    if (last->from < item->source.data) return; /* This item contains no edit. */
     const struct ast_expr *expr = item->expr;
     struct slice name = expr->kind == AST_EXPR_PARAMETER ? expr->parameter.name : item->source;
     struct buffer alias = buffer_of(p->arena);
@@ -56,7 +60,8 @@ void build_keep_name(struct parser *p, const struct ast_select_item *item) {
     edit(p, p->end, 0, buffer_slice(&alias));
 }
 
-/* The clause is left out of the text: whoever runs it takes the rows. */
+/* Resolves the variables of an INTO clause into p->targets. The clause is removed from the
+ * statement's text, because the stored program assigns the row itself. */
 static void take_targets(struct parser *p, const struct ast_exprs *variables) {
     for (uint32_t i = 0; i < variables->count; i++) {
         const struct ast_expr *expr = variables->items[i];

@@ -1,5 +1,4 @@
-/* ast_build_session.c: accounts, session statements, SHOW and administration of a tree that is
- * being parsed. */
+/* ast_build_session.c: parser actions for account, session, SHOW and administration statements. */
 #include "sql/parse/ast_build.h"
 
 /* ---- Accounts ---- */
@@ -27,7 +26,8 @@ struct ast_accounts *build_accounts(struct parser *p, struct ast_accounts *list,
     return list;
 }
 
-/* The rules before have filled p->user with roles and options. */
+/* Builds a statement on users or roles. Earlier grammar rules have already stored its default roles
+ * and options in p->user. */
 void build_user(struct parser *p, int kind, const struct ast_user_specs *users, int if_exists) {
     struct ast_user *user = build_new(p, struct ast_user);
     *user = p->user;
@@ -126,13 +126,14 @@ static bool is_all(const struct ast_privilege *privilege) {
            slice_equal(privilege->name, SLICE_LITERAL("ALL PRIVILEGES"));
 }
 
-/* REVOKE ALL PRIVILEGES, GRANT OPTION FROM .. has no object and is not about roles. */
+/* Recognizes REVOKE ALL PRIVILEGES, GRANT OPTION FROM. Like a revocation of roles, it has no ON
+ * clause, so only its list tells them apart. */
 static bool revokes_everything(const struct ast_privileges *privileges) {
     return privileges->count == 2 && is_all(&privileges->items[0]) &&
            slice_equal(privileges->items[1].name, SLICE_LITERAL("GRANT OPTION"));
 }
 
-/* Names without an object are roles, written as account names without a host. */
+/* Reinterprets the privilege names of a GRANT or REVOKE without an ON clause as role names. */
 static void make_roles(struct parser *p, struct ast_grant *grant) {
     grant->level = AST_GRANT_ROLE;
     for (uint32_t i = 0; i < grant->privileges.count; i++) {
@@ -338,7 +339,8 @@ void build_call_statement(struct parser *p, const struct ast_name *name,
 
 /* ---- SHOW, DESCRIBE, EXPLAIN ---- */
 
-/* Takes what the clauses before left in the parser's state. */
+/* Returns a SHOW node with the FROM, LIKE and WHERE clauses that earlier rules stored in the
+ * parser. */
 struct ast_show *build_show(struct parser *p, int kind) {
     struct ast_show *show = build_new(p, struct ast_show);
     show->kind = (enum ast_show_kind)kind;

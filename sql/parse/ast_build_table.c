@@ -1,8 +1,8 @@
-/* ast_build_table.c: definitions of tables, indexes, views and databases of a tree that is being
- * parsed.
+/* ast_build_table.c: parser actions for DDL on tables, indexes, views and databases.
  *
- * The attributes of a column, a key or an ALTER TABLE come one rule at a time; the parser's state
- * points at the one they belong to (there is never a second one open).
+ * The grammar reduces the attributes of a column, a key or an ALTER TABLE one at a time. p->column,
+ * p->key and p->alter_table point to the node that receives them. One pointer each suffices,
+ * because these definitions do not nest.
  */
 #include "sql/parse/ast_build.h"
 #include "sql/parse/grammar.h"
@@ -83,7 +83,7 @@ struct ast_table_elements *build_element(struct parser *p, struct ast_column *co
     return elements;
 }
 
-/* `more` holds one element. */
+/* Appends the single column, key or check in `more` to the table's elements. */
 void build_elements_merge(struct parser *p, struct ast_table_elements *list,
                           const struct ast_table_elements *more) {
     if (more->columns.count > 0) {
@@ -115,7 +115,8 @@ void build_checks(struct parser *p, struct ast_checks *list, const struct ast_ch
 
 static void error_here(struct parser *p) { build_syntax_error(p, &(struct token){.data = p->end}); }
 
-/* [NOT] ENFORCED belongs to the CHECK before it. */
+/* Applies [NOT] ENFORCED to the preceding CHECK of the current column. Without such a CHECK it is a
+ * syntax error. */
 void build_check_enforced(struct parser *p, int enforced) {
     struct ast_checks *checks = &p->column->checks;
     if (checks->count == 0) {

@@ -1,8 +1,8 @@
-/* ast_build_word.c: which value of an enum does a word stand for?
+/* ast_build_word.c: maps keyword tokens to the enum values of the syntax tree.
  *
- * The grammar names the words of a rule in one line; here each gets its meaning. A word that is
- * missing here is a rule that was extended in one place only, so the lists end the process rather
- * than guess.
+ * A grammar rule lists its alternative keywords on one line, and a table here gives the value of
+ * each. A keyword that is in the rule but not in the table is a programming error, so the lookup
+ * aborts the process.
  */
 #include "sql/parse/ast_build.h"
 #include "sql/parse/grammar.h"

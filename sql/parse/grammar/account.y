@@ -1,4 +1,4 @@
-/* sql/parse/grammar/account.y: accounts and what they may do. */
+/* sql/parse/grammar/account.y: grammar rules for accounts, roles, GRANT and REVOKE. */
 
 /* ---- Accounts ---- */
 

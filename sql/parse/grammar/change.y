@@ -1,6 +1,6 @@
-/* sql/parse/grammar/change.y: INSERT, REPLACE, UPDATE, DELETE, LOAD DATA. */
+/* sql/parse/grammar/change.y: grammar rules for INSERT, REPLACE, UPDATE, DELETE and LOAD DATA. */
 
-/* ---- Row changes ---- */
+/* ---- Data changes ---- */
 
 %type insert {struct ast_insert *}
 insert(A) ::= insert_head(A) insert_source insert_duplicate.

@@ -1,4 +1,4 @@
-/* sql/parse/grammar/expression.y: expressions, and data types. */
+/* sql/parse/grammar/expression.y: grammar rules for expressions and data types. */
 
 /* ---- Expressions ---- */
 
@@ -168,7 +168,7 @@ match_mode(A) ::= IN NATURAL LANGUAGE MODE WITH QUERY EXPANSION. { A = AST_MATCH
 match_mode(A) ::= IN BOOLEAN MODE. { A = AST_MATCH_BOOLEAN; }
 match_mode(A) ::= WITH QUERY EXPANSION. { A = AST_MATCH_EXPANSION; }
 
-/* Functions: those with a syntax of their own, then all others. */
+/* Function calls. An ordinary function matches IDENT LP ... RP and needs no rule of its own. */
 %type call {struct ast_expr *}
 call(A) ::= plain_call(A).
 call(A) ::= plain_call(C) nth_from(F) null_treatment(N) OVER over(W). {
@@ -253,7 +253,7 @@ trim_side(A) ::= TRAILING. { A = AST_TRIM_TRAILING; }
 %type function_word {struct token}
 function_word(A) ::= IF|LEFT|RIGHT|REPLACE|INSERT|REPEAT|DATABASE|FUNCTION_WORD(T). { A = T; }
 
-/* Only loadable functions take args with names. */
+/* Arguments with aliases, as in f(1 AS a). MySQL accepts them only for loadable functions. */
 %type named_exprs {struct ast_exprs *}
 named_exprs(A) ::= exprs(A) select_alias.
 named_exprs(A) ::= named_exprs(A) COMMA expr(E). { build_exprs(p, A, E); }

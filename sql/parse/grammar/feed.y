@@ -1,10 +1,13 @@
-/* sql/parse/grammar/feed.y: the loop that feeds the parser, whose size is known only here. */
+/* sql/parse/grammar/feed.y: the loop that feeds tokens to the generated parser.
+ *
+ * It is part of the grammar because only the generated file knows the size of the parser's state.
+ */
 
 %code {
 static_assert(sizeof(yyParser) <= 25 * 1024, "it stands on a fiber's stack");
 
 void grammar_run(struct parser *p, struct token (*next)(struct parser *)) {
-    yyParser engine; /* on the caller's stack: about 24 KiB */
+    yyParser engine; /* About 24 KiB, kept on the stack to avoid an allocation. */
     GrammarInit(&engine, p);
     while (!p->is_failed && !p->is_done) {
         struct token token = next(p);

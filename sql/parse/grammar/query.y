@@ -1,4 +1,4 @@
-/* sql/parse/grammar/query.y: SELECT, TABLE, VALUES, WITH, and the tables that they read. */
+/* sql/parse/grammar/query.y: grammar rules for SELECT, TABLE, VALUES, WITH and the FROM clause. */
 
 /* ---- Statements ---- */
 

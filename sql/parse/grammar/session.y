@@ -1,4 +1,4 @@
-/* sql/parse/grammar/session.y: SET, transactions, prepared statements, locks. */
+/* sql/parse/grammar/session.y: grammar rules for SET, transactions, PREPARE, CALL and HANDLER. */
 
 /* ---- Session ---- */
 

@@ -1,4 +1,4 @@
-/* sql/parse/grammar/show.y: SHOW, DESCRIBE, EXPLAIN, and what administers the server. */
+/* sql/parse/grammar/show.y: grammar rules for SHOW, EXPLAIN, LOCK TABLES and administration. */
 
 /* ---- SHOW, DESCRIBE, EXPLAIN ---- */
 
@@ -157,7 +157,7 @@ flush_items(A) ::= flush_item(W). { A = build_flush(p, NULL, W); }
 flush_items(A) ::= flush_items(A) COMMA flush_item(W). { build_flush(p, A, W); }
 %type flush_item {struct ast_identifiers *}
 flush_item(A) ::= IDENT(T). { A = build_words(p, NULL, &T); }
-flush_item(A) ::= RESERVED(T). { A = build_words(p, NULL, &T); } /* OPTIMIZER_COSTS */
+flush_item(A) ::= RESERVED(T). { A = build_words(p, NULL, &T); } /* For FLUSH OPTIMIZER_COSTS. */
 flush_item(A) ::= BINARY(T) LOGS(L). { A = build_words(p, build_words(p, NULL, &T), &L); }
 flush_item(A) ::= IDENT(T) LOGS(L) channel_opt(C). {
     A = build_words(p, build_words(p, NULL, &T), &L);

@@ -1,4 +1,4 @@
-/* sql/parse/grammar/table.y: definitions of tables, indexes, views and databases. */
+/* sql/parse/grammar/table.y: grammar rules for DDL on tables, indexes, views and databases. */
 
 /* ---- Tables ---- */
 
@@ -18,7 +18,8 @@ create_body(A) ::= query_parens(Q). { A = build_create_select(p, Q); }
 create_body(A) ::= create_set(B) order_opt(O) limit_opt(L) locks_opt(K). {
     A = build_create_select(p, build_query(p, B, O, L, K)); }
 create_body(A) ::= create_tail(A).
-/* "(query) UNION .." right behind the name: as body; but its '(' might open a list of columns. */
+/* CREATE TABLE t (query) UNION ... needs these separate rules, because the '(' after the table name
+ * could also open the column list. */
 %type create_set {struct ast_body *}
 create_set(A) ::= create_set_left(L) UNION set_all(M) body(R). { A = build_body_set(p, L, AST_SET_UNION, M, R); }
 create_set(A) ::= create_set_left(L) EXCEPT set_all(M) body(R). { A = build_body_set(p, L, AST_SET_EXCEPT, M, R); }
@@ -318,7 +319,7 @@ subpartition(A) ::= SUBPARTITION ident_or_text(N) partition_options(O). {
     A->name = N;
     A->options = *O; }
 
-/* ALTER TABLE */
+/* ---- ALTER TABLE ---- */
 statement ::= alter_table_head alter_list_opt partitioning_opt(P). {
     build_alter_partitioning(p, P);
     build_statement(p, AST_ALTER_TABLE, p->alter_table); }

@@ -1,24 +1,27 @@
-/* sql/parse/grammar/: MySQL 8.4's statements, as rules that build the tree of sql/parse/ast.h.
+/* sql/parse/grammar/tokens.y: the tokens, precedences and basic rules of the MySQL 8.4 grammar.
  *
- * The files are parts of one grammar, joined in the order of sql/parse/meson.build; this one has
- * the tokens, their precedence, and the small things that all others name. Lemon's messages count
- * the lines of the whole, grammar.y in the build directory.
+ * The files in this folder form one LALR(1) grammar for the Lemon parser generator. The build
+ * concatenates them in the order given in sql/parse/meson.build. Line numbers in Lemon's messages
+ * refer to the concatenated file, grammar.y in the build directory.
  *
- * Actions only make and fill nodes; whatever needs a thought is a function of
- * sql/parse/ast_build.h. Meaning (names, types, privileges) is the binder's.
+ * Actions only create and fill the nodes of sql/parse/ast.h. Any further logic belongs in a
+ * function of sql/parse/ast_build.h. Names, types and privileges are left to the binder.
  *
- *   (TOKENS-1) Words that are not reserved fall back to IDENT wherever a rule has no place for
- *       them. Where both could stand, parse.c looks ahead and hands over the word only if what
- *       follows makes it one (see parse_refine there): DATE before a string, ANY before '(', WITH
- *       before ROLLUP ...
- *   - Expressions have MySQL's four layers: expr (AND, OR, NOT, IS TRUE), comparison (=, IS NULL),
- *     predicate (IN, LIKE, BETWEEN) and term (arithmetic), then primary. Only within a layer does
- *     precedence decide. The rules that go down a layer have the lowest precedence, ASSIGN: an
- *     operator is taken in before a layer ends.
- *   - "(query)" is one nonterminal everywhere. "((select 1))" is a query in two pairs of
- *     parentheses rather than an expression around one: NESTED_QUERY is higher than SUBQUERY.
- *   (TOKENS-2) A conditionless JOIN is lower than JOIN and ON, so "a JOIN b JOIN c ON x" first
- *       joins b to c; build_join turns the tree so that it reads from left to right.
+ *   (TOKENS-1) A keyword that is not reserved falls back to IDENT wherever no rule accepts the
+ *       keyword. Where both readings are possible, parse_refine in parse.c looks further ahead to
+ *       choose. For example, ANY is a keyword only before '('.
+ *   (TOKENS-2) A JOIN without a condition has lower precedence than JOIN and ON, so the parser
+ *       first joins b to c in "a JOIN b JOIN c ON x". build_join_bare then rotates the tree so that
+ *       it reads from left to right.
+ *
+ * Expressions have the same layers as in MySQL: expr (AND, OR, NOT, IS TRUE), comparison (=, IS
+ * NULL), predicate (IN, LIKE, BETWEEN), term (arithmetic) and primary. Precedence decides only
+ * within a layer. The rules that lead from one layer to the next have the precedence of ASSIGN, the
+ * lowest operator, so the parser shifts an operator before it leaves a layer.
+ *
+ * A parenthesized query is the same nonterminal everywhere. NESTED_QUERY has higher precedence than
+ * SUBQUERY, so "((select 1))" is a query in two pairs of parentheses and not a parenthesized
+ * expression.
  */
 %name Grammar
 %token_prefix TOKEN_
@@ -36,7 +39,7 @@
 %syntax_error { build_syntax_error(p, &TOKEN); }
 %stack_overflow { build_stack_error(p); }
 
-/* ---- Tokens and precedence, from loose to tight ---- */
+/* ---- Operator precedence, from lowest to highest ---- */
 
 %nonassoc LOWEST.
 %nonassoc INTO COMMA CHAR.
@@ -65,13 +68,16 @@
 %left INTERVAL.
 %left LP RP KEY.
 
-/* Words no rule knows: reserved ones, and bytes that are no token. */
+/* RESERVED is a reserved word without a token of its own. ILLEGAL is input that the lexer rejects.
+ */
 %token RESERVED ILLEGAL.
 
-/* `` names nothing that is stored: it is an alias or (as "" under ANSI_QUOTES) a value to SET. */
+/* An empty quoted identifier. It is valid only as a column alias, or as the value "" in SET under
+ * ANSI_QUOTES. */
 %token EMPTY_NAME.
 
-/* TOKENS-1 */
+/* These keywords are not reserved, so they act as identifiers where no rule accepts the keyword
+ * (TOKENS-1). */
 %fallback IDENT
     ACCOUNT ACTION ADMIN AFTER AGAINST ALGORITHM ALWAYS ANY ARRAY ASCII AT ATTRIBUTE AUTO_ID_CACHE
     AUTOEXTEND_SIZE AUTO_INCREMENT AVG_ROW_LENGTH BACKUP BEGIN BINLOG BIT BOOLEAN BTREE BUCKETS
@@ -109,7 +115,7 @@ input ::= SETTING_START set_item(I) END_OF_INPUT. { p->setting = I; }
 end ::= SEMICOLON.
 end ::= END_OF_INPUT.
 
-/* ---- Names, literals and other small things ---- */
+/* ---- Identifiers, literals and optional keywords ---- */
 %type ident {struct slice}
 ident(A) ::= IDENT(T). { A = build_identifier(p, &T); }
 %type ident_or_text {struct slice}
