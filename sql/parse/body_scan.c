@@ -1,11 +1,12 @@
-/* body_scan.c: the search of a stored function's tokens for statements that use tables. */
+/* body_scan.c: scans the tokens of a stored function for statements that use tables. */
 #include "sql/parse/body_scan.h"
 
 #include "base/grow.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/lexer.h"
 
-/* INSERT and REPLACE are string functions if a parenthesis follows. */
+/* Returns whether a token begins a statement that may use tables. INSERT and REPLACE are string
+ * functions if a '(' follows. */
 static bool begins_statement(uint16_t kind, uint16_t next) {
     if (kind == TOKEN_INSERT || kind == TOKEN_REPLACE) return next != TOKEN_LP;
     return kind == TOKEN_SELECT || kind == TOKEN_TABLE || kind == TOKEN_UPDATE ||

@@ -1,6 +1,6 @@
-/* sql/parse/body_scan.h: a quick test whether the body of a stored function may use tables.
+/* sql/parse/body_scan.h: a quick test of whether the body of a stored function may use tables.
  *
- * The test looks at tokens alone, so it is cheap enough for the binder. It can report a use where
+ * The test looks only at tokens, so it is cheap enough for the binder. It may report a use where
  * there is none, but it misses none. The characteristics NO SQL and CONTAINS SQL cannot replace it,
  * because MySQL does not enforce them.
  */
@@ -10,13 +10,16 @@
 #include "base/arena.h"
 
 struct body_scan {
-    bool may_use_tables; /* the body has a row statement, a CALL, or a call with a qualified name */
-    /* If not: the words before an opening parenthesis. Each may name another stored function. */
+    /* The body has a query, a data change, a CALL, or a function call with a qualified name. */
+    bool may_use_tables;
+    /* If may_use_tables is false, these are the words that precede a '('. Each may name another
+     * stored function, which the caller must check too. */
     struct slice *calls;
     uint32_t call_count, call_capacity;
 };
 
-/* `mode` holds bits of enum parse_mode. The result points into the body and the arena. */
+/* Scans a function's body. `mode` holds bits of enum parse_mode. The result points into `body` and
+ * into the arena. */
 struct body_scan body_scan_of(struct slice body, uint32_t mode, struct arena *arena);
 
 #endif

@@ -1,13 +1,15 @@
-/* hint.c: the words in an optimizer hint comment.
+/* hint.c: parses the content of an optimizer hint comment.
  *
- *   hint = name "(" ["@" block] [item {[","] item}] ")"      item = name ["@" block] | number |
- *   text
+ *     hint = name "(" ["@" block] [item {[","] item}] ")"
+ *     item = name ["@" block] | number | string
  *
- * SET_VAR(name = value) has two items. Commas say nothing: INDEX(t a, b) is t, a, b.
+ * Commas are optional, so INDEX(t a, b) has the three items t, a and b. SET_VAR(name = value) has
+ * two items.
  */
 #include "sql/parse/hint.h"
 
-#define HINT_WORK 256 /* of reading and applying a hint or an item (base/work_budget.h) */
+/* The work charged for parsing and applying one hint or item (base/work_budget.h). */
+#define HINT_WORK 256
 
 static const struct {
     const char *name;
@@ -69,7 +71,7 @@ static void skip_spaces(struct slice *text) {
     skip(text, size);
 }
 
-/* Cuts the byte off when it comes next. */
+/* Skips white space, and consumes `byte` if it comes next. Returns whether it did. */
 static bool take(struct slice *text, uint8_t byte) {
     skip_spaces(text);
     if (text->size == 0 || text->data[0] != byte) return false;
@@ -77,7 +79,8 @@ static bool take(struct slice *text, uint8_t byte) {
     return true;
 }
 
-/* A word, or what is quoted; empty: neither comes next. */
+/* Consumes a word or a quoted string, and returns it without quotes. Returns an empty slice if
+ * neither comes next. */
 static struct slice take_word(struct slice *text, bool *is_quoted_out) {
     size_t size = 0;
     skip_spaces(text);
@@ -105,7 +108,7 @@ static bool find_kind(struct hint *hint) {
     return false;
 }
 
-/* What stands in the parentheses; false: something else than items. */
+/* Parses a hint's arguments and the closing parenthesis. Returns false on a syntax error. */
 static bool read_items(struct slice *text, struct arena *arena, struct waiter *waiter,
                        struct hint *out) {
     bool is_quoted;

@@ -1,5 +1,4 @@
-/* sql/parse/hint.h: what an optimizer hint comment says: "JOIN_ORDER(a, b) NO_INDEX(c@q k)".
- */
+/* sql/parse/hint.h: the parser of optimizer hints, such as JOIN_ORDER(a, b) and NO_INDEX(t k). */
 #ifndef SQL_PARSE_HINT_H
 #define SQL_PARSE_HINT_H
 
@@ -8,7 +7,7 @@
 #include "base/wait.h"
 
 enum hint_kind {
-    HINT_NO_EFFECT, /* MySQL has it, and what it is about does not exist here */
+    HINT_NO_EFFECT, /* A valid MySQL hint that has no effect in Tessera. */
     HINT_INDEX,
     HINT_NO_INDEX,
     HINT_JOIN_FIXED_ORDER,
@@ -22,37 +21,45 @@ enum hint_kind {
     HINT_SEMIJOIN,
     HINT_NO_SEMIJOIN,
     HINT_SET_VAR,
-    HINT_TABLE_RULE, /* of hint.rule, for the tables that are named */
+    HINT_TABLE_RULE, /* Enables hint.rule for the named tables. HINT_NO_TABLE_RULE disables it. */
     HINT_NO_TABLE_RULE,
 };
-/* What the planner may do with a table, and may be told not to. */
+/* The planner strategies that a hint can enable or disable for a table. */
 enum hint_rule {
     HINT_RULE_SKIP_SCAN = 1,
     HINT_RULE_INDEX_MERGE = 2,
     HINT_RULE_HASH_TABLES = 4,
-    HINT_RULE_CONDITION_PUSHDOWN = 8, /* into a derived table */
+    HINT_RULE_CONDITION_PUSHDOWN = 8, /* Pushing conditions into a derived table. */
 };
 
-/* A name, with the query block behind it; a number; a value. */
+/* One argument of a hint: a name, a number or a string. `block` is the query block in name@block.
+ */
 struct hint_item {
     struct slice text, block;
     bool is_quoted;
 };
 struct hint {
     enum hint_kind kind;
-    uint8_t rule;       /* enum hint_rule */
-    struct slice name;  /* as it is called: NO_INDEX */
-    struct slice block; /* (@block ..); empty: where it stands */
+    uint8_t rule;      /* An enum hint_rule, for HINT_TABLE_RULE and HINT_NO_TABLE_RULE. */
+    struct slice name; /* The hint's name as written, such as NO_INDEX. */
+    /* The query block in a leading @block argument. Empty means the block that contains the hint.
+     */
+    struct slice block;
     struct hint_item *items;
     uint32_t item_count;
 };
 
-/* The next hint of the text, cut off its front. END: there is none. INVALID: what is left is none;
- * the rest of the comment has no effect. Pieces are of the text. */
-/* It yields now and then, and returns CANCELLED after a KILL. The waiter may be NULL. */
+/* Parses the first hint of *text into *out, and advances *text past it. The slices in *out point
+ * into the text. The function may yield, and `waiter` may be NULL. Returns
+ *     OK          a hint was parsed
+ *     END         no hints are left
+ *     INVALID     the remaining text is not a hint, and the caller must ignore it
+ *     CANCELLED   the statement was killed
+ */
 MUST_USE enum status hint_next(struct slice *text, struct arena *arena, struct waiter *waiter,
                                struct hint *out);
-/* The comment behind the first word of a statement; empty: there is none. */
+/* Returns the content of the hint comment that follows the statement's first word, or an empty
+ * slice if there is none. */
 struct slice hints_of_statement(struct slice statement);
 
 #endif

@@ -1,8 +1,10 @@
-/* keyword.c: is this word one of MySQL's?
+/* keyword.c: keyword lookup with a perfect hash table.
  *
- * keyword.def lists the words; keyword_hash.py, run by the build, finds for each of 256 buckets a
- * shift that gives every word a slot of its own. So a lookup is one load of the shift, one of the
- * slot and one comparison, for words and for plain names alike.
+ * The table uses the "hash and displace" method (Rasmus Pagh, "Hash and Displace: Efficient
+ * Evaluation of Minimal Perfect Hash Functions", WADS 1999), but is not minimal. At build time,
+ * keyword_hash.py divides the words of keyword.def into 256 buckets, and finds for each bucket a
+ * displacement (`keyword_shifts`) that gives its words unused slots. A lookup then costs two table
+ * loads and at most one string comparison.
  */
 #include "sql/parse/keyword.h"
 #include "sql/parse/grammar.h"
@@ -16,8 +18,7 @@ static const struct keyword keywords[] = {
 
 static_assert(ARRAY_COUNT(keywords) == KEYWORD_COUNT, "the hash is of this list");
 
-/* `upper` has no lower case letters. A byte that differs from its letter by more than 0x20 is
- * another one. */
+/* Compares `data` with an upper-case keyword, ignoring the case of ASCII letters. */
 static bool equal_upper(const uint8_t *data, const char *upper, size_t size) {
     for (size_t i = 0; i < size; i++) {
         uint8_t byte = data[i];

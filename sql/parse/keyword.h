@@ -1,34 +1,44 @@
-/* sql/parse/keyword.h: MySQL's words, found by a perfect hash that the lexer computes while it
- * reads them. */
+/* sql/parse/keyword.h: MySQL's keywords, looked up by a perfect hash.
+ *
+ * The lexer computes the hash while it scans a word, so a lookup needs no second pass over the
+ * bytes.
+ */
 #ifndef SQL_PARSE_KEYWORD_H
 #define SQL_PARSE_KEYWORD_H
 
 #include "base/bytes.h"
 
 enum keyword_class {
-    KEYWORD_RESERVED, /* no name unless quoted */
-    KEYWORD_OPEN,     /* a name where no rule wants the word */
-    KEYWORD_FUNCTION, /* a function's name when '(' follows; no keyword to INFORMATION_SCHEMA */
+    KEYWORD_RESERVED, /* Can be an identifier only in quotes. */
+    /* Not reserved, so it is an identifier wherever the grammar does not expect the keyword. */
+    KEYWORD_OPEN,
+    /* A function name, which is special only before '('. INFORMATION_SCHEMA.KEYWORDS omits these.
+     */
+    KEYWORD_FUNCTION,
 };
 
 struct keyword {
-    const char *text; /* upper case */
-    uint16_t token;   /* TOKEN_x of sql/parse/grammar.h */
+    const char *text; /* The keyword in upper case. */
+    uint16_t token;   /* A TOKEN_ constant from the generated sql/parse/grammar.h. */
     uint8_t size;
     uint8_t class; /* enum keyword_class */
 };
 
 #define KEYWORD_HASH_START 2166136261u
 
-/* The hash ignores the case of ASCII letters. */
+/* Adds one byte to a hash. This is FNV-1a with the case bit of ASCII letters cleared, so that the
+ * hash ignores case. */
 static inline uint32_t keyword_hash_step(uint32_t hash, uint8_t byte) {
     return (hash ^ (byte & 0xDFu)) * 16777619u;
 }
-/* The word of these bytes, in any case, or NULL. `hash` is of all its bytes. */
+/* Returns the keyword that matches these bytes in any letter case, or NULL. `hash` must be the
+ * result of keyword_hash_step over all the bytes. */
 const struct keyword *keyword_find(const uint8_t *data, size_t size, uint32_t hash);
-/* Is it one that may be a name without quotes? */
+/* Returns whether the word is a non-reserved keyword, which may be used as an identifier without
+ * quotes. */
 bool keyword_is_open(struct slice word);
-/* All of them by alphabet, KEYWORD_FUNCTION ones last. */
+/* Returns all keywords in alphabetical order, except that those of class KEYWORD_FUNCTION come
+ * last. */
 const struct keyword *keyword_list(size_t *count_out);
 
 #endif

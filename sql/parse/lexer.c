@@ -1,17 +1,23 @@
-/* lexer.c: where does a token end, and what is its value?
+/* lexer.c: a hand-written lexer for MySQL's SQL dialect.
  *
- * One switch over the first byte; names and numbers are scanned with a table of byte classes, and a
- * name's keyword hash is computed while it is scanned. The rules that need context:
- *   (LEXER-1) Behind '.' everything is a name, also "1a" and "select". A word right before ".x" is
- *       a name too.
- *   (LEXER-2) Digits followed by letters are a name (1a, 1e), unless they are a float (1e5) or 0x1F
- *       or 0b01.
- *   - "--" begins a comment only before space, a control byte or the end.
- *   (LEXER-3) Between the marks of an executable comment of a version up to ours the text is read
- *       as if they were not there. One of a later version, and one of MariaDB, is a comment.
- *   (LEXER-4) An optimizer hint is a token, but only right behind the word that takes it.
- *   (LEXER-5) Strings that only spaces and comments separate are one token; token_text joins them.
- *       After a word that takes exactly one string, such as DATE, the second string is an alias.
+ * The first byte selects the kind of token. Words and numbers are scanned with a table of byte
+ * classes, and a word's keyword hash is computed during the scan. Some rules depend on context:
+ *
+ *   (LEXER-1) After '.', any word is an identifier, even "1a" or "select". So is a word directly
+ *       before ".x".
+ *   (LEXER-2) Digits followed by letters, such as 1a or 1e, are an identifier, unless they form a
+ *       number such as 1e5, 0x1F or 0b01.
+ *   (LEXER-3) An executable comment begins with '!' and an optional version number. Its content is
+ *       read as SQL unless the version is above Tessera's. MariaDB's executable comments are
+ *       ordinary comments.
+ *   (LEXER-4) An optimizer hint comment is a token only directly after SELECT, INSERT, REPLACE,
+ *       UPDATE or DELETE.
+ *   (LEXER-5) Strings that are separated only by white space and comments form one token, and
+ *       token_text concatenates them. After a keyword that takes exactly one string, such as DATE,
+ *       a second string is an alias instead.
+ *
+ * As in MySQL, "--" starts a comment only before white space, a control character or the end of the
+ * text.
  */
 #include "sql/parse/lexer.h"
 
@@ -21,7 +27,7 @@
 #include "sql/parse/keyword.h"
 #include "sql/parse/parse.h"
 
-#define EXECUTABLE_VERSION 80403 /* the version that the server announces */
+#define EXECUTABLE_VERSION 80403 /* MySQL 8.4.3, the version that the server announces. */
 
 enum byte_class { CLASS_NAME = 1, CLASS_DIGIT = 2, CLASS_SPACE = 4, CLASS_HEX = 8 };
 
@@ -44,7 +50,7 @@ static const uint8_t classes[256] = {
 
 static bool is_class(uint8_t byte, int class) { return (classes[byte] & class) != 0; }
 
-/* The byte `ahead` places on, or 0 behind the end. */
+/* Returns the byte `ahead` positions after the current one, or 0 past the end of the text. */
 static uint8_t peek(const struct lexer *lexer, size_t ahead) {
     return ahead < (size_t)(lexer->end - lexer->at) ? lexer->at[ahead] : 0;
 }
@@ -57,7 +63,7 @@ struct lexer lexer_of(struct slice text, size_t offset, uint32_t mode) {
     return (struct lexer){.at = data + offset, .end = data + text.size, .mode = mode};
 }
 
-/* The token from `from` to where the lexer is. */
+/* Returns the token that extends from `from` to the lexer's current position. */
 static struct token token_to(const struct lexer *lexer, const uint8_t *from, int kind) {
     return (struct token){from, (uint32_t)(lexer->at - from), (uint16_t)kind, 0};
 }
@@ -75,8 +81,8 @@ static void skip_line(struct lexer *lexer) {
     lexer->at = line_end == NULL ? lexer->end : line_end + 1;
 }
 
-/* From behind the opening mark; false when there is no end. With `nested`, comments inside of it
- * count. */
+/* Skips the rest of a block comment whose opening mark has been consumed. If `nested` is set, inner
+ * comments must be closed too. Returns false if the comment is unterminated. */
 static bool skip_block(struct lexer *lexer, int nested) {
     int depth = 1;
     while (lexer->end - lexer->at >= 2) {
@@ -94,7 +100,8 @@ static bool skip_block(struct lexer *lexer, int nested) {
     return false;
 }
 
-/* At the '!' of an executable comment (LEXER-3). */
+/* Enters an executable comment at its '!', or skips the comment if it is for a later version
+ * (LEXER-3). Returns false if a skipped comment is unterminated. */
 static bool enter_executable(struct lexer *lexer) {
     lexer->saw_executable = true;
     lexer->at++;
@@ -103,7 +110,7 @@ static bool enter_executable(struct lexer *lexer) {
     while (digits < 6 && is_class(peek(lexer, digits), CLASS_DIGIT)) {
         version = version * 10 + (uint32_t)(lexer->at[digits++] - '0');
     }
-    /* A sixth digit belongs to the version only if a space follows it. */
+    /* A sixth digit belongs to the version only if white space follows it. */
     if (digits == 6 && !is_class(peek(lexer, 6), CLASS_SPACE)) {
         digits = 5;
         version /= 10;
@@ -116,7 +123,8 @@ static bool enter_executable(struct lexer *lexer) {
     return true;
 }
 
-/* SHOW CREATE TABLE writes AUTO_ID_CACHE in TiDB's feature comment, which MySQL ignores. */
+/* Enters TiDB's feature comment for AUTO_ID_CACHE, if one starts here. SHOW CREATE TABLE writes the
+ * option in that form so that MySQL ignores it. */
 static bool enter_feature_comment(struct lexer *lexer) {
     const struct slice mark = SLICE_LITERAL("T![auto_id_cache]");
     if ((size_t)(lexer->end - lexer->at) < mark.size) return false;
@@ -131,7 +139,8 @@ static bool takes_hint(uint16_t kind) {
            kind == TOKEN_UPDATE || kind == TOKEN_DELETE;
 }
 
-/* At a slash and a star that are no hint. */
+/* Skips a block comment that is not a hint, or enters it if it is executable. Returns false if the
+ * comment is unterminated. */
 static bool skip_comment(struct lexer *lexer) {
     lexer->saw_comment = true;
     lexer->at += 2;
@@ -147,7 +156,8 @@ static bool is_line_comment(const struct lexer *lexer) {
     return lexer->end - lexer->at == 2 || lexer->at[2] <= ' ';
 }
 
-/* To the next token; false at a comment without end. */
+/* Skips white space and comments up to the next token. Returns false if a comment is unterminated.
+ */
 static bool skip_blank(struct lexer *lexer) {
     while (lexer->at < lexer->end) {
         uint8_t byte = lexer->at[0];
@@ -169,9 +179,9 @@ static bool skip_blank(struct lexer *lexer) {
     return !lexer->in_executable;
 }
 
-/* ---- Quoted things ---- */
+/* ---- Strings and quoted identifiers ---- */
 
-/* Of a walk through a literal that has come so far: where it lets others run next. */
+/* Returns the position at which a scan of a long literal, now at `at`, must next yield. */
 static const uint8_t *turn_end(const uint8_t *at, const uint8_t *end) {
     return at + MIN((size_t)(end - at), YIELDING_COPY_CHUNK_BYTES);
 }
@@ -183,7 +193,8 @@ static inline void maybe_yield(const struct lexer *lexer, const uint8_t *at, con
     *turn_io = turn_end(at, end);
 }
 
-/* Towards the next quote or backslash, eight bytes at a time (Mycroft's test for a zero byte). */
+/* Advances toward the next quote or backslash, eight bytes at a time, with Alan Mycroft's word-wise
+ * test for a zero byte. It may stop up to seven bytes before `end`. */
 static void skip_plain(struct lexer *lexer, uint8_t quote, const uint8_t *end) {
     const uint64_t ones = UINT64_C(0x0101010101010101);
     const uint8_t *at = lexer->at;
@@ -197,7 +208,8 @@ static void skip_plain(struct lexer *lexer, uint8_t quote, const uint8_t *end) {
     lexer->at = at;
 }
 
-/* From the opening quote to behind the closing one. Adds to *flags; false when there is no end. */
+/* Scans from an opening quote past the closing one, and adds TOKEN_FLAG_ESCAPED to *flags if it
+ * meets an escape. Returns false if the closing quote is missing. */
 static bool scan_quoted(struct lexer *lexer, int with_backslash, uint8_t *flags) {
     uint8_t quote = *lexer->at++;
     const uint8_t *turn = turn_end(lexer->at, lexer->end);
@@ -235,7 +247,8 @@ static bool takes_one_string(uint16_t kind) {
            kind == TOKEN_ARROW || kind == TOKEN_ARROW_TEXT || kind == TOKEN_COLLATE;
 }
 
-/* Moves to the next token if that continues the string before it (LEXER-5). */
+/* If the next token is a string that continues the current one, moves to it and returns true
+ * (LEXER-5). */
 static bool reach_next_string(struct lexer *lexer) {
     if (lexer->at == lexer->end || *lexer->at == ',' || *lexer->at == ')') return false;
     struct lexer ahead = *lexer;
@@ -246,7 +259,8 @@ static bool reach_next_string(struct lexer *lexer) {
     return true;
 }
 
-/* A string, its prefix (none or N) already passed, with those that follow it (LEXER-5). */
+/* Scans a string literal together with any adjacent ones (LEXER-5). The lexer is at the opening
+ * quote, and `from` includes an N prefix. */
 static struct token scan_string(struct lexer *lexer, const uint8_t *from, int kind) {
     uint8_t flags = 0, joined = TOKEN_FLAG_ESCAPED;
     if (lexer->in_executable) joined |= TOKEN_FLAG_IN_EXECUTABLE;
@@ -269,7 +283,7 @@ static struct token scan_quoted_name(struct lexer *lexer) {
     return token;
 }
 
-/* x'1F' and b'01', from their letter. */
+/* Scans a literal such as x'1F' or b'01', starting at its letter. */
 static struct token scan_quoted_digits(struct lexer *lexer, int kind) {
     const uint8_t *from = lexer->at;
     lexer->at += 2;
@@ -302,7 +316,8 @@ static bool is_charset(struct slice name) {
     return false;
 }
 
-/* Is a function's name, just read, followed by its '('? */
+/* Returns whether a '(' follows the word that was just scanned. Under IGNORE_SPACE, white space may
+ * come between. */
 static bool is_call(const struct lexer *lexer) {
     size_t ahead = 0;
     if (lexer->mode & PARSE_IGNORE_SPACE) {
@@ -312,7 +327,7 @@ static bool is_call(const struct lexer *lexer) {
 }
 
 static void classify_word(const struct lexer *lexer, struct token *token, uint32_t hash) {
-    if (lexer->previous == TOKEN_DOT) return; /* LEXER-1 */
+    if (lexer->previous == TOKEN_DOT) return; /* A part of a dotted name (LEXER-1). */
     if (peek(lexer, 0) == '.' && is_class(peek(lexer, 1), CLASS_NAME)) return;
     const struct keyword *keyword = keyword_find(token->data, token->size, hash);
     if (keyword == NULL) {
@@ -339,7 +354,8 @@ static struct token scan_word(struct lexer *lexer) {
     return token;
 }
 
-/* Names that begin with n, x or b, and the strings they may prefix. */
+/* Scans a token that begins with n, x or b. It is either a word or a prefixed literal such as N'a'.
+ */
 static struct token scan_prefixed(struct lexer *lexer) {
     if (peek(lexer, 1) != '\'') return scan_word(lexer);
     uint8_t letter = lexer->at[0] | 0x20;
@@ -349,7 +365,8 @@ static struct token scan_prefixed(struct lexer *lexer) {
     return scan_string(lexer, from, TOKEN_NATIONAL_STRING);
 }
 
-/* Whether an exponent stands at `ahead`: its length, or 0. */
+/* Returns the length of the exponent, such as e-5, that starts `ahead` bytes on. Returns 0 if there
+ * is none. */
 static size_t exponent_size(const struct lexer *lexer, size_t ahead) {
     if ((peek(lexer, ahead) | 0x20) != 'e') return 0;
     size_t size = 1;
@@ -359,7 +376,7 @@ static size_t exponent_size(const struct lexer *lexer, size_t ahead) {
     return size;
 }
 
-/* 18446744073709551615 is the largest INTEGER_NUMBER. */
+/* Returns INTEGER_NUMBER if the digits fit into 64 unsigned bits, and otherwise DECIMAL_NUMBER. */
 static int integer_kind(const uint8_t *digits, size_t size) {
     while (size > 1 && *digits == '0') {
         digits++;
@@ -370,7 +387,7 @@ static int integer_kind(const uint8_t *digits, size_t size) {
     return fits ? TOKEN_INTEGER_NUMBER : TOKEN_DECIMAL_NUMBER;
 }
 
-/* From the '.' or the digits before it, `size` bytes of them. */
+/* Scans a number with a decimal point. `size` is the number of digits before the point. */
 static struct token scan_fraction(struct lexer *lexer, size_t size) {
     size++;
     while (is_class(peek(lexer, size), CLASS_DIGIT)) size++;
@@ -378,7 +395,8 @@ static struct token scan_fraction(struct lexer *lexer, size_t size) {
     return take(lexer, size + exponent, exponent > 0 ? TOKEN_FLOAT_NUMBER : TOKEN_DECIMAL_NUMBER);
 }
 
-/* 0x1F or 0b01 up to a byte that is of no name; 0: it is none. */
+/* Returns the length of a literal such as 0x1F or 0b01 at the current position. Returns 0 if there
+ * is none, or if the word continues as an identifier, as 0x1G does. */
 static size_t prefixed_number_size(const struct lexer *lexer) {
     if (lexer->at[0] != '0' || (peek(lexer, 1) != 'x' && peek(lexer, 1) != 'b')) return 0;
     bool is_hex = lexer->at[1] == 'x';
@@ -391,7 +409,8 @@ static size_t prefixed_number_size(const struct lexer *lexer) {
 }
 
 static struct token scan_number(struct lexer *lexer) {
-    if (lexer->previous == TOKEN_DOT) return scan_word(lexer); /* LEXER-1 */
+    /* t.1a is a dotted name (LEXER-1). */
+    if (lexer->previous == TOKEN_DOT) return scan_word(lexer);
     size_t size = prefixed_number_size(lexer);
     if (size > 0) {
         return take(lexer, size, lexer->at[1] == 'x' ? TOKEN_HEX_STRING : TOKEN_BIT_STRING);
@@ -400,7 +419,8 @@ static struct token scan_number(struct lexer *lexer) {
     if (peek(lexer, size) == '.') return scan_fraction(lexer, size);
     size_t exponent = exponent_size(lexer, size);
     if (exponent > 0) return take(lexer, size + exponent, TOKEN_FLOAT_NUMBER);
-    if (is_class(peek(lexer, size), CLASS_NAME)) return scan_word(lexer); /* LEXER-2 */
+    /* 1a is a name (LEXER-2). */
+    if (is_class(peek(lexer, size), CLASS_NAME)) return scan_word(lexer);
     return take(lexer, size, integer_kind(lexer->at, size));
 }
 
@@ -413,7 +433,7 @@ static struct token scan_dot(struct lexer *lexer) {
 
 /* ---- Variables ---- */
 
-/* @@name, @@scope.name: names and the dots between them. */
+/* Scans a system variable of up to three dotted parts, such as @@name or @@global.name. */
 static struct token scan_system_variable(struct lexer *lexer) {
     const uint8_t *from = lexer->at;
     lexer->at += 2;
@@ -433,7 +453,8 @@ static struct token scan_system_variable(struct lexer *lexer) {
     return token_to(lexer, from, TOKEN_SYSTEM_VARIABLE);
 }
 
-/* @name, @'name', and the host of user@host. */
+/* Scans a token that begins with '@': a user variable, a system variable, or the host part of
+ * user@host. */
 static struct token scan_at(struct lexer *lexer) {
     if (peek(lexer, 1) == '@') return scan_system_variable(lexer);
     const uint8_t *from = lexer->at++;
@@ -483,7 +504,8 @@ static struct token scan_pipe(struct lexer *lexer) {
 
 static struct token scan_slash(struct lexer *lexer) {
     if (peek(lexer, 1) != '*') return take(lexer, 1, TOKEN_SLASH);
-    const uint8_t *from = lexer->at; /* LEXER-4: skip_blank stops at nothing else */
+    /* This is a hint, because skip_blank skips all other comments (LEXER-4). */
+    const uint8_t *from = lexer->at;
     lexer->at += 3;
     if (!skip_block(lexer, false)) return illegal(lexer, from);
     return token_to(lexer, from, TOKEN_HINT);
@@ -562,9 +584,10 @@ struct token lexer_next(struct lexer *lexer) {
     return token;
 }
 
-/* ---- Values ---- */
+/* ---- Token values ---- */
 
-/* The byte that '\' and `letter` stand for; `\%` and `\_` keep their backslash, see unescape. */
+/* Returns the byte that a backslash followed by `letter` stands for. The caller handles \% and \_,
+ * which keep their backslash. */
 static uint8_t escaped_byte(uint8_t letter) {
     switch (letter) {
     case '0': return 0;
@@ -577,8 +600,8 @@ static uint8_t escaped_byte(uint8_t letter) {
     }
 }
 
-/* One quoted part, from its opening quote; appends its value and returns what is behind its closing
- * quote. */
+/* Unescapes the quoted string that starts at `at` into *out, and advances *out. Returns the
+ * position after the closing quote. */
 static const uint8_t *unescape(const struct lexer *lexer, const uint8_t *at, const uint8_t *end,
                                int with_backslash, uint8_t **out) {
     uint8_t quote = *at++, *to = *out;
@@ -622,13 +645,13 @@ static uint8_t hex_value(uint8_t digit) {
 struct slice token_bytes(struct arena *arena, const struct token *token,
                          const struct lexer *lexer) {
     size_t bits_each = token->kind == TOKEN_HEX_STRING ? 4 : 1;
-    size_t count = token->size - 2; /* "0x.." or "x'..'" */
+    size_t count = token->size - 2; /* Leave out the prefix, which is 0x, 0b, x' or b'. */
     if (token->data[1] == '\'') count--;
     const uint8_t *digits = token->data + 2;
     size_t size = (count * bits_each + 7) / 8;
     uint8_t *bytes = arena_alloc(arena, size);
     for (size_t i = 0; i < count; i++) {
-        size_t bit = (count - 1 - i) * bits_each; /* from the right */
+        size_t bit = (count - 1 - i) * bits_each; /* The bit position, counted from the right. */
         if (i == 0 || bit % 8 + bits_each == 8) bytes[size - 1 - bit / 8] = 0;
         if ((i + 1) % YIELDING_COPY_CHUNK_BYTES == 0) waiter_yield(lexer->waiter);
         bytes[size - 1 - bit / 8] |= (uint8_t)(hex_value(digits[i]) << bit % 8);

@@ -1,7 +1,8 @@
-/* sql/parse/lexer.h: from text to tokens, by MySQL's lexical rules.
+/* sql/parse/lexer.h: the lexer, which splits SQL text into tokens by MySQL's rules.
  *
- * A token is a piece of the text; nothing is copied. token_text gives its value with quotes and
- * escapes undone. The lexer is a plain value: copy it to look ahead.
+ * A token points into the SQL text, so nothing is copied. token_text returns its value without
+ * quotes and escapes. A struct lexer is a plain value, so a caller can look ahead by running a copy
+ * of it.
  */
 #ifndef SQL_PARSE_LEXER_H
 #define SQL_PARSE_LEXER_H
@@ -9,44 +10,50 @@
 #include "base/arena.h"
 
 enum token_flag {
-    TOKEN_FLAG_QUOTED = 1 << 0,        /* a name in quotes */
-    TOKEN_FLAG_ESCAPED = 1 << 1,       /* its value is not simply the bytes between its quotes */
-    TOKEN_FLAG_FUNCTION_NAME = 1 << 2, /* a function's name without the '(' right behind it */
-    TOKEN_FLAG_CALL = 1 << 3,          /* one with it, which names nothing else */
-    TOKEN_FLAG_IN_EXECUTABLE = 1 << 4, /* joined strings whose first is in an executable comment */
+    TOKEN_FLAG_QUOTED = 1 << 0,        /* A quoted identifier. */
+    TOKEN_FLAG_ESCAPED = 1 << 1,       /* The value differs from the bytes between the quotes. */
+    TOKEN_FLAG_FUNCTION_NAME = 1 << 2, /* A built-in function's name that is not followed by '('. */
+    /* A built-in function's name before '(', which cannot be an identifier. */
+    TOKEN_FLAG_CALL = 1 << 3,
+    /* Adjacent strings, of which the first is inside an executable comment. */
+    TOKEN_FLAG_IN_EXECUTABLE = 1 << 4,
 };
 
 struct token {
-    const uint8_t *data; /* with quotes, prefixes and '@' */
+    const uint8_t *data; /* The token's text, including any quotes, prefix or '@'. */
     uint32_t size;
-    uint16_t kind; /* TOKEN_x of sql/parse/grammar.h */
-    uint8_t flags; /* of enum token_flag */
+    uint16_t kind; /* A TOKEN_ constant from the generated sql/parse/grammar.h. */
+    uint8_t flags; /* Bits of enum token_flag. */
 };
 
 static_assert(sizeof(struct token) == 16, "the parser's stack is made of these");
 
 struct lexer {
     const uint8_t *at, *end;
-    struct waiter *waiter;            /* or NULL: others run while a long literal is read */
-    uint32_t mode;                    /* of enum parse_mode */
-    uint16_t previous;                /* kind of the token before, 0 at the start */
-    bool in_executable;               /* inside of an executable comment */
-    bool saw_executable, saw_comment; /* since the caller cleared them */
+    /* Lets the fiber yield while the lexer reads a long literal. May be NULL. */
+    struct waiter *waiter;
+    uint32_t mode;     /* Bits of enum parse_mode. */
+    uint16_t previous; /* The kind of the previous token, or 0 at the start. */
+    /* The lexer is inside an executable comment, whose content MySQL treats as SQL. */
+    bool in_executable;
+    /* The lexer sets these when it passes such a comment. Only the caller clears them. */
+    bool saw_executable, saw_comment;
 };
 
-/* Reads text[offset..]. The text must stay; it needs no NUL behind it and is at most 4 GiB - 1. */
+/* Returns a lexer that starts at `offset`. The text must outlive the lexer and be shorter than 4
+ * GiB. It needs no terminating NUL. */
 struct lexer lexer_of(struct slice text, size_t offset, uint32_t mode);
-/* The next token; TOKEN_END_OF_INPUT for ever at the end, TOKEN_ILLEGAL for what is none (then the
- * lexer must not be asked again). Words are given as keyword.def says, but as IDENT behind a '.',
- * and before one that joins them to another name. */
+/* Returns the next token. At the end of the text, it keeps returning TOKEN_END_OF_INPUT. For
+ * invalid input it returns TOKEN_ILLEGAL, and must not be called again. A keyword gets its token
+ * from keyword.def, except as part of a dotted name, where it is an IDENT. */
 struct token lexer_next(struct lexer *lexer);
 
-/* The value of an IDENT, TEXT_STRING, NATIONAL_STRING or AT_NAME token: borrowed from the text
- * where it can be. */
+/* Returns the value of an IDENT, TEXT_STRING, NATIONAL_STRING or AT_NAME token. The result points
+ * into the SQL text if it needs no unescaping, and otherwise into the arena. */
 struct slice token_text(struct arena *arena, const struct token *token, const struct lexer *lexer);
-/* The bytes of a HEX_STRING or BIT_STRING. */
+/* Decodes a HEX_STRING or BIT_STRING token into bytes in the arena. */
 struct slice token_bytes(struct arena *arena, const struct token *token, const struct lexer *lexer);
-/* The value of an INTEGER_NUMBER. */
+/* Returns the value of an INTEGER_NUMBER token. */
 uint64_t token_integer(const struct token *token);
 
 #endif

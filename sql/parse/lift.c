@@ -1,23 +1,24 @@
-/* lift.c: may this literal be a parameter?
+/* lift.c: decides from the tokens alone which literals become parameters of a cached plan.
  *
- * Decided from the tokens alone, so that a cached plan is found without parsing. For each open
- * parenthesis a frame says whether the clause being read allows lifting, and whether anything
- * around it forbids it. A parenthesis behind a word that is no operator is a call (or a column
- * list): nothing inside is lifted. A query in parentheses begins its own clauses under what its
- * surroundings allow.
+ * The decision does not use the grammar, so a cached plan can be found without parsing. Each open
+ * parenthesis has a frame that says whether its current clause allows lifting, and whether its
+ * surroundings do. A parenthesis after an ordinary word starts a function call or a column list,
+ * and nothing inside it is lifted. A subquery has its own clauses, within what its surroundings
+ * allow.
  *
- *   - When in doubt a literal is not lifted: it then is part of the key, which costs a plan, never
- *     a row.
- *   - The clause words are reserved, so no name is mistaken for one; VALUE, which is not, counts
- *     only until an INSERT's source has begun.
+ * A doubtful literal is not lifted. It then stays in the cache key, which may cost an extra plan
+ * but never gives a wrong result.
+ *
+ * The keywords that start clauses are reserved, so no identifier is mistaken for one. The exception
+ * is VALUE, which counts only until the rows of an INSERT have begun.
  */
 #include "sql/parse/lift.h"
 #include "sql/parse/grammar.h"
 
 enum clause {
     CLAUSE_LIFTABLE,
-    CLAUSE_FIXED,       /* GROUP BY, ORDER BY ... */
-    CLAUSE_SELECT_LIST, /* fixed, and its text names columns */
+    CLAUSE_FIXED,       /* Literals stay constants, as in GROUP BY and ORDER BY. */
+    CLAUSE_SELECT_LIST, /* Literals stay constants, and the SQL text names result columns. */
 };
 
 struct lift lift_begin(void) {
@@ -36,7 +37,8 @@ bool lift_is_shareable(const struct lift *lift) {
            lift->verb == TOKEN_DELETE || lift->verb == TOKEN_WITH;
 }
 
-/* Does '(' behind this token leave literals in their clause? Otherwise it is a call. */
+/* Returns whether a '(' after this token is grouping, a list or a subquery, in which literals may
+ * still be lifted. After any other token it starts a function call. */
 static bool is_transparent(uint16_t kind) {
     switch (kind) {
     case TOKEN_IN:
@@ -92,7 +94,8 @@ static void open_parens(struct lift *lift) {
     };
 }
 
-/* The frame's own query sits in a place that names a column: so does all of it. */
+/* Starts a new clause in the innermost frame. If an enclosing select list contains the frame, all
+ * of its text remains part of a column name. */
 static void enter_clause(struct lift *lift, enum clause clause) {
     struct lift_frame *frame = &lift->frames[lift->depth];
     bool is_inherited = lift->depth > 0 && lift->frames[lift->depth - 1].is_named;
@@ -114,7 +117,7 @@ static void take_word(struct lift *lift, uint16_t kind) {
         if (lift->is_value_word && lift->depth == 0) enter_clause(lift, CLAUSE_LIFTABLE);
         return;
     case TOKEN_SET:
-        if (lift->previous == TOKEN_CHAR) return; /* CHARACTER SET */
+        if (lift->previous == TOKEN_CHAR) return; /* This is CHARACTER SET. */
         lift->is_value_word = false;
         enter_clause(lift, CLAUSE_LIFTABLE);
         return;
@@ -126,12 +129,12 @@ static void take_word(struct lift *lift, uint16_t kind) {
         lift->is_value_word = false;
         enter_clause(lift, CLAUSE_LIFTABLE);
         return;
-    case TOKEN_VALUES: /* in a select list it is a function */
+    case TOKEN_VALUES: /* In a select list, VALUES is a function. */
         if (!lift_is_named(lift)) enter_clause(lift, CLAUSE_LIFTABLE);
         return;
-    case TOKEN_OVER: /* the FROM of FROM FIRST was none */
-        enter_clause(lift, CLAUSE_SELECT_LIST);
-        return;
+    /* Return to the select list, in case the FROM of NTH_VALUE(...) FROM FIRST was taken for a
+     * clause. */
+    case TOKEN_OVER: enter_clause(lift, CLAUSE_SELECT_LIST); return;
     case TOKEN_GROUP:
     case TOKEN_HAVING:
     case TOKEN_ORDER:
@@ -148,7 +151,8 @@ static void take_word(struct lift *lift, uint16_t kind) {
     }
 }
 
-/* Words that want their literal as it is. */
+/* Returns whether the literal after this token is part of the syntax, as after COLLATE or DATE, and
+ * so cannot be a parameter. */
 static bool wants_literal(uint16_t kind) {
     switch (kind) {
     case TOKEN_COLLATE:

@@ -1,8 +1,9 @@
-/* sql/parse/lift.h: which literals of a statement are parameters of its plan; the rules
- * are (NORMALISE-1).
+/* sql/parse/lift.h: decides which literals of a statement are lifted into plan parameters.
  *
- * Fed with the raw tokens of a statement in their order, by parse_normalise and by parse_statement
- * alike, so that both count the same literals (NORMALISE-2).
+ * Lifting lets statements that differ only in those literals share one cached plan. This technique
+ * is also known as automatic parameterization. NORMALISE-1 in normalise.h lists the rules. Both
+ * parse_normalise and parse_statement feed the same raw tokens through this state machine, so they
+ * number the literals identically (NORMALISE-2).
  */
 #ifndef SQL_PARSE_LIFT_H
 #define SQL_PARSE_LIFT_H
@@ -11,29 +12,32 @@
 
 #define LIFT_DEPTH_MAX 48
 
+/* The state for one level of parentheses. */
 struct lift_frame {
-    bool is_base_liftable;   /* may anything inside of these parentheses be lifted? */
-    bool is_clause_liftable; /* and in the clause that is being read? */
-    bool is_named;           /* the text in here names a result column */
+    bool is_base_liftable;   /* The surroundings of these parentheses allow lifting inside them. */
+    bool is_clause_liftable; /* The current clause at this level allows lifting. */
+    bool is_named;           /* The text at this level is part of a result column's name. */
 };
 
 struct lift {
-    struct lift_frame frames[LIFT_DEPTH_MAX]; /* of open parentheses; the last one is current */
+    /* One frame per open parenthesis. frames[depth] is the innermost. */
+    struct lift_frame frames[LIFT_DEPTH_MAX];
     uint32_t depth;
-    uint16_t previous;  /* token before */
-    uint16_t verb;      /* first token: SELECT, INSERT ...; 0 before it */
-    bool is_blocked;    /* too deep or too strange: nothing more is lifted */
-    bool is_value_word; /* VALUE still is INSERT's word */
+    uint16_t previous;  /* The kind of the previous token. */
+    uint16_t verb;      /* The statement's first token, such as SELECT, or 0 before it. */
+    bool is_blocked;    /* Nothing more is lifted, because of deep nesting or an ODBC escape. */
+    bool is_value_word; /* The word VALUE can still be INSERT's keyword, and not a column name. */
 };
 
 struct lift lift_begin(void);
-/* Takes the next token; true: it is a literal to be lifted. */
+/* Processes the next token, and returns whether it is a literal that must be lifted. */
 bool lift_take(struct lift *lift, const struct token *token);
-/* Is the current place in a select list, where every byte counts? */
+/* Returns whether the current position is in a select list. The exact SQL text matters there,
+ * because it names the result columns. */
 static inline bool lift_is_named(const struct lift *lift) {
     return lift->frames[lift->depth].is_named;
 }
-/* Is it a statement whose plan can be shared? */
+/* Returns whether the statement's first keyword is one whose plans can be cached and shared. */
 bool lift_is_shareable(const struct lift *lift);
 
 #endif

@@ -1,24 +1,24 @@
-/* normalise.c: the key under which a text's plan is cached.
+/* normalise.c: computes the key under which a statement's plan is cached.
  *
- * The text is copied as it stands, piece by piece between the literals; a lifted literal leaves two
- * bytes, a zero and its kind. A zero byte stands nowhere else but inside of quotes (the lexer takes
- * none outside), so no two different texts have one key. Comments outside of select lists become a
- * space; that makes the trace ids that frameworks put into comments harmless.
+ * The SQL text between the lifted literals is copied unchanged. Each lifted literal becomes two
+ * bytes, a zero and its kind. The lexer rejects a zero byte outside quotes and comments, so
+ * ordinary SQL cannot imitate that marker. A comment outside a select list becomes one space, so
+ * the trace ids that frameworks put into comments do not defeat the cache.
  */
 #include "sql/parse/normalise.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/lift.h"
 #include "sql/parse/parse.h"
 
-/* Lists with more are packed (packed_rows.h): a plan of all their nodes would cost more to keep
- * than it saves. */
+/* An INSERT with more literals than this is not cached, because its plan would cost more to keep
+ * than it saves. Its rows are packed instead (packed_rows.h). */
 #define INSERT_LITERALS_MAX 256
 
 struct normaliser {
     struct lexer lexer;
     struct lift lift;
     struct writer key;
-    const uint8_t *copied; /* the text up to here is in the key */
+    const uint8_t *copied; /* The SQL text up to here has been processed into the key. */
 };
 
 static uint8_t literal_kind(uint16_t kind) {
@@ -47,7 +47,8 @@ static void copy_to(struct normaliser *n, const uint8_t *end) {
     n->copied = end;
 }
 
-/* Between the tokens that end at `end` and begin at `next`. */
+/* Handles the gap between two tokens, from `end` to `next`. If the gap has a comment and is not in
+ * a select list, it becomes one space in the key. */
 static void copy_gap(struct normaliser *n, const uint8_t *end, const uint8_t *next) {
     if (!n->lexer.saw_comment) return;
     n->lexer.saw_comment = false;
@@ -115,7 +116,7 @@ struct slice literal_bytes(struct arena *arena, const struct literal *literal, u
     case AST_LITERAL_FALSE:
     case AST_LITERAL_DATE:
     case AST_LITERAL_TIME:
-    case AST_LITERAL_TIMESTAMP: UNREACHABLE(); /* never lifted */
+    case AST_LITERAL_TIMESTAMP: UNREACHABLE(); /* These are never lifted. */
     }
     return token_text(arena, &token, &lexer);
 }

@@ -1,48 +1,60 @@
-/* sql/parse/normalise.h: the plan cache's key of a text, in one pass without allocation.
+/* sql/parse/normalise.h: computes a statement's plan cache key in one pass, without allocating.
  *
- * The key is the text with each lifted literal replaced by a mark of its kind, comments (but
- * optimizer hints) dropped outside of select lists, and leading space and the last ';' cut. Two
- * texts with equal keys (and equal mode) have the same tree but for the values of the lifted
- * literals.
+ * The key is the SQL text with each lifted literal replaced by a marker for its kind. A lifted
+ * literal is one that the plan treats as a parameter. The key omits leading white space, the final
+ * ';', and comments other than optimizer hints and those in select lists. Two texts with equal keys
+ * and equal parse modes have the same syntax tree, apart from the values of their lifted literals.
  *
- *   (NORMALISE-1) Lifted are numbers, strings, X'' and B'' in WHERE, ON, SET, VALUES, ON DUPLICATE
- *       KEY UPDATE and LIMIT of SELECT, INSERT, REPLACE, UPDATE and DELETE. Not lifted, so part of
- *       the key: everything in select lists (the text names the column), GROUP BY, HAVING, ORDER BY
- *       (positions, equal expressions), windows, arguments of functions and CAST (they decide the
- *       result's type), after COLLATE, ESCAPE, DATE, TIME, TIMESTAMP, INTERVAL, '->', charset
- *       introducers, and NULL, TRUE, FALSE.
- *   (NORMALISE-2) parse_statement with PARSE_LIFT_LITERALS walks the same tokens through the same
- *       rules, so the n-th literal of the list is the literal node with ordinal n.
+ *   (NORMALISE-1) Numbers, strings, and hexadecimal and bit literals are lifted in the WHERE, ON,
+ *       SET, VALUES, ON DUPLICATE KEY UPDATE and LIMIT clauses of SELECT, INSERT, REPLACE, UPDATE
+ *       and DELETE. They are not lifted in the places below.
+ *   (NORMALISE-2) With PARSE_LIFT_LITERALS, parse_statement applies the same rules to the same
+ *       tokens. The n-th literal of the list is therefore the literal node with ordinal n.
+ *
+ * These literals stay in the key:
+ *   - those in select lists, because their text names the result column
+ *   - those in GROUP BY, HAVING, ORDER BY and windows, because they may be column positions or must
+ *     match other expressions
+ *   - arguments of functions and of CAST, because they may determine the result type
+ *   - those after COLLATE, ESCAPE, DATE, TIME, TIMESTAMP, INTERVAL, AS, '->', '->>' or a character
+ *     set introducer
+ *   - NULL, TRUE and FALSE
  */
 #ifndef SQL_PARSE_NORMALISE_H
 #define SQL_PARSE_NORMALISE_H
 
 #include "sql/parse/ast.h"
 
+/* One lifted literal. */
 struct literal {
-    uint8_t kind; /* enum ast_literal_kind: INTEGER, DECIMAL, FLOAT, STRING, NATIONAL, HEX, BIT */
-    bool is_escaped;  /* the value differs from the bytes between the quotes */
-    uint64_t integer; /* INTEGER */
-    /* As the statement has it: digits, or a string with its quotes and escapes; see
-     * literal_bytes. */
+    /* An enum ast_literal_kind for a number, a string, or a hexadecimal or bit literal. */
+    uint8_t kind;
+    bool is_escaped;  /* The value differs from the bytes between the quotes. */
+    uint64_t integer; /* The value of an INTEGER literal. */
+    /* The literal as written, including quotes and escapes. literal_bytes decodes it. */
     struct slice text;
 };
 
-/* Buffers that the caller gives and keeps. */
+/* The output of parse_normalise. The caller provides and owns the two buffers. */
 struct normalised {
     uint8_t *key;
     size_t key_capacity;
     struct literal *literals;
     uint32_t literal_capacity;
-    size_t key_size;                         /* result */
-    uint32_t literal_count, parameter_count; /* result; parameters: ? */
+    size_t key_size; /* The length of the key, set by parse_normalise. */
+    /* The numbers of lifted literals and of ? placeholders, set by parse_normalise. */
+    uint32_t literal_count, parameter_count;
 };
 
-/* False: not to be cached (another statement, several statements, executable comments, an error, or
- * the buffers are too small); parse the text. `mode` as in parse.h. */
+/* Computes the cache key and the lifted literals of `text`. `mode` holds bits of enum parse_mode.
+ *
+ * Returns false if the statement cannot be cached, and the caller must then parse it. That happens
+ * for other kinds of statements, multiple statements, executable comments, lexical errors, and
+ * buffers that are too small.
+ */
 bool parse_normalise(struct slice text, uint32_t mode, struct normalised *normalised);
-/* The value of a STRING, NATIONAL, HEX or BIT literal: its bytes with escapes undone, borrowed from
- * the text when they are the same, else in `arena`. */
+/* Returns the decoded bytes of a lifted literal. The result points into the SQL text if no decoding
+ * is needed, and otherwise into `arena`. */
 struct slice literal_bytes(struct arena *arena, const struct literal *literal, uint32_t mode);
 
 #endif

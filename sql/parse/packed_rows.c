@@ -1,30 +1,32 @@
-/* packed_rows.c: which rows of a VALUES list need no tree?
+/* packed_rows.c: reads the literal rows of a VALUES list without building syntax trees.
  *
- *   VALUES (1, 'a'), (2, 'b'), (3, now()), (4, 'd')
- *          |------ run ------| |-- tree --| |-run-|
+ *     VALUES (1, 'a'), (2, 'b'), (3, now()), (4, 'd')
+ *            |------ run -----|  |- tree -|  |- run-|
  *
- * A run is a block of literals, row after row. It ends where a row holds something else or another
- * number of literals, and when its block is full, so that reading one is a bounded piece of work.
+ * A run stores the literals of consecutive rows in row-major order. It ends at a row with other
+ * content or a different length. It also ends when its block of memory is full, which bounds the
+ * work between two yields. Runs share blocks, so a list in which both kinds of rows alternate
+ * wastes no memory.
  *
- * Runs lie one behind the other in a block, so a list in which both kinds alternate costs no more
- * than its literals.
+ * Only unambiguous rows are packed: literals between parentheses, where a number may have a '-'
+ * directly before it. The grammar reads any other row again from its '(', so all syntax errors come
+ * from the grammar.
  *
- *   - Only what cannot mean anything else is packed: '(' literal, .. ')', where a literal may have
- *     a '-' right before its digits. A row that is not taken is read again, from its '(', by the
- *     grammar; so errors are the grammar's.
- *   - Where a row may begin is known from the tokens alone. A guess that was wrong (a call of
- *     VALUES with a literal) is a PACKED_ROWS where the grammar takes none; the parser then starts
- *     anew without packing.
- *   (PACKED-ROWS-1) -9223372036854775808 is an expression: its digits alone are no BIGINT.
+ * The start of a row is guessed from the tokens alone. A wrong guess, such as a call of the
+ * function VALUES with a literal, gives the grammar a PACKED_ROWS token that it rejects. The parser
+ * then starts again with packing disabled.
+ *
+ *   (PACKED-ROWS-1) -9223372036854775808 is parsed as an expression, because its digits without the
+ *       sign do not fit into a BIGINT.
  */
 #include "sql/parse/packed_rows.h"
 #include "sql/parse/grammar.h"
 
-#define RUN_LITERALS_MAX 4096 /* 64 KiB */
+#define RUN_LITERALS_MAX 4096 /* A block of this many literals takes 64 KiB. */
 
 static_assert(sizeof(struct ast_packed_literal) == 16, "what a row costs");
 
-/* ---- where ---- */
+/* ---- finding the start of a row ---- */
 
 static void follow_outer(struct packed_walk *walk, uint16_t kind) {
     bool is_in_list = walk->place == PACKED_ROW || walk->place == PACKED_BEHIND;
@@ -53,14 +55,15 @@ void packed_rows_follow(struct packed_walk *walk, uint16_t kind) {
     if (walk->depth == 0) follow_outer(walk, kind);
 }
 
-/* ---- what ---- */
+/* ---- reading rows ---- */
 
 static bool take_number(const struct token *token, uint8_t kind, struct ast_packed_literal *out) {
     *out = (struct ast_packed_literal){.kind = kind, .size = token->size, .text = token->data};
     return true;
 }
 
-/* Behind a '-' (PACKED-ROWS-1). */
+/* Packs the number that directly follows a '-'. Returns false for any other token, and for an
+ * integer above INT64_MAX (PACKED-ROWS-1). */
 static bool take_negative(const struct token *minus, const struct token *token,
                           struct ast_packed_literal *out) {
     bool is_number = token->kind == TOKEN_INTEGER_NUMBER || token->kind == TOKEN_DECIMAL_NUMBER ||
@@ -106,7 +109,8 @@ static bool take_literal(struct arena *arena, struct lexer *lexer, struct ast_pa
 
 #define ROW_TOO_LONG UINT32_MAX
 
-/* How many literals the row has, of at most `room`; 0: it is none of ours; or ROW_TOO_LONG. */
+/* Reads one row into `row` and returns its number of literals. Returns 0 if the row cannot be
+ * packed, and ROW_TOO_LONG if it has more than `room` literals. */
 static uint32_t take_row(struct arena *arena, struct lexer *lexer, struct ast_packed_literal *row,
                          uint32_t room) {
     if (lexer_next(lexer).kind != TOKEN_LP) return 0;
@@ -119,7 +123,8 @@ static uint32_t take_row(struct arena *arena, struct lexer *lexer, struct ast_pa
     return ROW_TOO_LONG;
 }
 
-/* Spares the block where the list is one of expressions. */
+/* Returns whether the next tokens are '(' and a literal. This check avoids allocating a block for a
+ * list of expressions. */
 static bool begins_row(const struct lexer *lexer) {
     struct lexer ahead = *lexer;
     if (lexer_next(&ahead).kind != TOKEN_LP) return false;
@@ -140,7 +145,8 @@ static bool begins_row(const struct lexer *lexer) {
     }
 }
 
-/* Rows into what is left of the block. False: not even the first one fits. */
+/* Reads rows into the rest of the current block. Returns false if even the first row does not fit.
+ */
 static bool take_run(struct arena *arena, const struct packed_walk *walk, struct lexer *lexer,
                      struct ast_packed_run *run) {
     *run = (struct ast_packed_run){.literals = walk->block};
@@ -165,7 +171,8 @@ bool packed_rows_take(struct arena *arena, struct packed_walk *walk, struct lexe
     if (!take_run(arena, walk, lexer, run_out) && walk->room < capacity) {
         walk->block = arena_alloc(arena, capacity * sizeof(struct ast_packed_literal));
         walk->room = capacity;
-        if (!take_run(arena, walk, lexer, run_out)) return false; /* the grammar's */
+        /* The grammar parses a row that is longer than a block. */
+        if (!take_run(arena, walk, lexer, run_out)) return false;
     }
     uint32_t used = run_out->row_count * run_out->literal_count;
     walk->block += used;

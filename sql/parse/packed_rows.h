@@ -1,10 +1,10 @@
-/* sql/parse/packed_rows.h: rows of plain literals in the VALUES list of INSERT, read without the
- * grammar.
+/* sql/parse/packed_rows.h: a fast path for the rows of plain literals in INSERT ... VALUES.
  *
- * A text of a megabyte holds tens of thousands of rows, and nearly always nothing but literals.
- * Such rows are taken from the lexer straight into a table of 16 bytes a literal, which the grammar
- * sees as one token, PACKED_ROWS. A row with anything else in it (an expression, a parameter, an
- * introducer, DATE '..') is read as expressions; both kinds stand in one list in any order.
+ * A bulk INSERT of one megabyte has tens of thousands of rows, which nearly always contain only
+ * literals. Such rows bypass the grammar. They go from the lexer directly into an array with 16
+ * bytes per literal, and the grammar sees each run of them as one PACKED_ROWS token. A row with
+ * anything else, such as an expression, a parameter or DATE '...', is parsed normally. Both kinds
+ * of rows may be mixed in one list.
  */
 #ifndef SQL_PARSE_PACKED_ROWS_H
 #define SQL_PARSE_PACKED_ROWS_H
@@ -12,30 +12,31 @@
 #include "sql/parse/ast.h"
 #include "sql/parse/lexer.h"
 
-/* Whether a row may begin at the next token; the walk of one statement's tokens. */
+/* The position of the token stream relative to the VALUES list. */
 enum packed_place {
-    PACKED_START,   /* before the first token */
-    PACKED_NOWHERE, /* no INSERT, or nothing is to be packed */
-    PACKED_OUTSIDE, /* of an INSERT, not in its list */
-    PACKED_ROW,     /* a row may begin here */
-    PACKED_BEHIND,  /* in a row that is read as expressions, or behind one */
+    PACKED_START,   /* Before the statement's first token. */
+    PACKED_NOWHERE, /* The statement is not an INSERT or REPLACE, or packing is disabled. */
+    PACKED_OUTSIDE, /* In an INSERT or REPLACE, but outside its VALUES list. */
+    PACKED_ROW,     /* A row may begin at the next token. */
+    PACKED_BEHIND,  /* Inside a row that the grammar is parsing, or just after any row. */
 };
 
 struct packed_walk {
     enum packed_place place;
-    uint32_t depth;                   /* open parentheses */
-    struct ast_packed_literal *block; /* what is left of the newest one */
+    uint32_t depth; /* The number of open parentheses. */
+    /* The unused rest of the current block of literals, with space for `room` more. */
+    struct ast_packed_literal *block;
     uint32_t room;
 };
 
-/* Follows a token that the grammar gets. */
+/* Updates the position for a token that is passed to the grammar. */
 void packed_rows_follow(struct packed_walk *walk, uint16_t kind);
-/* Takes as many rows with one number of literals as there are, but no more than fill the block; the
- * lexer then is behind the last one. False: none begins here, and the lexer is where it was. The
- * run's first_row is left 0. */
+/* Reads consecutive rows of literals that have equal length, until the current block is full, and
+ * advances the lexer past the last of them. Returns false, with the lexer unchanged, if no such row
+ * starts here. The caller must set the run's first_row. */
 bool packed_rows_take(struct arena *arena, struct packed_walk *walk, struct lexer *lexer,
                       struct ast_packed_run *run_out);
-/* All rows of the list, packed or not. */
+/* Returns the total number of rows in the VALUES list, packed or not. */
 uint32_t packed_rows_count(const struct ast_insert *insert);
 
 #endif

@@ -1,23 +1,24 @@
-/* parse.c: one statement of a text, from tokens to a tree.
+/* parse.c: drives the lexer and the generated parser to parse one statement.
  *
- * parse_next stands between the lexer and the generated parser. Most tokens pass as they are; where
- * MySQL's grammar would need to see further than one token, it looks ahead in a copy of the lexer
- * and hands over another kind:
+ * The generated parser is LALR(1), but MySQL's syntax sometimes needs more than one token of
+ * lookahead. parse_next sits between the lexer and the parser. In the cases below, it looks ahead
+ * with a copy of the lexer and changes the token's kind:
  *
- *   DATE 'x', TIME 'x'              a literal's prefix             otherwise a name or a type
- *   ANY (, TIMESTAMPADD ( ...       the word                       otherwise a name
- *   MEMBER OF, SOUNDS LIKE          the operator                   otherwise a name
- *   FORMAT =                        EXPLAIN's option               otherwise a name
- *   WITH ROLLUP                     WITH_ROLLUP                    otherwise WITH
- *   ON DUPLICATE KEY                ON_DUPLICATE                   otherwise ON
- *   FROM FIRST OVER                 FROM_FIRST                     otherwise FROM
- *   IGNORE NULLS, RESPECT NULLS     the window function's option   otherwise IGNORE, a name
- *   INTERVAL (a, b                  INTERVAL_CALL                  otherwise INTERVAL
- *   rows of literals in VALUES      PACKED_ROWS (packed_rows.c)    otherwise their tokens
+ *     input                          token                    in other contexts
+ *     DATE 'x', TIME 'x'             a literal's prefix       an identifier or a type
+ *     ANY (, TIMESTAMPADD (, ...     the keyword              an identifier
+ *     MEMBER OF, SOUNDS LIKE         the operator             an identifier
+ *     FORMAT =                       EXPLAIN's option         an identifier
+ *     WITH ROLLUP                    WITH_ROLLUP              WITH
+ *     ON DUPLICATE KEY               ON_DUPLICATE             ON
+ *     FROM FIRST OVER                FROM_FIRST               FROM
+ *     IGNORE NULLS, RESPECT NULLS    the window option        IGNORE, an identifier
+ *     INTERVAL (a, b                 INTERVAL_CALL            INTERVAL
+ *     rows of literals in VALUES     PACKED_ROWS              their own tokens
  *
- * Statements that Tessera knows but does not look into are recognised by their first words before
- * the parser runs, and so are those about stored programs, which have a parser around this one
- * (steps.c).
+ * Two groups of statements are recognized by their first words before the grammar runs. Unsupported
+ * MySQL statements are skipped without parsing. Statements about stored programs go to the
+ * hand-written parser in steps/.
  */
 #include "sql/parse/parse.h"
 #include "sql/parse/ast_build.h"
@@ -26,7 +27,7 @@
 
 /* ---- Looking ahead ---- */
 
-/* The kinds of the next tokens, as the lexer gives them. */
+/* Stores the kinds of the next `count` tokens in `kinds`, without consuming them. */
 static void peek_kinds(const struct parser *p, uint16_t *kinds, int count) {
     struct lexer lexer = p->lexer;
     bool is_over = false;
@@ -42,7 +43,8 @@ static uint16_t peek_kind(const struct parser *p) {
     return kind;
 }
 
-/* "(a, b": is there a comma before the parenthesis at the next token closes? */
+/* Returns whether the next token opens a parenthesized list, which has a comma at its top level.
+ * This tells the function INTERVAL(a, b) from INTERVAL (a) DAY. */
 static bool is_list_ahead(const struct parser *p) {
     struct lexer lexer = p->lexer;
     if (lexer_next(&lexer).kind != TOKEN_LP) return false;
@@ -75,7 +77,8 @@ static uint16_t if_next(const struct parser *p, uint16_t wanted, uint16_t then,
     return peek_kind(p) == wanted ? then : otherwise;
 }
 
-/* The essay's table. */
+/* Returns the token kind that the grammar should see, for keywords whose meaning depends on the
+ * following tokens. The table at the top of this file lists the cases. */
 static uint16_t parse_refine(const struct parser *p, uint16_t kind) {
     switch (kind) {
     case TOKEN_DATE: return if_next(p, TOKEN_TEXT_STRING, TOKEN_DATE_PREFIX, kind);
@@ -105,7 +108,8 @@ static uint16_t parse_refine(const struct parser *p, uint16_t kind) {
 
 #define TOKENS_A_TURN 4096
 
-/* PARSE-1 */
+/* Yields to other fibers (PARSE-1). Fails the parse if the statement was killed or has exceeded its
+ * memory budget. */
 static void maybe_yield(struct parser *p) {
     p->token_count = 0;
     if (arena_over_budget(p->arena)) {
@@ -121,7 +125,8 @@ void parse_count_token(struct parser *p) {
     if (++p->token_count >= TOKENS_A_TURN) maybe_yield(p);
 }
 
-/* The rows that begin at the lexer's place, as one token. */
+/* Packs the rows of literals that start at the lexer's position into one PACKED_ROWS token. Returns
+ * false if there are none. */
 static bool take_rows(struct parser *p, struct token *token_out) {
     struct ast_packed_run run;
     const uint8_t *from = p->lexer.at;
@@ -155,12 +160,13 @@ static struct token parse_next(struct parser *p) {
     return token;
 }
 
-/* ---- Statements that are not looked into ---- */
+/* ---- Unsupported statements ---- */
 
+/* A MySQL statement that Tessera recognizes only in order to report it as unsupported. */
 struct form {
-    const char *words[3]; /* the statement's first words, upper case; NULL: any */
+    const char *words[3]; /* The statement's first words in upper case. Unused entries are NULL. */
     const char *name;
-    bool has_body; /* it reaches to the end of the text */
+    bool has_body; /* The statement may contain ';', so it extends to the end of the text. */
 };
 
 static const struct form forms[] = {
@@ -199,7 +205,8 @@ static const struct form forms[] = {
     {{"LOAD", "INDEX"}, "LOAD INDEX INTO CACHE", false},
 };
 
-/* Is the statement whose first token is `first`, with `lexer` behind it, of this form? */
+/* Returns whether a statement begins with the form's words. `first` is its first token, and `lexer`
+ * is positioned after that token. */
 static bool matches_form(struct lexer lexer, struct slice first, const struct form *form) {
     if (!slice_equal_nocase(first, slice_of_text(form->words[0]))) return false;
     for (size_t i = 1; i < ARRAY_COUNT(form->words) && form->words[i] != NULL; i++) {
@@ -219,7 +226,8 @@ static void skip_statement(struct parser *p, const struct form *form) {
              (form->has_body || token.kind != TOKEN_SEMICOLON));
 }
 
-/* True: the statement is one of `forms`, and p->statement says which. */
+/* If the statement is one of the unsupported `forms`, skips it, sets p->statement and returns true.
+ */
 static bool parse_form(struct parser *p, const struct token *first) {
     bool is_row_statement = first->kind == TOKEN_SELECT || first->kind == TOKEN_INSERT ||
                             first->kind == TOKEN_UPDATE || first->kind == TOKEN_DELETE;
@@ -238,13 +246,14 @@ static bool parse_form(struct parser *p, const struct token *first) {
     return false;
 }
 
-/* ---- Entries ---- */
+/* ---- Entry points ---- */
 
 static void parser_open(struct parser *p, struct arena *arena, const struct parse_input *input,
                         struct parse_result *result) {
     memset(p, 0, sizeof(*p));
     p->waiter = input->waiter;
-    /* Lifted literals are nodes with ordinals. */
+    /* Packing is disabled when literals are lifted, because each lifted literal needs a node for
+     * its ordinal. */
     if (input->mode & PARSE_LIFT_LITERALS) p->packed_walk.place = PACKED_NOWHERE;
     memset(result, 0, offsetof(struct parse_result, error));
     result->error.number = 0;
@@ -259,7 +268,7 @@ static void parser_open(struct parser *p, struct arena *arena, const struct pars
     p->result = result;
 }
 
-/* Text with nothing to execute: an error, unless there was a comment at least. */
+/* Handles a text without a statement. It is ER_EMPTY_QUERY (1065), unless it has a comment. */
 static void parse_nothing(struct parser *p) {
     if (p->lexer.saw_comment || p->lexer.saw_executable) {
         build_statement(p, AST_EMPTY, NULL);
@@ -274,7 +283,7 @@ static size_t offset_behind_space(const struct parser *p) {
     return (size_t)(at - p->text.data);
 }
 
-/* Source without the ';' and space at its end. */
+/* Returns the statement's SQL text without the final ';' and trailing white space. */
 static struct slice statement_source(const struct parser *p, const uint8_t *start) {
     const uint8_t *end = p->end;
     if (end > start && end[-1] == ';') end--;
@@ -287,7 +296,9 @@ static void run_statement(struct parser *p, const struct parse_input *input,
     grammar_run(p, parse_next);
     if (!p->is_packed_misplaced) return;
     parser_open(p, p->arena, input,
-                result); /* (R2) of packed_rows.c: the error is another token's */
+                /* The grammar rejected a PACKED_ROWS token, so parse again without packing. Any
+                 * real syntax error is then reported at the right token. */
+                result);
     p->packed_walk.place = PACKED_NOWHERE;
     grammar_run(p, parse_next);
 }
@@ -329,7 +340,7 @@ enum status parse_statement(struct arena *arena, const struct parse_input *input
     } else if (!parse_routine(p, &first) && !parse_form(p, &first)) {
         run_statement(p, input, result);
     }
-    /* An executable comment without end (LEXER-3). */
+    /* An unterminated executable comment is a syntax error (LEXER-3). */
     if (!p->is_failed && p->lexer.in_executable)
         build_syntax_error(p, &(struct token){.kind = TOKEN_END_OF_INPUT, .data = p->lexer.end});
     if (p->is_failed) {

@@ -1,16 +1,19 @@
-/* steps/body.c: the statements that give a stored program its structure, as steps and jumps.
+/* steps/body.c: compiles the control flow of a stored program into steps and jumps.
  *
- *   IF a THEN b; ELSE c; END IF;     WHILE a DO b; END WHILE;     BEGIN DECLARE ..; b; END;
+ *     IF a THEN b; ELSE c; END IF;     WHILE a DO b; END WHILE;     BEGIN DECLARE ...; b; END;
  *
- *      UNLESS a -> 1                 1: UNLESS a -> 2                ENTER (its cursors are closed)
- *      b                                b                            declarations
- *      GO -> 2                          GO -> 1                      b
- *   1: c                             2:
- *   2:
+ *        UNLESS a -> 1                 1: UNLESS a -> 2                ENTER
+ *        b                                b                            declarations
+ *        GO -> 2                          GO -> 1                      b
+ *     1: c                             2:
+ *     2:
  *
- * Places that are not known yet are chained through the `target` of the steps that want them, and
- * written when they are. A condition that fails under a CONTINUE handler goes on behind its whole
- * statement (`resume`).
+ * Forward jumps are backpatched. The jumps to a target that is not yet known form a linked list
+ * through their `target` fields, and all of them are patched when the target is reached.
+ *
+ * If evaluating the condition of an IF, a CASE or a loop raises an error that a CONTINUE handler
+ * catches, execution continues after the whole statement. The step's `resume` field holds that
+ * position.
  */
 #include "sql/parse/grammar.h"
 #include "sql/parse/steps/steps.h"
@@ -34,14 +37,16 @@ uint32_t steps_new_scope(struct steps_parser *r, uint32_t outer, uint32_t handle
     return r->routine->scopes.count - 1;
 }
 
-/* ---- places ---- */
+/* ---- jumps and backpatching ---- */
 
-/* A chain of steps: the last one made, or STEPS_NONE. */
+/* Adds a jump to a list of jumps that await their target. *chain is the most recently added step,
+ * or STEPS_NONE for an empty list. */
 static void chain_add(struct steps_parser *r, uint32_t *chain, uint32_t step) {
     r->routine->steps.items[step].target = *chain;
     *chain = step;
 }
 
+/* Patches all jumps in the list to point to the next step that will be emitted. */
 static void chain_land(struct steps_parser *r, uint32_t chain) {
     while (chain != STEPS_NONE && !steps_is_failed(r)) {
         struct ast_step *step = &r->routine->steps.items[chain];
@@ -60,11 +65,13 @@ static uint32_t step_go(struct steps_parser *r, uint32_t target) {
     return steps_here(r) - 1;
 }
 
+/* Patches one jump to point to the next step that will be emitted. */
 static void land(struct steps_parser *r, uint32_t step) {
     if (!steps_is_failed(r)) r->routine->steps.items[step].target = steps_here(r);
 }
 
-/* Conditions of a statement that ends here. */
+/* Sets the resume position of the conditional jumps from step `from` on to the next step. Jumps of
+ * nested statements already have theirs and keep it. */
 static void resume_here(struct steps_parser *r, uint32_t from, uint32_t scope) {
     for (uint32_t i = from; i < steps_here(r); i++) {
         struct ast_step *step = &r->routine->steps.items[i];
@@ -73,7 +80,7 @@ static void resume_here(struct steps_parser *r, uint32_t from, uint32_t scope) {
     }
 }
 
-/* Statements up to one of the words. */
+/* Parses statements until the next token is one of `words`. */
 static void take_list(struct steps_parser *r, const char *const *words) {
     while (!steps_is_failed(r)) {
         for (const char *const *word = words; *word != NULL; word++)
@@ -104,7 +111,8 @@ static void take_if(struct steps_parser *r) {
     resume_here(r, from, r->scope);
 }
 
-/* CASE x WHEN y: x is kept in a variable without a name, and the condition is `it = y`. */
+/* Stores the operand of a simple CASE in a hidden variable, so that it is evaluated only once.
+ * Returns the variable's number. */
 static uint32_t keep_operand(struct steps_parser *r, const struct ast_fragment *operand) {
     struct ast_routine_variable *variable =
         build_push(r->p, &r->routine->variables, sizeof *variable);
@@ -115,6 +123,7 @@ static uint32_t keep_operand(struct steps_parser *r, const struct ast_fragment *
     return step->number;
 }
 
+/* Returns the condition "value = variable" for one WHEN of a simple CASE. */
 static struct ast_fragment equals_operand(struct steps_parser *r, uint32_t variable,
                                           const struct ast_fragment *value) {
     struct parser *p = r->p;
@@ -127,7 +136,8 @@ static struct ast_fragment equals_operand(struct steps_parser *r, uint32_t varia
     *(uint32_t *)build_push(p, &fragment.variables, sizeof variable) = variable;
     fragment.expr = build_binary(p, AST_EXPR_EQUAL, value->expr, operand);
     if (value->text.size == 0) return fragment;
-    struct buffer text = buffer_of(p->arena); /* SELECT a, where a has a query */
+    /* The value runs as "SELECT value", so its text needs the comparison too. */
+    struct buffer text = buffer_of(p->arena);
     buffer_append(&text, SLICE_LITERAL("SELECT ("));
     buffer_append(&text, slice_part(value->text, sizeof "SELECT " - 1, value->text.size));
     buffer_append(&text, SLICE_LITERAL(") = ?"));
@@ -224,7 +234,8 @@ static void take_jump(struct steps_parser *r, const char *word) {
     if (leaves) chain_add(r, &label->leave, go);
 }
 
-/* "name:", which is no token of SQL. */
+/* Consumes a label such as "name:" and returns the name, or an empty slice if there is none. It
+ * inspects the raw text, because the lexer has no token for ':'. */
 static struct slice take_label(struct steps_parser *r) {
     const uint8_t *at = r->token.data + r->token.size;
     const uint8_t *end = r->p->text.data + r->p->text.size;
@@ -271,7 +282,8 @@ static void take_block(struct steps_parser *r) {
     steps_forget_names(&r->handled, handled);
 }
 
-/* What may have a label. */
+/* Parses a BEGIN block or a loop, which are the statements that may have a label. Returns false if
+ * the next statement is neither. */
 static bool take_labelled(struct steps_parser *r, struct slice name) {
     static const struct {
         const char *word;
@@ -305,7 +317,8 @@ static bool is_word_of(const struct steps_parser *r, const char *const *words) {
     return false;
 }
 
-/* SET TRANSACTION, SET SESSION TRANSACTION, SET PASSWORD ..: statements of their own. */
+/* Returns whether a SET starts a statement such as SET TRANSACTION or SET PASSWORD, and not a list
+ * of assignments. */
 static bool is_other_set(const struct steps_parser *r) {
     static const char *const scopes[] = {"GLOBAL", "SESSION", "LOCAL", NULL};
     static const char *const others[] = {"TRANSACTION", "PASSWORD", "ROLE",
@@ -313,7 +326,7 @@ static bool is_other_set(const struct steps_parser *r) {
     struct steps_parser ahead = *r;
     struct parser p = *r->p;
     ahead.p = &p;
-    steps_next(&ahead); /* SET */
+    steps_next(&ahead); /* Skip the word SET. */
     if (is_word_of(&ahead, scopes)) steps_next(&ahead);
     if (!is_word_of(&ahead, others)) return false;
     if (steps_is(&ahead, "PASSWORD") &&
@@ -323,7 +336,8 @@ static bool is_other_set(const struct steps_parser *r) {
     return !steps_is(&ahead, "=") && !steps_is(&ahead, ":=");
 }
 
-/* The variable that is set, or STEPS_NONE: one of the system's or the user's. */
+/* Consumes the target of an assignment if it is a variable of the program, and returns its number.
+ * Returns STEPS_NONE, without consuming anything, for a system or user variable. */
 static uint32_t take_set_target(struct steps_parser *r) {
     struct steps_parser ahead = *r;
     struct parser p = *r->p;
@@ -445,7 +459,7 @@ static bool take_structured(struct steps_parser *r) {
     return true;
 }
 
-/* What the grammar knows, but a program may not hold. */
+/* Rejects the statements that MySQL forbids in a stored program, with ER_SP_BADSTATEMENT (1314). */
 static void check_allowed(struct steps_parser *r, const struct ast_statement *statement) {
     const char *name = ast_statement_name(statement);
     switch ((int)statement->kind) {
@@ -478,7 +492,8 @@ static void take_plain(struct steps_parser *r) {
     if (is_prepared) step->fragment.text = steps_edited(&part, from, "");
 }
 
-/* CREATE PROCEDURE and kin within a program. */
+/* Rejects CREATE, ALTER or DROP of a stored program inside another stored program. Returns whether
+ * it did. */
 static bool refuses_definition(struct steps_parser *r) {
     bool creates = steps_is(r, "CREATE");
     if (!creates && !steps_is(r, "DROP") && !steps_is(r, "ALTER")) return false;

@@ -1,17 +1,21 @@
-/* steps/declare.c: what a block of a stored program declares: variables, conditions, cursors,
- * handlers, in this order.
+/* steps/declare.c: parses the DECLARE statements of a block in a stored program.
  *
- * A handler's steps stand where it is declared, jumped over:
+ * A block must declare its variables and conditions first, then its cursors, and then its handlers.
+ * A handler's steps are emitted where it is declared, with a jump over them:
  *
- *      GO -> 2
- *   1: the handler's statement        in a scope of its own, whose conditions are for the handlers
- *      HANDLED                        of the blocks around
- *   2: ..
+ *        GO -> 2
+ *     1: the handler's statement
+ *        HANDLED
+ *     2: ...
+ *
+ * The handler's statement has its own scope, so that a condition raised in it goes to the handlers
+ * of the enclosing blocks.
  */
 #include "sql/parse/grammar.h"
 #include "sql/parse/steps/steps.h"
 
-/* What the block has until now: where its names begin, and how far it has come. */
+/* The declarations of the current block. The counts say where the block's own entries begin in each
+ * list of names, and the flags enforce the order of declarations. */
 struct declared {
     uint32_t variables, cursors, conditions, handled;
     bool has_cursor, has_handler;
@@ -94,7 +98,8 @@ static void take_cursor(struct steps_parser *r, struct declared *declared, struc
 
 /* ---- handlers ---- */
 
-/* One of the block's handlers is for it. */
+/* Records that a handler of this block catches the condition. A second handler for the same
+ * condition is ER_SP_DUP_HANDLER (1413). */
 static void note_handled(struct steps_parser *r, const struct declared *declared,
                          const struct ast_condition *condition) {
     const char *text = arena_printf(r->p->arena, "%d %u %s", (int)condition->kind,

@@ -1,17 +1,18 @@
-/* steps/event.c: when an event runs: what stands between its name and its body.
+/* steps/event.c: parses the clauses between the name and the body of a scheduled event.
  *
- *   ON SCHEDULE AT a | EVERY a unit [STARTS b] [ENDS c]
- *   [ON COMPLETION [NOT] PRESERVE] [ENABLE | DISABLE [ON REPLICA]] [COMMENT 'd'] DO body
+ *     ON SCHEDULE {AT a | EVERY a unit [STARTS b] [ENDS c]}
+ *     [ON COMPLETION [NOT] PRESERVE] [ENABLE | DISABLE [ON REPLICA]] [COMMENT 'd'] DO body
  *
- * ALTER EVENT takes any of these, and RENAME TO, but not none.
+ * In ALTER EVENT, each clause is optional and RENAME TO is allowed too, but at least one clause
+ * must be present.
  */
 #include "sql/parse/steps/steps.h"
 
-/* What may follow a moment. */
+/* The keywords that can end a time expression in the schedule. */
 static const char *const until_clause[] = {"ON",      "STARTS", "ENDS",   "ENABLE", "DISABLE",
                                            "COMMENT", "DO",     "RENAME", NULL};
 
-/* Ends with NULL. */
+/* Fills `names` with the names of all interval units, followed by NULL. */
 static void unit_names(const char *names[AST_UNIT_YEAR_MONTH + 2]) {
     for (int unit = 0; unit <= AST_UNIT_YEAR_MONTH; unit++)
         names[unit] = ast_unit_name((enum ast_interval_unit)unit);

@@ -1,10 +1,11 @@
-/* steps/names.c: what does a name mean at this place of a stored program?
+/* steps/names.c: the scoped symbol table for the names in a stored program.
  *
- *   items    | a | b | c | a |        a block ends: its names are cut off
- *              ^-------'   ^
- *   newest   by hash ------'          each knows the one before with its hash
+ * The names form a stack, and the end of a block pops the names that it declared. A chained hash
+ * table indexes the stack. Each bucket points to its newest name, and each name points to the next
+ * older one in its bucket. A lookup therefore finds the innermost declaration first.
  *
- * Programs that others make have tens of thousands of names, and ask for each at every use.
+ * A linear search would be too slow, because generated programs can have tens of thousands of
+ * names.
  */
 #include "sql/parse/keyword.h"
 #include "sql/parse/steps/steps.h"
@@ -38,7 +39,7 @@ void steps_add_name(struct steps_parser *r, struct steps_names *names, struct sl
                     uint32_t number) {
     if (names->newest == NULL) {
         names->newest = arena_array(r->p->arena, uint32_t, HASH_COUNT);
-        memset(names->newest, 0xFF, HASH_COUNT * sizeof *names->newest); /* STEPS_NONE */
+        memset(names->newest, 0xFF, HASH_COUNT * sizeof *names->newest); /* Fill with STEPS_NONE. */
     }
     uint32_t *newest = &names->newest[hash_of(name)];
     struct steps_name *added = build_push(r->p, names, sizeof *added);

@@ -1,14 +1,14 @@
-/* steps/part.c: the statements, expressions and types of a stored program, which the grammar
- * reads.
+/* steps/part.c: passes the statements, expressions and types of a stored program to the grammar.
  *
- * An expression ends where a word of the program's structure follows: THEN, DO, END .., and CASE ..
- * END within it must be told from these. So the end is looked for first, by counting parentheses
- * and CASEs, and the grammar is given what lies before it.
+ * An expression ends at a control flow keyword such as THEN, DO or END, which the generated parser
+ * does not treat as a terminator. The expression may also contain its own CASE ... THEN ... END.
+ * This file therefore finds the end first, by counting parentheses and CASE expressions, and gives
+ * the grammar only the text before it.
  */
 #include "sql/parse/grammar.h"
 #include "sql/parse/steps/steps.h"
 
-/* ---- where it ends ---- */
+/* ---- finding the end of an expression ---- */
 
 static bool is_word(const struct token *token, const char *word) {
     return (token->flags & TOKEN_FLAG_QUOTED) == 0 &&
@@ -29,7 +29,8 @@ static bool is_over(const struct token *token, const char *const *words, int dep
            (token->kind == TOKEN_COMMA || token->kind == TOKEN_RP || is_one_of(token, words));
 }
 
-/* The place of the first token behind the expression that begins at the next token. */
+/* Returns the position of the first token after the expression that starts at the next token.
+ * Outside parentheses and CASE, any of `words` ends the expression. */
 static const uint8_t *expression_end(const struct steps_parser *r, const char *const *words) {
     struct lexer lexer = r->before;
     struct token token = lexer_next(&lexer);
@@ -44,9 +45,10 @@ static const uint8_t *expression_end(const struct steps_parser *r, const char *c
     return token.data;
 }
 
-/* ---- handing over ---- */
+/* ---- calling the grammar ---- */
 
-/* Goes on behind the part. */
+/* Resumes the stored program's parser after a part that the grammar has parsed, and propagates any
+ * failure. */
 static void follow(struct steps_parser *r, const struct parser *part) {
     struct parser *p = r->p;
     p->is_failed |= part->is_failed;
@@ -69,7 +71,9 @@ static void take_part(struct steps_parser *r, uint16_t start, const uint8_t *sto
     follow(r, part);
 }
 
-/* Perhaps: which calls are of stored functions is not known here. */
+/* Returns whether the expression must run as a SELECT statement, because it has a subquery or may
+ * call a stored function. Every call counts, because the parser cannot tell stored functions from
+ * built-in ones. */
 static bool is_statement(const struct ast_expr *expr) {
     if (expr->kind == AST_EXPR_CALL || expr->kind == AST_EXPR_SUBQUERY ||
         expr->kind == AST_EXPR_EXISTS || expr->kind == AST_EXPR_IN_QUERY ||
@@ -135,6 +139,7 @@ void steps_statement(struct steps_parser *r, struct parser *part) {
 
 /* ---- types ---- */
 
+/* Returns whether the token continues a data type, as UNSIGNED or PRECISION does. */
 static bool goes_on(const struct token *token) {
     static const char *const words[] = {"PRECISION", "VARYING",   "VARCHAR", "VARCHARACTER",
                                         "VARBINARY", "UNSIGNED",  "SIGNED",  "ZEROFILL",
@@ -150,6 +155,7 @@ static struct token skip_parentheses(struct lexer *lexer, struct token token) {
     return lexer_next(lexer);
 }
 
+/* Returns the position of the first token after the data type that starts at the next token. */
 static const uint8_t *type_end(const struct steps_parser *r) {
     struct lexer lexer = r->before;
     struct token token = lexer_next(&lexer);

@@ -1,6 +1,4 @@
-/* steps/signal.c: conditions: which a handler is for, which SIGNAL raises, and what GET
- * DIAGNOSTICS asks of them.
- */
+/* steps/signal.c: parses condition values, SIGNAL, RESIGNAL and GET DIAGNOSTICS. */
 #include "sql/parse/grammar.h"
 #include "sql/parse/steps/steps.h"
 
@@ -62,7 +60,7 @@ struct ast_condition steps_condition_take(struct steps_parser *r, enum condition
     return condition;
 }
 
-/* ---- items ---- */
+/* ---- SIGNAL and its items ---- */
 
 static const char *const item_names[] = {
     [AST_ITEM_CLASS_ORIGIN] = "CLASS_ORIGIN",
@@ -82,7 +80,8 @@ static const char *const item_names[] = {
     [AST_ITEM_ROW_COUNT] = "ROW_COUNT",
 };
 
-/* One of the names from `from` to `to`. */
+/* Consumes the name of a diagnostics item between `from` and `to` inclusive, and returns the item.
+ * Any other token is a syntax error. */
 static enum ast_condition_item take_item(struct steps_parser *r, enum ast_condition_item from,
                                          enum ast_condition_item to) {
     for (uint32_t item = from; item <= (uint32_t)to; item++)

@@ -1,13 +1,13 @@
-/* steps.c: statements about stored programs: CREATE, ALTER and DROP of procedures, functions,
- * triggers and events, up to the body; and SIGNAL, RESIGNAL and GET DIAGNOSTICS on their own, which
- * are programs of one step.
+/* steps/steps.c: parses CREATE, ALTER and DROP of procedures, functions, triggers and events.
  *
- *   CREATE [DEFINER = x] PROCEDURE a.b (IN c INT) COMMENT 'd' BEGIN .. END
- *                                      |parameters|           |body     |
+ * This file parses the header of such a statement, and body.c parses the body. It also accepts
+ * SIGNAL, RESIGNAL and GET DIAGNOSTICS as top-level statements, which become programs of one step.
  *
- * The generated parser knows none of the words that structure a program, for most are names
- * elsewhere; here they are compared as they stand. `token` is the next one; it is passed by
- * steps_next.
+ *     CREATE [DEFINER = x] PROCEDURE a.b (IN c INT) COMMENT 'd' BEGIN ... END
+ *                                        |parameters|           |    body    |
+ *
+ * Most control flow keywords are ordinary identifiers in other SQL statements, so the generated
+ * parser has no rules for them. This parser compares the text of its lookahead token instead.
  */
 #include "sql/parse/steps/steps.h"
 #include "sql/parse/grammar.h"
@@ -56,7 +56,7 @@ void steps_expect(struct steps_parser *r, const char *word) {
     if (!steps_take(r, word)) steps_syntax_error(r);
 }
 
-/* Words that are not reserved are names, too. */
+/* Returns whether the token can be an identifier, which includes keywords that are not reserved. */
 static bool is_name(const struct token *token) {
     if (token->kind == TOKEN_IDENT) return true;
     if (token->size == 0 || token->kind == TOKEN_RESERVED || token->kind == TOKEN_ILLEGAL)
@@ -276,7 +276,7 @@ static void take_alter(struct steps_parser *r) {
     steps_take_end(r);
 }
 
-/* ---- entry ---- */
+/* ---- entry point ---- */
 
 static bool open_kind(struct steps_parser *r, const char *word, enum ast_routine_kind kind) {
     if (!steps_take(r, word)) return false;
@@ -296,7 +296,7 @@ static void take_definer(struct steps_parser *r) {
     r->routine->definer = take_account(r);
 }
 
-/* By kind. */
+/* These three tables give the statement kind for each enum ast_routine_kind. */
 static const enum ast_kind creations[] = {AST_CREATE_PROCEDURE, AST_CREATE_FUNCTION,
                                           AST_CREATE_TRIGGER, AST_CREATE_EVENT};
 static const enum ast_kind drops[] = {AST_DROP_PROCEDURE, AST_DROP_FUNCTION, AST_DROP_TRIGGER,
@@ -304,7 +304,8 @@ static const enum ast_kind drops[] = {AST_DROP_PROCEDURE, AST_DROP_FUNCTION, AST
 static const enum ast_kind alterations[] = {AST_ALTER_PROCEDURE, AST_ALTER_FUNCTION, AST_EMPTY,
                                             AST_ALTER_EVENT};
 
-/* CREATE, ALTER and DROP are followed by much else: that is for the grammar. */
+/* Parses CREATE, ALTER or DROP of a stored program. Returns false if the statement is about another
+ * kind of object, which the grammar handles. */
 static bool take_definition(struct steps_parser *r, enum ast_kind *kind_out) {
     bool creates = steps_is(r, "CREATE"), drops_it = steps_is(r, "DROP");
     if (!creates && !drops_it && !steps_is(r, "ALTER")) return false;
@@ -333,7 +334,8 @@ static bool take_condition_statement(struct steps_parser *r, enum ast_kind *kind
     return true;
 }
 
-/* May the token begin such a statement? Asked of every text that is parsed. */
+/* Returns whether the first token can begin a statement that this file parses. This cheap test runs
+ * for every statement. */
 static bool is_candidate(const struct token *first) {
     struct slice word = slice_of(first->data, first->size);
     static const char *const words[] = {"CREATE", "ALTER", "DROP", "SIGNAL", "RESIGNAL", "GET"};

@@ -1,69 +1,81 @@
-/* sql/parse/steps/steps.h: what the routine*.c files share: the parser of stored programs.
+/* sql/parse/steps/steps.h: the internal interface of the parser for stored programs.
  *
- * It stands around the generated one: it reads the words that give a program its structure, and
- * hands the statements and expressions between them over, each as a part of the text.
+ * This recursive-descent parser wraps the generated one. It handles the control flow keywords
+ * itself and compiles them into steps (sql/parse/ast_routine.h). It passes each embedded statement,
+ * expression or data type to the grammar as a separate part of the SQL text.
  */
 #ifndef SQL_PARSE_STEPS_STEPS_H
 #define SQL_PARSE_STEPS_STEPS_H
 
 #include "sql/parse/ast_build.h"
 
-/* True: the statement is about a stored program, and p->statement or the error says which. */
+/* Parses a statement about a stored program, or a SIGNAL, RESIGNAL or GET DIAGNOSTICS. Returns true
+ * if the statement is one of these, and then p holds the statement or an error. Otherwise p is
+ * unchanged. */
 bool parse_routine(struct parser *p, const struct token *first);
 
-/* ---- parts of the text (parse.c) ---- */
+/* ---- running the grammar on a part of the text (parse.c) ---- */
 
+/* A part of the SQL text to parse. It ends at `stop`, or at a ';' if `stop` is NULL. */
 struct part_place {
-    struct lexer lexer; /* before its first token */
+    struct lexer lexer; /* The lexer, positioned before the part's first token. */
     const uint8_t *stop;
-    uint16_t start; /* TOKEN_EXPRESSION_START and kin; 0: a statement */
+    uint16_t start; /* A start token such as TOKEN_EXPRESSION_START, or 0 for a statement. */
     struct steps_parser *routine;
 };
-/* Runs the grammar over it; what came of it, errors too, is in `part`. */
+/* Runs the grammar over one part of the text. The result, or the failure, is left in `part`. */
 void parse_part(struct parser *part, const struct parser *outer, const struct part_place *place);
 
-/* For each token that the grammar does not read: parsing gives way, and ends there beyond its
- * budget or when it is killed. */
+/* Counts one token of work, and yields after every few thousand. The parse fails at that point if
+ * the statement was killed or has exceeded its memory budget. */
 void parse_count_token(struct parser *p);
 
-/* ---- the parser ---- */
+/* ---- the parser's state ---- */
 
-/* Names that can be seen: later ones hide earlier ones; `number` in the list of what they name. */
+/* A name in scope. A later declaration hides an earlier one. `number` is the index of the variable,
+ * cursor or condition that it names. */
 struct steps_name {
     struct slice name;
     uint32_t number;
-    uint32_t older; /* the one before with the same hash, or STEPS_NONE */
+    uint32_t older; /* The next older name in the same hash bucket, or STEPS_NONE. */
 };
 struct steps_names {
     struct steps_name *items;
     uint32_t count, capacity;
-    uint32_t *newest; /* by hash; NULL: there was none yet */
+    uint32_t *newest; /* The newest name in each hash bucket. NULL until the first name is added. */
 };
 
-/* LEAVE and ITERATE look for theirs from the innermost outwards. */
+/* An enclosing block or loop. LEAVE and ITERATE search this list from the innermost entry outward.
+ */
 struct steps_label {
     struct steps_label *outer;
-    struct slice name; /* empty: only its jumps are wanted */
+    struct slice name; /* The label, or empty if the statement has none. */
     bool is_loop;
-    bool is_barrier; /* steps of a handler: nothing beyond is seen */
+    /* This entry starts a handler's body, from which outer labels are invisible. */
+    bool is_barrier;
     uint32_t start;
-    uint32_t leave; /* the last LEAVE's step: its target is the one before; patched at the end */
+    /* The list of LEAVE steps, linked through their `target`, which is patched when the statement
+     * ends. */
+    uint32_t leave;
 };
 
 struct steps_parser {
     struct parser *p;
     struct ast_routine *routine;
-    struct lexer before; /* as it was before `token` */
-    struct token token;  /* the next one */
+    struct lexer before; /* The lexer as it was before it read `token`. */
+    struct token token;  /* The lookahead token. */
     struct steps_names variables, cursors, conditions;
-    struct steps_names handled;    /* what handlers are for, as a text */
-    struct steps_names columns[2]; /* of a trigger's OLD and NEW, that were named */
+    /* The conditions that have a handler, encoded as strings, to detect duplicates. */
+    struct steps_names handled;
+    /* The columns of a trigger's OLD row [0] and NEW row [1] that were used so far. */
+    struct steps_names columns[2];
     struct ast_conditions declared_conditions;
     struct steps_label *label;
-    uint32_t scope; /* of the steps that are made now */
+    uint32_t scope; /* The handler scope that new steps belong to. */
     uint32_t depth;
     bool has_return;
-    bool is_alone; /* SIGNAL and kin outside of a program */
+    /* The statement is a SIGNAL, RESIGNAL or GET DIAGNOSTICS outside a stored program. */
+    bool is_alone;
 };
 
 #define STEPS_NONE UINT32_MAX
@@ -71,75 +83,80 @@ struct steps_parser {
 /* ---- tokens (steps.c) ---- */
 
 void steps_next(struct steps_parser *r);
-/* Is the next token this word, without quotes? */
+/* Returns whether the next token is this word, unquoted and in any letter case. */
 bool steps_is(const struct steps_parser *r, const char *word);
-/* Passes it if it is. */
+/* Consumes the next token if it is this word, and returns whether it did. */
 bool steps_take(struct steps_parser *r, const char *word);
-/* Passes it; anything else is a syntax error. */
+/* Consumes the next token, which must be this word. Anything else is a syntax error. */
 void steps_expect(struct steps_parser *r, const char *word);
-/* A ; or the text's end. */
+/* Consumes a ';' or accepts the end of the text. Anything else is a syntax error. */
 void steps_take_end(struct steps_parser *r);
 void steps_syntax_error(struct steps_parser *r);
 struct slice steps_take_name(struct steps_parser *r);
 struct slice steps_take_text(struct steps_parser *r);
-/* a or a.b */
+/* Consumes a name that may be qualified by a database, such as a or a.b. */
 struct ast_name steps_take_object(struct steps_parser *r);
 static inline bool steps_is_failed(const struct steps_parser *r) { return r->p->is_failed; }
 
-/* ---- parts (steps/part.c) ---- */
+/* ---- parts that the grammar parses (steps/part.c) ---- */
 
-/* Up to one of the words, which stays the next token; `words` ends with NULL, a ; or , always
- * ends it. */
+/* Parses an expression that ends at ';', ',', ')' or one of `words`, and leaves that token
+ * unconsumed. `words` is terminated by NULL. */
 struct ast_fragment steps_expression(struct steps_parser *r, const char *const *words);
-/* One token: a literal or a variable. */
+/* Parses an expression of a single token, which is a literal or a variable. */
 struct ast_fragment steps_simple_value(struct steps_parser *r);
-/* One item of SET, up to a , or ; */
+/* Parses one assignment of a SET statement, up to the next ',' or ';'. */
 struct ast_fragment steps_setting(struct steps_parser *r);
-/* Past its ; */
+/* Parses an ordinary SQL statement into `part`, and consumes its ';'. */
 void steps_statement(struct steps_parser *r, struct parser *part);
-/* The text of the part with its edits, behind `prefix`. */
+/* Returns `prefix` followed by the part's SQL text from `from` on, with its variables replaced by ?
+ * and its other edits applied. */
 struct slice steps_edited(const struct parser *part, const uint8_t *from, const char *prefix);
 struct ast_type *steps_type(struct steps_parser *r, struct slice *source_out);
-/* A variable or @variable. */
+/* Parses an assignment target, which is a local variable or a user variable. */
 struct ast_target steps_target(struct steps_parser *r);
-/* Of a trigger's row; made when it is first named. */
+/* Returns the number of the variable for NEW.column or OLD.column, creating it on first use.
+ * Returns STEPS_NONE outside a trigger, or if `row` is neither NEW nor OLD. */
 uint32_t steps_row_variable(struct steps_parser *r, struct slice row, struct slice column);
 
-/* ---- names (steps/names.c) ---- */
+/* ---- the symbol table (steps/names.c) ---- */
 
-/* The number of the newest of that name, or STEPS_NONE. */
+/* Returns the number of the innermost declaration of the name, or STEPS_NONE. */
 uint32_t steps_find(const struct steps_names *names, struct slice name);
-/* Is it one of those behind the first `from`? */
+/* Returns whether the name is declared at index `from` or later. Callers pass the index at which
+ * the current block begins. */
 bool steps_is_declared(const struct steps_names *names, uint32_t from, struct slice name);
 void steps_add_name(struct steps_parser *r, struct steps_names *names, struct slice name,
                     uint32_t number);
-/* All but the first `count`. */
+/* Removes all names but the first `count`, at the end of a block. */
 void steps_forget_names(struct steps_names *names, uint32_t count);
 
-/* ---- steps (steps/body.c) ---- */
+/* ---- emitting steps (steps/body.c) ---- */
 
 struct ast_step *steps_step(struct steps_parser *r, enum ast_step_kind kind);
 static inline uint32_t steps_here(const struct steps_parser *r) { return r->routine->steps.count; }
-/* One statement of the program, blocks too. */
+/* Parses one statement of the program, which may be a compound statement, and emits its steps. */
 void steps_body(struct steps_parser *r);
-/* `handler` or AST_NO_HANDLER. */
+/* Adds a handler scope and returns its number. `handler` is the handler whose body contains the
+ * scope, or AST_NO_HANDLER. */
 uint32_t steps_new_scope(struct steps_parser *r, uint32_t outer, uint32_t handler);
 
 /* ---- events (steps/event.c) ---- */
 
-/* From ON SCHEDULE to DO, which is passed. */
+/* Parses the clauses of CREATE EVENT from ON SCHEDULE through DO. */
 void steps_event_create(struct steps_parser *r);
-/* What ALTER EVENT changes; true: a body follows. */
+/* Parses the clauses of ALTER EVENT. Returns whether a new body follows. */
 bool steps_event_alter(struct steps_parser *r);
 
 /* ---- declarations (steps/declare.c), conditions (steps/signal.c) ---- */
 
-/* All DECLAREs of a block; patches of its EXIT handlers are in the handlers from *handlers_out
- * on. */
+/* Parses all DECLARE statements at the start of a block. The caller must set the `exit` of the new
+ * handlers when it reaches the end of the block. */
 void steps_declare(struct steps_parser *r);
 void steps_signal(struct steps_parser *r, enum ast_step_kind kind);
 void steps_diagnostics(struct steps_parser *r);
-/* SQLSTATE 'x', a number with `takes_number`, or a declared name. */
+/* The context of a condition value. Both accept SQLSTATE 'x' or a declared name. A handler also
+ * accepts an error number or a class such as SQLEXCEPTION. */
 enum condition_form { CONDITION_OF_SIGNAL, CONDITION_OF_HANDLER };
 struct ast_condition steps_condition_take(struct steps_parser *r, enum condition_form form);
 
