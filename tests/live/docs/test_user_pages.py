@@ -1,0 +1,289 @@
+"""Runs the commands and SQL of the user documentation, and compares the output that it shows.
+
+Each page gets a new cluster with the sample database, as ./quickstart leaves it. The page's code
+blocks run in order. The port 3306 in a page stands for that cluster's port.
+
+    ```sql       Every statement must succeed.
+    ```sh        The script must succeed.
+    ```console   A transcript. "$ " starts a shell command. "mysql> ", "A> " and "B> " start a
+                 statement in the session of that name. The lines up to the next prompt are the
+                 expected output, in which "..." matches any text. A statement without expected
+                 output must only succeed. "(waits)" expects the statement to wait for a lock, and
+                 a later "B> (continues)" collects its result.
+
+HTML comments directly above a block change how it is treated:
+
+    <!-- not run: REASON -->    Skip the block. Any block of another kind needs this comment.
+    <!-- process ids vary -->   A number of four or more digits in the output matches any number.
+    <!-- cluster: OPTIONS -->   Create the page's cluster with these options of `tessera up`.
+    <!-- setup: SQL; SQL -->    First run these statements, which create what the example assumes.
+"""
+import concurrent.futures
+import dataclasses
+import decimal
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+import textwrap
+import warnings
+
+import pymysql
+import pytest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import live  # noqa: E402
+
+ROOT = pathlib.Path(live.ROOT)
+PAGES = [ROOT / "README.md", ROOT / "docs/start.md", *sorted(ROOT.glob("docs/concepts/*.md")),
+         *sorted(ROOT.glob("docs/operating/*.md"))]
+DEFAULT_CLUSTER = "--storage 2 --shards 1 --sql 1"
+TIMEOUT_SECONDS = 120
+ATTEMPTS = 3
+
+BLOCK = re.compile(r"((?:^<!--.*-->\n)*)^ *(?:```|~~~)(.*)\n((?:.*\n)*?) *(?:```|~~~)$", re.M)
+PROMPT = re.compile(r"^(\$|mysql>|[AB]>) ", re.M)
+INTERACTIVE_CLIENT = re.compile(r"mysql( --\S+)* \w+")
+
+
+class Mismatch(AssertionError):
+    """The cluster did not do what the page says."""
+
+
+@dataclasses.dataclass
+class Block:
+    line: int
+    comments: list
+    language: str
+    text: str
+
+    def comment(self, prefix):
+        """Returns the rest of the comment that starts with `prefix`, or None."""
+        return next((c[len(prefix):].strip() for c in self.comments if c.startswith(prefix)), None)
+
+
+def parse_blocks(page):
+    """Returns the blocks to run. Fails if a block would be skipped without a stated reason."""
+    prose = BLOCK.sub("", page)
+    assert not re.search(r"^\n(    |\t)", prose, re.M), "an indented code block cannot be run"
+    assert "```" not in prose, "a code block is not closed"
+    blocks = []
+    for match in BLOCK.finditer(page):
+        block = Block(page.count("\n", 0, match.start(2)) + 1,
+                      re.findall(r"<!-- *(.*?) *-->", match[1]), match[2].strip(), match[3])
+        if block.comment("not run:"):
+            continue
+        assert block.language in ("sql", "sh", "console"), \
+            f"line {block.line}: the block is neither run nor marked <!-- not run: REASON -->"
+        assert block.language != "console" or PROMPT.match(block.text), \
+            f"line {block.line}: a transcript must start with a prompt"
+        blocks.append(block)
+    return blocks
+
+
+def parse_transcript(text):
+    """Yields (prompt, command, expected output)."""
+    parts = PROMPT.split(text)
+    for prompt, body in zip(parts[1::2], parts[2::2]):
+        command, *lines = body.splitlines()
+        # A command continues on indented lines. Its output starts at the left margin.
+        continuation = []
+        while lines and lines[0].startswith("    "):
+            continuation.append(lines.pop(0))
+        if prompt != "$":
+            continuation = [line.removeprefix("    -> ") for line in continuation]
+        command = "\n".join([command, textwrap.dedent("\n".join(continuation))]).strip()
+        yield prompt, command, "\n".join(lines)
+
+
+def output_matches(expected, actual, pids_vary=False):
+    """Compares line by line, ignoring blank lines and the width of spaces."""
+    def lines(text):
+        return [" ".join(line.split()) for line in text.splitlines() if line.strip()]
+
+    def pattern(line):
+        if line == "...":
+            return r"(?:.*\n)*"
+        escaped = ".*".join(re.escape(piece) for piece in line.split("..."))
+        return (re.sub(r"(?<![:\d])\d{4,}", r"\\d+", escaped) if pids_vary else escaped) + r"\n"
+
+    return bool(re.fullmatch("".join(map(pattern, lines(expected))),
+                             "".join(line + "\n" for line in lines(actual))))
+
+
+def format_result(cursor):
+    """Formats a result as the mysql client does, without the timing."""
+    if cursor.description is None:
+        return f"Query OK, {cursor.rowcount} row{'' if cursor.rowcount == 1 else 's'} affected"
+    rows = cursor.fetchall()
+    if not rows:
+        return "Empty set"
+    names = [column[0] for column in cursor.description]
+    widths = [max(len(str("NULL" if v is None else v)) for v in column) for column in zip(names, *rows)]
+
+    def line(values):
+        cells = (str(v).rjust(width) if isinstance(v, (int, float, decimal.Decimal))
+                 else str("NULL" if v is None else v).ljust(width) for v, width in zip(values, widths))
+        return "| " + " | ".join(cells) + " |"
+
+    rule = "+" + "+".join("-" * (width + 2) for width in widths) + "+"
+    return "\n".join([rule, line(names), rule, *map(line, rows), rule])
+
+
+def execute(connection, statement):
+    try:
+        with connection.cursor() as cursor:
+            cursor.execute(statement.removesuffix(";"))
+            return format_result(cursor)
+    except pymysql.MySQLError as error:
+        return f"ERROR {error.args[0]}: {error.args[-1]}"
+
+
+class Reader:
+    """Follows one page as a user would, in the directory that holds the cluster's data."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.sessions = {}
+        self.waiting = {}
+        self.threads = concurrent.futures.ThreadPoolExecutor()
+        home = pathlib.Path(cluster.directory)
+        (home / "build").symlink_to(live.BUILD)
+        # These wrappers keep the clients from reading the option files of this machine.
+        (home / "bin").mkdir()
+        for name, program in (("mysql", "mariadb"), ("mysqldump", "mariadb-dump")):
+            wrapper = home / "bin" / name
+            wrapper.write_text(f'#!/bin/sh\nexec {shutil.which(program)} --no-defaults "$@"\n')
+            wrapper.chmod(0o700)
+        self.environment = dict(os.environ, PATH=f"{home}/bin:{live.BUILD}/server:{os.environ['PATH']}")
+        self.shell(f"mysql -h127.0.0.1 -P3306 -uroot --default-character-set=utf8mb4 "
+                   f"< {shlex.quote(str(ROOT / 'etc/sample.sql'))}", check=True)
+
+    def close(self):
+        self.threads.shutdown(wait=False)
+        for name, connection in self.sessions.items():
+            if connection.open and name not in self.waiting:
+                connection.close()
+
+    def with_port(self, text):
+        return re.sub(r"(?<!\d)3306\b", str(self.cluster.port), text)
+
+    def shell(self, script, check):
+        run = subprocess.run(["bash", "-e", "-o", "pipefail", "-c", self.with_port(script)],
+                             cwd=self.cluster.directory, env=self.environment, text=True,
+                             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                             stderr=subprocess.STDOUT, timeout=TIMEOUT_SECONDS)
+        if check and run.returncode != 0:
+            raise Mismatch(f"{script}\nexited with {run.returncode}:\n{run.stdout}")
+        return run.stdout
+
+    def session(self, name):
+        if name not in self.sessions:
+            self.sessions[name] = pymysql.connect(
+                host="127.0.0.1", port=self.cluster.port, user="root", database="sample",
+                autocommit=True, read_timeout=TIMEOUT_SECONDS)
+        return self.sessions[name]
+
+    def start_waiting(self, name, statement):
+        """Returns "(waits)" once the process list shows the wait, or else the statement's result."""
+        connection = self.session(name)
+        result = self.waiting[name] = self.threads.submit(execute, connection, statement)
+        query = f"SELECT state FROM information_schema.PROCESSLIST WHERE id = {connection.thread_id()}"
+
+        def is_waiting():
+            return "Waiting for" in execute(self.session("observer"), query)
+
+        if live.wait_until(lambda: result.done() or is_waiting(), TIMEOUT_SECONDS) and not result.done():
+            return "(waits)"
+        return result.result()
+
+    def step(self, prompt, command, expected, pids_vary=False):
+        if prompt == "$":
+            actual = self.shell(command, check=not expected.startswith("ERROR"))
+            if INTERACTIVE_CLIENT.fullmatch(command):
+                self.session("mysql>")
+        elif command == "(continues)":
+            actual = self.waiting.pop(prompt).result()
+        elif expected == "(waits)":
+            actual = self.start_waiting(prompt, command)
+        else:
+            actual = execute(self.session(prompt), command)
+        if prompt != "$" and not expected and not actual.startswith("ERROR"):
+            return
+        if not output_matches(self.with_port(expected), actual, pids_vary):
+            raise Mismatch(f"{prompt} {command}\nThe page shows:\n{expected}\nThe output is:\n{actual}")
+
+    def run(self, block):
+        for statement in filter(None, (block.comment("setup:") or "").split(";")):
+            self.step("mysql>", statement, "")
+        if block.language == "sh":
+            self.shell(block.text, check=True)
+        elif block.language == "sql":
+            for statement in re.split(r";[ \t]*(?:-- .*)?$", block.text, flags=re.M):
+                if statement.strip():
+                    self.step("mysql>", statement.strip(), "")
+        else:
+            for step in parse_transcript(block.text):
+                self.step(*step, pids_vary="process ids vary" in block.comments)
+            if self.waiting:
+                raise Mismatch(f"a statement of {', '.join(self.waiting)} never continues")
+
+
+def run_blocks(blocks):
+    options = next(filter(None, (block.comment("cluster:") for block in blocks)), DEFAULT_CLUSTER)
+    cluster = live.Cluster(*options.split(), "--memory", "1G")
+    cluster.data = os.path.join(cluster.directory, "tessera-data")
+    with cluster:
+        reader = Reader(cluster)
+        try:
+            for block in blocks:
+                try:
+                    reader.run(block)
+                except Mismatch as error:
+                    raise Mismatch(f"the block at line {block.line}:\n{error}") from None
+        finally:
+            reader.close()
+
+
+@pytest.mark.parametrize("path", PAGES, ids=lambda path: str(path.relative_to(ROOT)))
+def test_page(path):
+    blocks = parse_blocks(path.read_text(encoding="utf-8"))
+    if not blocks:
+        return
+    # An overloaded machine can cause a failover that the page does not show. That rarely happens
+    # in every attempt, whereas a wrong page fails each time.
+    for _ in range(ATTEMPTS - 1):
+        try:
+            return run_blocks(blocks)
+        except Mismatch as error:
+            warnings.warn(f"{path.name} is tried again after {error}")
+    run_blocks(blocks)
+
+
+@pytest.mark.parametrize("page", ["```\nls\n```\n", "```python\nprint()\n```\n", "Text.\n\n    ls\n",
+                                  "<!-- not run: -->\n```text\nls\n```\n", "```console\nls\n```\n",
+                                  "```sh\nls\n"])
+def test_a_block_that_would_not_run_is_refused(page):
+    with pytest.raises(AssertionError):
+        parse_blocks(page)
+
+
+def test_a_wrong_example_is_detected():
+    examples = [("sql", "SELECT 1;\nSELECT * FROM missing;\n"), ("sh", "false\ntrue\n"),
+                ("console", "$ echo 1\n2\n"), ("console", "$ echo 1; echo 2\n1\n"),
+                ("console", "mysql> DELETE FROM orders WHERE id = 1;\nQuery OK, 2 rows affected\n"),
+                ("console", "A> SELECT 1;\n(waits)\nA> (continues)\n")]
+    with live.Cluster("--embedded") as cluster:
+        reader = Reader(cluster)
+        for language, text in examples:
+            with pytest.raises(Mismatch):
+                reader.run(Block(1, [], language, text))
+        reader.close()
+
+
+def test_the_chart_shows_the_figures_of_the_benchmark_page():
+    chart = subprocess.check_output([sys.executable, ROOT / "bench/chart"], text=True)
+    assert chart == (ROOT / "docs/benchmarks.svg").read_text(), "run bench/chart > docs/benchmarks.svg"
