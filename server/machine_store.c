@@ -27,8 +27,6 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
     const struct store_options store_options = {
         .node = node,
         .meta_node = NODE_META_FIRST,
-        .store_index = 0,
-        .store_count = 1,
         .node_name = slice_of_text(node_name),
         .node_address = daemon_address(daemon),
         .node_host = daemon_host(daemon),

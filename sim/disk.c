@@ -84,7 +84,6 @@ void sim_disk_close(struct sim_disk *disk) {
 
 static int name_compare(const struct disk_file *a, const struct disk_file *b) {
     if (a->kind != b->kind) return a->kind < b->kind ? -1 : 1;
-    if (a->store != b->store) return a->store < b->store ? -1 : 1;
     return (a->number > b->number) - (a->number < b->number);
 }
 

@@ -102,7 +102,6 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
     size_t spare_bytes = store_spare_bytes(sim_cluster->memory_bytes);
     struct store_options options = {.node = node->node,
                                     .meta_node = NODE_META_FIRST,
-                                    .store_count = 1,
                                     .node_name = slice_of_text(node->name),
                                     .node_address = slice_of_text(node->name),
                                     .node_host = slice_of_text(node->host),

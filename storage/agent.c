@@ -27,10 +27,6 @@ void agent_close(struct agent *agent) {
     arena_close(&agent->arenas[1]);
 }
 
-static bool agent_speaks(const struct store *store) {
-    return store->common.options.store_index == 0;
-}
-
 static struct message *agent_message(struct store *store, enum message_kind kind, uint16_t to_node,
                                      struct effects *out) {
     struct message *message = effects_message(out, kind);
@@ -64,7 +60,6 @@ static void agent_register(struct store *store, struct effects *out) {
     CHECK(store->common.is_recovered);
     struct agent *agent = &store->agent;
     agent->register_us = store->common.now_us + AGENT_REGISTER_US;
-    if (!agent_speaks(store)) return;
     struct message *message =
         agent_message(store, MESSAGE_REGISTER, store->common.options.meta_node, out);
     message->register_node =
@@ -149,7 +144,7 @@ static void agent_take_peers(struct store *store) {
 /* Logs the revision, so that the node can report it when it registers after a restart (R6). */
 static void agent_log_revision(struct store *store, struct slice bytes, struct effects *out) {
     struct agent *agent = &store->agent;
-    if (!agent_speaks(store) || !redo_has_room(store->common.redo)) return;
+    if (!redo_has_room(store->common.redo)) return;
     struct record record = {.kind = RECORD_REVISION,
                             .shard = 0,
                             .term = 1,
@@ -216,8 +211,7 @@ static void agent_on_peer(struct store *store, const struct message *message, st
     struct agent_peer *peer = agent_peer_find(agent, event->node);
     bool is_it =
         peer != NULL && (event->incarnation == 0 || event->incarnation == peer->incarnation);
-    if (is_it && event->peer_state == PEER_DEAD && agent_speaks(store))
-        agent_suspect(store, peer, SUSPECT_PROVED, out);
+    if (is_it && event->peer_state == PEER_DEAD) agent_suspect(store, peer, SUSPECT_PROVED, out);
     store_on_peer(store, event, out);
 }
 
@@ -274,14 +268,12 @@ void agent_on_deadline(struct store *store, struct effects *out) {
     CHECK(store->common.is_recovered);
     struct agent *agent = &store->agent;
     if (store->common.now_us >= agent_register_due_us(agent)) agent_register(store, out);
-    if (agent->machine.state == AGENT_SERVING && agent_speaks(store) &&
-        store->common.now_us >= agent->beat_us)
+    if (agent->machine.state == AGENT_SERVING && store->common.now_us >= agent->beat_us)
         agent_beat(store, out);
 }
 
 uint64_t agent_deadline(const struct store *store) {
     const struct agent *agent = &store->agent;
-    if (!agent_speaks(store)) return UINT64_MAX;
     switch ((enum agent_state)agent->machine.state) {
     case AGENT_RECOVERING: return UINT64_MAX;
     case AGENT_REGISTERING: return agent_register_due_us(agent);

@@ -14,8 +14,6 @@
  *       that misses SUSPECT_US, or whose process is proved dead, is reported to meta.
  *   (AGENT-5) A configuration that overtakes REGISTERED is not taken. So the node goes on
  *       registering until it has one: meta sends it again to who registers again.
- *   - Every store of a node has an agent that knows incarnation and configuration; only that of
- *     store 0 speaks.
  */
 #ifndef STORAGE_AGENT_H
 #define STORAGE_AGENT_H

@@ -1,12 +1,11 @@
 /* storage/storage.h: all that the rest of the tree may know about storage.
  *
- * A store is the machine of one storage thread: its shards, their one log stream, and, in store 0,
- * the node's agent (registration, configuration, liveness). Open it, then carry out its first
+ * A store is the state machine of a storage node: its shards, their one redo log, and the
+ * node's agent (registration, configuration, liveness). Open it, then carry out its first
  * effects: they begin recovery (DISK_LIST). It registers with meta once recovered, serves once a
  * configuration says so.
  *
- * Drivers: a message for shard 0 goes to store 0, one for shard s to store (s - 1) mod store_count;
- * PEER, REGISTERED and CONFIGURATION go to every store. A deadline at or before now is the end of a
+ * A deadline at or before now is the end of a
  * turn: it is stepped once the messages that are there have been delivered; then the log is flushed
  * and appends and confirm rounds leave (D2, T10).
  */
@@ -51,9 +50,8 @@ enum planted_fault {
 };
 
 struct store_options {
-    uint16_t node;                     /* this storage node's id */
-    uint16_t meta_node;                /* where to register */
-    uint32_t store_index, store_count; /* threads of the node */
+    uint16_t node;      /* this storage node's id */
+    uint16_t meta_node; /* where to register */
     struct slice node_name, node_address, node_host;
     uint64_t registration_nonce; /* random, new at each start */
     uint8_t *memory;             /* rows and indexes: reserved by the caller, touched on use */

@@ -1,4 +1,4 @@
-/* store.c: the machine of one storage thread: its shards, their log, checkpoints, and the node's
+/* store.c: the machine of a storage node: its shards, their log, checkpoints, and the node's
  * agent.
  *
  *   event -> agent | a shard | redo, checkpoint, recovery -> what moved on disk -> shards
@@ -46,7 +46,6 @@ size_t store_spare_bytes(size_t memory_bytes) {
 struct store *store_open(const struct store_options *options, uint64_t now_us,
                          struct effects *out) {
     struct arena arena;
-    CHECK(options->store_count > 0 && options->store_index < options->store_count);
     arena_open(&arena, options->source, 0);
     struct store *store = arena_new(&arena, struct store);
     store->common.options = *options;
@@ -67,30 +66,19 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
         store->common.stop_reason = "too little memory for rows";
         return store;
     }
-    uint16_t index = (uint16_t)options->store_index, count = (uint16_t)options->store_count;
-    struct redo_options redo = {.store = index,
-                                .store_count = count,
-                                .segment_bytes = options->log_segment_bytes,
+    struct redo_options redo = {.segment_bytes = options->log_segment_bytes,
                                 .held_bytes = options->log_held_bytes,
                                 .source = options->source,
                                 .skip_sync = store_has_fault(&store->common, FAULT_SKIP_SYNC)};
     store->common.redo = redo_open(&store->common.store_arena, &redo);
-    struct checkpoint_options checkpoint = {index,
-                                            count,
-                                            store->common.redo,
-                                            options->source,
-                                            options->part_bytes,
-                                            options->checkpoint_log_bytes};
+    struct checkpoint_options checkpoint = {store->common.redo, options->source,
+                                            options->part_bytes, options->checkpoint_log_bytes};
     store->common.checkpoint = checkpoint_open(&store->common.store_arena, &checkpoint);
     store->checkpoint_scan = arena_new(&store->common.store_arena, struct checkpoint_scan);
     agent_open(&store->agent, store);
     if (redo_shard_add(store->common.redo, 0) != STATUS_OK) UNREACHABLE();
-    struct recovery_options recovery = {index,
-                                        count,
-                                        store->common.redo,
-                                        store->common.checkpoint,
-                                        options->source,
-                                        store_recovery_sink(store)};
+    struct recovery_options recovery = {store->common.redo, store->common.checkpoint,
+                                        options->source, store_recovery_sink(store)};
     store->recovery = recovery_open(&store->common.store_arena, &recovery, out);
     return store;
 }
@@ -151,11 +139,6 @@ bool store_make_room(struct shard *shard) {
     return false;
 }
 
-static bool store_is_in_charge(const struct store *store, uint16_t shard) {
-    CHECK(shard != 0);
-    return (shard - 1u) % store->common.options.store_count == store->common.options.store_index;
-}
-
 /* (ROWS-MEMORY-6) The nodes of a group hold the same shards, and each may lead some. */
 static void store_count_peers(struct store *store, uint16_t group) {
     const struct cluster_configuration *configuration = store->common.configuration;
@@ -177,7 +160,7 @@ void store_on_configuration(struct store *store, const struct cluster_configurat
     store_count_peers(store, own->group);
     for (uint32_t i = 0; i < configuration->shard_count; i++) {
         const struct configuration_shard *entry = &configuration->shards[i];
-        if (entry->group != own->group || !store_is_in_charge(store, entry->shard)) continue;
+        if (entry->group != own->group) continue;
         if (store_shard_take(store, entry->shard) == NULL)
             store->common.stop_reason = "too many shards";
     }
@@ -462,10 +445,10 @@ static void shard_describe(const struct shard *shard, struct buffer *json) {
 void store_describe(const struct store *store, struct buffer *json) {
     CHECK(json != NULL);
     buffer_printf(json,
-                  "\"store\":%u,\"node\":%u,\"incarnation\":%u,\"state\":\"%s\","
+                  "\"node\":%u,\"incarnation\":%u,\"state\":\"%s\","
                   "\"revision\":%llu,\"memory_used\":%llu,\"memory_bytes\":%llu,",
-                  store->common.options.store_index, store->common.options.node,
-                  store->common.incarnation, machine_state_name(&store->agent.machine),
+                  store->common.options.node, store->common.incarnation,
+                  machine_state_name(&store->agent.machine),
                   (unsigned long long)store->agent.revision,
                   (unsigned long long)store->common.memory.used_bytes,
                   (unsigned long long)store->common.options.memory_bytes);

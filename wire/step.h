@@ -22,11 +22,10 @@
 
 /* ---- disk ---- */
 
-/* A storage thread's directory holds numbered files of few kinds; names are the driver's affair. */
-enum disk_file_kind { DISK_LOG = 1, DISK_CHECKPOINT = 2, DISK_NODE = 3 };
+/* A storage node's directory holds numbered files of few kinds; names are the driver's affair. */
+enum disk_file_kind { DISK_LOG = 1, DISK_CHECKPOINT = 2 };
 struct disk_file {
     enum disk_file_kind kind;
-    uint32_t store;  /* which log stream: storage thread that wrote it */
     uint64_t number; /* rising */
 };
 
@@ -37,7 +36,7 @@ enum disk_op_kind {
     DISK_WRITE_SYNC, /* the same, and fdatasync of that file: all its earlier finished writes are
                         durable */
     DISK_SYNC,       /* fdatasync: all finished writes of that file are durable when done */
-    DISK_PUBLISH,    /* the file written under `number` with kind CHECKPOINT|NODE becomes visible to
+    DISK_PUBLISH,    /* the file written under `number` with kind CHECKPOINT becomes visible to
                         LIST:    sync, rename from its temporary name, sync of the directory */
     DISK_REMOVE,     /* unlink; gone or still there after a crash */
 };
@@ -60,7 +59,7 @@ struct disk_done {
     enum disk_op_kind kind;
     enum status status;
     struct slice bytes;               /* READ */
-    const struct disk_listed *listed; /* LIST, sorted by kind, store, number */
+    const struct disk_listed *listed; /* LIST, sorted by kind and number */
     uint32_t listed_count;
 };
 

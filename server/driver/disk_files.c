@@ -1,8 +1,7 @@
 /* disk_files.c: what a machine's numbered files are called on disk.
  *
- *     DISK_LOG         log-<store>-<number>            number with 20 digits, so that names sort
- *     DISK_CHECKPOINT  checkpoint-<store>-<number>     written as <name>.new until PUBLISH
- *     DISK_NODE        node-<store>-<number>           likewise
+ *     DISK_LOG         log-0-<number>                  number with 20 digits, so that names sort
+ *     DISK_CHECKPOINT  checkpoint-0-<number>           written as <name>.new until PUBLISH
  *
  * An operation becomes one job of io/disk.h, which carries the tag back. A commit waits for the log
  * alone, and a peer that catches up for what is read: so each of these has a thread of its own.
@@ -40,22 +39,21 @@ struct file_job {
     struct disk_op op;
 };
 
-static const char *const kind_names[] = {
-    [DISK_LOG] = "log", [DISK_CHECKPOINT] = "checkpoint", [DISK_NODE] = "node"};
+static const char *const kind_names[] = {[DISK_LOG] = "log", [DISK_CHECKPOINT] = "checkpoint"};
 
 void disk_file_name(const struct disk_file *file, char name_out[DISK_NAME_BYTES_MAX]) {
-    CHECK(file->kind >= DISK_LOG && file->kind <= DISK_NODE);
-    snprintf(name_out, DISK_NAME_BYTES_MAX, "%s-%u-%020lu", kind_names[file->kind], file->store,
+    CHECK(file->kind >= DISK_LOG && file->kind <= DISK_CHECKPOINT);
+    snprintf(name_out, DISK_NAME_BYTES_MAX, "%s-0-%020lu", kind_names[file->kind],
              (unsigned long)file->number);
 }
 
 enum status disk_file_parse(const char *name, struct disk_file *file_out) {
-    for (int kind = DISK_LOG; kind <= DISK_NODE; kind++) {
+    for (int kind = DISK_LOG; kind <= DISK_CHECKPOINT; kind++) {
         char canonical[DISK_NAME_BYTES_MAX], *end;
         size_t size = strlen(kind_names[kind]);
         if (strncmp(name, kind_names[kind], size) != 0 || name[size] != '-') continue;
         file_out->kind = (enum disk_file_kind)kind;
-        file_out->store = (uint32_t)strtoul(name + size + 1, &end, 10);
+        if (strtoul(name + size + 1, &end, 10) != 0) continue;
         if (*end != '-') continue;
         file_out->number = strtoul(end + 1, &end, 10);
         disk_file_name(file_out, canonical);
@@ -68,7 +66,6 @@ static int listed_compare(const void *a, const void *b) {
     const struct disk_file *x = &((const struct disk_listed *)a)->file;
     const struct disk_file *y = &((const struct disk_listed *)b)->file;
     if (x->kind != y->kind) return x->kind < y->kind ? -1 : 1;
-    if (x->store != y->store) return x->store < y->store ? -1 : 1;
     return (x->number > y->number) - (x->number < y->number);
 }
 
@@ -155,7 +152,8 @@ static enum lane lane_of(const struct disk_op *op) {
 }
 
 static const char *name_of(struct disk_files *files, const struct disk_file *file) {
-    if (memcmp(&files->named, file, sizeof *file) != 0) disk_file_name(file, files->name);
+    if (files->named.kind != file->kind || files->named.number != file->number)
+        disk_file_name(file, files->name);
     files->named = *file;
     return files->name;
 }

@@ -110,10 +110,9 @@ void checkpoint_close(struct checkpoint *checkpoint) {
     checkpoint->compressor = NULL;
 }
 
-static struct disk_file checkpoint_file(const struct checkpoint *checkpoint, uint64_t number) {
+static struct disk_file checkpoint_file(uint64_t number) {
     CHECK(number > 0);
-    return (struct disk_file){
-        .kind = DISK_CHECKPOINT, .store = checkpoint->options.store, .number = number};
+    return (struct disk_file){.kind = DISK_CHECKPOINT, .number = number};
 }
 
 static uint64_t checkpoint_tag(enum checkpoint_tag kind, uint32_t which) {
@@ -191,8 +190,7 @@ static void add_head(struct checkpoint *checkpoint) {
     const struct redo *redo = checkpoint->options.redo;
     struct item head = {.kind = ITEM_HEAD};
     head.head = (struct item_head){.format = 1,
-                                   .store = checkpoint->options.store,
-                                   .store_count = checkpoint->options.store_count,
+                                   .reserved = ITEM_HEAD_RESERVED,
                                    .number = checkpoint->number,
                                    .start_lsn = checkpoint->start_lsn};
     CHECK(checkpoint->items.size == 0);
@@ -259,7 +257,7 @@ static void write_block(struct checkpoint *checkpoint, enum block_place place,
     if (syncs) checkpoint->unsynced_bytes = 0;
     struct disk_op op = {.kind = syncs ? DISK_WRITE_SYNC : DISK_WRITE,
                          .tag = checkpoint_tag(TAG_BLOCK, (uint32_t)(slot - checkpoint->slots)),
-                         .file = checkpoint_file(checkpoint, checkpoint->number),
+                         .file = checkpoint_file(checkpoint->number),
                          .offset = checkpoint->bytes,
                          .bytes = slice_of(slot->bytes, size)};
     effects_disk(out, &op);
@@ -313,7 +311,7 @@ static void publish(struct checkpoint *checkpoint, struct effects *out) {
     CHECK(!is_any_writing(checkpoint));
     struct disk_op op = {.kind = DISK_PUBLISH,
                          .tag = checkpoint_tag(TAG_PUBLISH, 0),
-                         .file = checkpoint_file(checkpoint, checkpoint->number)};
+                         .file = checkpoint_file(checkpoint->number)};
     effects_disk(out, &op);
     machine_move(&checkpoint->machine, PUBLISHING);
 }
@@ -349,7 +347,7 @@ static void on_published(struct checkpoint *checkpoint, struct effects *out) {
     redo_trim(checkpoint->options.redo, trim_lsn(checkpoint), out);
     if (checkpoint->kept_count == KEPT_MAX) {
         uint64_t oldest = checkpoint->kept[--checkpoint->kept_count].number;
-        remove_file(checkpoint_file(checkpoint, oldest), out);
+        remove_file(checkpoint_file(oldest), out);
     }
     add_kept(checkpoint, kept);
     for (uint32_t i = 0; i < checkpoint->useless_count; i++) {
@@ -367,7 +365,7 @@ static void on_published(struct checkpoint *checkpoint, struct effects *out) {
 static void abandon(struct checkpoint *checkpoint, struct effects *out) {
     CHECK(checkpoint->machine.state == ABANDONING);
     if (is_any_writing(checkpoint)) return;
-    if (checkpoint->bytes > 0) remove_file(checkpoint_file(checkpoint, checkpoint->number), out);
+    if (checkpoint->bytes > 0) remove_file(checkpoint_file(checkpoint->number), out);
     machine_move(&checkpoint->machine, IDLE);
     CHECK(!checkpoint_is_running(checkpoint));
 }
@@ -441,8 +439,7 @@ void checkpoint_adopt(struct checkpoint *checkpoint, const struct item_head *hea
 
 void checkpoint_adopt_useless(struct checkpoint *checkpoint, struct disk_file file) {
     CHECK(!checkpoint_is_running(checkpoint));
-    bool is_ours = file.kind == DISK_CHECKPOINT && file.store == checkpoint->options.store;
-    if (is_ours) checkpoint->number = MAX(checkpoint->number, file.number);
+    if (file.kind == DISK_CHECKPOINT) checkpoint->number = MAX(checkpoint->number, file.number);
     CHECK(checkpoint->useless_count <= USELESS_MAX);
     if (checkpoint->useless_count < USELESS_MAX) {
         checkpoint->useless[checkpoint->useless_count++] = file;

@@ -18,8 +18,8 @@
 
 /* HEAD, TAIL: written by checkpoint.c, first and last in a file. Replay begins at start_lsn and
  * must reach end_lsn. */
-#define ITEM_HEAD_FIELDS(F)                                                                        \
-    F(u8, format) F(u16, store) F(u16, store_count) F(u64, number) F(u64, start_lsn)
+#define ITEM_HEAD_FIELDS(F) F(u8, format) F(u32, reserved) F(u64, number) F(u64, start_lsn)
+#define ITEM_HEAD_RESERVED  0x10000u /* the constant value of `reserved` in format 1 */
 #define ITEM_TAIL_FIELDS(F) F(u64, end_lsn) F(u32, block_count)
 /* FLOOR: written by checkpoint.c for every shard: its own part of the replay begins with the batch
  * at or behind `lsn`. reset_number, reset_follows: the last RESET note when the checkpoint began,
@@ -135,7 +135,6 @@ struct checkpoint_source {
 struct checkpoint;
 
 struct checkpoint_options {
-    uint16_t store, store_count;
     struct redo *redo;           /* outlives the checkpoint machine */
     struct chunk_source *source; /* blocks */
     uint32_t block_bytes;        /* 0: CHECKPOINT_BLOCK_BYTES */

@@ -1,16 +1,13 @@
 /* recovery.c: in which order is the disk read, and what is believed of it?
  *
  *   listing -> probing -> loading -> replaying -> searching -> finished
- *      |          |          |           |            |
- *      +----------+----------+-----------+------------+--> refusing
+ *                            |           |            |
+ *                            +-----------+------------+--> refusing
  *                            +-----------+------------+--> damaged -> finished (start over)
  *
  *   - One read is under way at a time; a step handles one piece. Memory: a piece, an unpacked
  *     block.
- *   (RECOVERY-1) Streams are of one store each, and stores divide the shards of a node. If the
- *       number of stores was another one when anything here was written, some shards are elsewhere:
- *       the store refuses.
- *   (RECOVERY-2) The newest checkpoint that is whole is taken. One that proves damaged in the
+ *   (RECOVERY-1) The newest checkpoint that is whole is taken. One that proves damaged in the
  *       middle makes the recovery begin again without it; the log must then reach back to an older
  *       one, else the store is damaged.
  *   - Damage is never passed over: no state that is reported as done lacks anything that was
@@ -24,8 +21,8 @@
 #include <inttypes.h>
 
 static const struct machine_state states[] = {
-    [RECOVERY_LISTING] = {"listing", TO(RECOVERY_PROBING) | TO(RECOVERY_REFUSING)},
-    [RECOVERY_PROBING] = {"probing", TO(RECOVERY_LOADING) | TO(RECOVERY_REFUSING)},
+    [RECOVERY_LISTING] = {"listing", TO(RECOVERY_PROBING)},
+    [RECOVERY_PROBING] = {"probing", TO(RECOVERY_LOADING)},
     [RECOVERY_LOADING] = {"loading", TO(RECOVERY_REPLAYING) | TO(RECOVERY_LOADING) |
                                          TO(RECOVERY_FINISHED) | TO(RECOVERY_REFUSING) |
                                          TO(RECOVERY_DAMAGED)},
@@ -40,8 +37,7 @@ static const struct machine_state states[] = {
 
 struct recovery *recovery_open(struct arena *arena, const struct recovery_options *options,
                                struct effects *out) {
-    CHECK(options->redo != NULL && options->checkpoint != NULL && options->store_count > 0);
-    CHECK(options->store < options->store_count);
+    CHECK(options->redo != NULL && options->checkpoint != NULL);
     struct recovery *recovery = arena_new(arena, struct recovery);
     recovery->options = *options;
     recovery->arena = arena;
@@ -78,19 +74,13 @@ void recovery_damaged(struct recovery *recovery, const char *text) {
         const struct disk_file *file = &recovery->files[recovery->place.file_index].file;
         const char *kind = file->kind == DISK_LOG ? "log" : "checkpoint";
         recovery->reason = arena_printf(
-            recovery->arena,
-            "%s (%s %" PRIu32 ".%" PRIu64 " near byte %" PRIu64 ", log end %" PRIu64 ")", text,
-            kind, file->store, file->number, recovery->place.offset, recovery->end_lsn);
+            recovery->arena, "%s (%s %" PRIu64 " near byte %" PRIu64 ", log end %" PRIu64 ")", text,
+            kind, file->number, recovery->place.offset, recovery->end_lsn);
     } else {
         recovery->reason = text;
     }
     machine_move(&recovery->machine, RECOVERY_DAMAGED);
     CHECK(recovery->reason != NULL);
-}
-
-static bool is_own(const struct recovery *recovery, const struct disk_file *file) {
-    if (file->kind != DISK_LOG && file->kind != DISK_CHECKPOINT) return false;
-    return file->store == recovery->options.store;
 }
 
 void recovery_refuse(struct recovery *recovery, enum status status) {
@@ -103,9 +93,7 @@ void recovery_refuse(struct recovery *recovery, enum status status) {
         recovery->reason = "more transactions are prepared here than this store is set to take";
         break;
     case STATUS_TOO_LARGE: recovery->reason = "a row is larger than this program takes"; break;
-    default:
-        recovery->reason =
-            "another number of shard threads wrote this disk; start with that number";
+    default: UNREACHABLE(); /* See recovery_lacks_room. */
     }
     machine_move(&recovery->machine, RECOVERY_REFUSING);
 }
@@ -132,11 +120,6 @@ static void on_listed(struct recovery *recovery, const struct disk_done *done,
     recovery->files = arena_array(recovery->arena, struct found_file, done->listed_count + 1);
     for (uint32_t i = 0; i < done->listed_count; i++) {
         const struct disk_listed *listed = &done->listed[i];
-        if (listed->file.kind != DISK_NODE && listed->file.store >= recovery->options.store_count) {
-            recovery_refuse(recovery, STATUS_INVALID); /* RECOVERY-1 */
-            return;
-        }
-        if (!is_own(recovery, &listed->file)) continue;
         recovery->files[recovery->file_count++] =
             (struct found_file){.file = listed->file, .bytes = listed->size};
     }
@@ -167,12 +150,8 @@ static void on_probed(struct recovery *recovery, const struct disk_done *done,
     file->is_bad = true;
     if (done->status == STATUS_OK && done->bytes.size >= BATCH_HEADER_BYTES) {
         struct batch first;
-        if (batch_read_header(done->bytes, &first) == STATUS_OK &&
-            first.store == file->file.store && first.lsn % segment_bytes == 0 && first.lsn > 0) {
-            if (first.store_count != recovery->options.store_count) {
-                recovery_refuse(recovery, STATUS_INVALID); /* RECOVERY-1 */
-                return;
-            }
+        if (batch_read_header(done->bytes, &first) == STATUS_OK && first.lsn % segment_bytes == 0 &&
+            first.lsn > 0) {
             file->first = first;
             file->is_bad = false;
             recovery->epoch_max = MAX(recovery->epoch_max, first.epoch);

@@ -1,8 +1,7 @@
 /* storage/log/recovery.h: what a store finds on its disk at start, brought back to its shards.
  *
- * LIST, then the newest whole checkpoint of the store's stream, then its log from the checkpoint's
- * start to the end. Then the redo is started behind it. A disk that another number of stores wrote
- * is REFUSED, and left alone: its shards lie in other streams (D1; see NOTES: The log of a store).
+ * LIST, then the newest whole checkpoint, then its log from the checkpoint's
+ * start to the end. Then the redo is started behind it.
  *
  * What the sink gets, for each shard:
  *   - the items of the checkpoint, from SHARD to SHARD_END. They hold the shard as of SHARD's
@@ -37,7 +36,6 @@ struct recovery_sink {
 };
 
 struct recovery_options {
-    uint16_t store, store_count;
     struct redo *redo;             /* just opened; started when the recovery is done */
     struct checkpoint *checkpoint; /* just opened; learns numbers and sizes */
     struct chunk_source *source;

@@ -1,7 +1,7 @@
 /* recovery_load.c: how does a checkpoint become rows again?
  *
  *   (RECOVERY-LOAD-1) Blocks come in order, each whole, of this checkpoint; the first begins with
- *       HEAD, the last ends with TAIL. Anything else makes the file bad (RECOVERY-2). Published
+ *       HEAD, the last ends with TAIL. Anything else makes the file bad (RECOVERY-1). Published
  *       files are whole, so it is rot, or a block lost by the disk.
  *   (RECOVERY-LOAD-2) Items go to the sink as their block is verified: a file that proves bad later
  *       is forgotten whole.
@@ -100,8 +100,8 @@ static enum status end_shard(struct recovery *recovery, const struct item_shard_
 static enum status take_head(struct recovery *recovery, const struct item_head *head) {
     const struct disk_file *file = &recovery->files[recovery->checkpoint_file].file;
     CHECK(file->kind == DISK_CHECKPOINT);
-    bool fits = head->format == 1 && head->number == file->number && head->store == file->store &&
-                head->start_lsn > 0 && recovery->head.number == 0;
+    bool fits = head->format == 1 && head->number == file->number && head->start_lsn > 0 &&
+                recovery->head.number == 0;
     if (!fits) return STATUS_CORRUPT;
     recovery->head = *head;
     return STATUS_OK;
@@ -198,9 +198,7 @@ void recovery_on_block(struct recovery *recovery, const struct disk_done *done,
     }
     bool at_end = done->bytes.size < recovery->place.size;
     enum status status = take_blocks(recovery, done->bytes);
-    if (recovery->head.number > 0 && recovery->head.store_count != recovery->options.store_count) {
-        recovery_refuse(recovery, STATUS_INVALID);
-    } else if (recovery_lacks_room(status)) {
+    if (recovery_lacks_room(status)) {
         recovery_refuse(recovery, status);
     } else if (status == STATUS_CORRUPT || (status == STATUS_END && at_end)) {
         load_failed(recovery, out); /* RECOVERY-LOAD-1 */

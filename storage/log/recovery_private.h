@@ -67,7 +67,7 @@ struct recovery {
 void recovery_read(struct recovery *recovery, struct effects *out);
 /* `text` with the file at `place`. */
 void recovery_damaged(struct recovery *recovery, const char *text);
-/* Nothing is damaged. INVALID: another number of stores wrote the disk; else the sink's answer. */
+/* Ends a recovery that found no damage but lacks room. `status` is the answer of the sink. */
 void recovery_refuse(struct recovery *recovery, enum status status);
 /* Whether the sink has no room, which is no damage. */
 static inline bool recovery_lacks_room(enum status status) {

@@ -79,7 +79,6 @@ static bool is_proof(struct recovery *recovery, struct slice bytes) {
     for (size_t at = 0; at + BATCH_HEADER_BYTES <= bytes.size; at += BATCH_SECTOR_BYTES) {
         struct batch batch;
         if (batch_read_header(slice_part(bytes, at, bytes.size), &batch) != STATUS_OK) continue;
-        if (batch.store != recovery->options.store) continue;
         CHECK(batch.lsn % BATCH_SECTOR_BYTES == 0);
         recovery->epoch_max = MAX(recovery->epoch_max, batch.epoch);
         if (batch.synced_lsn > recovery->end_lsn) return true;
@@ -191,7 +190,7 @@ static enum status replay_records(struct recovery *recovery, const struct batch 
 static bool batch_fits(const struct recovery *recovery, const struct batch *batch) {
     uint32_t segment_bytes = recovery->options.redo->map.segment_bytes;
     CHECK(segment_bytes > 0);
-    if (batch->lsn != recovery->lsn || batch->store != recovery->options.store) return false;
+    if (batch->lsn != recovery->lsn) return false;
     if (batch->epoch < recovery->epoch) return false;
     if (!recovery->is_first && batch->follows != recovery->end_lsn) return false;
     return batch->lsn % segment_bytes + batch_bytes(batch) <= segment_bytes;

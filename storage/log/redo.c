@@ -177,10 +177,9 @@ struct redo_slot *redo_slot_of(const struct redo *redo, uint16_t shard) {
     return NULL;
 }
 
-struct disk_file redo_file(const struct redo *redo, uint64_t file_number) {
+struct disk_file redo_file(uint64_t file_number) {
     CHECK(file_number > 0);
-    return (struct disk_file){
-        .kind = DISK_LOG, .store = redo->options.store, .number = file_number};
+    return (struct disk_file){.kind = DISK_LOG, .number = file_number};
 }
 
 enum status redo_shard_add(struct redo *redo, uint16_t shard) {
@@ -368,7 +367,7 @@ static void redo_sync(struct redo *redo, enum redo_tag tag, struct effects *out)
     struct redo_segment *segment = redo_map_last(&redo->map);
     CHECK(segment != NULL);
     struct disk_op op = {
-        .kind = DISK_SYNC, .tag = redo_tag(tag, 0), .file = redo_file(redo, segment->file_number)};
+        .kind = DISK_SYNC, .tag = redo_tag(tag, 0), .file = redo_file(segment->file_number)};
     effects_disk(out, &op);
 }
 
@@ -428,9 +427,7 @@ static void redo_write_batch(struct redo *redo, struct redo_fill *fill, uint64_t
                           .synced_lsn = redo->synced_lsn,
                           .epoch = redo->epoch,
                           .payload_bytes = (uint32_t)(fill->size - BATCH_HEADER_BYTES),
-                          .record_count = fill->record_count,
-                          .store = redo->options.store,
-                          .store_count = redo->options.store_count};
+                          .record_count = fill->record_count};
     CHECK(batch_bytes(&batch) + REDO_PAGE_BYTES <= fill->capacity);
     batch_seal(&batch, fill->bytes);
     if (!redo_is_unsynced(redo)) redo->unsynced_us = redo->now_us;
@@ -441,7 +438,7 @@ static void redo_write_batch(struct redo *redo, struct redo_fill *fill, uint64_t
     uint64_t offset = lsn - segment->number * redo->map.segment_bytes;
     struct disk_op op = {.kind = kind,
                          .tag = redo_tag(REDO_TAG_WRITE, 0),
-                         .file = redo_file(redo, segment->file_number),
+                         .file = redo_file(segment->file_number),
                          .offset = offset,
                          .bytes =
                              redo_space_take(segment, offset, fill->bytes, batch_bytes(&batch))};
@@ -676,7 +673,7 @@ void redo_trim(struct redo *redo, uint64_t lsn, struct effects *out) {
         if (!extends && redo_map_keep_file(&redo->map, &dropped)) continue;
         struct disk_op op = {.kind = DISK_REMOVE,
                              .tag = redo_tag(REDO_TAG_REMOVE, 0),
-                             .file = redo_file(redo, dropped.file_number)};
+                             .file = redo_file(dropped.file_number)};
         effects_disk(out, &op);
     }
     if (redo->map.segment_count == 0) return;

@@ -45,7 +45,6 @@ static inline uint64_t disk_tag(enum disk_tag_owner owner, uint64_t number) {
 struct redo;
 
 struct redo_options {
-    uint16_t store, store_count;
     uint32_t segment_bytes;      /* 0: REDO_SEGMENT_BYTES; a multiple of 4096 */
     uint64_t held_bytes;         /* 0: REDO_HELD_BYTES */
     struct chunk_source *source; /* buffers */

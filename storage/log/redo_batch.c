@@ -2,7 +2,7 @@
  *
  * header: | u32 magic | u32 crc32c of the header behind this | u64 lsn | u64 follows |
  *         | u64 synced_lsn | u32 epoch | u32 payload bytes | u32 crc32c of the payload |
- *         | u32 record count | u16 store | u16 store count | u8 format | 11 zeros |
+ *         | u32 record count | u32 reserved, always 0x10000 | u8 format | 11 zeros |
  *
  *   - The header has a checksum of its own: a batch that was torn behind its first sector still
  *     proves what was synced when it was written (REDO-BATCH-3), and a search for later batches
@@ -14,6 +14,7 @@
 
 #define BATCH_MAGIC        0x6f646572 /* "redo" */
 #define BATCH_FORMAT       1
+#define BATCH_RESERVED     0x10000u
 #define BATCH_CHECKED_FROM 8
 #define BATCH_PAYLOAD_CRC  40 /* offset of the payload's checksum */
 
@@ -41,8 +42,7 @@ void batch_seal(const struct batch *batch, uint8_t *bytes) {
     CHECK(writer.at == bytes + BATCH_PAYLOAD_CRC);
     writer_u32(&writer, crc32c(0, slice_of(bytes + BATCH_HEADER_BYTES, batch->payload_bytes)));
     writer_u32(&writer, batch->record_count);
-    writer_u16(&writer, batch->store);
-    writer_u16(&writer, batch->store_count);
+    writer_u32(&writer, BATCH_RESERVED);
     writer_u8(&writer, BATCH_FORMAT);
     CHECK(!writer.failed);
     store_le32(bytes + 4, header_crc(bytes));
@@ -60,8 +60,7 @@ enum status batch_read_header(struct slice bytes, struct batch *batch_out) {
     batch_out->payload_bytes = reader_u32(&reader);
     reader_u32(&reader);
     batch_out->record_count = reader_u32(&reader);
-    batch_out->store = reader_u16(&reader);
-    batch_out->store_count = reader_u16(&reader);
+    reader_u32(&reader); /* reserved */
     uint8_t format = reader_u8(&reader);
     CHECK(!reader.failed);
     if (format != BATCH_FORMAT || batch_out->lsn % BATCH_SECTOR_BYTES != 0) return STATUS_CORRUPT;

@@ -33,7 +33,6 @@ struct batch {
     uint32_t epoch;         /* REDO-BATCH-1 */
     uint32_t payload_bytes; /* of records */
     uint32_t record_count;
-    uint16_t store, store_count;
 };
 
 static inline uint64_t batch_align(uint64_t bytes) {

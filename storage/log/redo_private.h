@@ -106,7 +106,7 @@ static inline uint64_t redo_tag(enum redo_tag kind, uint32_t which) {
 
 /* NULL when the shard is not known. */
 struct redo_slot *redo_slot_of(const struct redo *redo, uint16_t shard);
-struct disk_file redo_file(const struct redo *redo, uint64_t file_number);
+struct disk_file redo_file(uint64_t file_number);
 /* Zeros behind the last batch, when they run out. */
 void redo_space_extend(struct redo *redo, struct redo_segment *segment, struct effects *out);
 void redo_space_on_extended(struct redo *redo);

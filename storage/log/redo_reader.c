@@ -108,7 +108,7 @@ void redo_reader_next(struct redo *redo, uint32_t index, struct effects *out) {
     uint64_t size = MIN(MAX(reader->bytes_wanted, REDO_READ_BYTES), limit - reader->lsn);
     struct disk_op op = {.kind = DISK_READ,
                          .tag = redo_tag(REDO_TAG_READ, index),
-                         .file = redo_file(redo, segment->file_number),
+                         .file = redo_file(segment->file_number),
                          .offset = reader->lsn - segment->number * redo->map.segment_bytes,
                          .size = size};
     reader->is_reading = true;

@@ -31,7 +31,7 @@ void redo_space_extend(struct redo *redo, struct redo_segment *segment, struct e
     redo->extending_number = segment->number;
     struct disk_op op = {.kind = DISK_WRITE,
                          .tag = redo_tag(REDO_TAG_EXTEND, 0),
-                         .file = redo_file(redo, segment->file_number),
+                         .file = redo_file(segment->file_number),
                          .offset = segment->file_bytes,
                          .bytes = slice_of(redo->zeros, size)};
     effects_disk(out, &op);

@@ -137,7 +137,6 @@ static void node_open(struct test_cluster *test_cluster, struct test_cluster_nod
                                       .dictionary_part_bytes = options->dictionary_part_bytes};
     struct store_options store = {.node = node->node,
                                   .meta_node = NODE_META_FIRST,
-                                  .store_count = 1,
                                   .node_name = slice_of_text(name),
                                   .node_address = slice_of_text(name),
                                   .registration_nonce = ++test_cluster->nonce,

@@ -30,7 +30,7 @@ struct counter {
     bool is_writing, is_read, skips_sync;
 };
 
-static const struct disk_file counter_file = {DISK_LOG, 0, 1};
+static const struct disk_file counter_file = {DISK_LOG, 1};
 
 static void *counter_open(void *context, struct chunk_source *source, uint64_t now_us,
                           struct effects *out) {
@@ -270,7 +270,7 @@ static void *archivist_open(void *context, struct chunk_source *source, uint64_t
                             struct effects *out) {
     effects_disk(out, &(struct disk_op){.kind = DISK_WRITE_SYNC,
                                         .tag = 3,
-                                        .file = {DISK_CHECKPOINT, 0, 1},
+                                        .file = {DISK_CHECKPOINT, 1},
                                         .bytes = slice_of(rows, sizeof rows)});
     return counter_open(context, source, now_us, out);
 }

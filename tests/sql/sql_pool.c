@@ -54,7 +54,6 @@ static void *open_store(void *context, struct chunk_source *source, uint64_t now
     const struct sql_pool *pool = context;
     const struct store_options options = {.node = NODE_STORAGE_FIRST,
                                           .meta_node = NODE_META_FIRST,
-                                          .store_count = 1,
                                           .node_name = SLICE_LITERAL("store1"),
                                           .node_address = SLICE_LITERAL("sim:11"),
                                           .registration_nonce = 2,

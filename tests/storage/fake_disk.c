@@ -35,7 +35,7 @@ void fake_disk_close(struct fake_disk *disk) {
 /* ---- files ---- */
 
 static bool is_same(const struct disk_file *a, const struct disk_file *b) {
-    return a->kind == b->kind && a->store == b->store && a->number == b->number;
+    return a->kind == b->kind && a->number == b->number;
 }
 
 static struct fake_file *file_find(struct fake_disk *disk, const struct disk_file *name) {
@@ -137,7 +137,6 @@ static int listed_compare(const void *a, const void *b) {
     const struct disk_file *x = &((const struct disk_listed *)a)->file;
     const struct disk_file *y = &((const struct disk_listed *)b)->file;
     if (x->kind != y->kind) return x->kind < y->kind ? -1 : 1;
-    if (x->store != y->store) return x->store < y->store ? -1 : 1;
     return (x->number > y->number) - (x->number < y->number);
 }
 

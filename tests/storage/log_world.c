@@ -120,7 +120,6 @@ struct world *world_open(uint64_t seed, uint32_t segment_bytes) {
     world->segment_bytes = segment_bytes;
     world->now_us = 1000000;
     world->value_next = 1;
-    world->store_count = 1;
     arena_open(&world->turn_arena, &world->chunks.source, 0);
     for (uint32_t i = 0; i < WORLD_SHARDS; i++) {
         world->shards[i].is_whole = true;
@@ -176,21 +175,14 @@ static void turn_end(struct world *world) { fake_disk_take(world->disk, &world->
 enum recovery_outcome world_recover(struct world *world) {
     sink_forget(world);
     arena_open(&world->node_arena, &world->chunks.source, 0);
-    struct redo_options redo = {.store = world->store,
-                                .store_count = world->store_count,
-                                .segment_bytes = world->segment_bytes,
+    struct redo_options redo = {.segment_bytes = world->segment_bytes,
                                 .source = &world->chunks.source,
                                 .skip_sync = world->skip_sync};
     world->redo = redo_open(&world->node_arena, &redo);
-    struct checkpoint_options checkpoint = {.store = world->store,
-                                            .store_count = world->store_count,
-                                            .redo = world->redo,
-                                            .source = &world->chunks.source,
-                                            .block_bytes = world->block_bytes};
+    struct checkpoint_options checkpoint = {
+        .redo = world->redo, .source = &world->chunks.source, .block_bytes = world->block_bytes};
     world->checkpoint = checkpoint_open(&world->node_arena, &checkpoint);
-    struct recovery_options options = {.store = world->store,
-                                       .store_count = world->store_count,
-                                       .redo = world->redo,
+    struct recovery_options options = {.redo = world->redo,
                                        .checkpoint = world->checkpoint,
                                        .source = &world->chunks.source,
                                        .sink = {world, sink_forget, sink_item, sink_record}};

@@ -58,8 +58,7 @@ struct world {
     struct world_sunk sunk[WORLD_SHARDS];
     uint64_t now_us, value_next;
     uint32_t segment_bytes;
-    uint16_t store, store_count; /* 0 of 1 unless set before a recovery */
-    uint32_t block_bytes;        /* of a checkpoint; alike */
+    uint32_t block_bytes; /* of a checkpoint; alike */
     bool skip_sync;
     /* the scan of a checkpoint */
     uint32_t scan_shard, scan_key;

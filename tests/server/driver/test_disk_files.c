@@ -5,14 +5,13 @@
 
 Test(disk_files, a_name_is_read_back) {
     static const struct disk_file files[] = {
-        {DISK_LOG, 0, 1}, {DISK_CHECKPOINT, 3, UINT64_MAX}, {DISK_NODE, 12, 0}};
+        {DISK_LOG, 1}, {DISK_CHECKPOINT, UINT64_MAX}, {DISK_CHECKPOINT, 0}};
     for (size_t i = 0; i < ARRAY_COUNT(files); i++) {
         char name[DISK_NAME_BYTES_MAX];
         struct disk_file file;
         disk_file_name(&files[i], name);
         cr_assert_eq(disk_file_parse(name, &file), STATUS_OK);
         cr_expect_eq(file.kind, files[i].kind);
-        cr_expect_eq(file.store, files[i].store);
         cr_expect_eq(file.number, files[i].number);
     }
 }

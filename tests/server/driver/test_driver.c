@@ -18,7 +18,7 @@ struct toy {
     struct message_header asked[128];
 };
 
-static const struct disk_file toy_file = {DISK_LOG, 0, 1};
+static const struct disk_file toy_file = {DISK_LOG, 1};
 
 static void toy_on_message(struct toy *toy, const struct message *message, struct effects *out) {
     if (message->header.kind == MESSAGE_PEER) {
