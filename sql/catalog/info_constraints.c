@@ -154,14 +154,14 @@ static enum status rows_of_foreign_keys(struct info_row *row,
     for (uint32_t i = 0; base != NULL && i < definition->foreign_key_count && status == STATUS_OK;
          i++) {
         const struct foreign_key_definition *foreign_key = &definition->foreign_keys[i];
-        struct relation relation;
+        struct resolved_foreign_key relation;
         if (foreign_key->state != CONSTRAINT_PUBLIC) continue;
         info_literal(row, CATALOG);
         info_text(row, definition->database);
         info_text(row, foreign_key->name);
         info_literal(row, CATALOG);
         info_text(row, foreign_key->database);
-        if (relation_resolve(row->session->schema, base, i, &relation))
+        if (foreign_key_resolve_tables(row->session->schema, base, i, &relation))
             info_text(row, relation.parent->definition->indexes[relation.parent_index].name);
         else
             info_null(row);

@@ -25,10 +25,10 @@ int32_t index_on_columns(const struct table_definition *table, const uint16_t *c
     return -1;
 }
 
-bool relation_resolve(const struct schema *schema, const struct table *child, uint32_t foreign_key,
-                      struct relation *relation_out) {
+bool foreign_key_resolve_tables(const struct schema *schema, const struct table *child,
+                                uint32_t foreign_key, struct resolved_foreign_key *relation_out) {
     const struct foreign_key_definition *definition = &child->definition->foreign_keys[foreign_key];
-    struct relation relation = {.foreign_key = definition, .child = child};
+    struct resolved_foreign_key relation = {.foreign_key = definition, .child = child};
     relation.parent = schema_table(schema, definition->database, definition->table);
     *relation_out = relation;
     if (relation.parent == NULL) return false;

@@ -8,7 +8,7 @@
 
 #include "cluster/cluster.h"
 
-struct relation {
+struct resolved_foreign_key {
     const struct foreign_key_definition *foreign_key;
     /* The two tables. `parent` is NULL if the parent table does not exist. */
     const struct table *child, *parent;
@@ -19,8 +19,8 @@ struct relation {
 };
 /* Resolves one of the child's foreign keys. Returns false if the parent table, its columns or its
  * unique key on them is missing, or if the child has no index on the foreign key's columns. */
-bool relation_resolve(const struct schema *schema, const struct table *child, uint32_t foreign_key,
-                      struct relation *relation_out);
+bool foreign_key_resolve_tables(const struct schema *schema, const struct table *child,
+                                uint32_t foreign_key, struct resolved_foreign_key *relation_out);
 enum index_want { INDEX_WANT_FIRST, INDEX_WANT_UNIQUE };
 /* Returns the number of the first public index that begins with these columns in this order, or -1.
  * With INDEX_WANT_UNIQUE, the index must be unique and have exactly these columns. */

@@ -143,8 +143,9 @@ static enum status foreign_key_validate(struct validation *validation, uint32_t 
         rows[i] = (struct row_write){.kind = ROW_INSERT, .row = batch->rows[i].bytes};
     const struct write_spec spec = {
         .table = validation->table, .writes = rows, .count = batch->count};
-    struct relation relation;
-    if (!relation_resolve(validation->session->schema, validation->table, place, &relation))
+    struct resolved_foreign_key relation;
+    if (!foreign_key_resolve_tables(validation->session->schema, validation->table, place,
+                                    &relation))
         relation.parent = NULL; /* it has gone since the statement looked: no row has one */
     enum status status =
         dml_parents_find(validation->txn, &relation, &spec, &validation->batch_arena);

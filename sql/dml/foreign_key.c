@@ -41,7 +41,7 @@ struct dml_relations {
     const struct table *table;
     const struct dml_relations *cause;
     uint32_t depth;
-    struct relation *parents, *children; /* whose parent, or child, others are */
+    struct resolved_foreign_key *parents, *children; /* whose parent, or child, others are */
     uint32_t parent_count, child_count;
     struct dml_batch **batches; /* by child: what the actions write; made when it is needed */
     struct arena *arena;        /* of the keys that are being looked for */
@@ -52,11 +52,13 @@ struct dml_relations {
 static void open_parents(struct dml_relations *relations) {
     const struct table *table = relations->table;
     uint32_t count = table->definition->foreign_key_count;
-    relations->parents = arena_array(relations->execution->arena, struct relation, count);
+    relations->parents =
+        arena_array(relations->execution->arena, struct resolved_foreign_key, count);
     relations->parent_count = count;
     for (uint32_t i = 0; i < count; i++) {
-        struct relation *relation = &relations->parents[i];
-        bool is_whole = relation_resolve(relations->execution->context->schema, table, i, relation);
+        struct resolved_foreign_key *relation = &relations->parents[i];
+        bool is_whole =
+            foreign_key_resolve_tables(relations->execution->context->schema, table, i, relation);
         if (!is_whole) relation->parent = NULL; /* it refuses every row */
     }
 }
@@ -65,14 +67,14 @@ static void open_children(struct dml_relations *relations) {
     const struct table *table = relations->table;
     const struct schema *schema = relations->execution->context->schema;
     struct arena *arena = relations->execution->arena;
-    relations->children = arena_array(arena, struct relation, table->child_key_count);
+    relations->children = arena_array(arena, struct resolved_foreign_key, table->child_key_count);
     relations->batches = arena_array(arena, struct dml_batch *, table->child_key_count);
     for (uint32_t i = 0; i < table->child_key_count; i++) {
         const struct table_child_key *child_key = &table->child_keys[i];
         const struct table *child = schema_table_by_id(schema, child_key->table_id);
-        struct relation *relation = &relations->children[relations->child_count];
-        bool is_one =
-            child != NULL && relation_resolve(schema, child, child_key->foreign_key, relation);
+        struct resolved_foreign_key *relation = &relations->children[relations->child_count];
+        bool is_one = child != NULL &&
+                      foreign_key_resolve_tables(schema, child, child_key->foreign_key, relation);
         if (is_one) relations->batches[relations->child_count++] = NULL;
     }
 }
@@ -98,7 +100,8 @@ struct dml_relations *dml_relations_open(struct execution *execution, const stru
 /* ---- errors ---- */
 
 /* "`db`.`child`, CONSTRAINT .." */
-static const char *relation_text(struct execution *execution, const struct relation *relation) {
+static const char *relation_text(struct execution *execution,
+                                 const struct resolved_foreign_key *relation) {
     const struct table_definition *child = relation->child->definition;
     const struct exec_copy *copy = execution->context->copy;
     return foreign_key_text(child, copy != NULL ? copy->shown_table : child->name,
@@ -106,7 +109,7 @@ static const char *relation_text(struct execution *execution, const struct relat
 }
 
 static enum status tell_broken(struct execution *execution, enum mysql_error error,
-                               const struct relation *relation) {
+                               const struct resolved_foreign_key *relation) {
     const struct exec_context *context = execution->context;
     bool is_parent = error == ER_NO_REFERENCED_ROW_2;
     const struct table *other = is_parent ? relation->parent : relation->child;
@@ -225,7 +228,7 @@ static bool is_same_key(const struct key_source *source, const struct row_write 
 
 /* Parents' keys that a batch asks for, on their way. */
 struct parent_question {
-    const struct relation *relation;
+    const struct resolved_foreign_key *relation;
     struct wanted_keys keys;
     struct scan *scan;   /* NULL: nothing is asked */
     uint8_t *is_found;   /* by position */
@@ -234,7 +237,7 @@ struct parent_question {
 };
 
 /* Without a parent, the child's own index tells whether a row's key changes. */
-static const struct key_layout *parent_key_layout(const struct relation *relation) {
+static const struct key_layout *parent_key_layout(const struct resolved_foreign_key *relation) {
     if (relation->parent != NULL) return relation->parent->index_keys[relation->parent_index];
     int32_t own = index_on_columns(relation->child->definition, relation->foreign_key->columns,
                                    relation->foreign_key->part_count, INDEX_WANT_FIRST);
@@ -243,7 +246,7 @@ static const struct key_layout *parent_key_layout(const struct relation *relatio
 
 static void parent_keys(const struct write_spec *spec, struct parent_question *question,
                         struct arena *arena) {
-    const struct relation *relation = question->relation;
+    const struct resolved_foreign_key *relation = question->relation;
     const struct foreign_key_definition *foreign_key = relation->foreign_key;
     const struct key_source source = {relation->child->layout, foreign_key->columns,
                                       foreign_key->part_count, parent_key_layout(relation)};
@@ -287,7 +290,7 @@ static enum status parent_open(struct txn *txn, struct parent_question *question
 
 static enum status parent_ask(struct dml_relations *relations, struct txn *txn,
                               struct parent_question *question) {
-    const struct relation *relation = question->relation;
+    const struct resolved_foreign_key *relation = question->relation;
     bool has_values = question->keys.position_count + question->refused_count > 0;
     if (has_values && relation->foreign_key->state == CONSTRAINT_UNUSED)
         return STATUS_OLD_SCHEMA; /* FOREIGN-KEY-6 */
@@ -329,7 +332,7 @@ static enum status parents_ask(struct dml_relations *relations, const struct dml
                                struct parent_question *questions) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < relations->parent_count && status == STATUS_OK; i++) {
-        const struct relation *relation = &relations->parents[i];
+        const struct resolved_foreign_key *relation = &relations->parents[i];
         bool is_own = relation->parent == relations->table;
         if (is_own != (asking == ASKING_ITSELF)) continue;
         questions[i].relation = relation;
@@ -350,7 +353,7 @@ static enum status parents_answer(struct dml_relations *relations,
     return STATUS_OK;
 }
 
-enum status dml_parents_find(struct txn *txn, const struct relation *relation,
+enum status dml_parents_find(struct txn *txn, const struct resolved_foreign_key *relation,
                              const struct write_spec *spec, struct arena *arena) {
     enum status status = STATUS_OK;
     for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
@@ -374,8 +377,8 @@ static bool is_changed_already(const struct dml_relations *relations, const stru
     return false;
 }
 
-static uint8_t action_of(const struct dml_relations *relations, const struct relation *relation,
-                         enum row_write_kind kind) {
+static uint8_t action_of(const struct dml_relations *relations,
+                         const struct resolved_foreign_key *relation, enum row_write_kind kind) {
     if (relation->foreign_key->state != CONSTRAINT_PUBLIC)
         return FOREIGN_KEY_RESTRICT; /* FOREIGN-KEY-6 */
     if (kind == ROW_DELETE) return relation->foreign_key->on_delete;
@@ -384,7 +387,8 @@ static uint8_t action_of(const struct dml_relations *relations, const struct rel
 }
 
 /* Keys that no parent has any more, for which `action` is due. */
-static void keys_of_children(struct dml_relations *relations, const struct relation *relation,
+static void keys_of_children(struct dml_relations *relations,
+                             const struct resolved_foreign_key *relation,
                              const struct write_spec *spec, struct wanted_keys *keys) {
     const struct key_source source = {relations->table->layout, relation->parent_columns,
                                       relation->foreign_key->part_count,
@@ -399,7 +403,8 @@ static void keys_of_children(struct dml_relations *relations, const struct relat
     keys_finish(keys, POSITION_RANGES, relations->arena);
 }
 
-static enum status children_open(struct dml_relations *relations, const struct relation *relation,
+static enum status children_open(struct dml_relations *relations,
+                                 const struct resolved_foreign_key *relation,
                                  const struct wanted_keys *keys, enum lock_mode lock_mode,
                                  struct scan **scan_out) {
     if ((relation->child->definition->options & TABLE_HIDDEN) != 0)
@@ -419,7 +424,8 @@ static enum status children_open(struct dml_relations *relations, const struct r
 }
 
 /* A child is an error: of RESTRICT, or of too many actions behind each other. */
-static enum status children_refuse(struct dml_relations *relations, const struct relation *relation,
+static enum status children_refuse(struct dml_relations *relations,
+                                   const struct resolved_foreign_key *relation,
                                    const struct wanted_keys *keys, enum mysql_error error) {
     struct execution *execution = relations->execution;
     struct scan *scan;
@@ -448,7 +454,8 @@ static struct dml_batch *child_batch(struct dml_relations *relations, uint32_t p
 }
 
 /* A child that gets its parent's new key, or NULL. */
-static enum status child_update(struct dml_relations *relations, const struct relation *relation,
+static enum status child_update(struct dml_relations *relations,
+                                const struct resolved_foreign_key *relation,
                                 const struct row_write *parent, struct arena *arena,
                                 struct row_write *write) {
     const struct row_layout *layout = relation->child->layout;
@@ -468,7 +475,7 @@ static enum status child_update(struct dml_relations *relations, const struct re
 /* The child's row as the action leaves it, into the batch of its table. */
 static enum status child_add(struct dml_relations *relations, uint32_t place,
                              const struct row_write *parent, struct slice row) {
-    const struct relation *relation = &relations->children[place];
+    const struct resolved_foreign_key *relation = &relations->children[place];
     struct dml_batch *batch = child_batch(relations, place);
     uint8_t action = action_of(relations, relation, parent->kind);
     struct waiter *waiter = relations->execution->context->waiter;
@@ -487,7 +494,7 @@ static enum status child_add(struct dml_relations *relations, uint32_t place,
 /* CASCADE and SET NULL. */
 static enum status children_change(struct dml_relations *relations, uint32_t place,
                                    const struct write_spec *spec, const struct wanted_keys *keys) {
-    const struct relation *relation = &relations->children[place];
+    const struct resolved_foreign_key *relation = &relations->children[place];
     struct scan *scan;
     struct scan_batch batch;
     enum status status = children_open(relations, relation, keys, LOCK_EXCLUSIVE, &scan);
@@ -508,7 +515,7 @@ static enum status children_change(struct dml_relations *relations, uint32_t pla
 static enum status children_follow(struct dml_relations *relations, const struct write_spec *spec) {
     for (uint32_t i = 0; i < relations->child_count; i++) {
         struct wanted_keys keys = {0};
-        const struct relation *relation = &relations->children[i];
+        const struct resolved_foreign_key *relation = &relations->children[i];
         keys_of_children(relations, relation, spec, &keys);
         if (keys.position_count == 0) continue;
         /* writes of one batch are of one kind, but for those that insert */
@@ -527,9 +534,9 @@ static enum status children_follow(struct dml_relations *relations, const struct
 /* ---- IGNORE ---- */
 
 /* Takes refused writes out, with a warning for each. */
-static void drop_refused(struct dml_relations *relations, const struct relation *relation,
-                         enum mysql_error error, const uint8_t *is_refused,
-                         struct write_spec *spec) {
+static void drop_refused(struct dml_relations *relations,
+                         const struct resolved_foreign_key *relation, enum mysql_error error,
+                         const uint8_t *is_refused, struct write_spec *spec) {
     struct row_write *writes = (struct row_write *)(uintptr_t)spec->writes;
     uint32_t kept = 0;
     for (uint32_t i = 0; i < spec->count; i++) {
@@ -543,7 +550,8 @@ static void drop_refused(struct dml_relations *relations, const struct relation 
 }
 
 /* The row is not there yet, but is its own parent once it is. */
-static bool is_own_parent(const struct relation *relation, struct slice row, struct arena *arena) {
+static bool is_own_parent(const struct resolved_foreign_key *relation, struct slice row,
+                          struct arena *arena) {
     const struct foreign_key_definition *foreign_key = relation->foreign_key;
     struct key_source source = {relation->child->layout, foreign_key->columns,
                                 foreign_key->part_count, parent_key_layout(relation)};
@@ -554,7 +562,8 @@ static bool is_own_parent(const struct relation *relation, struct slice row, str
 }
 
 static enum status filter_by_parent(struct dml_relations *relations,
-                                    const struct relation *relation, struct write_spec *spec) {
+                                    const struct resolved_foreign_key *relation,
+                                    struct write_spec *spec) {
     struct parent_question question = {.relation = relation};
     parent_keys(spec, &question, relations->arena);
     enum status status = parent_ask(relations, relations->execution->context->txn, &question);
@@ -570,7 +579,8 @@ static enum status filter_by_parent(struct dml_relations *relations,
 }
 
 static enum status filter_by_children(struct dml_relations *relations,
-                                      const struct relation *relation, struct write_spec *spec) {
+                                      const struct resolved_foreign_key *relation,
+                                      struct write_spec *spec) {
     struct wanted_keys keys = {0};
     struct scan *scan;
     struct scan_batch batch;

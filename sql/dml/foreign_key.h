@@ -25,7 +25,7 @@ MUST_USE enum status dml_relations_filter(struct dml_relations *relations, struc
                                           uint32_t *count_io);
 /* Have these rows their parents, at the transaction's snapshot? Nothing is written or locked, nor
  * told. NOT_FOUND: one has none. */
-MUST_USE enum status dml_parents_find(struct txn *txn, const struct relation *relation,
+MUST_USE enum status dml_parents_find(struct txn *txn, const struct resolved_foreign_key *relation,
                                       const struct write_spec *spec, struct arena *arena);
 /* Does the table reference itself, so that a write's parent may be the one before it? */
 bool dml_relations_are_own(const struct dml_relations *relations);

@@ -151,7 +151,7 @@ static enum status resolve_number(struct function_call *call) {
 }
 
 /* Resolves LAG and LEAD. The value and the optional default are converted to a common type. */
-static enum status resolve_neighbour(struct function_call *call) {
+static enum status resolve_lag_lead(struct function_call *call) {
     struct expr **args = call->expr->args;
     if (call->expr->arg_count < 3) return resolve_like_arg(call);
     struct expr *both[] = {args[0], args[2]};
@@ -172,9 +172,9 @@ static const struct function windows[] = {
     PLACE("CUME_DIST", 0, function_resolve_double, WINDOW_KIND_CUME_DIST),
     PLACE("DENSE_RANK", 0, resolve_number, WINDOW_KIND_DENSE_RANK),
     VALUE("FIRST_VALUE", 1, 1, resolve_like_arg, WINDOW_KIND_FIRST_VALUE),
-    VALUE("LAG", 1, 3, resolve_neighbour, WINDOW_KIND_LAG),
+    VALUE("LAG", 1, 3, resolve_lag_lead, WINDOW_KIND_LAG),
     VALUE("LAST_VALUE", 1, 1, resolve_like_arg, WINDOW_KIND_LAST_VALUE),
-    VALUE("LEAD", 1, 3, resolve_neighbour, WINDOW_KIND_LEAD),
+    VALUE("LEAD", 1, 3, resolve_lag_lead, WINDOW_KIND_LEAD),
     VALUE("NTH_VALUE", 2, 2, resolve_like_arg, WINDOW_KIND_NTH_VALUE),
     PLACE("NTILE", 1, resolve_number, WINDOW_KIND_NTILE),
     PLACE("PERCENT_RANK", 0, function_resolve_double, WINDOW_KIND_PERCENT_RANK),

@@ -8,11 +8,11 @@
 #include "base/codec/compress.h"
 #include "sql/function/private.h"
 
-#define HEAD_BYTES   4u
-#define SIZE_MASK    0x3fffffffu
-#define SMALLEST_END 1u /* Room for the trailing '.'. */
+#define HEAD_BYTES    4u
+#define SIZE_MASK     0x3fffffffu
+#define TRAILER_BYTES 1u /* Room for the trailing '.'. */
 
-static enum status resolve_pack(struct function_call *call) {
+static enum status resolve_compress(struct function_call *call) {
     function_bytes(call, 0, 1);
     function_type_bytes(call, UINT32_MAX);
     return STATUS_OK;
@@ -51,7 +51,7 @@ static enum status eval_compress(const struct expr *expr, struct eval_context *c
     }
     size_t room = compress_bound(COMPRESS_ZLIB, text.size);
     if (!function_fits_packet(expr, context, text.size)) return STATUS_OK;
-    uint8_t *packed = arena_alloc(context->arena, HEAD_BYTES + room + SMALLEST_END);
+    uint8_t *packed = arena_alloc(context->arena, HEAD_BYTES + room + TRAILER_BYTES);
     struct compress_job job = {.in = text, .out = packed + HEAD_BYTES, .out_size = room};
     status = run(context, COMPRESS_PACK, &job, &size);
     if (status == STATUS_CANCELLED) return status;
@@ -63,7 +63,7 @@ static enum status eval_compress(const struct expr *expr, struct eval_context *c
     return STATUS_OK;
 }
 
-static void tell_damage(struct eval_context *context, enum status status) {
+static void warn_corrupt_input(struct eval_context *context, enum status status) {
     enum mysql_error number =
         status == STATUS_TOO_LARGE ? ER_ZLIB_Z_BUF_ERROR : ER_ZLIB_Z_DATA_ERROR;
     diagnostics_warn(context->diagnostics, CONDITION_WARNING, number);
@@ -80,7 +80,7 @@ static enum status eval_uncompress(const struct expr *expr, struct eval_context 
         return STATUS_OK;
     }
     if (packed.size <= HEAD_BYTES) {
-        tell_damage(context, STATUS_CORRUPT);
+        warn_corrupt_input(context, STATUS_CORRUPT);
         return STATUS_OK;
     }
     size_t size = load_le32(packed.data) & SIZE_MASK;
@@ -101,7 +101,7 @@ static enum status eval_uncompress(const struct expr *expr, struct eval_context 
     }
     if (status == STATUS_CANCELLED) return status;
     if (status != STATUS_OK) {
-        tell_damage(context, status);
+        warn_corrupt_input(context, status);
         return STATUS_OK;
     }
     *out = function_text_result(expr, slice_of(job.out, size));
@@ -115,7 +115,7 @@ static enum status eval_uncompressed_length(const struct expr *expr, struct eval
     if (status != STATUS_OK || in.is_null) return status;
     struct slice packed = in.args[0].text;
     if (packed.size > 0 && packed.size <= HEAD_BYTES) {
-        tell_damage(context, STATUS_CORRUPT);
+        warn_corrupt_input(context, STATUS_CORRUPT);
         return STATUS_OK;
     }
     *out = value_of_int(packed.size == 0 ? 0 : load_le32(packed.data) & SIZE_MASK);
@@ -125,9 +125,9 @@ static enum status eval_uncompressed_length(const struct expr *expr, struct eval
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
 
 static const struct function functions[] = {
-    {"COMPRESS", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_pack, eval_compress, 0},
-    {"UNCOMPRESS", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_pack, eval_uncompress, 0},
+    {"COMPRESS", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_compress, eval_compress, 0},
+    {"UNCOMPRESS", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_compress, eval_uncompress, 0},
     {"UNCOMPRESSED_LENGTH", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_length,
      eval_uncompressed_length, 0},
 };
-const struct function_list function_packs = {functions, ARRAY_COUNT(functions)};
+const struct function_list function_compress = {functions, ARRAY_COUNT(functions)};

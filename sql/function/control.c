@@ -8,7 +8,7 @@
 #include "sql/expr/node.h"
 
 /* Turns a call node into an operator node of the given kind, keeping its arguments. */
-static void become(struct expr *expr, enum expr_kind kind, expr_eval_function *eval) {
+static void rewrite_as(struct expr *expr, enum expr_kind kind, expr_eval_function *eval) {
     expr->kind = (uint8_t)kind;
     expr->eval = eval;
     expr->function = NULL;
@@ -17,7 +17,7 @@ static void become(struct expr *expr, enum expr_kind kind, expr_eval_function *e
 static enum status resolve_coalesce(struct function_call *call) {
     struct expr *expr = call->expr;
     enum status status = coerce_common(call, expr->args, expr->arg_count);
-    become(expr, EXPR_COALESCE, expr_eval_coalesce);
+    rewrite_as(expr, EXPR_COALESCE, expr_eval_coalesce);
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         if ((expr->args[i]->flags & EXPR_NULLABLE) == 0) expr->flags &= (uint8_t)~EXPR_NULLABLE;
     }
@@ -29,7 +29,7 @@ static enum status resolve_coalesce(struct function_call *call) {
 static enum status resolve_if(struct function_call *call) {
     struct expr *expr = call->expr;
     enum status status = coerce_common(call, expr->args + 1, 2);
-    become(expr, EXPR_CASE, expr_eval_case);
+    rewrite_as(expr, EXPR_CASE, expr_eval_case);
     bool is_nullable = ((expr->args[1]->flags | expr->args[2]->flags) & EXPR_NULLABLE) != 0;
     if (!is_nullable) expr->flags &= (uint8_t)~EXPR_NULLABLE;
     return status;
@@ -52,7 +52,7 @@ static enum status resolve_nullif(struct function_call *call) {
     expr->type = first->type;
     expr->collation = first->collation;
     expr->coercibility = first->coercibility;
-    become(expr, EXPR_CASE, expr_eval_case);
+    rewrite_as(expr, EXPR_CASE, expr_eval_case);
     expr->arg_count = 3;
     expr->args = arena_array(call->arena, struct expr *, 3);
     expr->args[0] = equal;
@@ -63,7 +63,7 @@ static enum status resolve_nullif(struct function_call *call) {
 }
 
 static enum status resolve_isnull(struct function_call *call) {
-    become(call->expr, EXPR_IS_NULL, expr_eval_is_null);
+    rewrite_as(call->expr, EXPR_IS_NULL, expr_eval_is_null);
     return function_resolve_bool(call);
 }
 

@@ -32,14 +32,14 @@ static struct slice shown(struct eval_context *context, const struct value *valu
     return value_text(value, arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX));
 }
 
-static void tell_no_date(struct eval_context *context, const struct value *value) {
+static void warn_invalid_date(struct eval_context *context, const struct value *value) {
     diagnostics_warn_text(context->diagnostics, ER_TRUNCATED_WRONG_VALUE,
                           "Incorrect datetime value: '%s'",
                           arena_text(context->arena, shown(context, value)));
 }
 
 /* Returns whether the date has a nonzero month and day. */
-static bool is_whole(int64_t packed) {
+static bool has_month_and_day(int64_t packed) {
     struct date_time t = temporal_unpack(packed);
     return t.month != 0 && t.day != 0;
 }
@@ -69,9 +69,9 @@ static bool split_number(const struct value *value, int64_t *number_out, uint32_
     return true;
 }
 
-static uint32_t flags_of(const struct eval_context *context, enum function_date_need need) {
+static uint32_t flags_of(const struct eval_context *context, enum function_zero_dates need) {
     uint32_t flags = context->temporal_flags & TEMPORAL_TRUNCATE_FRACTION;
-    if (need != DATE_BY_MODE) return flags;
+    if (need != ZERO_DATES_BY_SQL_MODE) return flags;
     return context->temporal_flags;
 }
 
@@ -81,14 +81,14 @@ static enum status to_session_zone(const struct eval_context *context,
                                    const struct temporal_parsed *parsed, int64_t *packed_out) {
     *packed_out = parsed->packed;
     if (parsed->offset_minutes == TEMPORAL_OFFSET_NONE) return STATUS_OK;
-    if (!is_whole(parsed->packed)) return STATUS_INVALID;
+    if (!has_month_and_day(parsed->packed)) return STATUS_INVALID;
     int64_t utc_us =
         temporal_to_epoch_us(parsed->packed) - parsed->offset_minutes * 60 * US_PER_SECOND;
     return temporal_from_epoch_us(time_zone_from_utc(context->zone, utc_us), packed_out);
 }
 
 static enum status moment_of_text(struct eval_context *context, const struct value *value,
-                                  uint32_t flags, struct function_moment *out) {
+                                  uint32_t flags, struct temporal_arg *out) {
     struct temporal_parsed parsed;
     enum status status = temporal_parse_date_time(shown(context, value), FSP_MAX, flags, &parsed);
     if (status == STATUS_INVALID) return status;
@@ -101,7 +101,7 @@ static enum status moment_of_text(struct eval_context *context, const struct val
 }
 
 static enum status moment_of_number(const struct value *value, uint32_t flags,
-                                    struct function_moment *out) {
+                                    struct temporal_arg *out) {
     int64_t number;
     uint32_t us;
     if (!split_number(value, &number, &us)) return STATUS_INVALID;
@@ -123,9 +123,9 @@ static enum status moment_of_today(const struct eval_context *context, int64_t u
 }
 
 static enum status moment_of(struct eval_context *context, const struct value *value,
-                             enum function_date_need need, struct function_moment *out) {
+                             enum function_zero_dates need, struct temporal_arg *out) {
     uint32_t flags = flags_of(context, need);
-    *out = (struct function_moment){.has_time = true, .fsp = value->scale};
+    *out = (struct temporal_arg){.has_time = true, .fsp = value->scale};
     switch ((enum value_kind)value->kind) {
     case VALUE_DATE:
         out->has_time = false;
@@ -142,22 +142,23 @@ static enum status moment_of(struct eval_context *context, const struct value *v
     }
 }
 
-bool function_moment_of(struct eval_context *context, const struct value *value,
-                        enum function_date_need need, struct function_moment *out) {
+bool function_to_date_time(struct eval_context *context, const struct value *value,
+                           enum function_zero_dates need, struct temporal_arg *out) {
     bool is_value = value->kind >= VALUE_DATE && value->kind <= VALUE_TIMESTAMP;
     enum status status = moment_of(context, value, need, out);
-    bool is_refused = status != STATUS_OK || (need == DATE_WHOLE && !is_whole(out->packed));
-    if (is_refused && !is_value) tell_no_date(context, value); /* DATE-ARGS-2 */
+    bool is_refused =
+        status != STATUS_OK || (need == ZERO_DATES_REJECTED && !has_month_and_day(out->packed));
+    if (is_refused && !is_value) warn_invalid_date(context, value); /* DATE-ARGS-2 */
     return !is_refused;
 }
 
-enum status function_read_moment(const struct expr *arg, struct eval_context *context,
-                                 enum function_date_need need, struct function_moment *out,
-                                 bool *is_null_out) {
+enum status function_read_date_time(const struct expr *arg, struct eval_context *context,
+                                    enum function_zero_dates need, struct temporal_arg *out,
+                                    bool *is_null_out) {
     struct value value;
     enum status status = expr_eval_named(arg, context, &value);
     if (status != STATUS_OK) return status;
-    *is_null_out = value_is_null(&value) || !function_moment_of(context, &value, need, out);
+    *is_null_out = value_is_null(&value) || !function_to_date_time(context, &value, need, out);
     return STATUS_OK;
 }
 
@@ -192,14 +193,14 @@ static enum status time_of(struct eval_context *context, const struct value *val
     case VALUE_JSON:
     case VALUE_ENUM:
     case VALUE_SET:
-        return temporal_parse_time(shown(context, value), FSP_MAX, flags_of(context, DATE_AS_IT_IS),
-                                   us_out);
+        return temporal_parse_time(shown(context, value), FSP_MAX,
+                                   flags_of(context, ZERO_DATES_ALLOWED), us_out);
     default: return time_of_number(value, us_out);
     }
 }
 
-static void settle_time(struct eval_context *context, const struct value *value, enum status status,
-                        bool *is_null_out) {
+static void report_time_status(struct eval_context *context, const struct value *value,
+                               enum status status, bool *is_null_out) {
     *is_null_out = status == STATUS_INVALID;
     if (status != STATUS_OK) expr_report_truncated(context, "time", value);
 }
@@ -210,7 +211,8 @@ enum status function_read_time(const struct expr *arg, struct eval_context *cont
     enum status status = expr_eval_named(arg, context, &value);
     if (status != STATUS_OK) return status;
     *is_null_out = value_is_null(&value);
-    if (!*is_null_out) settle_time(context, &value, time_of(context, &value, us_out), is_null_out);
+    if (!*is_null_out)
+        report_time_status(context, &value, time_of(context, &value, us_out), is_null_out);
     return STATUS_OK;
 }
 
@@ -245,19 +247,19 @@ static bool is_date_like(const struct value *value) {
     }
 }
 
-enum status function_read_either(const struct expr *arg, struct eval_context *context,
-                                 struct function_moment *out, bool *is_null_out) {
+enum status function_read_temporal(const struct expr *arg, struct eval_context *context,
+                                   struct temporal_arg *out, bool *is_null_out) {
     struct value value;
     enum status status = expr_eval(arg, context, &value);
     if (status != STATUS_OK) return status;
     *is_null_out = value_is_null(&value);
     if (*is_null_out) return STATUS_OK;
-    if (is_date_like(&value) && moment_of(context, &value, DATE_AS_IT_IS, out) == STATUS_OK) {
+    if (is_date_like(&value) && moment_of(context, &value, ZERO_DATES_ALLOWED, out) == STATUS_OK) {
         out->us = time_of_packed(out->packed);
         return STATUS_OK;
     }
-    *out = (struct function_moment){.has_time = true, .is_time = true};
-    settle_time(context, &value, time_of(context, &value, &out->us), is_null_out);
+    *out = (struct temporal_arg){.has_time = true, .is_time = true};
+    report_time_status(context, &value, time_of(context, &value, &out->us), is_null_out);
     return STATUS_OK;
 }
 

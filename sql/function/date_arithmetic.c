@@ -63,7 +63,7 @@ static enum status resolve_shift(struct function_call *call) {
 }
 
 /* DATE-ARITHMETIC-1 */
-static enum status tell_overflow(struct eval_context *context, const char *what) {
+static enum status report_overflow(struct eval_context *context, const char *what) {
     return expr_warn_or_fail(context, ER_DATETIME_FUNCTION_OVERFLOW, what);
 }
 
@@ -75,7 +75,7 @@ static enum status shift_time(const struct expr *expr, struct eval_context *cont
     if (status != STATUS_OK || is_null) return status;
     bool is_over = __builtin_add_overflow(us, interval->us, &moved) || moved > TIME_US_MAX ||
                    moved < -TIME_US_MAX;
-    if (is_over) return tell_overflow(context, "time");
+    if (is_over) return report_overflow(context, "time");
     *out = function_time_result(expr, context, moved);
     return STATUS_OK;
 }
@@ -83,7 +83,7 @@ static enum status shift_time(const struct expr *expr, struct eval_context *cont
 /* Formats a date-time as a string result. The time of day is omitted unless moment->has_time is
  * set, and a zero fraction is omitted. */
 static struct value text_of_moment(const struct expr *expr, struct eval_context *context,
-                                   const struct function_moment *moment) {
+                                   const struct temporal_arg *moment) {
     uint8_t *memory = arena_alloc(context->arena, TEMPORAL_TEXT_BYTES_MAX);
     struct date_time t = temporal_unpack(moment->packed);
     size_t size =
@@ -94,20 +94,20 @@ static struct value text_of_moment(const struct expr *expr, struct eval_context 
 }
 
 static struct value moment_result(const struct expr *expr, struct eval_context *context,
-                                  const struct function_moment *moment) {
+                                  const struct temporal_arg *moment) {
     if (column_kind_is_string(expr->type.kind)) return text_of_moment(expr, context, moment);
     return function_date_time_result(expr, moment->packed);
 }
 
 static enum status shift_date(const struct expr *expr, struct eval_context *context,
                               const struct interval *interval, struct value *out) {
-    struct function_moment moment;
+    struct temporal_arg moment;
     bool is_null;
     enum status status =
-        function_read_moment(expr->args[0], context, DATE_WHOLE, &moment, &is_null);
+        function_read_date_time(expr->args[0], context, ZERO_DATES_REJECTED, &moment, &is_null);
     if (status != STATUS_OK || is_null) return status;
     if (temporal_add_interval(moment.packed, interval, &moment.packed) != STATUS_OK) {
-        return tell_overflow(context, "datetime");
+        return report_overflow(context, "datetime");
     }
     moment.has_time = moment.has_time || interval_unit_has_time(unit_of(expr));
     *out = moment_result(expr, context, &moment);
@@ -173,12 +173,12 @@ static struct value text_of_time(const struct expr *expr, struct eval_context *c
  * is NULL. */
 static enum status add_time(const struct expr *expr, struct eval_context *context,
                             enum shift_sign sign, struct value *out) {
-    struct function_moment moment, added;
+    struct temporal_arg moment, added;
     bool is_null;
     *out = value_null();
-    enum status status = function_read_either(expr->args[0], context, &moment, &is_null);
+    enum status status = function_read_temporal(expr->args[0], context, &moment, &is_null);
     if (status != STATUS_OK || is_null) return status;
-    status = function_read_either(expr->args[1], context, &added, &is_null);
+    status = function_read_temporal(expr->args[1], context, &added, &is_null);
     if (status != STATUS_OK || is_null || !added.is_time) return status;
     struct interval interval = {0, 0, sign == SHIFT_BACK ? -added.us : added.us};
     if (moment.is_time) {
@@ -189,7 +189,7 @@ static enum status add_time(const struct expr *expr, struct eval_context *contex
     }
     moment.has_time = true;
     if (temporal_add_interval(moment.packed, &interval, &moment.packed) != STATUS_OK) {
-        return tell_overflow(context, "datetime");
+        return report_overflow(context, "datetime");
     }
     *out = moment_result(expr, context, &moment);
     return STATUS_OK;
@@ -218,11 +218,11 @@ static int64_t day_number_of(int64_t packed) {
 
 /* Reads the arguments `from` and `from` + 1 as date-times with a nonzero month and day. */
 static enum status two_moments(const struct expr *expr, struct eval_context *context, uint32_t from,
-                               struct function_moment *moments, bool *is_null_out) {
+                               struct temporal_arg *moments, bool *is_null_out) {
     *is_null_out = false;
     for (uint32_t i = 0; i < 2 && !*is_null_out; i++) {
-        enum status status = function_read_moment(expr->args[from + i], context, DATE_WHOLE,
-                                                  &moments[i], is_null_out);
+        enum status status = function_read_date_time(expr->args[from + i], context,
+                                                     ZERO_DATES_REJECTED, &moments[i], is_null_out);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
@@ -230,7 +230,7 @@ static enum status two_moments(const struct expr *expr, struct eval_context *con
 
 static enum status eval_date_diff(const struct expr *expr, struct eval_context *context,
                                   struct value *out) {
-    struct function_moment moments[2];
+    struct temporal_arg moments[2];
     bool is_null;
     *out = value_null();
     enum status status = two_moments(expr, context, 0, moments, &is_null);
@@ -241,7 +241,7 @@ static enum status eval_date_diff(const struct expr *expr, struct eval_context *
 
 static enum status eval_timestamp_diff(const struct expr *expr, struct eval_context *context,
                                        struct value *out) {
-    struct function_moment moments[2];
+    struct temporal_arg moments[2];
     bool is_null;
     *out = value_null();
     enum status status = two_moments(expr, context, 1, moments, &is_null);
@@ -262,12 +262,12 @@ static enum status resolve_time_diff(struct function_call *call) {
  */
 static enum status eval_time_diff(const struct expr *expr, struct eval_context *context,
                                   struct value *out) {
-    struct function_moment a, b;
+    struct temporal_arg a, b;
     bool is_null;
     *out = value_null();
-    enum status status = function_read_either(expr->args[0], context, &a, &is_null);
+    enum status status = function_read_temporal(expr->args[0], context, &a, &is_null);
     if (status != STATUS_OK || is_null) return status;
-    status = function_read_either(expr->args[1], context, &b, &is_null);
+    status = function_read_temporal(expr->args[1], context, &b, &is_null);
     if (status != STATUS_OK || is_null || a.is_time != b.is_time) return status;
     int64_t us =
         a.is_time ? a.us - b.us
@@ -290,4 +290,4 @@ static const struct function functions[] = {
     {"TIMESTAMPADD", FUNCTION_SCALAR, 3, 3, NULLABLE, resolve_timestamp_add, eval_date_add, 0},
     {"TIMESTAMPDIFF", FUNCTION_SCALAR, 3, 3, NULLABLE, resolve_difference, eval_timestamp_diff, 0},
 };
-const struct function_list function_shifts = {functions, ARRAY_COUNT(functions)};
+const struct function_list function_date_arithmetic = {functions, ARRAY_COUNT(functions)};

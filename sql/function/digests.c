@@ -366,8 +366,8 @@ static enum status resolve_uuid_to_bin(struct function_call *call) {
     return STATUS_OK;
 }
 
-static enum status tell_no_uuid(const struct expr *expr, struct eval_context *context,
-                                struct slice text) {
+static enum status report_invalid_uuid(const struct expr *expr, struct eval_context *context,
+                                       struct slice text) {
     return diagnostics_error(context->diagnostics, ER_WRONG_VALUE_FOR_TYPE, "string",
                              expr_text_shown(context->arena, text),
                              function_name_lower(expr, context->arena));
@@ -398,7 +398,8 @@ static enum status eval_uuid_to_bin(const struct expr *expr, struct eval_context
     enum status status = function_read(expr, context, "ti", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
     uint8_t *bytes = arena_alloc_zeroed(context->arena, UUID_BYTES);
-    if (!uuid_parse(in.args[0].text, bytes)) return tell_no_uuid(expr, context, in.args[0].text);
+    if (!uuid_parse(in.args[0].text, bytes))
+        return report_invalid_uuid(expr, context, in.args[0].text);
     if (expr->arg_count == 2 && in.args[1].i != 0) swap_in(bytes);
     *out = function_text_result(expr, slice_of(bytes, UUID_BYTES));
     return STATUS_OK;
@@ -416,7 +417,7 @@ static enum status eval_bin_to_uuid(const struct expr *expr, struct eval_context
     enum status status = function_read(expr, context, "ti", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
     if (in.args[0].text.size != UUID_BYTES) {
-        return tell_no_uuid(expr, context, hex_text(in.args[0].text, context->arena));
+        return report_invalid_uuid(expr, context, hex_text(in.args[0].text, context->arena));
     }
     memcpy(bytes, in.args[0].text.data, sizeof bytes);
     if (expr->arg_count == 2 && in.args[1].i != 0) swap_out(bytes);
@@ -425,7 +426,7 @@ static enum status eval_bin_to_uuid(const struct expr *expr, struct eval_context
 }
 
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE
-#define CHANCE   FUNCTION_NOT_DETERMINISTIC
+#define VOLATILE FUNCTION_NOT_DETERMINISTIC
 
 static const struct function functions[] = {
     {"AES_DECRYPT", FUNCTION_SCALAR, 2, 3, NULLABLE, resolve_aes_decrypt, eval_aes_decrypt, 0},
@@ -434,12 +435,12 @@ static const struct function functions[] = {
     {"CRC32", FUNCTION_SCALAR, 1, 1, 0, resolve_crc32, eval_crc32, 0},
     {"IS_UUID", FUNCTION_SCALAR, 1, 1, FUNCTION_IS_BOOLEAN, resolve_is_uuid, eval_is_uuid, 0},
     {"MD5", FUNCTION_SCALAR, 1, 1, 0, resolve_md5, eval_md5, 0},
-    {"RANDOM_BYTES", FUNCTION_SCALAR, 1, 1, CHANCE, resolve_random_bytes, eval_random_bytes, 0},
+    {"RANDOM_BYTES", FUNCTION_SCALAR, 1, 1, VOLATILE, resolve_random_bytes, eval_random_bytes, 0},
     {"SHA", FUNCTION_SCALAR, 1, 1, 0, resolve_sha1, eval_sha1, 0},
     {"SHA1", FUNCTION_SCALAR, 1, 1, 0, resolve_sha1, eval_sha1, 0},
     {"SHA2", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_sha2, eval_sha2, 0},
-    {"UUID", FUNCTION_SCALAR, 0, 0, CHANCE | FUNCTION_NEVER_NULL, resolve_uuid, eval_uuid, 0},
-    {"UUID_SHORT", FUNCTION_SCALAR, 0, 0, CHANCE | FUNCTION_NEVER_NULL, resolve_uuid_short,
+    {"UUID", FUNCTION_SCALAR, 0, 0, VOLATILE | FUNCTION_NEVER_NULL, resolve_uuid, eval_uuid, 0},
+    {"UUID_SHORT", FUNCTION_SCALAR, 0, 0, VOLATILE | FUNCTION_NEVER_NULL, resolve_uuid_short,
      eval_uuid_short, 0},
     {"UUID_TO_BIN", FUNCTION_SCALAR, 1, 2, 0, resolve_uuid_to_bin, eval_uuid_to_bin, 0},
 };

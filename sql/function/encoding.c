@@ -209,8 +209,8 @@ static enum status resolve_unhex(struct function_call *call) {
     return status;
 }
 
-static enum status tell_wrong_text(const struct expr *expr, struct eval_context *context,
-                                   struct slice text) {
+static enum status report_invalid_string(const struct expr *expr, struct eval_context *context,
+                                         struct slice text) {
     return expr_warn_or_fail(context, ER_WRONG_VALUE_FOR_TYPE, "string",
                              expr_text_shown(context->arena, text),
                              function_name_lower(expr, context->arena));
@@ -227,7 +227,7 @@ static enum status eval_unhex(const struct expr *expr, struct eval_context *cont
     uint8_t *bytes = arena_alloc_zeroed(context->arena, size);
     for (size_t i = 0; i < text.size; i++) {
         int digit = hex_value(text.data[i]);
-        if (digit < 0) return tell_wrong_text(expr, context, text);
+        if (digit < 0) return report_invalid_string(expr, context, text);
         size_t at = (i + text.size % 2) / 2;
         bytes[at] = (uint8_t)(bytes[at] << 4 | digit);
     }
@@ -270,7 +270,8 @@ static enum status eval_from_base64(const struct expr *expr, struct eval_context
     struct slice text = in.args[0].text;
     uint8_t *bytes = arena_alloc(context->arena, text.size / 4 * 3 + 3);
     size_t size;
-    if (!base64_read(text, bytes, &size, context)) return tell_wrong_text(expr, context, text);
+    if (!base64_read(text, bytes, &size, context))
+        return report_invalid_string(expr, context, text);
     *out = function_text_result(expr, slice_of(bytes, size));
     return STATUS_OK;
 }
@@ -570,4 +571,4 @@ static const struct function functions[] = {
     {"WEIGHT_STRING", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_weight_string, eval_weight_string,
      0},
 };
-const struct function_list function_codes = {functions, ARRAY_COUNT(functions)};
+const struct function_list function_encoding = {functions, ARRAY_COUNT(functions)};

@@ -19,7 +19,7 @@ struct format_fields {
     bool is_negative;
 };
 
-static struct format_fields fields_of(const struct function_moment *moment) {
+static struct format_fields fields_of(const struct temporal_arg *moment) {
     struct format_fields fields = {.is_time = moment->is_time};
     if (!moment->is_time) {
         fields.t = temporal_unpack(moment->packed);
@@ -152,9 +152,9 @@ static bool format_letter(const struct format_fields *fields, uint8_t letter, st
 
 #define FORMAT_LETTER_CHARS_MAX 11 /* The output of %r, "hh:mm:ss AM". */
 
-bool function_format_moment(const struct expr *expr, struct eval_context *context,
-                            const struct function_moment *moment, struct slice format,
-                            struct buffer *out) {
+bool function_format_temporal(const struct expr *expr, struct eval_context *context,
+                              const struct temporal_arg *moment, struct slice format,
+                              struct buffer *out) {
     struct format_fields fields = fields_of(moment);
     fields.expr = expr;
     fields.context = context;
@@ -183,13 +183,13 @@ enum status function_resolve_format(struct function_call *call) {
 }
 
 static enum status format_result(const struct expr *expr, struct eval_context *context,
-                                 const struct function_moment *moment, struct value *out) {
+                                 const struct temporal_arg *moment, struct value *out) {
     struct slice format;
     bool is_null;
     enum status status = function_read_text(expr->args[1], context, &format, &is_null);
     if (status != STATUS_OK || is_null || format.size == 0) return status;
     struct buffer text = buffer_of(context->arena);
-    if (function_format_moment(expr, context, moment, format, &text)) {
+    if (function_format_temporal(expr, context, moment, format, &text)) {
         *out = function_text_result(expr, buffer_slice(&text));
     }
     return STATUS_OK;
@@ -197,18 +197,18 @@ static enum status format_result(const struct expr *expr, struct eval_context *c
 
 static enum status eval_date_format(const struct expr *expr, struct eval_context *context,
                                     struct value *out) {
-    struct function_moment moment;
+    struct temporal_arg moment;
     bool is_null;
     *out = value_null();
     enum status status =
-        function_read_moment(expr->args[0], context, DATE_AS_IT_IS, &moment, &is_null);
+        function_read_date_time(expr->args[0], context, ZERO_DATES_ALLOWED, &moment, &is_null);
     if (status != STATUS_OK || is_null) return status;
     return format_result(expr, context, &moment, out);
 }
 
 static enum status eval_time_format(const struct expr *expr, struct eval_context *context,
                                     struct value *out) {
-    struct function_moment moment = {.is_time = true, .has_time = true};
+    struct temporal_arg moment = {.is_time = true, .has_time = true};
     bool is_null;
     *out = value_null();
     enum status status = function_read_time(expr->args[0], context, &moment.us, &is_null);
@@ -418,7 +418,7 @@ static bool scan_pattern(struct date_scan *scan, struct slice pattern) {
 
 /* Computes the date from a week number and a weekday. The week's year comes from %X or %x if the
  * format has one, and otherwise from %Y. */
-static bool settle_week(struct date_scan *scan) {
+static bool date_from_week(struct date_scan *scan) {
     uint32_t year = scan->has_week_year ? scan->week_year : scan->t.year;
     int64_t first = temporal_day_number(year, 1, 1);
     uint32_t weekday = temporal_weekday(first); /* The weekday of January 1st, with 0 for Monday. */
@@ -439,7 +439,7 @@ static bool settle_week(struct date_scan *scan) {
     return true;
 }
 
-static bool settle_date(struct date_scan *scan) {
+static bool complete_date(struct date_scan *scan) {
     if (scan->day_of_year > 0) {
         int64_t day = temporal_day_number(scan->t.year, 1, 1) + scan->day_of_year - 1;
         struct date_time t = temporal_unpack(temporal_from_day_number(day));
@@ -448,18 +448,18 @@ static bool settle_date(struct date_scan *scan) {
         scan->t.day = t.day;
         return t.year != 0;
     }
-    if (scan->has_week && scan->weekday > 0) return settle_week(scan);
+    if (scan->has_week && scan->weekday > 0) return date_from_week(scan);
     return true;
 }
 
 /* Completes the date and time from the parsed fields. Returns false if a field is out of range. */
-static bool settle(struct date_scan *scan) {
+static bool complete_fields(struct date_scan *scan) {
     struct date_time *t = &scan->t;
     if (scan->is_twelve || scan->has_half) {
         if (t->hour == 0 || t->hour > 12) return false;
         t->hour = t->hour % 12 + (scan->is_afternoon ? 12 : 0);
     }
-    if (!settle_date(scan)) return false;
+    if (!complete_date(scan)) return false;
     return t->month <= 12 && t->day <= 31 && t->hour <= 23 && t->minute <= 59 && t->second <= 59;
 }
 
@@ -494,15 +494,15 @@ static const char *result_word(const struct expr *expr) {
     return expr->type.kind == COLUMN_TIME ? "time" : "datetime";
 }
 
-static enum status tell_unread(const struct expr *expr, struct eval_context *context,
-                               struct slice text) {
+static enum status report_parse_failure(const struct expr *expr, struct eval_context *context,
+                                        struct slice text) {
     return expr_warn_or_fail(context, ER_WRONG_VALUE_FOR_TYPE,
                              expr->type.kind == COLUMN_TIME ? "time" : "datetime",
                              expr_text_shown(context->arena, text), "str_to_date");
 }
 
-static void tell_rest(const struct expr *expr, struct eval_context *context,
-                      const struct date_scan *scan) {
+static void warn_trailing_text(const struct expr *expr, struct eval_context *context,
+                               const struct date_scan *scan) {
     for (size_t i = scan->at; i < scan->text.size; i++) {
         if (is_space(scan->text.data[i])) continue;
         struct value text = value_of_string(scan->text, COLLATION_BINARY);
@@ -517,9 +517,9 @@ static enum status eval_str_to_date(const struct expr *expr, struct eval_context
     enum status status = function_read(expr, context, "tt", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
     struct date_scan scan = {.text = in.args[0].text};
-    bool is_read = scan_pattern(&scan, in.args[1].text) && settle(&scan);
-    if (!is_read) return tell_unread(expr, context, in.args[0].text);
-    tell_rest(expr, context, &scan);
+    bool is_read = scan_pattern(&scan, in.args[1].text) && complete_fields(&scan);
+    if (!is_read) return report_parse_failure(expr, context, in.args[0].text);
+    warn_trailing_text(expr, context, &scan);
     const struct date_time *t = &scan.t;
     if (expr->type.kind == COLUMN_TIME) {
         int64_t seconds = ((int64_t)t->hour * 60 + t->minute) * 60 + t->second;
@@ -528,7 +528,7 @@ static enum status eval_str_to_date(const struct expr *expr, struct eval_context
     }
     int64_t packed = temporal_pack(t);
     if (!temporal_date_legal(packed, context->temporal_flags)) {
-        return tell_unread(expr, context, in.args[0].text);
+        return report_parse_failure(expr, context, in.args[0].text);
     }
     *out = function_date_time_result(expr, packed);
     return STATUS_OK;

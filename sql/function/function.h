@@ -44,12 +44,12 @@ const struct function *function_find(struct slice name);
  * functions. A new list must be added to `lists` in function.c. */
 const struct function_list *function_list_at(size_t index);
 extern const struct function_list function_strings, function_numbers, function_times,
-    function_control, function_digests, function_facts, function_aggregates, function_windows,
-    function_searches, function_codes, function_clocks, function_shifts, function_formats,
-    function_zones, function_regexps, function_networks, function_json, function_json_changes,
-    function_json_merges, function_json_schema, function_json_searches, function_json_texts,
-    function_json_value, function_packs, function_servers, function_spatial_formats,
-    function_spatial_measures, function_spatial_parts;
+    function_control, function_digests, function_information, function_aggregates, function_windows,
+    function_searches, function_encoding, function_clocks, function_date_arithmetic,
+    function_formats, function_zones, function_regexps, function_networks, function_json,
+    function_json_changes, function_json_merges, function_json_schema, function_json_searches,
+    function_json_texts, function_json_value, function_compress, function_monitoring,
+    function_spatial_formats, function_spatial_measures, function_spatial_parts;
 
 /* A cache of compiled regular expressions for one execution of a statement. It holds the patterns
  * that are the same for all rows. regexps_close must be called, because ICU allocates outside the

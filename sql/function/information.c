@@ -119,7 +119,7 @@ static enum status eval_last_insert_id(const struct expr *expr, struct eval_cont
 
 /* ---- CHARSET, COLLATION and COERCIBILITY, which become constants during binding ---- */
 
-static enum status become_name(struct function_call *call, const char *name) {
+static enum status rewrite_as_constant(struct function_call *call, const char *name) {
     struct column_type type = coerce_text_type(64, COLLATION_UTF8MB3_GENERAL_CI);
     *call->expr = *expr_constant(call->arena, name_value(slice_of_text(name)), &type);
     call->expr->coercibility = COERCE_SYSTEM;
@@ -135,11 +135,11 @@ static uint16_t collation_of(const struct function_call *call) {
 }
 
 static enum status resolve_charset(struct function_call *call) {
-    return become_name(call, collation_charset(collation_of(call))->name);
+    return rewrite_as_constant(call, collation_charset(collation_of(call))->name);
 }
 
 static enum status resolve_collation(struct function_call *call) {
-    return become_name(call, collation_find(collation_of(call))->name);
+    return rewrite_as_constant(call, collation_find(collation_of(call))->name);
 }
 
 static enum status resolve_coercibility(struct function_call *call) {
@@ -170,8 +170,8 @@ static enum status eval_waiting(const struct expr *expr, struct eval_context *co
 
 /* BENCHMARK(n, expression) evaluates the expression n times and returns 0. It yields to other
  * fibers after this many evaluations, or after one that allocated more than this many bytes. */
-#define BENCHMARK_COUNT_A_TURN 64
-#define BENCHMARK_BYTES_A_TURN (64 * KIB)
+#define BENCHMARK_RUNS_PER_YIELD  64
+#define BENCHMARK_BYTES_PER_YIELD (64 * KIB)
 static enum status eval_benchmark(const struct expr *expr, struct eval_context *context,
                                   struct value *out) {
     struct value count, ignored;
@@ -188,9 +188,9 @@ static enum status eval_benchmark(const struct expr *expr, struct eval_context *
     for (int64_t i = 0; i < times && status == STATUS_OK; i++) {
         if (arena_over_budget(context->arena)) break;
         status = expr_eval(expr->args[1], context, &ignored);
-        bool is_long = context->arena->used_bytes - mark.used_bytes > BENCHMARK_BYTES_A_TURN;
+        bool is_long = context->arena->used_bytes - mark.used_bytes > BENCHMARK_BYTES_PER_YIELD;
         if (may_forget) arena_release(context->arena, &mark);
-        bool is_due = is_long || i % BENCHMARK_COUNT_A_TURN == 0;
+        bool is_due = is_long || i % BENCHMARK_RUNS_PER_YIELD == 0;
         if (status == STATUS_OK && is_due) status = expr_yield(context);
     }
     return status;
@@ -231,4 +231,4 @@ static const struct function functions[] = {
     {"USER", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_user, 0},
     {"VERSION", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_version, 0},
 };
-const struct function_list function_facts = {functions, ARRAY_COUNT(functions)};
+const struct function_list function_information = {functions, ARRAY_COUNT(functions)};

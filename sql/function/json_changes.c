@@ -16,7 +16,7 @@ enum json_change {
 
 /* Returns the first value that the path matches, or NULL. Each search uses a new mark, because
  * json_path_find skips the values that already carry the current one. */
-static struct json *find_again(struct json *document, const struct json_path *path,
+static struct json *find_first(struct json *document, const struct json_path *path,
                                struct json_places *places) {
     places->count = 0;
     places->mark++;
@@ -76,7 +76,7 @@ static void change_array(struct json *document, const struct json_path *path,
                          struct json_places *places) {
     struct json_path found = *path;
     if (change == CHANGE_ARRAY_INSERT) found.count--;
-    struct json *place = find_again(document, &found, places);
+    struct json *place = find_first(document, &found, places);
     if (place == NULL) return;
     if (change == CHANGE_ARRAY_INSERT) {
         insert_item(place, &path->legs[found.count], part, places);
@@ -93,7 +93,7 @@ static void change_place(struct json *document, const struct json_path *path,
         change_array(document, path, change, part, places);
         return;
     }
-    struct json *place = find_again(document, path, places);
+    struct json *place = find_first(document, path, places);
     if (place != NULL) {
         struct slice key = place->key;
         if (change == CHANGE_INSERT) return;
@@ -104,7 +104,7 @@ static void change_place(struct json *document, const struct json_path *path,
     if (change == CHANGE_REPLACE || path->count == 0) return;
     struct json_path parent = *path;
     parent.count--;
-    place = find_again(document, &parent, places);
+    place = find_first(document, &parent, places);
     if (place != NULL) add_part(place, &path->legs[parent.count], part, places);
 }
 
@@ -185,12 +185,12 @@ static enum status eval_remove(const struct expr *expr, struct eval_context *con
         if (path.count == 0) return diagnostics_error(context->diagnostics, ER_JSON_VACUOUS_PATH);
         if (path.is_wild)
             return diagnostics_error(context->diagnostics, ER_INVALID_JSON_PATH_WILDCARD);
-        struct json *place = find_again(&document, &path, &places);
+        struct json *place = find_first(&document, &path, &places);
         struct json *parent = place;
         while (place != NULL && parent == place && path.count > 0 &&
                places.walk.status == STATUS_OK) {
             path.count--; /* This may repeat, because [0] of a non-array is the value itself. */
-            parent = find_again(&document, &path, &places);
+            parent = find_first(&document, &path, &places);
         }
         status = places.walk.status;
         if (status == STATUS_OK && parent != place)

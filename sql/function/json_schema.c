@@ -23,8 +23,9 @@ struct walk {
     struct buffer schema_path, document_path;
     const char *keyword; /* The first keyword that failed, or NULL. */
     struct slice failed_schema, failed_document;
-    /* `trying` counts the enclosing tentative checks. Failures are recorded only while it is 0. */
-    uint32_t depth, trying;
+    /* `tentative_depth` counts the enclosing tentative checks. Failures are recorded only while it
+     * is 0. */
+    uint32_t depth, tentative_depth;
 };
 
 /* A part of the document, and the subschema that it must satisfy. */
@@ -32,7 +33,7 @@ struct place {
     const struct json *schema, *document;
 };
 
-static bool holds_all(struct walk *walk, struct place place);
+static bool validate_schema(struct walk *walk, struct place place);
 
 static struct slice word(const char *text) { return slice_of_text(text); }
 
@@ -82,8 +83,8 @@ static struct slice number_text(struct walk *walk, uint32_t number) {
 
 /* Records the keyword and both locations if this is the first definite failure. Always returns
  * false. */
-static bool fails(struct walk *walk, const char *keyword) {
-    if (walk->trying > 0 || walk->keyword != NULL) return false;
+static bool record_failure(struct walk *walk, const char *keyword) {
+    if (walk->tentative_depth > 0 || walk->keyword != NULL) return false;
     struct arena *arena = walk->items.context->arena;
     walk->keyword = keyword;
     walk->failed_schema = arena_copy(arena, buffer_slice(&walk->schema_path));
@@ -94,23 +95,23 @@ static bool fails(struct walk *walk, const char *keyword) {
 /* Validates `place` with the two locations temporarily extended. The schema's location gains
  * `keyword` and `schema_name`, and the document's gains `document_name`. Empty names are left out.
  */
-static bool holds_below(struct walk *walk, struct place place, const char *keyword,
-                        struct slice schema_name, struct slice document_name) {
+static bool validate_nested(struct walk *walk, struct place place, const char *keyword,
+                            struct slice schema_name, struct slice document_name) {
     size_t schema_size = path_push(&walk->schema_path, word(keyword));
     size_t document_size = walk->document_path.size;
     if (schema_name.size > 0) path_push(&walk->schema_path, schema_name);
     if (document_name.size > 0) path_push(&walk->document_path, document_name);
-    bool holds = holds_all(walk, place);
+    bool holds = validate_schema(walk, place);
     walk->schema_path.size = schema_size;
     walk->document_path.size = document_size;
     return holds;
 }
 
 /* Validates `place` without recording a failure. */
-static bool tries(struct walk *walk, struct place place, const char *keyword) {
-    walk->trying++;
-    bool holds = holds_below(walk, place, keyword, SLICE_EMPTY, SLICE_EMPTY);
-    walk->trying--;
+static bool validate_tentatively(struct walk *walk, struct place place, const char *keyword) {
+    walk->tentative_depth++;
+    bool holds = validate_nested(walk, place, keyword, SLICE_EMPTY, SLICE_EMPTY);
+    walk->tentative_depth--;
     return holds;
 }
 
@@ -152,7 +153,7 @@ static uint32_t count_holding(struct walk *walk, const struct json *list,
                               const struct json *document, const char *keyword) {
     uint32_t count = 0;
     for (uint32_t i = 0; list->kind == JSON_ARRAY && i < list->count; i++)
-        count += tries(walk, (struct place){&list->items[i], document}, keyword);
+        count += validate_tentatively(walk, (struct place){&list->items[i], document}, keyword);
     return count;
 }
 
@@ -160,16 +161,16 @@ static bool holds_combined(struct walk *walk, struct place place) {
     const struct json *all = keyword_of(place.schema, "allOf"), *any, *one, *none;
     if (all != NULL && all->kind == JSON_ARRAY &&
         count_holding(walk, all, place.document, "allOf") < all->count)
-        return fails(walk, "allOf");
+        return record_failure(walk, "allOf");
     any = keyword_of(place.schema, "anyOf");
     if (any != NULL && count_holding(walk, any, place.document, "anyOf") == 0)
-        return fails(walk, "anyOf");
+        return record_failure(walk, "anyOf");
     one = keyword_of(place.schema, "oneOf");
     if (one != NULL && count_holding(walk, one, place.document, "oneOf") != 1)
-        return fails(walk, "oneOf");
+        return record_failure(walk, "oneOf");
     none = keyword_of(place.schema, "not");
-    if (none != NULL && tries(walk, (struct place){none, place.document}, "not"))
-        return fails(walk, "not");
+    if (none != NULL && validate_tentatively(walk, (struct place){none, place.document}, "not"))
+        return record_failure(walk, "not");
     return true;
 }
 
@@ -187,21 +188,21 @@ static bool holds_number(struct walk *walk, struct place place) {
         bool excludes = is_true(place.schema, "exclusiveMinimum");
         double least = number_of(limit);
         if (number < least || (excludes && number == least))
-            return fails(walk, excludes ? "exclusiveMinimum" : "minimum");
+            return record_failure(walk, excludes ? "exclusiveMinimum" : "minimum");
     }
     limit = keyword_of(place.schema, "maximum");
     if (limit != NULL && is_number(limit)) {
         bool excludes = is_true(place.schema, "exclusiveMaximum");
         double most = number_of(limit);
         if (number > most || (excludes && number == most))
-            return fails(walk, excludes ? "exclusiveMaximum" : "maximum");
+            return record_failure(walk, excludes ? "exclusiveMaximum" : "maximum");
     }
     limit = keyword_of(place.schema, "multipleOf");
     bool is_checked = limit != NULL && is_number(limit) && number_of(limit) > 0;
     double parts = is_checked ? number / number_of(limit) : 0;
     double nearest = fabs(nearbyint(parts));
     double allowed = 1e-9 * (nearest > 1 ? nearest : 1);
-    return fabs(parts - nearbyint(parts)) <= allowed || fails(walk, "multipleOf");
+    return fabs(parts - nearbyint(parts)) <= allowed || record_failure(walk, "multipleOf");
 }
 
 /* Checks `size` against the schema's optional lower and upper limit. `names` holds the two
@@ -210,9 +211,9 @@ static bool has_size(struct walk *walk, const struct json *schema, size_t size,
                      const char *const names[2]) {
     const struct json *least = keyword_of(schema, names[0]), *most = keyword_of(schema, names[1]);
     if (least != NULL && is_number(least) && (double)size < number_of(least))
-        return fails(walk, names[0]);
+        return record_failure(walk, names[0]);
     if (most != NULL && is_number(most) && (double)size > number_of(most))
-        return fails(walk, names[1]);
+        return record_failure(walk, names[1]);
     return true;
 }
 
@@ -230,7 +231,7 @@ static bool holds_string(struct walk *walk, struct place place) {
     const struct json *pattern = keyword_of(place.schema, "pattern");
     if (!has_size(walk, place.schema, charset_length(CHARSET_UTF8MB4, text), lengths)) return false;
     bool is_checked = pattern != NULL && pattern->kind == JSON_STRING;
-    return !is_checked || matches(walk, pattern->text, text) || fails(walk, "pattern");
+    return !is_checked || matches(walk, pattern->text, text) || record_failure(walk, "pattern");
 }
 
 /* ---- arrays ---- */
@@ -244,11 +245,11 @@ static bool holds_items(struct walk *walk, struct place place) {
                                     : is_listed               ? &items->items[i]
                                                               : more;
         if (schema == NULL || schema->kind == JSON_TRUE) continue;
-        if (schema->kind == JSON_FALSE) return fails(walk, "additionalItems");
+        if (schema->kind == JSON_FALSE) return record_failure(walk, "additionalItems");
         struct slice number = number_text(walk, i);
         const char *keyword = schema == more ? "additionalItems" : "items";
         struct place item = {schema, &place.document->items[i]};
-        if (!holds_below(walk, item, keyword, is_listed ? number : SLICE_EMPTY, number))
+        if (!validate_nested(walk, item, keyword, is_listed ? number : SLICE_EMPTY, number))
             return false;
     }
     return true;
@@ -281,7 +282,7 @@ static bool holds_array(struct walk *walk, struct place place) {
     static const char *const counts[2] = {"minItems", "maxItems"};
     if (!has_size(walk, place.schema, place.document->count, counts)) return false;
     if (is_true(place.schema, "uniqueItems") && !is_unique(walk, place.document))
-        return fails(walk, "uniqueItems");
+        return record_failure(walk, "uniqueItems");
     return holds_items(walk, place);
 }
 
@@ -295,21 +296,21 @@ static bool holds_member(struct walk *walk, struct place place, const struct jso
     const struct json *own = named == NULL ? NULL : json_member(named, member->key);
     bool is_known = own != NULL;
     if (own != NULL &&
-        !holds_below(walk, (struct place){own, member}, "properties", member->key, member->key))
+        !validate_nested(walk, (struct place){own, member}, "properties", member->key, member->key))
         return false;
     for (uint32_t i = 0; patterns != NULL && i < patterns->count; i++) {
         const struct json *schema = &patterns->items[i];
         if (patterns->kind != JSON_OBJECT || !matches(walk, schema->key, member->key)) continue;
         is_known = true;
-        if (!holds_below(walk, (struct place){schema, member}, "patternProperties", schema->key,
-                         member->key))
+        if (!validate_nested(walk, (struct place){schema, member}, "patternProperties", schema->key,
+                             member->key))
             return false;
     }
     const struct json *more = keyword_of(place.schema, "additionalProperties");
     if (is_known || more == NULL || more->kind == JSON_TRUE) return true;
-    if (more->kind == JSON_FALSE) return fails(walk, "additionalProperties");
-    return holds_below(walk, (struct place){more, member}, "additionalProperties", SLICE_EMPTY,
-                       member->key);
+    if (more->kind == JSON_FALSE) return record_failure(walk, "additionalProperties");
+    return validate_nested(walk, (struct place){more, member}, "additionalProperties", SLICE_EMPTY,
+                           member->key);
 }
 
 static bool has_names(struct walk *walk, const struct json *object, const struct json *names) {
@@ -330,8 +331,9 @@ static bool holds_dependencies(struct walk *walk, struct place place) {
         if (json_member(place.document, wanted->key) == NULL) continue;
         bool holds = wanted->kind == JSON_ARRAY
                          ? has_names(walk, place.document, wanted)
-                         : tries(walk, (struct place){wanted, place.document}, "dependencies");
-        if (!holds) return fails(walk, "dependencies");
+                         : validate_tentatively(walk, (struct place){wanted, place.document},
+                                                "dependencies");
+        if (!holds) return record_failure(walk, "dependencies");
     }
     return true;
 }
@@ -340,7 +342,7 @@ static bool holds_object(struct walk *walk, struct place place) {
     static const char *const counts[2] = {"minProperties", "maxProperties"};
     const struct json *required = keyword_of(place.schema, "required");
     if (required != NULL && !has_names(walk, place.document, required))
-        return fails(walk, "required");
+        return record_failure(walk, "required");
     if (!has_size(walk, place.schema, place.document->count, counts)) return false;
     for (uint32_t i = 0; i < place.document->count; i++)
         if (!holds_member(walk, place, &place.document->items[i])) return false;
@@ -365,7 +367,7 @@ static const struct json *referred(const struct walk *walk, struct slice name) {
 
 static bool holds_reference(struct walk *walk, struct place place, const struct json *name) {
     const struct json *schema = name->kind == JSON_STRING ? referred(walk, name->text) : NULL;
-    if (schema != NULL) return holds_all(walk, (struct place){schema, place.document});
+    if (schema != NULL) return validate_schema(walk, (struct place){schema, place.document});
     if (walk->items.status == STATUS_OK)
         walk->items.status =
             diagnostics_unsupported(walk->items.context->diagnostics, "references in JSON Schema");
@@ -382,7 +384,7 @@ static bool holds_kind(struct walk *walk, struct place place) {
     }
 }
 
-static bool holds_all(struct walk *walk, struct place place) {
+static bool validate_schema(struct walk *walk, struct place place) {
     /* $ref can form a cycle (JSON-SCHEMA-1). */
     if (json_walk_step(&walk->items) && walk->depth == WALK_DEPTH_MAX)
         walk->items.status =
@@ -396,9 +398,9 @@ static bool holds_all(struct walk *walk, struct place place) {
     if (reference != NULL)
         holds = holds_reference(walk, place, reference);
     else if (type != NULL && !holds_type(type, place.document))
-        holds = fails(walk, "type");
+        holds = record_failure(walk, "type");
     else if (values != NULL && !is_among(walk, values, place.document))
-        holds = fails(walk, "enum");
+        holds = record_failure(walk, "enum");
     else
         holds = holds_combined(walk, place) && holds_kind(walk, place);
     walk->depth--;
@@ -423,7 +425,7 @@ static enum status check(const struct expr *expr, struct eval_context *context, 
                           .document_path = buffer_of(context->arena)};
     buffer_append_byte(&walk->schema_path, '#');
     buffer_append_byte(&walk->document_path, '#');
-    *holds_out = holds_all(walk, (struct place){schema, &document});
+    *holds_out = validate_schema(walk, (struct place){schema, &document});
     return walk->items.status;
 }
 

@@ -152,9 +152,9 @@ static bool is_like(struct text_search *search, struct slice text) {
 /* Searches `place` and its descendants for matching strings within the selected paths. search->path
  * must hold the path of `place`. */
 static void search_below(struct text_search *search, const struct json *place) {
-    bool is_asked = place->place >= JSON_MARK_FIRST;
+    bool is_selected = place->place >= JSON_MARK_FIRST;
     size_t size = search->path.size;
-    search->inside += is_asked;
+    search->inside += is_selected;
     if (place->kind == JSON_STRING && search->inside > 0 && is_like(search, place->text))
         add_found(search);
     for (uint32_t i = 0; i < place->count && json_walk_step(&search->walk); i++) {
@@ -166,7 +166,7 @@ static void search_below(struct text_search *search, const struct json *place) {
         search_below(search, &place->items[i]);
         search->path.size = size;
     }
-    search->inside -= is_asked;
+    search->inside -= is_selected;
 }
 
 /* Reads the escape character from the fourth argument. It is a backslash if the argument is absent,

@@ -113,4 +113,4 @@ static const struct function functions[] = {
     {"VALIDATE_PASSWORD_STRENGTH", FUNCTION_SCALAR, 1, 1, NULLABLE, function_resolve_int,
      eval_password_strength, 0},
 };
-const struct function_list function_servers = {functions, ARRAY_COUNT(functions)};
+const struct function_list function_monitoring = {functions, ARRAY_COUNT(functions)};

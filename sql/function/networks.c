@@ -39,8 +39,8 @@ static enum status resolve_is(struct function_call *call) {
 
 /* Reports an invalid address as the warning ER_WRONG_VALUE_FOR_TYPE (1411). The function's result
  * stays NULL. */
-static enum status tell_no_address(const struct expr *expr, struct eval_context *context,
-                                   struct slice text) {
+static enum status report_invalid_address(const struct expr *expr, struct eval_context *context,
+                                          struct slice text) {
     return expr_warn_or_fail(context, ER_WRONG_VALUE_FOR_TYPE, "string",
                              expr_text_shown(context->arena, text),
                              function_name_lower(expr, context->arena));
@@ -179,8 +179,8 @@ static struct slice ipv6_print(const uint8_t *bytes, struct arena *arena) {
             i += size - 1;
             continue;
         }
-        bool is_behind_group = i > 0 && !(size > 0 && i == gap + size);
-        buffer_printf(&text, "%s%x", is_behind_group ? ":" : "", groups[i]);
+        bool needs_colon = i > 0 && !(size > 0 && i == gap + size);
+        buffer_printf(&text, "%s%x", needs_colon ? ":" : "", groups[i]);
     }
     return buffer_slice(&text);
 }
@@ -202,14 +202,15 @@ static enum status eval_aton(const struct expr *expr, struct eval_context *conte
         bool is_dot = text.data[i] == '.';
         bool is_digit = text.data[i] >= '0' && text.data[i] <= '9';
         if (is_digit) part = part * 10 + (uint32_t)(text.data[i] - '0');
-        if ((!is_digit && !is_dot) || part > 255) return tell_no_address(expr, context, text);
+        if ((!is_digit && !is_dot) || part > 255)
+            return report_invalid_address(expr, context, text);
         has_digit = is_digit;
         if (!is_dot) continue;
-        if (++dots > 3) return tell_no_address(expr, context, text);
+        if (++dots > 3) return report_invalid_address(expr, context, text);
         address = address << 8 | part;
         part = 0;
     }
-    if (!has_digit) return tell_no_address(expr, context, text);
+    if (!has_digit) return report_invalid_address(expr, context, text);
     uint32_t missing = 3 - dots;
     *out = value_of_uint((dots == 0 ? 0 : address << (8 * missing)) << 8 | part);
     return STATUS_OK;
@@ -223,7 +224,7 @@ static enum status eval_ntoa(const struct expr *expr, struct eval_context *conte
     if (status != STATUS_OK || in.is_null) return status;
     if (in.args[0].i < 0 || in.args[0].i > UINT32_MAX) {
         const char *text = arena_printf(context->arena, "%lld", (long long)in.args[0].i);
-        return tell_no_address(expr, context, slice_of_text(text));
+        return report_invalid_address(expr, context, slice_of_text(text));
     }
     store_be32(bytes, (uint32_t)in.args[0].i);
     *out = function_text_result(expr, ipv4_print(bytes, context->arena));
@@ -241,7 +242,7 @@ static enum status eval_aton6(const struct expr *expr, struct eval_context *cont
     else if (ipv6_parse(in.args[0].text, bytes))
         *out = function_text_result(expr, slice_of(bytes, IPV6_BYTES));
     else
-        return tell_no_address(expr, context, in.args[0].text);
+        return report_invalid_address(expr, context, in.args[0].text);
     return STATUS_OK;
 }
 
@@ -257,7 +258,7 @@ static enum status eval_ntoa6(const struct expr *expr, struct eval_context *cont
     else if (is_binary && bytes.size == IPV6_BYTES)
         *out = function_text_result(expr, ipv6_print(bytes.data, context->arena));
     else
-        return tell_no_address(expr, context, bytes);
+        return report_invalid_address(expr, context, bytes);
     return STATUS_OK;
 }
 

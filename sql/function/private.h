@@ -18,13 +18,14 @@ MUST_USE enum status function_regexp_finds(struct eval_context *context, struct 
 /* ---- dates and times ---- */
 
 /* Says which zero fields a function accepts in a date argument. */
-enum function_date_need {
-    DATE_AS_IT_IS, /* The month and day may be 0, as for YEAR, which only extracts a field. */
-    DATE_BY_MODE,  /* sql_mode decides which zero fields are allowed. */
-    DATE_WHOLE,    /* The date must be a real day, because the function counts days from it. */
+enum function_zero_dates {
+    ZERO_DATES_ALLOWED, /* The month and day may be 0, as for YEAR, which only extracts a field. */
+    ZERO_DATES_BY_SQL_MODE, /* sql_mode decides which zero fields are allowed. */
+    /* The date must be a real day, because the function counts days from it. */
+    ZERO_DATES_REJECTED,
 };
 /* A temporal argument, which is either a date-time or a TIME without a date. */
-struct function_moment {
+struct temporal_arg {
     int64_t packed; /* The date-time, in the form of temporal_pack. */
     int64_t us;     /* The TIME in microseconds, if is_time is set. */
     uint8_t fsp;    /* The number of fractional digits that the argument had. */
@@ -33,23 +34,23 @@ struct function_moment {
 };
 /* Converts a non-NULL value to a date-time. Returns false if that fails. A string or number then
  * also raises the warning ER_TRUNCATED_WRONG_VALUE (1292). */
-bool function_moment_of(struct eval_context *context, const struct value *value,
-                        enum function_date_need need, struct function_moment *out);
+bool function_to_date_time(struct eval_context *context, const struct value *value,
+                           enum function_zero_dates need, struct temporal_arg *out);
 /* Resolves a function such as DATE_FORMAT, whose second argument is a format string and whose
  * result is a string. */
 MUST_USE enum status function_resolve_format(struct function_call *call);
 /* Evaluates an argument as a date-time. A TIME is placed on the current day. An invalid date counts
  * as NULL and raises the warning ER_TRUNCATED_WRONG_VALUE (1292). */
-MUST_USE enum status function_read_moment(const struct expr *arg, struct eval_context *context,
-                                          enum function_date_need need, struct function_moment *out,
-                                          bool *is_null_out);
+MUST_USE enum status function_read_date_time(const struct expr *arg, struct eval_context *context,
+                                             enum function_zero_dates need,
+                                             struct temporal_arg *out, bool *is_null_out);
 /* Evaluates an argument as a time of day or a duration, in microseconds. A date-time contributes
  * only its time of day. */
 MUST_USE enum status function_read_time(const struct expr *arg, struct eval_context *context,
                                         int64_t *us_out, bool *is_null_out);
 /* Evaluates an argument as a date-time if it appears to have a date, and otherwise as a TIME. */
-MUST_USE enum status function_read_either(const struct expr *arg, struct eval_context *context,
-                                          struct function_moment *out, bool *is_null_out);
+MUST_USE enum status function_read_temporal(const struct expr *arg, struct eval_context *context,
+                                            struct temporal_arg *out, bool *is_null_out);
 /* Returns the maximum number of fractional second digits (fsp) that the argument's values can have.
  */
 uint8_t function_fsp_of(const struct expr *arg);
@@ -64,9 +65,9 @@ struct value function_time_result(const struct expr *expr, struct eval_context *
                                   int64_t us);
 /* Appends the date-time or TIME to `out` according to a DATE_FORMAT format string. Returns false if
  * the result must be NULL, because the value lacks a requested field or the output is too long. */
-bool function_format_moment(const struct expr *expr, struct eval_context *context,
-                            const struct function_moment *moment, struct slice format,
-                            struct buffer *out);
+bool function_format_temporal(const struct expr *expr, struct eval_context *context,
+                              const struct temporal_arg *moment, struct slice format,
+                              struct buffer *out);
 /* Returns a month or day name in the session's locale, converted to the character set of the call's
  * result. */
 struct slice function_locale_name(const struct expr *expr, struct eval_context *context,

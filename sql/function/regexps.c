@@ -96,7 +96,8 @@ static const struct {
 };
 
 /* Sets the MySQL error that corresponds to an ICU error code. */
-static enum status tell(const struct search *search, UErrorCode code, const UParseError *where) {
+static enum status report_icu_error(const struct search *search, UErrorCode code,
+                                    const UParseError *where) {
     struct diagnostics *diagnostics = search->context->diagnostics;
     if (code == U_REGEX_STOPPED_BY_CALLER) return diagnostics_status(diagnostics, STATUS_CANCELLED);
     for (size_t i = 0; i < ARRAY_COUNT(regexp_errors); i++) {
@@ -116,7 +117,8 @@ static enum status to_wide(const struct search *search, struct slice text, struc
     uint8_t charset = function_charset(search->expr);
     struct slice piece, utf8;
     size_t at = 0;
-    if (text.size > REGEXP_UNITS_MAX) return tell(search, U_REGEX_PATTERN_TOO_BIG, NULL);
+    if (text.size > REGEXP_UNITS_MAX)
+        return report_icu_error(search, U_REGEX_PATTERN_TOO_BIG, NULL);
     *out = (struct wide){arena_alloc(arena, (text.size + 1) * sizeof *out->units), 0};
     while ((piece = function_piece(search->context, charset, text, &at)).size > 0) {
         int32_t left = (int32_t)text.size + 1 - out->size, size = 0;
@@ -133,13 +135,13 @@ static enum status to_wide(const struct search *search, struct slice text, struc
     return STATUS_OK;
 }
 
-#define UNITS_A_TURN 262144
+#define UNITS_PER_YIELD 262144
 
 /* Returns how many code units to process before the next yield. It never splits a surrogate pair.
  */
 static int32_t piece_of(const UChar *units, int32_t size) {
-    if (size <= UNITS_A_TURN) return size;
-    return U16_IS_LEAD(units[UNITS_A_TURN - 1]) ? UNITS_A_TURN - 1 : UNITS_A_TURN;
+    if (size <= UNITS_PER_YIELD) return size;
+    return U16_IS_LEAD(units[UNITS_PER_YIELD - 1]) ? UNITS_PER_YIELD - 1 : UNITS_PER_YIELD;
 }
 
 static struct slice to_text(const struct search *search, const UChar *units, int32_t size) {
@@ -233,7 +235,7 @@ static UBool U_CALLCONV on_next_place(const void *context, int64_t place) {
 }
 
 /* Installs the callbacks through which a search yields and can be killed (FUNCTION-REGEXPS-2). */
-static void take_turns(const struct search *search) {
+static void install_yield_callbacks(const struct search *search) {
     UErrorCode code = U_ZERO_ERROR;
     uregex_setMatchCallback(search->regex, on_match_steps, search, &code);
     uregex_setFindProgressCallback(search->regex, on_next_place, search, &code);
@@ -309,7 +311,7 @@ static enum status set_text(const struct search *search) {
         uregex_setUText(search->regex, &text, &code); /* ICU keeps a clone. */
         utext_close(&text);
     }
-    return U_FAILURE(code) ? tell(search, code, NULL) : STATUS_OK;
+    return U_FAILURE(code) ? report_icu_error(search, code, NULL) : STATUS_OK;
 }
 
 /* ---- compiling (FUNCTION-REGEXPS-3) ---- */
@@ -348,7 +350,7 @@ static enum status compile(struct search *search) {
     const struct wide pattern = search->pattern;
     struct waiter *waiter = search->context->waiter;
     uint32_t sets = pattern.size > PATTERN_UNITS_MAX ? UINT32_MAX : wide_set_count(pattern);
-    if (sets > PATTERN_SETS_MAX) return tell(search, U_REGEX_PATTERN_TOO_BIG, NULL);
+    if (sets > PATTERN_SETS_MAX) return report_icu_error(search, U_REGEX_PATTERN_TOO_BIG, NULL);
     struct arena *arena = search->context->arena;
     size_t estimate = (size_t)pattern.size * PATTERN_UNIT_BYTES + (size_t)sets * PATTERN_SET_BYTES;
     if (!arena_has_room(arena, estimate))
@@ -365,10 +367,10 @@ static enum status compile(struct search *search) {
         waiter_count(waiter, sets * WAIT_TURN_BYTES + (uint64_t)pattern.size * PATTERN_UNIT_WORK);
         compilation_run(c);
     } else if (waiter_work_aside(waiter, &work) == WAIT_CANCELLED) {
-        return tell(search, U_REGEX_STOPPED_BY_CALLER, NULL);
+        return report_icu_error(search, U_REGEX_STOPPED_BY_CALLER, NULL);
     }
     search->regex = c->regex;
-    return U_FAILURE(c->code) ? tell(search, c->code, &c->where) : STATUS_OK;
+    return U_FAILURE(c->code) ? report_icu_error(search, c->code, &c->where) : STATUS_OK;
 }
 
 static void close_regex(URegularExpression *regex, const struct charge *charge) {
@@ -382,20 +384,20 @@ static enum status open_regex(struct search *search) {
     if (status != STATUS_OK) return status;
     uregex_setTimeLimit(search->regex, REGEXP_TIME_LIMIT, &code);
     uregex_setStackLimit(search->regex, REGEXP_STACK_BYTES, &code);
-    take_turns(search);
-    return U_FAILURE(code) ? tell(search, code, NULL) : set_text(search);
+    install_yield_callbacks(search);
+    return U_FAILURE(code) ? report_icu_error(search, code, NULL) : set_text(search);
 }
 
 /* ---- the cache of compiled patterns ---- */
 
-#define REGEXPS_KEPT_MAX 8
+#define REGEXPS_CACHED_MAX 8
 
 struct regexps {
     struct {
         const struct expr *expr;
         URegularExpression *regex;
         struct charge charge;
-    } items[REGEXPS_KEPT_MAX];
+    } items[REGEXPS_CACHED_MAX];
     uint32_t count;
 };
 
@@ -421,7 +423,7 @@ static bool is_constant(const struct expr *expr) {
 
 /* Prepares the search with the call's cached pattern, or compiles the pattern if it is not cached.
  */
-static enum status take_kept(struct search *search, bool *is_kept_out) {
+static enum status open_cached_regex(struct search *search, bool *is_kept_out) {
     struct regexps *regexps = search->context->regexps;
     *is_kept_out = false;
     for (uint32_t i = 0; regexps != NULL && i < regexps->count; i++) {
@@ -429,7 +431,7 @@ static enum status take_kept(struct search *search, bool *is_kept_out) {
         search->regex = regexps->items[i].regex;
         search->charge = &regexps->items[i].charge;
         *is_kept_out = true;
-        take_turns(search);
+        install_yield_callbacks(search);
         return set_text(search);
     }
     return open_regex(search);
@@ -437,10 +439,10 @@ static enum status take_kept(struct search *search, bool *is_kept_out) {
 
 /* Adds the compiled pattern to the cache if it is constant and the cache has room. If this returns
  * false, the caller must close the pattern. */
-static bool keep_regex(struct search *search) {
+static bool cache_regex(struct search *search) {
     struct regexps *regexps = search->context->regexps;
     bool may_keep =
-        regexps != NULL && regexps->count < REGEXPS_KEPT_MAX && is_constant(search->expr);
+        regexps != NULL && regexps->count < REGEXPS_CACHED_MAX && is_constant(search->expr);
     if (!may_keep) return false;
     regexps->items[regexps->count].expr = search->expr;
     regexps->items[regexps->count].charge = search->own_charge;
@@ -453,9 +455,9 @@ static bool keep_regex(struct search *search) {
 static enum status with_pattern(struct search *search, search_function *function,
                                 struct value *out) {
     bool is_kept;
-    enum status status = take_kept(search, &is_kept);
+    enum status status = open_cached_regex(search, &is_kept);
     if (status == STATUS_OK) status = function(search, out);
-    if (status == STATUS_OK && !is_kept) is_kept = keep_regex(search);
+    if (status == STATUS_OK && !is_kept) is_kept = cache_regex(search);
     if (!is_kept) close_regex(search->regex, search->charge);
     return status;
 }
@@ -477,7 +479,7 @@ static enum status find(struct search *search, bool *is_found_out) {
         waiter_count(search->context->waiter, MATCH_CHARS + (uint64_t)search->pattern.size);
         *is_found_out = has_found(search, uregex_findNext(search->regex, &code), &code);
     }
-    return U_FAILURE(code) ? tell(search, code, NULL) : STATUS_OK;
+    return U_FAILURE(code) ? report_icu_error(search, code, NULL) : STATUS_OK;
 }
 
 static enum status search_like(struct search *search, struct value *out) {
@@ -546,7 +548,8 @@ static enum status append_match(struct search *search, struct wide *made, int32_
     int32_t left = capacity - made->size;
     *needed_out = uregex_appendReplacement(search->regex, search->replacement.units,
                                            search->replacement.size, &at, &left, &code);
-    if (U_FAILURE(code) && code != U_BUFFER_OVERFLOW_ERROR) return tell(search, code, NULL);
+    if (U_FAILURE(code) && code != U_BUFFER_OVERFLOW_ERROR)
+        return report_icu_error(search, code, NULL);
     made->size = (int32_t)MIN((int64_t)made->size + *needed_out, (int64_t)capacity);
     return STATUS_OK;
 }
@@ -590,7 +593,7 @@ static enum status replace_once(struct search *search, struct wide *made, int32_
         *needed_out += more;
         if (search->occurrence != 0 || *needed_out > REGEXP_UNITS_MAX) break;
     }
-    if (U_FAILURE(code)) return tell(search, code, NULL);
+    if (U_FAILURE(code)) return report_icu_error(search, code, NULL);
     *needed_out += append_kept(search, made, capacity, copied, search->text.size);
     return STATUS_OK;
 }
@@ -600,7 +603,8 @@ static enum status search_replace(struct search *search, struct value *out) {
     int64_t capacity = MAX(search->text.size + search->replacement.size, 64) * INT64_C(2), needed;
     for (uint32_t attempt = 0; attempt < 2; attempt++) {
         if (!function_fits_packet(search->expr, search->context, (uint64_t)capacity / 2)) break;
-        if (capacity > REGEXP_UNITS_MAX) return tell(search, U_REGEX_PATTERN_TOO_BIG, NULL);
+        if (capacity > REGEXP_UNITS_MAX)
+            return report_icu_error(search, U_REGEX_PATTERN_TOO_BIG, NULL);
         struct wide made = {arena_alloc(arena, (size_t)capacity * sizeof(UChar)), 0};
         enum status status = replace_once(search, &made, (int32_t)capacity, &needed);
         if (status != STATUS_OK) return status;
@@ -628,7 +632,7 @@ static enum status check_place(struct search *search, const struct function_inpu
     const struct expr *expr = search->expr;
     bool has_place = shape->place != 0 && shape->place < expr->arg_count;
     bool is_inside = !has_place || to_units(search, in->args[shape->place].i, &search->place);
-    if (!is_inside) return tell(search, U_INDEX_OUTOFBOUNDS_ERROR, NULL);
+    if (!is_inside) return report_icu_error(search, U_INDEX_OUTOFBOUNDS_ERROR, NULL);
     /* REGEXP_REPLACE defaults to all occurrences. */
     search->occurrence = expr->function->name[7] == 'R' ? 0 : 1;
     if (shape->occurrence != 0 && shape->occurrence < expr->arg_count) {
@@ -649,7 +653,7 @@ static enum status run(const struct expr *expr, struct eval_context *context,
     if (status != STATUS_OK || in.is_null) return status;
     struct search search = {.expr = expr, .context = context};
     search.flags = flags_of_collation(expr->collation);
-    if (in.args[1].text.size == 0) return tell(&search, U_ILLEGAL_ARGUMENT_ERROR, NULL);
+    if (in.args[1].text.size == 0) return report_icu_error(&search, U_ILLEGAL_ARGUMENT_ERROR, NULL);
     status = to_wide(&search, in.args[0].text, &search.text);
     if (status == STATUS_OK) status = to_wide(&search, in.args[1].text, &search.pattern);
     if (status == STATUS_OK && shape->replacement != 0) {

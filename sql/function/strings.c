@@ -160,7 +160,8 @@ static enum status resolve_export_set(struct function_call *call) {
 
 /* ---- joining ---- */
 
-#define FILLED_A_TURN (2 * MIB) /* The fiber yields after producing this many bytes of a result. */
+/* The fiber yields after producing this many bytes of a result. */
+#define FILL_BYTES_PER_YIELD (2 * MIB)
 
 /* Appends `part`, yielding periodically. Returns false if the result would exceed
  * max_allowed_packet or the statement's memory budget. */
@@ -169,7 +170,7 @@ static bool append_fits(const struct expr *expr, struct eval_context *context, s
     if (!function_fits_packet(expr, context, (uint64_t)text->size + part.size)) return false;
     yielding_reserve(context->waiter, text, part.size);
     for (;;) {
-        size_t room = FILLED_A_TURN - text->size % FILLED_A_TURN;
+        size_t room = FILL_BYTES_PER_YIELD - text->size % FILL_BYTES_PER_YIELD;
         buffer_append(text, slice_part(part, 0, room));
         if (part.size < room) return true;
         part = slice_part(part, room, part.size);
@@ -429,10 +430,11 @@ static enum status fill_with(struct eval_context *context, uint8_t *memory, size
     if (done > 0) memcpy(memory, text.data, done);
     for (size_t more; done < size; done += more) {
         /* Copy only whole repetitions, so that the next piece continues the pattern. */
-        size_t most = done <= FILLED_A_TURN ? done : FILLED_A_TURN / text.size * text.size;
+        size_t most =
+            done <= FILL_BYTES_PER_YIELD ? done : FILL_BYTES_PER_YIELD / text.size * text.size;
         more = MIN(MAX(most, text.size), size - done);
         memcpy(memory + done, memory, more);
-        enum status status = more >= FILLED_A_TURN / 2 ? expr_yield(context) : STATUS_OK;
+        enum status status = more >= FILL_BYTES_PER_YIELD / 2 ? expr_yield(context) : STATUS_OK;
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;

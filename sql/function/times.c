@@ -25,7 +25,7 @@ static enum status resolve_number(struct function_call *call) {
 typedef int64_t date_part_function(const struct date_time *t, int64_t mode);
 
 struct date_part {
-    enum function_date_need need;
+    enum function_zero_dates need;
     date_part_function *part;
 };
 
@@ -88,11 +88,11 @@ static int64_t part_year_week(const struct date_time *t, int64_t mode) {
  * argument if it has one, and otherwise `mode`. */
 static enum status date_part_mode(const struct expr *expr, struct eval_context *context,
                                   const struct date_part *part, int64_t mode, struct value *out) {
-    struct function_moment moment;
+    struct temporal_arg moment;
     bool is_null;
     *out = value_null();
     enum status status =
-        function_read_moment(expr->args[0], context, part->need, &moment, &is_null);
+        function_read_date_time(expr->args[0], context, part->need, &moment, &is_null);
     if (status == STATUS_OK && !is_null && expr->arg_count == 2) {
         status = function_read_int(expr->args[1], context, &mode, &is_null);
     }
@@ -109,62 +109,62 @@ static enum status date_part(const struct expr *expr, struct eval_context *conte
 
 static enum status eval_year(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
-    static const struct date_part part = {DATE_AS_IT_IS, part_year};
+    static const struct date_part part = {ZERO_DATES_ALLOWED, part_year};
     return date_part(expr, context, &part, out);
 }
 static enum status eval_quarter(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
-    static const struct date_part part = {DATE_AS_IT_IS, part_quarter};
+    static const struct date_part part = {ZERO_DATES_ALLOWED, part_quarter};
     return date_part(expr, context, &part, out);
 }
 static enum status eval_month(const struct expr *expr, struct eval_context *context,
                               struct value *out) {
-    static const struct date_part part = {DATE_AS_IT_IS, part_month};
+    static const struct date_part part = {ZERO_DATES_ALLOWED, part_month};
     return date_part(expr, context, &part, out);
 }
 static enum status eval_day(const struct expr *expr, struct eval_context *context,
                             struct value *out) {
-    static const struct date_part part = {DATE_AS_IT_IS, part_day};
+    static const struct date_part part = {ZERO_DATES_ALLOWED, part_day};
     return date_part(expr, context, &part, out);
 }
 static enum status eval_to_days(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
-    static const struct date_part part = {DATE_WHOLE, part_to_days};
+    static const struct date_part part = {ZERO_DATES_REJECTED, part_to_days};
     return date_part(expr, context, &part, out);
 }
 static enum status eval_to_seconds(const struct expr *expr, struct eval_context *context,
                                    struct value *out) {
-    static const struct date_part part = {DATE_WHOLE, part_to_seconds};
+    static const struct date_part part = {ZERO_DATES_REJECTED, part_to_seconds};
     return date_part(expr, context, &part, out);
 }
 static enum status eval_weekday(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
-    static const struct date_part part = {DATE_WHOLE, part_weekday};
+    static const struct date_part part = {ZERO_DATES_REJECTED, part_weekday};
     return date_part(expr, context, &part, out);
 }
 static enum status eval_day_of_week(const struct expr *expr, struct eval_context *context,
                                     struct value *out) {
-    static const struct date_part part = {DATE_WHOLE, part_day_of_week};
+    static const struct date_part part = {ZERO_DATES_REJECTED, part_day_of_week};
     return date_part(expr, context, &part, out);
 }
 static enum status eval_day_of_year(const struct expr *expr, struct eval_context *context,
                                     struct value *out) {
-    static const struct date_part part = {DATE_WHOLE, part_day_of_year};
+    static const struct date_part part = {ZERO_DATES_REJECTED, part_day_of_year};
     return date_part(expr, context, &part, out);
 }
 static enum status eval_week(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
-    static const struct date_part part = {DATE_WHOLE, part_week};
+    static const struct date_part part = {ZERO_DATES_REJECTED, part_week};
     return date_part_mode(expr, context, &part, context->week_format, out);
 }
 static enum status eval_week_of_year(const struct expr *expr, struct eval_context *context,
                                      struct value *out) {
-    static const struct date_part part = {DATE_WHOLE, part_week_of_year};
+    static const struct date_part part = {ZERO_DATES_REJECTED, part_week_of_year};
     return date_part(expr, context, &part, out);
 }
 static enum status eval_year_week(const struct expr *expr, struct eval_context *context,
                                   struct value *out) {
-    static const struct date_part part = {DATE_WHOLE, part_year_week};
+    static const struct date_part part = {ZERO_DATES_REJECTED, part_year_week};
     return date_part(expr, context, &part, out);
 }
 
@@ -293,13 +293,15 @@ static struct date_time fields_of_time(int64_t us) {
 static enum status eval_extract(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
     enum interval_unit unit = (enum interval_unit)expr->args[0]->value.i;
-    struct function_moment moment;
+    struct temporal_arg moment;
     bool is_null;
     *out = value_null();
-    enum function_date_need need = unit == INTERVAL_WEEK ? DATE_WHOLE : DATE_AS_IT_IS;
-    enum status status = unit_is_of_date(unit)
-                             ? function_read_moment(expr->args[1], context, need, &moment, &is_null)
-                             : function_read_either(expr->args[1], context, &moment, &is_null);
+    enum function_zero_dates need =
+        unit == INTERVAL_WEEK ? ZERO_DATES_REJECTED : ZERO_DATES_ALLOWED;
+    enum status status =
+        unit_is_of_date(unit)
+            ? function_read_date_time(expr->args[1], context, need, &moment, &is_null)
+            : function_read_temporal(expr->args[1], context, &moment, &is_null);
     if (status != STATUS_OK || is_null) return status;
     struct date_time t =
         moment.is_time ? fields_of_time(moment.us) : temporal_unpack(moment.packed);
@@ -329,11 +331,11 @@ static enum status resolve_timestamp(struct function_call *call) {
 
 static enum status eval_date(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
-    struct function_moment moment;
+    struct temporal_arg moment;
     bool is_null;
     *out = value_null();
     enum status status =
-        function_read_moment(expr->args[0], context, DATE_BY_MODE, &moment, &is_null);
+        function_read_date_time(expr->args[0], context, ZERO_DATES_BY_SQL_MODE, &moment, &is_null);
     if (status == STATUS_OK && !is_null) *out = function_date_time_result(expr, moment.packed);
     return status;
 }
@@ -350,12 +352,13 @@ static enum status eval_time(const struct expr *expr, struct eval_context *conte
 
 static enum status eval_timestamp(const struct expr *expr, struct eval_context *context,
                                   struct value *out) {
-    struct function_moment moment;
+    struct temporal_arg moment;
     bool is_null;
     bool adds = expr->arg_count == 2;
     *out = value_null();
-    enum status status = function_read_moment(expr->args[0], context,
-                                              adds ? DATE_WHOLE : DATE_BY_MODE, &moment, &is_null);
+    enum status status = function_read_date_time(
+        expr->args[0], context, adds ? ZERO_DATES_REJECTED : ZERO_DATES_BY_SQL_MODE, &moment,
+        &is_null);
     if (status == STATUS_OK && !is_null && adds) {
         struct interval interval = {0, 0, 0};
         status = function_read_time(expr->args[1], context, &interval.us, &is_null);
@@ -368,11 +371,11 @@ static enum status eval_timestamp(const struct expr *expr, struct eval_context *
 
 static enum status eval_last_day(const struct expr *expr, struct eval_context *context,
                                  struct value *out) {
-    struct function_moment moment;
+    struct temporal_arg moment;
     bool is_null;
     *out = value_null();
     enum status status =
-        function_read_moment(expr->args[0], context, DATE_AS_IT_IS, &moment, &is_null);
+        function_read_date_time(expr->args[0], context, ZERO_DATES_ALLOWED, &moment, &is_null);
     if (status != STATUS_OK || is_null) return status;
     struct date_time t = temporal_unpack(moment.packed);
     if (t.month == 0) return STATUS_OK;
@@ -467,7 +470,7 @@ static bool period_months(int64_t period, int64_t *months_out) {
     return true;
 }
 
-static enum status tell_period(const struct expr *expr, struct eval_context *context) {
+static enum status report_invalid_period(const struct expr *expr, struct eval_context *context) {
     return diagnostics_error(context->diagnostics, ER_WRONG_ARGUMENTS,
                              function_name_lower(expr, context->arena));
 }
@@ -478,7 +481,7 @@ static enum status eval_period_add(const struct expr *expr, struct eval_context 
     int64_t months;
     enum status status = function_read(expr, context, "ii", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
-    if (!period_months(in.args[0].i, &months)) return tell_period(expr, context);
+    if (!period_months(in.args[0].i, &months)) return report_invalid_period(expr, context);
     if (__builtin_add_overflow(months, in.args[1].i, &months) || months < 0) months = 0;
     *out = value_of_int(months == 0 ? 0 : months / 12 * 100 + months % 12 + 1);
     return STATUS_OK;
@@ -491,7 +494,7 @@ static enum status eval_period_diff(const struct expr *expr, struct eval_context
     enum status status = function_read(expr, context, "ii", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
     bool are_periods = period_months(in.args[0].i, &a) && period_months(in.args[1].i, &b);
-    if (!are_periods) return tell_period(expr, context);
+    if (!are_periods) return report_invalid_period(expr, context);
     *out = value_of_int(a - b);
     return STATUS_OK;
 }

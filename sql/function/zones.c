@@ -36,7 +36,7 @@ static enum status micros_of(struct eval_context *context, const struct value *s
 static enum status eval_from_unix(const struct expr *expr, struct eval_context *context,
                                   struct value *out) {
     struct function_input in;
-    struct function_moment moment = {.has_time = true};
+    struct temporal_arg moment = {.has_time = true};
     int64_t us;
     enum status status = function_read(expr, context, "vt", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
@@ -50,7 +50,7 @@ static enum status eval_from_unix(const struct expr *expr, struct eval_context *
     }
     struct buffer text = buffer_of(context->arena);
     if (in.args[1].text.size == 0) return STATUS_OK;
-    if (function_format_moment(expr, context, &moment, in.args[1].text, &text)) {
+    if (function_format_temporal(expr, context, &moment, in.args[1].text, &text)) {
         *out = function_text_result(expr, buffer_slice(&text));
     }
     return STATUS_OK;
@@ -81,7 +81,7 @@ static struct value seconds_of(const struct expr *expr, struct eval_context *con
  * supported range. */
 static enum status eval_unix(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
-    struct function_moment moment;
+    struct temporal_arg moment;
     if (expr->arg_count == 0) {
         *out = value_of_int(context->now_epoch_us / US_PER_SECOND);
         return STATUS_OK;
@@ -95,7 +95,7 @@ static enum status eval_unix(const struct expr *expr, struct eval_context *conte
     }
     enum status status = expr_eval(arg, context, out);
     if (status != STATUS_OK || value_is_null(out)) return status;
-    if (!function_moment_of(context, out, DATE_AS_IT_IS, &moment)) moment.packed = 0;
+    if (!function_to_date_time(context, out, ZERO_DATES_ALLOWED, &moment)) moment.packed = 0;
     struct date_time t = temporal_unpack(moment.packed);
     int64_t us = 0;
     if (t.month != 0 && t.day != 0) {
@@ -129,12 +129,12 @@ static bool find_zone(struct eval_context *context, struct slice name,
  * unchanged. */
 static enum status eval_convert(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
-    struct function_moment moment;
+    struct temporal_arg moment;
     const struct time_zone *zones[2];
     bool is_null;
     *out = value_null();
     enum status status =
-        function_read_moment(expr->args[0], context, DATE_WHOLE, &moment, &is_null);
+        function_read_date_time(expr->args[0], context, ZERO_DATES_REJECTED, &moment, &is_null);
     for (uint32_t i = 0; i < 2 && status == STATUS_OK && !is_null; i++) {
         struct slice name;
         status = function_read_text(expr->args[i + 1], context, &name, &is_null);

@@ -24,7 +24,7 @@ void build_error(struct parser *p, uint16_t number, const char *format, ...) {
     va_end(args);
 }
 
-void build_refusal(struct parser *p, enum mysql_error number, ...) {
+void build_mysql_error(struct parser *p, enum mysql_error number, ...) {
     char text[MYSQL_ERROR_TEXT_MAX];
     va_list args;
     va_start(args, number);

@@ -106,7 +106,7 @@ void build_stack_error(struct parser *p);
 /* Records an error with a custom message. Only the first error of a parse is kept. */
 void build_error(struct parser *p, uint16_t number, const char *format, ...) PRINTF_LIKE(3, 4);
 /* Records an error with its standard message from mysql_error.def, filled in from the arguments. */
-void build_refusal(struct parser *p, enum mysql_error number, ...);
+void build_mysql_error(struct parser *p, enum mysql_error number, ...);
 /* Returns the depth of a node whose deepest child has `depth`. Records an error if that exceeds
  * AST_DEPTH_MAX. */
 uint16_t build_depth(struct parser *p, uint16_t depth);

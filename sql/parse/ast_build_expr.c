@@ -441,10 +441,12 @@ static bool is_word_of(const struct token *name, const char *const *words, size_
  * take DISTINCT, and only GROUP_CONCAT takes ORDER BY and SEPARATOR. */
 static void check_aggregate(struct parser *p, const struct token *name,
                             const struct aggregate_args *args) {
-    static const char *const of_different[] = {"GROUP_CONCAT", "COUNT", "SUM", "AVG", "MIN", "MAX"};
+    static const char *const takes_distinct[] = {"GROUP_CONCAT", "COUNT", "SUM",
+                                                 "AVG",          "MIN",   "MAX"};
     bool has_more = args->order.count > 0 || args->has_separator;
-    bool is_right = !has_more || is_word_of(name, of_different, 1);
-    if (args->is_distinct) is_right &= is_word_of(name, of_different, ARRAY_COUNT(of_different));
+    bool is_right = !has_more || is_word_of(name, takes_distinct, 1);
+    if (args->is_distinct)
+        is_right &= is_word_of(name, takes_distinct, ARRAY_COUNT(takes_distinct));
     if (!is_right) build_syntax_error(p, &(struct token){.data = args->args.items[0]->source.data});
 }
 

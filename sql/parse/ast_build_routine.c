@@ -69,7 +69,8 @@ static void take_targets(struct parser *p, const struct ast_exprs *variables) {
         if (expr->kind == AST_EXPR_COLUMN) {
             target = (struct ast_target){.variable = variable_of(p, expr)};
             if (target.variable == STEPS_NONE)
-                build_refusal(p, ER_SP_UNDECLARED_VAR, arena_text(p->arena, expr->column.column));
+                build_mysql_error(p, ER_SP_UNDECLARED_VAR,
+                                  arena_text(p->arena, expr->column.column));
         }
         *(struct ast_target *)build_push(p, &p->targets, sizeof target) = target;
     }

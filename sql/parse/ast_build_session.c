@@ -464,7 +464,7 @@ int build_handler_step(struct parser *p, const struct token *token) {
 struct ast_table_handler *build_handler_way(struct parser *p, struct slice index, int way) {
     struct ast_table_handler *read = build_new(p, struct ast_table_handler);
     read->index = index;
-    read->way = (enum ast_handler_way)way;
+    read->way = (enum ast_handler_direction)way;
     return read;
 }
 

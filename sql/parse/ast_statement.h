@@ -152,9 +152,9 @@ struct ast_set_transaction {
     S(COLLATION, "COLLATION")                                                                      \
     S(CHARSET, "CHARACTER SET")                                                                    \
     S(GRANTS, "GRANTS")                                                                            \
-    S(PRIVILEGES, "PRIVILEGES") S(PLUGINS, "PLUGINS") S(CREATE_TABLE, "CREATE TABLE")              \
-        S(CREATE_VIEW, "CREATE VIEW") S(CREATE_DATABASE, "CREATE DATABASE") S(CREATE_PROCEDURE,    \
-                                                                              "CREATE PROCEDURE")  \
+    S(PRIVILEGES, "PRIVILEGES")                                                                    \
+    S(PLUGINS, "PLUGINS") S(CREATE_TABLE, "CREATE TABLE") S(CREATE_VIEW, "CREATE VIEW")            \
+        S(CREATE_DATABASE, "CREATE DATABASE") S(CREATE_PROCEDURE, "CREATE PROCEDURE")              \
             S(CREATE_FUNCTION, "CREATE FUNCTION") S(CREATE_TRIGGER, "CREATE TRIGGER")              \
                 S(CREATE_EVENT, "CREATE EVENT") S(CREATE_USER, "CREATE USER")                      \
                     S(BINARY_LOGS, "BINARY LOGS") S(BINARY_LOG_STATUS, "BINARY LOG STATUS")        \
@@ -316,7 +316,7 @@ struct ast_help {
 };
 
 enum ast_handler_kind { AST_HANDLER_OPEN, AST_HANDLER_READ, AST_HANDLER_CLOSE };
-enum ast_handler_way {
+enum ast_handler_direction {
     AST_HANDLER_FIRST,
     AST_HANDLER_NEXT,
     AST_HANDLER_PREVIOUS,
@@ -330,7 +330,7 @@ struct ast_table_handler {
     struct ast_name table;
     struct slice alias; /* The alias in HANDLER ... OPEN AS. */
     struct slice index; /* The index to read, or empty for the table's natural order. */
-    enum ast_handler_way way;
+    enum ast_handler_direction way;
     enum ast_expr_kind compare;
     struct ast_exprs values;
     struct ast_expr *where;

@@ -36,7 +36,7 @@ static inline uint32_t keyword_hash_step(uint32_t hash, uint8_t byte) {
 const struct keyword *keyword_find(const uint8_t *data, size_t size, uint32_t hash);
 /* Returns whether the word is a non-reserved keyword, which may be used as an identifier without
  * quotes. */
-bool keyword_is_open(struct slice word);
+bool keyword_is_unreserved(struct slice word);
 /* Returns all keywords in alphabetical order, except that those of class KEYWORD_FUNCTION come
  * last. */
 const struct keyword *keyword_list(size_t *count_out);

@@ -182,7 +182,7 @@ static bool skip_blank(struct lexer *lexer) {
 /* ---- Strings and quoted identifiers ---- */
 
 /* Returns the position at which a scan of a long literal, now at `at`, must next yield. */
-static const uint8_t *turn_end(const uint8_t *at, const uint8_t *end) {
+static const uint8_t *next_yield_point(const uint8_t *at, const uint8_t *end) {
     return at + MIN((size_t)(end - at), YIELDING_COPY_CHUNK_BYTES);
 }
 
@@ -190,7 +190,7 @@ static inline void maybe_yield(const struct lexer *lexer, const uint8_t *at, con
                                const uint8_t **turn_io) {
     if (at < *turn_io || at >= end) return;
     waiter_yield(lexer->waiter);
-    *turn_io = turn_end(at, end);
+    *turn_io = next_yield_point(at, end);
 }
 
 /* Advances toward the next quote or backslash, eight bytes at a time, with Alan Mycroft's word-wise
@@ -212,7 +212,7 @@ static void skip_plain(struct lexer *lexer, uint8_t quote, const uint8_t *end) {
  * meets an escape. Returns false if the closing quote is missing. */
 static bool scan_quoted(struct lexer *lexer, int with_backslash, uint8_t *flags) {
     uint8_t quote = *lexer->at++;
-    const uint8_t *turn = turn_end(lexer->at, lexer->end);
+    const uint8_t *turn = next_yield_point(lexer->at, lexer->end);
     for (skip_plain(lexer, quote, turn); lexer->at < lexer->end; skip_plain(lexer, quote, turn)) {
         maybe_yield(lexer, lexer->at, lexer->end, &turn);
         uint8_t byte = *lexer->at++;
@@ -287,7 +287,7 @@ static struct token scan_quoted_name(struct lexer *lexer) {
 static struct token scan_quoted_digits(struct lexer *lexer, int kind) {
     const uint8_t *from = lexer->at;
     lexer->at += 2;
-    const uint8_t *turn = turn_end(lexer->at, lexer->end);
+    const uint8_t *turn = next_yield_point(lexer->at, lexer->end);
     while (kind == TOKEN_HEX_STRING ? is_class(peek(lexer, 0), CLASS_HEX)
                                     : peek(lexer, 0) == '0' || peek(lexer, 0) == '1') {
         maybe_yield(lexer, ++lexer->at, lexer->end, &turn);
@@ -605,7 +605,7 @@ static uint8_t escaped_byte(uint8_t letter) {
 static const uint8_t *unescape(const struct lexer *lexer, const uint8_t *at, const uint8_t *end,
                                int with_backslash, uint8_t **out) {
     uint8_t quote = *at++, *to = *out;
-    for (const uint8_t *turn = turn_end(at, end);; maybe_yield(lexer, at, end, &turn)) {
+    for (const uint8_t *turn = next_yield_point(at, end);; maybe_yield(lexer, at, end, &turn)) {
         uint8_t byte = *at++;
         if (byte == quote) {
             if (at == end || *at != quote) break;

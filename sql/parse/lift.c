@@ -90,7 +90,7 @@ static void open_parens(struct lift *lift) {
     lift->frames[lift->depth] = (struct lift_frame){
         .is_base_liftable = is_liftable && is_transparent(lift->previous),
         .is_clause_liftable = true,
-        .is_named = outer->is_named,
+        .in_select_list = outer->in_select_list,
     };
 }
 
@@ -98,9 +98,9 @@ static void open_parens(struct lift *lift) {
  * of its text remains part of a column name. */
 static void enter_clause(struct lift *lift, enum clause clause) {
     struct lift_frame *frame = &lift->frames[lift->depth];
-    bool is_inherited = lift->depth > 0 && lift->frames[lift->depth - 1].is_named;
+    bool is_inherited = lift->depth > 0 && lift->frames[lift->depth - 1].in_select_list;
     frame->is_clause_liftable = clause == CLAUSE_LIFTABLE;
-    frame->is_named = is_inherited || clause == CLAUSE_SELECT_LIST;
+    frame->in_select_list = is_inherited || clause == CLAUSE_SELECT_LIST;
 }
 
 static void take_word(struct lift *lift, uint16_t kind) {
@@ -130,7 +130,7 @@ static void take_word(struct lift *lift, uint16_t kind) {
         enter_clause(lift, CLAUSE_LIFTABLE);
         return;
     case TOKEN_VALUES: /* In a select list, VALUES is a function. */
-        if (!lift_is_named(lift)) enter_clause(lift, CLAUSE_LIFTABLE);
+        if (!lift_in_select_list(lift)) enter_clause(lift, CLAUSE_LIFTABLE);
         return;
     /* Return to the select list, in case the FROM of NTH_VALUE(...) FROM FIRST was taken for a
      * clause. */
@@ -153,7 +153,7 @@ static void take_word(struct lift *lift, uint16_t kind) {
 
 /* Returns whether the literal after this token is part of the syntax, as after COLLATE or DATE, and
  * so cannot be a parameter. */
-static bool wants_literal(uint16_t kind) {
+static bool requires_constant(uint16_t kind) {
     switch (kind) {
     case TOKEN_COLLATE:
     case TOKEN_ESCAPE:
@@ -189,7 +189,7 @@ bool lift_take(struct lift *lift, const struct token *token) {
     if (is_literal(token->kind)) {
         const struct lift_frame *frame = &lift->frames[lift->depth];
         is_lifted = frame->is_base_liftable && frame->is_clause_liftable &&
-                    lift_is_shareable(lift) && !wants_literal(lift->previous);
+                    lift_is_shareable(lift) && !requires_constant(lift->previous);
     } else {
         take_word(lift, token->kind);
     }

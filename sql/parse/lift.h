@@ -16,7 +16,7 @@
 struct lift_frame {
     bool is_base_liftable;   /* The surroundings of these parentheses allow lifting inside them. */
     bool is_clause_liftable; /* The current clause at this level allows lifting. */
-    bool is_named;           /* The text at this level is part of a result column's name. */
+    bool in_select_list;     /* The text at this level is part of a result column's name. */
 };
 
 struct lift {
@@ -34,8 +34,8 @@ struct lift lift_begin(void);
 bool lift_take(struct lift *lift, const struct token *token);
 /* Returns whether the current position is in a select list. The exact SQL text matters there,
  * because it names the result columns. */
-static inline bool lift_is_named(const struct lift *lift) {
-    return lift->frames[lift->depth].is_named;
+static inline bool lift_in_select_list(const struct lift *lift) {
+    return lift->frames[lift->depth].in_select_list;
 }
 /* Returns whether the statement's first keyword is one whose plans can be cached and shared. */
 bool lift_is_shareable(const struct lift *lift);

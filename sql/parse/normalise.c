@@ -52,7 +52,7 @@ static void copy_to(struct normaliser *n, const uint8_t *end) {
 static void copy_gap(struct normaliser *n, const uint8_t *end, const uint8_t *next) {
     if (!n->lexer.saw_comment) return;
     n->lexer.saw_comment = false;
-    if (lift_is_named(&n->lift)) return;
+    if (lift_in_select_list(&n->lift)) return;
     copy_to(n, end);
     if (n->key.at > n->key.start) writer_u8(&n->key, ' ');
     n->copied = next;

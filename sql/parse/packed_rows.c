@@ -29,13 +29,13 @@ static_assert(sizeof(struct ast_packed_literal) == 16, "what a row costs");
 /* ---- finding the start of a row ---- */
 
 static void follow_outer(struct packed_walk *walk, uint16_t kind) {
-    bool is_in_list = walk->place == PACKED_ROW || walk->place == PACKED_BEHIND;
+    bool is_in_list = walk->place == PACKED_ROW || walk->place == PACKED_AFTER_ROW_START;
     if (kind == TOKEN_VALUES || kind == TOKEN_VALUE)
         walk->place = PACKED_ROW;
     else if (kind == TOKEN_COMMA && is_in_list)
         walk->place = PACKED_ROW;
     else if (kind == TOKEN_RP || kind == TOKEN_PACKED_ROWS)
-        walk->place = is_in_list ? PACKED_BEHIND : PACKED_OUTSIDE;
+        walk->place = is_in_list ? PACKED_AFTER_ROW_START : PACKED_OUTSIDE;
     else
         walk->place = PACKED_OUTSIDE;
 }
@@ -50,7 +50,7 @@ void packed_rows_follow(struct packed_walk *walk, uint16_t kind) {
     if (kind == TOKEN_RP && walk->depth > 0) walk->depth--;
     if (kind == TOKEN_LP) {
         walk->depth++;
-        if (walk->place == PACKED_ROW) walk->place = PACKED_BEHIND;
+        if (walk->place == PACKED_ROW) walk->place = PACKED_AFTER_ROW_START;
     }
     if (walk->depth == 0) follow_outer(walk, kind);
 }

@@ -13,16 +13,16 @@
 #include "sql/parse/lexer.h"
 
 /* The position of the token stream relative to the VALUES list. */
-enum packed_place {
-    PACKED_START,   /* Before the statement's first token. */
-    PACKED_NOWHERE, /* The statement is not an INSERT or REPLACE, or packing is disabled. */
-    PACKED_OUTSIDE, /* In an INSERT or REPLACE, but outside its VALUES list. */
-    PACKED_ROW,     /* A row may begin at the next token. */
-    PACKED_BEHIND,  /* Inside a row that the grammar is parsing, or just after any row. */
+enum packed_state {
+    PACKED_START,           /* Before the statement's first token. */
+    PACKED_NOWHERE,         /* The statement is not an INSERT or REPLACE, or packing is disabled. */
+    PACKED_OUTSIDE,         /* In an INSERT or REPLACE, but outside its VALUES list. */
+    PACKED_ROW,             /* A row may begin at the next token. */
+    PACKED_AFTER_ROW_START, /* Inside a row that the grammar is parsing, or just after any row. */
 };
 
 struct packed_walk {
-    enum packed_place place;
+    enum packed_state place;
     uint32_t depth; /* The number of open parentheses. */
     /* The unused rest of the current block of literals, with space for `room` more. */
     struct ast_packed_literal *block;

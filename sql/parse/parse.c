@@ -106,7 +106,7 @@ static uint16_t parse_refine(const struct parser *p, uint16_t kind) {
 
 /* ---- Tokens for the grammar ---- */
 
-#define TOKENS_A_TURN 4096
+#define TOKENS_PER_YIELD 4096
 
 /* Yields to other fibers (PARSE-1). Fails the parse if the statement was killed or has exceeded its
  * memory budget. */
@@ -122,7 +122,7 @@ static void maybe_yield(struct parser *p) {
 }
 
 void parse_count_token(struct parser *p) {
-    if (++p->token_count >= TOKENS_A_TURN) maybe_yield(p);
+    if (++p->token_count >= TOKENS_PER_YIELD) maybe_yield(p);
 }
 
 /* Packs the rows of literals that start at the lexer's position into one PACKED_ROWS token. Returns
@@ -163,13 +163,13 @@ static struct token parse_next(struct parser *p) {
 /* ---- Unsupported statements ---- */
 
 /* A MySQL statement that Tessera recognizes only in order to report it as unsupported. */
-struct form {
+struct unsupported_form {
     const char *words[3]; /* The statement's first words in upper case. Unused entries are NULL. */
     const char *name;
     bool has_body; /* The statement may contain ';', so it extends to the end of the text. */
 };
 
-static const struct form forms[] = {
+static const struct unsupported_form forms[] = {
     {{"CREATE", "AGGREGATE"}, "CREATE FUNCTION", true},
     {{"CREATE", "SERVER"}, "CREATE SERVER", false},
     {{"CREATE", "TABLESPACE"}, "CREATE TABLESPACE", false},
@@ -207,7 +207,8 @@ static const struct form forms[] = {
 
 /* Returns whether a statement begins with the form's words. `first` is its first token, and `lexer`
  * is positioned after that token. */
-static bool matches_form(struct lexer lexer, struct slice first, const struct form *form) {
+static bool matches_form(struct lexer lexer, struct slice first,
+                         const struct unsupported_form *form) {
     if (!slice_equal_nocase(first, slice_of_text(form->words[0]))) return false;
     for (size_t i = 1; i < ARRAY_COUNT(form->words) && form->words[i] != NULL; i++) {
         struct token token = lexer_next(&lexer);
@@ -217,7 +218,7 @@ static bool matches_form(struct lexer lexer, struct slice first, const struct fo
     return true;
 }
 
-static void skip_statement(struct parser *p, const struct form *form) {
+static void skip_statement(struct parser *p, const struct unsupported_form *form) {
     struct token token;
     do {
         token = lexer_next(&p->lexer);
@@ -228,15 +229,15 @@ static void skip_statement(struct parser *p, const struct form *form) {
 
 /* If the statement is one of the unsupported `forms`, skips it, sets p->statement and returns true.
  */
-static bool parse_form(struct parser *p, const struct token *first) {
+static bool parse_unsupported(struct parser *p, const struct token *first) {
     bool is_row_statement = first->kind == TOKEN_SELECT || first->kind == TOKEN_INSERT ||
                             first->kind == TOKEN_UPDATE || first->kind == TOKEN_DELETE;
     if (is_row_statement) return false;
-    struct lexer behind_first = p->lexer;
-    lexer_next(&behind_first);
+    struct lexer after_first = p->lexer;
+    lexer_next(&after_first);
     for (size_t i = 0; i < ARRAY_COUNT(forms); i++) {
         struct slice word = slice_of(first->data, first->size);
-        if (!matches_form(behind_first, word, &forms[i])) continue;
+        if (!matches_form(after_first, word, &forms[i])) continue;
         struct ast_unsupported *unsupported = build_new(p, struct ast_unsupported);
         unsupported->name = forms[i].name;
         build_statement(p, AST_UNSUPPORTED, unsupported);
@@ -277,7 +278,7 @@ static void parse_nothing(struct parser *p) {
     }
 }
 
-static size_t offset_behind_space(const struct parser *p) {
+static size_t offset_after_space(const struct parser *p) {
     const uint8_t *at = p->end, *end = p->text.data + p->text.size;
     while (at < end && (*at == ' ' || (*at >= '\t' && *at <= '\r'))) at++;
     return (size_t)(at - p->text.data);
@@ -303,7 +304,7 @@ static void run_statement(struct parser *p, const struct parse_input *input,
     grammar_run(p, parse_next);
 }
 
-void parse_part(struct parser *part, const struct parser *outer, const struct part_place *place) {
+void parse_part(struct parser *part, const struct parser *outer, const struct part_range *place) {
     struct parse_result *result = outer->result;
     for (bool is_packed_tried = false;; is_packed_tried = true) {
         *part = (struct parser){.arena = outer->arena,
@@ -337,7 +338,7 @@ enum status parse_statement(struct arena *arena, const struct parse_input *input
         p->lexer = ahead;
         p->end = first.data + first.size;
         parse_nothing(p);
-    } else if (!parse_routine(p, &first) && !parse_form(p, &first)) {
+    } else if (!parse_routine(p, &first) && !parse_unsupported(p, &first)) {
         run_statement(p, input, result);
     }
     /* An unterminated executable comment is a syntax error (LEXER-3). */
@@ -351,7 +352,7 @@ enum status parse_statement(struct arena *arena, const struct parse_input *input
     result->statement->source = statement_source(p, first.data);
     result->statement->parameter_count = p->parameter_count;
     result->statement->literal_count = p->literal_count;
-    result->next_offset = offset_behind_space(p);
+    result->next_offset = offset_after_space(p);
     return STATUS_OK;
 }
 

@@ -41,13 +41,13 @@ uint32_t steps_new_scope(struct steps_parser *r, uint32_t outer, uint32_t handle
 
 /* Adds a jump to a list of jumps that await their target. *chain is the most recently added step,
  * or STEPS_NONE for an empty list. */
-static void chain_add(struct steps_parser *r, uint32_t *chain, uint32_t step) {
+static void jump_list_add(struct steps_parser *r, uint32_t *chain, uint32_t step) {
     r->routine->steps.items[step].target = *chain;
     *chain = step;
 }
 
 /* Patches all jumps in the list to point to the next step that will be emitted. */
-static void chain_land(struct steps_parser *r, uint32_t chain) {
+static void jump_list_patch(struct steps_parser *r, uint32_t chain) {
     while (chain != STEPS_NONE && !steps_is_failed(r)) {
         struct ast_step *step = &r->routine->steps.items[chain];
         chain = step->target;
@@ -66,7 +66,7 @@ static uint32_t step_go(struct steps_parser *r, uint32_t target) {
 }
 
 /* Patches one jump to point to the next step that will be emitted. */
-static void land(struct steps_parser *r, uint32_t step) {
+static void jump_patch(struct steps_parser *r, uint32_t step) {
     if (!steps_is_failed(r)) r->routine->steps.items[step].target = steps_here(r);
 }
 
@@ -94,20 +94,20 @@ static void take_list(struct steps_parser *r, const char *const *words) {
 static void take_if(struct steps_parser *r) {
     static const char *const ends[] = {"ELSEIF", "ELSE", "END", NULL};
     static const char *const end[] = {"END", NULL};
-    uint32_t ways_out = STEPS_NONE, from = steps_here(r);
+    uint32_t exit_jumps = STEPS_NONE, from = steps_here(r);
     do {
         struct ast_fragment condition = steps_expression(r, until_then);
         steps_expect(r, "THEN");
         if (steps_is_failed(r)) return;
         uint32_t unless = step_unless(r, &condition);
         take_list(r, ends);
-        chain_add(r, &ways_out, step_go(r, 0));
-        land(r, unless);
+        jump_list_add(r, &exit_jumps, step_go(r, 0));
+        jump_patch(r, unless);
     } while (steps_take(r, "ELSEIF"));
     if (steps_take(r, "ELSE")) take_list(r, end);
     steps_expect(r, "END");
     steps_expect(r, "IF");
-    chain_land(r, ways_out);
+    jump_list_patch(r, exit_jumps);
     resume_here(r, from, r->scope);
 }
 
@@ -148,7 +148,7 @@ static struct ast_fragment equals_operand(struct steps_parser *r, uint32_t varia
 static void take_case(struct steps_parser *r) {
     static const char *const ends[] = {"WHEN", "ELSE", "END", NULL};
     static const char *const end[] = {"END", NULL};
-    uint32_t ways_out = STEPS_NONE, from = steps_here(r), operand = STEPS_NONE;
+    uint32_t exit_jumps = STEPS_NONE, from = steps_here(r), operand = STEPS_NONE;
     if (!steps_is(r, "WHEN")) {
         struct ast_fragment given = steps_expression(r, until_when);
         if (!steps_is_failed(r)) operand = keep_operand(r, &given);
@@ -161,8 +161,8 @@ static void take_case(struct steps_parser *r) {
         if (steps_is_failed(r)) return;
         uint32_t unless = step_unless(r, &condition);
         take_list(r, ends);
-        chain_add(r, &ways_out, step_go(r, 0));
-        land(r, unless);
+        jump_list_add(r, &exit_jumps, step_go(r, 0));
+        jump_patch(r, unless);
     }
     if (steps_take(r, "ELSE"))
         take_list(r, end);
@@ -170,7 +170,7 @@ static void take_case(struct steps_parser *r) {
         steps_step(r, AST_STEP_NO_CASE);
     steps_expect(r, "END");
     steps_expect(r, "CASE");
-    chain_land(r, ways_out);
+    jump_list_patch(r, exit_jumps);
     resume_here(r, from, r->scope);
 }
 
@@ -186,7 +186,7 @@ static void take_while(struct steps_parser *r) {
     steps_expect(r, "END");
     steps_expect(r, "WHILE");
     step_go(r, start);
-    land(r, unless);
+    jump_patch(r, unless);
     resume_here(r, unless, r->scope);
 }
 
@@ -227,11 +227,11 @@ static void take_jump(struct steps_parser *r, const char *word) {
     bool leaves = word[0] == 'L';
     if (steps_is_failed(r)) return;
     if (label == NULL || (!leaves && !label->is_loop)) {
-        build_refusal(r->p, ER_SP_LILABEL_MISMATCH, word, arena_text(r->p->arena, name));
+        build_mysql_error(r->p, ER_SP_LILABEL_MISMATCH, word, arena_text(r->p->arena, name));
         return;
     }
     uint32_t go = step_go(r, label->start);
-    if (leaves) chain_add(r, &label->leave, go);
+    if (leaves) jump_list_add(r, &label->leave, go);
 }
 
 /* Consumes a label such as "name:" and returns the name, or an empty slice if there is none. It
@@ -254,7 +254,7 @@ static void take_end_label(struct steps_parser *r, struct slice name) {
     if (is_over || steps_is_failed(r)) return;
     struct slice given = steps_take_name(r);
     if (!steps_is_failed(r) && !slice_equal_nocase(given, name))
-        build_refusal(r->p, ER_SP_LABEL_MISMATCH, arena_text(r->p->arena, given));
+        build_mysql_error(r->p, ER_SP_LABEL_MISMATCH, arena_text(r->p->arena, given));
 }
 
 /* ---- blocks ---- */
@@ -301,7 +301,7 @@ static bool take_labelled(struct steps_parser *r, struct slice name) {
         forms[i].take(r);
         r->label = label.outer;
         take_end_label(r, name);
-        chain_land(r, label.leave);
+        jump_list_patch(r, label.leave);
         steps_take_end(r);
         return true;
     }
@@ -348,7 +348,7 @@ static uint32_t take_set_target(struct steps_parser *r) {
     if (!steps_is(&ahead, ".")) {
         uint32_t variable = steps_find(&r->variables, name);
         if (variable != STEPS_NONE && steps_is(r, "NAMES"))
-            build_refusal(r->p, ER_SP_BAD_VAR_SHADOW, "names");
+            build_mysql_error(r->p, ER_SP_BAD_VAR_SHADOW, "names");
         if (variable != STEPS_NONE) steps_next(r);
         return variable;
     }
@@ -359,8 +359,8 @@ static uint32_t take_set_target(struct steps_parser *r) {
     const struct ast_routine *routine = r->routine;
     bool is_old = routine->variables.items[variable].is_old;
     if (is_old || routine->time == AST_AFTER)
-        build_refusal(r->p, ER_TRG_CANT_CHANGE_ROW, is_old ? "OLD" : "NEW",
-                      routine->time == AST_AFTER && !is_old ? "after " : "");
+        build_mysql_error(r->p, ER_TRG_CANT_CHANGE_ROW, is_old ? "OLD" : "NEW",
+                          routine->time == AST_AFTER && !is_old ? "after " : "");
     steps_next(r);
     steps_next(r);
     steps_next(r);
@@ -392,7 +392,7 @@ static void take_set(struct steps_parser *r) {
 
 static void take_return(struct steps_parser *r) {
     if (r->routine->kind != AST_FUNCTION) {
-        build_refusal(r->p, ER_SP_BADRETURN);
+        build_mysql_error(r->p, ER_SP_BADRETURN);
         return;
     }
     struct ast_fragment value = steps_expression(r, until_semicolon);
@@ -408,7 +408,7 @@ static uint32_t take_cursor(struct steps_parser *r) {
     struct slice name = steps_take_name(r);
     uint32_t cursor = steps_find(&r->cursors, name);
     if (!steps_is_failed(r) && cursor == STEPS_NONE)
-        build_refusal(r->p, ER_SP_CURSOR_MISMATCH, arena_text(r->p->arena, name));
+        build_mysql_error(r->p, ER_SP_CURSOR_MISMATCH, arena_text(r->p->arena, name));
     return cursor;
 }
 
@@ -467,7 +467,7 @@ static void check_allowed(struct steps_parser *r, const struct ast_statement *st
     case AST_LOAD:
     case AST_LOCK_TABLES:
     case AST_UNLOCK_TABLES:
-    case AST_HANDLER: build_refusal(r->p, ER_SP_BADSTATEMENT, name); return;
+    case AST_HANDLER: build_mysql_error(r->p, ER_SP_BADSTATEMENT, name); return;
     }
 }
 
@@ -502,13 +502,13 @@ static bool refuses_definition(struct steps_parser *r) {
     ahead.p = &p;
     steps_next(&ahead);
     if (steps_is(&ahead, "EVENT")) {
-        build_refusal(r->p, ER_EVENT_RECURSION_FORBIDDEN);
+        build_mysql_error(r->p, ER_EVENT_RECURSION_FORBIDDEN);
         return true;
     }
     static const char *const kinds[] = {"PROCEDURE", "FUNCTION", "TRIGGER"};
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
         if (!steps_is(&ahead, kinds[i])) continue;
-        build_refusal(r->p, creates ? ER_SP_NO_RECURSIVE_CREATE : ER_SP_NO_DROP_SP, kinds[i]);
+        build_mysql_error(r->p, creates ? ER_SP_NO_RECURSIVE_CREATE : ER_SP_NO_DROP_SP, kinds[i]);
         return true;
     }
     return false;
@@ -520,7 +520,7 @@ void steps_body(struct steps_parser *r) {
     r->depth++;
     struct slice label = take_label(r);
     if (label.size > 0 && find_label(r, label) != NULL)
-        build_refusal(r->p, ER_SP_LABEL_REDEFINE, arena_text(r->p->arena, label));
+        build_mysql_error(r->p, ER_SP_LABEL_REDEFINE, arena_text(r->p->arena, label));
     bool is_taken = take_labelled(r, label) || take_structured(r);
     if (!is_taken && steps_take(r, "RETURN")) {
         take_return(r);

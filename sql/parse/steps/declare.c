@@ -30,7 +30,7 @@ static const char *text_of(struct steps_parser *r, struct slice name) {
 static void add_variable(struct steps_parser *r, const struct declared *declared,
                          const struct ast_routine_variable *variable) {
     if (steps_is_declared(&r->variables, declared->variables, variable->name)) {
-        build_refusal(r->p, ER_SP_DUP_VAR, text_of(r, variable->name));
+        build_mysql_error(r->p, ER_SP_DUP_VAR, text_of(r, variable->name));
         return;
     }
     struct ast_routine *routine = r->routine;
@@ -48,7 +48,7 @@ static void take_variables(struct steps_parser *r, struct declared *declared, st
     if (!steps_is_failed(r)) variable.type = steps_type(r, &variable.source);
     if (steps_take(r, "DEFAULT")) value = steps_expression(r, none);
     if (declared->has_cursor || declared->has_handler)
-        build_refusal(r->p, ER_SP_VARCOND_AFTER_CURSHNDLR);
+        build_mysql_error(r->p, ER_SP_VARCOND_AFTER_CURSHNDLR);
     for (uint32_t i = 0; i < names->count && !steps_is_failed(r); i++) {
         variable.name = names->items[i];
         add_variable(r, declared, &variable);
@@ -66,9 +66,9 @@ static void take_condition(struct steps_parser *r, const struct declared *declar
     steps_expect(r, "FOR");
     struct ast_condition condition = steps_condition_take(r, CONDITION_OF_HANDLER);
     if (steps_is_declared(&r->conditions, declared->conditions, name))
-        build_refusal(r->p, ER_SP_DUP_COND, text_of(r, name));
+        build_mysql_error(r->p, ER_SP_DUP_COND, text_of(r, name));
     if (declared->has_cursor || declared->has_handler)
-        build_refusal(r->p, ER_SP_VARCOND_AFTER_CURSHNDLR);
+        build_mysql_error(r->p, ER_SP_VARCOND_AFTER_CURSHNDLR);
     steps_add_name(r, &r->conditions, name, r->declared_conditions.count);
     *(struct ast_condition *)build_push(r->p, &r->declared_conditions, sizeof condition) =
         condition;
@@ -84,11 +84,11 @@ static void take_cursor(struct steps_parser *r, struct declared *declared, struc
     struct parser part;
     steps_statement(r, &part);
     if (steps_is_failed(r)) return;
-    if (part.statement->kind != AST_SELECT) build_refusal(r->p, ER_SP_BAD_CURSOR_QUERY);
-    if (part.targets.count > 0) build_refusal(r->p, ER_SP_BAD_CURSOR_SELECT);
-    if (declared->has_handler) build_refusal(r->p, ER_SP_CURSOR_AFTER_HANDLER);
+    if (part.statement->kind != AST_SELECT) build_mysql_error(r->p, ER_SP_BAD_CURSOR_QUERY);
+    if (part.targets.count > 0) build_mysql_error(r->p, ER_SP_BAD_CURSOR_SELECT);
+    if (declared->has_handler) build_mysql_error(r->p, ER_SP_CURSOR_AFTER_HANDLER);
     if (steps_is_declared(&r->cursors, declared->cursors, name))
-        build_refusal(r->p, ER_SP_DUP_CURS, text_of(r, name));
+        build_mysql_error(r->p, ER_SP_DUP_CURS, text_of(r, name));
     struct ast_cursor *cursor = build_push(r->p, &r->routine->cursors, sizeof *cursor);
     *cursor = (struct ast_cursor){.name = name, .query = part.fragment};
     cursor->query.text = steps_edited(&part, from, "");
@@ -106,7 +106,7 @@ static void note_handled(struct steps_parser *r, const struct declared *declared
                                     (unsigned)condition->number, condition->state);
     struct slice name = slice_of_text(text);
     if (steps_is_declared(&r->handled, declared->handled, name))
-        build_refusal(r->p, ER_SP_DUP_HANDLER);
+        build_mysql_error(r->p, ER_SP_DUP_HANDLER);
     steps_add_name(r, &r->handled, name, r->scope);
 }
 

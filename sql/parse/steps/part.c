@@ -49,7 +49,7 @@ static const uint8_t *expression_end(const struct steps_parser *r, const char *c
 
 /* Resumes the stored program's parser after a part that the grammar has parsed, and propagates any
  * failure. */
-static void follow(struct steps_parser *r, const struct parser *part) {
+static void resume_after_part(struct steps_parser *r, const struct parser *part) {
     struct parser *p = r->p;
     p->is_failed |= part->is_failed;
     p->is_cancelled = part->is_cancelled;
@@ -65,22 +65,22 @@ static void follow(struct steps_parser *r, const struct parser *part) {
 
 static void take_part(struct steps_parser *r, uint16_t start, const uint8_t *stop,
                       struct parser *part) {
-    const struct part_place place = {
+    const struct part_range place = {
         .lexer = r->before, .stop = stop, .start = start, .routine = r};
     parse_part(part, r->p, &place);
-    follow(r, part);
+    resume_after_part(r, part);
 }
 
 /* Returns whether the expression must run as a SELECT statement, because it has a subquery or may
  * call a stored function. Every call counts, because the parser cannot tell stored functions from
  * built-in ones. */
-static bool is_statement(const struct ast_expr *expr) {
+static bool needs_select(const struct ast_expr *expr) {
     if (expr->kind == AST_EXPR_CALL || expr->kind == AST_EXPR_SUBQUERY ||
         expr->kind == AST_EXPR_EXISTS || expr->kind == AST_EXPR_IN_QUERY ||
         expr->kind == AST_EXPR_QUANTIFIED)
         return true;
     for (uint32_t i = 0; i < expr->arg_count; i++)
-        if (is_statement(expr->args[i])) return true;
+        if (needs_select(expr->args[i])) return true;
     return false;
 }
 
@@ -104,7 +104,7 @@ static struct ast_fragment expression_until(struct steps_parser *r, const uint8_
     take_part(r, TOKEN_EXPRESSION_START, end, &part);
     if (steps_is_failed(r)) return (struct ast_fragment){0};
     part.fragment.expr = part.expr;
-    if (is_statement(part.expr)) part.fragment.text = steps_edited(&part, from, "SELECT ");
+    if (needs_select(part.expr)) part.fragment.text = steps_edited(&part, from, "SELECT ");
     return part.fragment;
 }
 
@@ -140,7 +140,7 @@ void steps_statement(struct steps_parser *r, struct parser *part) {
 /* ---- types ---- */
 
 /* Returns whether the token continues a data type, as UNSIGNED or PRECISION does. */
-static bool goes_on(const struct token *token) {
+static bool continues_type(const struct token *token) {
     static const char *const words[] = {"PRECISION", "VARYING",   "VARCHAR", "VARCHARACTER",
                                         "VARBINARY", "UNSIGNED",  "SIGNED",  "ZEROFILL",
                                         "BINARY",    "BYTE",      "ASCII",   "UNICODE",
@@ -170,7 +170,7 @@ static const uint8_t *type_end(const struct steps_parser *r) {
         } else if (names_charset) {
             lexer_next(&lexer);
             token = lexer_next(&lexer);
-        } else if (goes_on(&token)) {
+        } else if (continues_type(&token)) {
             token = lexer_next(&lexer);
         } else {
             return token.data;
@@ -201,9 +201,9 @@ uint32_t steps_row_variable(struct steps_parser *r, struct slice row, struct sli
     bool is_new;
     if (!has_row(routine, row, &is_new)) return STEPS_NONE;
     if (is_new && routine->event == AST_ON_DELETE)
-        build_refusal(r->p, ER_TRG_NO_SUCH_ROW_IN_TRG, "NEW", "on DELETE");
+        build_mysql_error(r->p, ER_TRG_NO_SUCH_ROW_IN_TRG, "NEW", "on DELETE");
     if (!is_new && routine->event == AST_ON_INSERT)
-        build_refusal(r->p, ER_TRG_NO_SUCH_ROW_IN_TRG, "OLD", "on INSERT");
+        build_mysql_error(r->p, ER_TRG_NO_SUCH_ROW_IN_TRG, "OLD", "on INSERT");
     uint32_t known = steps_find(&r->columns[is_new], column);
     if (known != STEPS_NONE) return known;
     struct ast_routine_variable *variable = build_push(r->p, &routine->variables, sizeof *variable);
@@ -223,6 +223,6 @@ struct ast_target steps_target(struct steps_parser *r) {
     if (steps_is_failed(r)) return target;
     target.variable = steps_find(&r->variables, name);
     if (target.variable == STEPS_NONE)
-        build_refusal(r->p, ER_SP_UNDECLARED_VAR, arena_text(r->p->arena, name));
+        build_mysql_error(r->p, ER_SP_UNDECLARED_VAR, arena_text(r->p->arena, name));
     return target;
 }

@@ -14,7 +14,7 @@ static void take_state(struct steps_parser *r, struct ast_condition *condition) 
         is_legal &= (byte >= '0' && byte <= '9') || (byte >= 'A' && byte <= 'Z');
     }
     if (!is_legal) {
-        build_refusal(r->p, ER_SP_BAD_SQLSTATE, arena_text(r->p->arena, state));
+        build_mysql_error(r->p, ER_SP_BAD_SQLSTATE, arena_text(r->p->arena, state));
         return;
     }
     condition->kind = AST_CONDITION_STATE;
@@ -27,7 +27,7 @@ static void take_named(struct steps_parser *r, struct ast_condition *condition) 
     if (number != STEPS_NONE)
         *condition = r->declared_conditions.items[number];
     else if (!steps_is_failed(r))
-        build_refusal(r->p, ER_SP_COND_MISMATCH, arena_text(r->p->arena, name));
+        build_mysql_error(r->p, ER_SP_COND_MISMATCH, arena_text(r->p->arena, name));
 }
 
 static bool take_class(struct steps_parser *r, struct ast_condition *condition) {
@@ -50,12 +50,12 @@ struct ast_condition steps_condition_take(struct steps_parser *r, enum condition
         take_state(r, &condition);
     } else if (form == CONDITION_OF_HANDLER && r->token.kind == TOKEN_INTEGER_NUMBER) {
         condition.number = (uint32_t)MIN(token_integer(&r->token), (uint64_t)UINT32_MAX);
-        if (condition.number == 0) build_refusal(r->p, ER_WRONG_VALUE, "CONDITION", "0");
+        if (condition.number == 0) build_mysql_error(r->p, ER_WRONG_VALUE, "CONDITION", "0");
         steps_next(r);
     } else if (form == CONDITION_OF_SIGNAL || !take_class(r, &condition)) {
         take_named(r, &condition);
         if (form == CONDITION_OF_SIGNAL && condition.kind != AST_CONDITION_STATE)
-            build_refusal(r->p, ER_SIGNAL_BAD_CONDITION_TYPE);
+            build_mysql_error(r->p, ER_SIGNAL_BAD_CONDITION_TYPE);
     }
     return condition;
 }
@@ -100,7 +100,7 @@ static void take_signal_items(struct steps_parser *r, struct ast_diagnostics_ite
         item.value = steps_expression(r, none);
         for (uint32_t i = 0; i < items->count; i++)
             if (items->items[i].item == item.item)
-                build_refusal(r->p, ER_DUP_SIGNAL_SET, item_names[item.item]);
+                build_mysql_error(r->p, ER_DUP_SIGNAL_SET, item_names[item.item]);
         *(struct ast_diagnostics_item *)build_push(r->p, items, sizeof item) = item;
     } while (steps_take(r, ","));
 }

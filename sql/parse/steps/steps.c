@@ -61,7 +61,7 @@ static bool is_name(const struct token *token) {
     if (token->kind == TOKEN_IDENT) return true;
     if (token->size == 0 || token->kind == TOKEN_RESERVED || token->kind == TOKEN_ILLEGAL)
         return false;
-    return keyword_is_open(slice_of(token->data, token->size));
+    return keyword_is_unreserved(slice_of(token->data, token->size));
 }
 
 struct slice steps_take_name(struct steps_parser *r) {
@@ -178,7 +178,7 @@ static void take_parameter(struct steps_parser *r) {
     variable.name = steps_take_name(r);
     if (steps_is_failed(r)) return;
     if (steps_find(&r->variables, variable.name) != STEPS_NONE) {
-        build_refusal(r->p, ER_SP_DUP_PARAM, arena_text(r->p->arena, variable.name));
+        build_mysql_error(r->p, ER_SP_DUP_PARAM, arena_text(r->p->arena, variable.name));
         return;
     }
     variable.type = steps_type(r, &variable.source);
@@ -252,7 +252,7 @@ static void take_create(struct steps_parser *r) {
     }
     if (!steps_is_failed(r)) take_body(r);
     if (steps_is_failed(r) || routine->kind != AST_FUNCTION || r->has_return) return;
-    build_refusal(r->p, ER_SP_NORETURN, arena_text(r->p->arena, routine->name.object));
+    build_mysql_error(r->p, ER_SP_NORETURN, arena_text(r->p->arena, routine->name.object));
 }
 
 /* ---- ALTER and DROP ---- */

@@ -17,14 +17,14 @@ bool parse_routine(struct parser *p, const struct token *first);
 /* ---- running the grammar on a part of the text (parse.c) ---- */
 
 /* A part of the SQL text to parse. It ends at `stop`, or at a ';' if `stop` is NULL. */
-struct part_place {
+struct part_range {
     struct lexer lexer; /* The lexer, positioned before the part's first token. */
     const uint8_t *stop;
     uint16_t start; /* A start token such as TOKEN_EXPRESSION_START, or 0 for a statement. */
     struct steps_parser *routine;
 };
 /* Runs the grammar over one part of the text. The result, or the failure, is left in `part`. */
-void parse_part(struct parser *part, const struct parser *outer, const struct part_place *place);
+void parse_part(struct parser *part, const struct parser *outer, const struct part_range *place);
 
 /* Counts one token of work, and yields after every few thousand. The parse fails at that point if
  * the statement was killed or has exceeded its memory budget. */

@@ -2,7 +2,7 @@
 
 #define EXPECT(cases) world_expect(cases, ARRAY_COUNT(cases))
 
-Test(function_shifts, dates_move_by_intervals) {
+Test(function_date_arithmetic, dates_move_by_intervals) {
     static const struct eval_case cases[] = {
         {"date_add('2018-05-01', interval 1 day)", "2018-05-02"},
         {"date_sub('2018-05-01', interval 1 year)", "2017-05-01"},
@@ -36,7 +36,7 @@ Test(function_shifts, dates_move_by_intervals) {
     EXPECT(cases);
 }
 
-Test(function_shifts, times_are_added) {
+Test(function_date_arithmetic, times_are_added) {
     static const struct eval_case cases[] = {
         {"addtime('2007-12-31 23:59:59.999999', '1 1:1:1.000002')", "2008-01-02 01:01:01.000001"},
         {"addtime('01:59:59.999999', '02:00:00.999998')", "04:00:00.999997"},
@@ -53,7 +53,7 @@ Test(function_shifts, times_are_added) {
     EXPECT(cases);
 }
 
-Test(function_shifts, what_lies_between_is_counted) {
+Test(function_date_arithmetic, what_lies_between_is_counted) {
     static const struct eval_case cases[] = {
         {"datediff('2007-12-31 23:59:59', '2007-12-30')", "1"},
         {"datediff('2010-11-30 23:59:59', '2010-12-31')", "-31"},
@@ -66,7 +66,7 @@ Test(function_shifts, what_lies_between_is_counted) {
     EXPECT(cases);
 }
 
-Test(function_shifts, leaving_the_calendar_is_a_warning) {
+Test(function_date_arithmetic, leaving_the_calendar_is_a_warning) {
     struct bind_world world;
     bind_world_open(&world);
     cr_assert_str_eq(world_eval(&world, "date'9999-12-31' + interval 1 day"), "NULL");

@@ -2,7 +2,7 @@
 
 #define EXPECT(cases) world_expect(cases, ARRAY_COUNT(cases))
 
-Test(function_codes, lengths_of_bytes_and_characters_differ) {
+Test(function_encoding, lengths_of_bytes_and_characters_differ) {
     static const struct eval_case cases[] = {
         {"length('text')", "4"},
         {"length('ä')", "2"},
@@ -24,7 +24,7 @@ Test(function_codes, lengths_of_bytes_and_characters_differ) {
     EXPECT(cases);
 }
 
-Test(function_codes, codes_become_bytes) {
+Test(function_encoding, codes_become_bytes) {
     static const struct eval_case cases[] = {
         {"char(77,121,83,81,'76')", "MySQL"}, {"char(77,77.3,'77.3')", "MMM"},
         {"char(77,NULL,77)", "MM"},           {"hex(char(1,0))", "0100"},
@@ -34,7 +34,7 @@ Test(function_codes, codes_become_bytes) {
     EXPECT(cases);
 }
 
-Test(function_codes, hex_and_base64_go_both_ways) {
+Test(function_encoding, hex_and_base64_go_both_ways) {
     static const struct eval_case cases[] = {
         {"hex(255)", "FF"},
         {"hex('abc')", "616263"},
@@ -66,7 +66,7 @@ Test(function_codes, hex_and_base64_go_both_ways) {
     EXPECT(cases);
 }
 
-Test(function_codes, numbers_change_their_base) {
+Test(function_encoding, numbers_change_their_base) {
     static const struct eval_case cases[] = {
         {"conv('a', 16, 2)", "1010"},
         {"conv('6E', 18, 8)", "172"},
@@ -87,7 +87,7 @@ Test(function_codes, numbers_change_their_base) {
     EXPECT(cases);
 }
 
-Test(function_codes, numbers_are_grouped_for_people) {
+Test(function_encoding, numbers_are_grouped_for_people) {
     static const struct eval_case cases[] = {
         {"format(12332.123456, 4)", "12,332.1235"},
         {"format(12332.1, 4)", "12,332.1000"},
@@ -106,7 +106,7 @@ Test(function_codes, numbers_are_grouped_for_people) {
     EXPECT(cases);
 }
 
-Test(function_codes, what_sounds_alike_is_coded_alike) {
+Test(function_encoding, what_sounds_alike_is_coded_alike) {
     static const struct eval_case cases[] = {
         {"soundex('Hello')", "H400"},
         {"soundex('Quadratically')", "Q36324"},
@@ -118,7 +118,7 @@ Test(function_codes, what_sounds_alike_is_coded_alike) {
     EXPECT(cases);
 }
 
-Test(function_codes, wrong_digits_are_a_warning) {
+Test(function_encoding, wrong_digits_are_a_warning) {
     struct bind_world world;
     bind_world_open(&world);
     cr_assert_str_eq(world_eval(&world, "unhex('xy')"), "NULL");
