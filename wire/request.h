@@ -1,7 +1,7 @@
 /* wire/request.h: what a SQL daemon asks of a shard's primary, and the answers.
  *
- * Every request carries the transaction (incarnation, txn_number; number 0: none, a newest read or
- * an autocommit write that is one request) and request_number, which counts the requests of this
+ * Every request carries the transaction (incarnation, txn_number; number 0: none, which only a
+ * plain read may have) and request_number, which counts the requests of this
  * transaction to this shard from 1 without gaps (X2). statement_number orders the statements of the
  * transaction; ROLL_BACK undoes all statements >= one number (X9). Answers carry a status
  * (base/status.h) and, in the header, the largest timestamp shown (T4). A request waits inside the
@@ -15,7 +15,7 @@
  * something) and answers `more` with `resume`; the asker goes on from there with its next request.
  * What must be one step is not cut: a newest READ without a transaction that does not fit one step
  * is refused with TOO_LARGE (repeat it at a snapshot, T8). WRITE and CHANGE with COMMIT_AFTER
- * commit only in the answer whose `more` is 0, so a CHANGE that may be long has a txn_number.
+ * commit only in the answer whose `more` is 0.
  * header.shown is a lower bound of a commit's timestamp (T4). participants of PREPARE go to the
  * first shard only. `weight` tells how much work the transaction has done in all shards; the
  * lightest transaction of a deadlock is its victim (X10).

@@ -7,7 +7,7 @@
  *   VICTIM.cycle   for each edge:  | shard 2 | wait id 8 | waiter's name | holder's name |
  *
  * Only one wait of a queue lists the holders (WAIT-GRAPH-1). The first edge of a cycle is the
- * victim's. A transaction without a number is named by incarnation 0, its shard and its slot.
+ * victim's.
  */
 #ifndef STORAGE_SYSTEM_WAIT_EDGES_H
 #define STORAGE_SYSTEM_WAIT_EDGES_H

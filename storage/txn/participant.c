@@ -85,14 +85,7 @@ enum status txn_enter(struct run *run, const struct txn_request *request) {
         if (run->txn->gate != 0) txn_leave_gate(shard, run->txn);
         return STATUS_OK;
     }
-    if (request->id.txn_number == 0) {
-        enum status begun = txn_begin(run, request->id);
-        if (begun != STATUS_OK) return begun;
-        run->txn->request_count = 1;
-        txn_note_statement(run->txn,
-                           &(struct txn_request){request->id, 1, request->statement_number, 0});
-        return STATUS_OK;
-    }
+    if (request->id.txn_number == 0) return STATUS_INVALID;
     run->txn = participant_find(shard, request->id);
     if (run->txn == NULL) {
         enum status status = txn_enter_unknown(run, request);

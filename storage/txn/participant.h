@@ -13,8 +13,7 @@
  *       while it is ready and has not run: `queued` has something only behind one in `suspended`.
  *   (PARTICIPANT-3) A request that meets a lock or a prepared row after it has found something
  *       answers what it found, with `more`; only one that found nothing yet waits. So nothing half
- *       done waits, save what must be one step (T8, COMMIT_AFTER): that undoes itself and runs
- *       again.
+ *       done waits, save what must be one step (T8): that runs again from the start.
  *   - From append to confirmation a commit is a prepared row (T6); locks go when it becomes
  *     visible.
  *   (PARTICIPANT-4) The statement number of a pending version is the number of the request that
@@ -64,8 +63,8 @@ struct shard_txn {
     struct machine machine; /* enum transaction_state */
     struct list_link link;  /* in participants->transactions, by age */
     struct shard_txn *next_hash;
-    struct writer_id id; /* number 0: autocommit in one request, found by nobody */
-    uint32_t slot;       /* writer and lock owner; WRITER_NONE: only its record is here */
+    struct writer_id id;
+    uint32_t slot; /* writer and lock owner; WRITER_NONE: only its record is here */
     uint16_t daemon_node;
     uint32_t request_count; /* PARTICIPANT-1 */
     uint32_t undo_from; /* the first request whose writes are being undone; 0: no undo is running */

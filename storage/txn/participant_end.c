@@ -91,7 +91,7 @@ void txn_stamp_begin(struct shard *shard, struct shard_txn *txn) {
 void txn_note_outcome(struct shard *shard, const struct shard_txn *txn, enum outcome_kind kind,
                       uint64_t timestamp) {
     CHECK(kind != OUTCOME_KIND_COMMITTED || timestamp > 0);
-    if (txn->id.txn_number == 0 || outcome_is_over(&shard->outcomes, txn->id)) return;
+    if (outcome_is_over(&shard->outcomes, txn->id)) return;
     if (store_has_fault(shard->store, FAULT_FORGET_OUTCOME)) return;
     struct outcome_entry outcome = {
         .id = txn->id, .kind = kind, .timestamp = timestamp, .position = shard->log.applied};
@@ -143,13 +143,6 @@ void participant_end(struct shard *shard, struct shard_txn *txn, enum status sta
     txn_stamp_begin(shard, txn);
     if (is_asked_for) orphan_resolver_on_outcome(shard, id, out);
     store_want_turn_end(shard->store); /* whoever gets its locks runs then, if not before */
-}
-
-void txn_drop_if_autocommit(struct run *run) {
-    if (run->txn == NULL || run->txn->id.txn_number != 0) return;
-    CHECK(run->txn->suspended == NULL);
-    participant_end(run->shard, run->txn, STATUS_ABORTED, run->out);
-    run->txn = NULL;
 }
 
 struct run_end participant_on_abort(struct run *run) {

@@ -116,7 +116,6 @@ static enum status read_view(struct run *run, struct version_view *view_out) {
         *view_out = read_view_probe(run);
         return STATUS_OK;
     }
-    if (read->txn_number == 0) return STATUS_INVALID;
     struct txn_request request = {{read->incarnation, read->txn_number},
                                   read->request_number,
                                   read->statement_number,

@@ -403,10 +403,6 @@ static void participant_time_out(struct shard *shard, struct request *request,
     request_give(&participants->requests, request);
     if (txn == NULL) return;
     txn->suspended = NULL;
-    if (txn->id.txn_number == 0) {
-        participant_end(shard, txn, STATUS_ABORTED, out);
-        return;
-    }
     txn_run_queued(shard, txn);
 }
 

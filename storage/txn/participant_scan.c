@@ -160,7 +160,7 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
     switch (outcome) {
     case LOCK_GRANTED: return SCAN_STOP_NONE;
     case LOCK_QUEUED:
-        if (!scan->has_progress || scan->is_whole) return SCAN_STOP_LOCK;
+        if (!scan->has_progress) return SCAN_STOP_LOCK;
         lock_cancel(scan->run->shard->locks,
                     scan->run->txn->slot); /* PARTICIPANT-3: the next request waits */
         return SCAN_STOP_FULL;

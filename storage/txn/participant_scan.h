@@ -62,8 +62,6 @@ struct position_scan {
     bool has_met;      /* a row of the position at hand, dropped by the filter or not */
     bool has_enough;   /* of that position: READ_ONE_OF_EACH */
     bool has_progress; /* something was passed since the scan began */
-    /* waits for a lock even so: its work is undone and done again (PARTICIPANT-3) */
-    bool is_whole;
     /* a row that another transaction holds is passed over, not waited for, when the filter drops
      * what was committed last */
     bool is_semi_consistent;

@@ -4,8 +4,7 @@
  *   WRITE   first all locks, in the order of the ops; then all ops. Nothing is written before the
  *           last lock is there, so a request that waits has nothing to undo.
  *   CHANGE  row by row along its positions (participant_scan.c). It is cut before a lock that it
- *           would have to wait for, unless it commits without a name: then it undoes itself, waits
- *           and runs again (PARTICIPANT-3).
+ *           would have to wait for (PARTICIPANT-3).
  *
  *   (PARTICIPANT-WRITE-1) After a refusal nothing of the request stays (txn_undo_request); its
  *       locks on existing rows do, as in InnoDB.
@@ -45,12 +44,7 @@ static struct run_end write_failed(struct run *run, enum status status, uint32_t
                               .error_detail = detail,
                               .is_at_range = run->txn != NULL && run->txn->gate_since_us != 0};
     answer_written(run, &written);
-    txn_drop_if_autocommit(run);
     return run_done();
-}
-
-static uint32_t write_version_number(const struct shard_txn *txn, uint32_t request_number) {
-    return txn->id.txn_number == 0 ? 1 : request_number;
 }
 
 /* What was asked for is written: commit, or answer. */
@@ -224,7 +218,7 @@ static enum status write_op(struct run *run, struct shard_table *table,
         .kind = op->kind,
         .row = op->row,
         .writer = run->txn->slot,
-        .statement = write_version_number(run->txn, run->message->write.request_number),
+        .statement = run->message->write.request_number,
     };
     return write_row(run, table, write);
 }
@@ -279,8 +273,7 @@ struct run_end participant_write(struct run *run) {
     status = write_apply_ops(run, table, &at);
     if (status != STATUS_OK) {
         /* PARTICIPANT-WRITE-1 */
-        txn_undo_request(run->shard, run->txn,
-                         write_version_number(run->txn, write->request_number));
+        txn_undo_request(run->shard, run->txn, write->request_number);
         return write_failed(run, status, at);
     }
     struct written written = {
@@ -354,7 +347,7 @@ static enum scan_stop change_accept(struct position_scan *scan, struct slice key
         .key = fragment_key_of(key),
         .kind = change->change_kind == CHANGE_UPDATE ? WRITE_UPDATE : WRITE_DELETE,
         .writer = scan->run->txn->slot,
-        .statement = write_version_number(scan->run->txn, change->request_number),
+        .statement = change->request_number,
     };
     if (scan->is_unjudged) return change_refuse(scan);
     enum scan_stop stop = row_is_stub(row) ? change_meet_stub(scan, row) : SCAN_STOP_NONE;
@@ -373,7 +366,7 @@ static struct run_end change_stopped(struct run *run, struct position_scan *scan
                                      struct change_work *work, enum scan_stop stop) {
     CHECK(work->changed <= work->matched);
     const struct change *change = &run->message->change;
-    uint32_t number = write_version_number(run->txn, change->request_number);
+    uint32_t number = change->request_number;
     bool has_more = false;
     switch (stop) {
     case SCAN_STOP_FAILED:
@@ -384,13 +377,7 @@ static struct run_end change_stopped(struct run *run, struct position_scan *scan
         txn_undo_request(run->shard, run->txn, number);
         if (stop == SCAN_STOP_LOCK) return (struct run_end){RUN_WAIT_LOCK, WRITER_NONE};
         return (struct run_end){RUN_WAIT_OUTCOME, scan->waits_for};
-    case SCAN_STOP_FULL:
-        if (scan->is_whole) {
-            txn_undo_request(run->shard, run->txn, number);
-            return write_failed(run, STATUS_TOO_LARGE, 0);
-        }
-        has_more = true;
-        break;
+    case SCAN_STOP_FULL: has_more = true; break;
     case SCAN_STOP_LOCKED: UNREACHABLE(); /* only a READ reports a lock */
     case SCAN_STOP_NONE:
     case SCAN_STOP_END:
@@ -440,7 +427,6 @@ struct run_end participant_change(struct run *run) {
                                  .lock_wait_ms = change->lock_wait_ms,
                                  .row_limit = change->row_limit,
                                  .positions = change->positions,
-                                 .is_whole = change->txn_number == 0,
                                  .accept = change_accept};
     struct change_work work = {.row = buffer_of(run->out->arena),
                                .mode =

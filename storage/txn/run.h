@@ -60,7 +60,7 @@ struct txn_request {
     uint32_t lock_round; /* 0: its locks are final at once (X15) */
 };
 /* Finds or begins the transaction of a counted request and counts it (PARTICIPANT-1); when it runs
- * again: its transaction as it was. OK; ABORTED, WRONG_ORDER, BUSY: refuse. END: an earlier request
+ * again: its transaction as it was. OK; INVALID, ABORTED, WRONG_ORDER, BUSY: refuse. END: an earlier request
  * of it waits, wait behind that (PARTICIPANT-2). */
 MUST_USE enum status txn_enter(struct run *run, const struct txn_request *request);
 /* First request of this statement (PARTICIPANT-4); UINT32_MAX: it made none yet. */
@@ -73,8 +73,6 @@ void txn_undo_request(struct shard *shard, struct shard_txn *txn, uint32_t reque
 void participant_commit(struct run *run);
 /* It was refused for memory and has undone itself: there may be some soon. */
 bool txn_may_wait_for_memory(const struct run *run);
-/* A refused request of an autocommit transaction takes it along. */
-void txn_drop_if_autocommit(struct run *run);
 /* Without a slot. NULL: too many. */
 struct shard_txn *txn_new(struct shard *shard, struct writer_id id);
 MUST_USE enum status txn_give_slot(struct shard *shard, struct shard_txn *txn);

@@ -92,16 +92,13 @@ struct shard_txn *txn_new(struct shard *shard, struct writer_id id) {
     list_open(&txn->waiters);
     arena_open(&txn->transaction_arena, shard->store->options.source, 0);
     list_push_last(&participants->transactions, &txn->link);
-    if (id.txn_number != 0) {
-        CHECK(participant_find(shard, id) == NULL);
-        txn->next_hash = map_find(&participants->by_hash, txn_hash(id));
-        map_put(&participants->by_hash, txn_hash(id), txn);
-    }
+    CHECK(participant_find(shard, id) == NULL);
+    txn->next_hash = map_find(&participants->by_hash, txn_hash(id));
+    map_put(&participants->by_hash, txn_hash(id), txn);
     return txn;
 }
 
 static void txn_unhash(struct participants *participants, struct shard_txn *txn) {
-    if (txn->id.txn_number == 0) return;
     uint64_t hash = txn_hash(txn->id);
     struct shard_txn *at = map_find(&participants->by_hash, hash);
     CHECK(at != NULL);

@@ -36,11 +36,6 @@ uint64_t wait_report_deadline(const struct shard *shard) {
 
 /* ---- reports ---- */
 
-static struct writer_id name_of(const struct shard *shard, const struct shard_txn *txn) {
-    if (txn->id.txn_number != 0) return txn->id;
-    return (struct writer_id){0, (uint64_t)shard->id << 32 | txn->slot};
-}
-
 /* Appends the holders that could be waiting themselves. Returns how many it has looked at. */
 static uint32_t list_holders(struct shard *shard, uint32_t waiter, struct buffer *names,
                              uint32_t *count_out) {
@@ -50,7 +45,7 @@ static uint32_t list_holders(struct shard *shard, uint32_t waiter, struct buffer
         if (holder->machine.state == TXN_PREPARED) /* T8: it is time to ask for its outcome */
             participant_finish_by(shard, holder, shard->store->now_us);
         if (holder->machine.state != TXN_ACTIVE) continue;
-        wait_edges_put_name(names, name_of(shard, holder));
+        wait_edges_put_name(names, holder->id);
         (*count_out)++;
     }
     return looked;
@@ -66,7 +61,7 @@ static uint32_t list_group(struct shard *shard, struct buffer *list, struct buff
         if (slot >= shard->writers->slot_count || !lock_wait_of(shard->locks, slot, &wait))
             continue;
         if (wait.since_us + WAIT_REPORT_US > shard->store->now_us) continue;
-        struct listed_wait listed = {.waiter = name_of(shard, shard->participants->by_slot[slot]),
+        struct listed_wait listed = {.waiter = shard->participants->by_slot[slot]->id,
                                      .wait_id = wait.wait_id,
                                      .since_us = wait.since_us,
                                      .weight = wait.weight,
@@ -124,12 +119,7 @@ void wait_report_on_deadline(struct shard *shard, struct effects *out) {
 
 /* Returns NULL unless the transaction is active. Any other one releases its locks by itself. */
 static struct shard_txn *find_active(const struct shard *shard, struct writer_id name) {
-    uint32_t slot = (uint32_t)name.txn_number;
-    struct shard_txn *txn = NULL;
-    if (name.incarnation != 0)
-        txn = participant_find(shard, name);
-    else if (slot < shard->writers->slot_count)
-        txn = shard->participants->by_slot[slot];
+    struct shard_txn *txn = participant_find(shard, name);
     return txn != NULL && txn->machine.state == TXN_ACTIVE ? txn : NULL;
 }
 

@@ -615,9 +615,11 @@ struct message *world_write_message(struct world *world, const struct world_writ
         op.row = world_row(world, write->id, write->k, write->note_bytes);
     pack_op(&ops, &op);
     message->header.schema_version = 1;
+    bool is_fresh = write->txn == 0;
+    uint64_t txn = is_fresh ? UINT32_MAX + ++world->fresh_txn_count : write->txn;
     message->write = (struct write){.incarnation = WORLD_INCARNATION,
-                                    .txn_number = write->txn,
-                                    .request_number = write->request,
+                                    .txn_number = txn,
+                                    .request_number = is_fresh ? 1 : write->request,
                                     .statement_number = write->statement,
                                     .weight = write->weight,
                                     .table_id = WORLD_TABLE,

@@ -68,6 +68,7 @@ struct world {
     struct row_layout *row;
     struct key_layout *primary;
     uint64_t nonce;
+    uint64_t fresh_txn_count; /* of transactions that world_write_message has numbered */
 };
 
 struct world *world_open(uint32_t node_count, uint32_t shard_count); /* in sync */
@@ -113,8 +114,8 @@ MUST_USE enum status world_change_schema(struct world *world, enum schema_change
 struct slice world_key(struct world *world, uint32_t id);
 struct slice world_row(struct world *world, uint32_t id, int32_t k, uint32_t note_bytes);
 
-/* One op in a transaction; number 0: autocommit. Requests of a transaction are numbered by the
- * caller. */
+/* One operation of a transaction. The caller numbers the requests of a transaction. If `txn` is 0,
+ * the write is the first request of a new transaction, whose number is above all that tests use. */
 struct world_write {
     uint16_t shard;
     uint64_t txn;

@@ -40,6 +40,16 @@ Test(participant, an_autocommit_write_is_read_back) {
     world_close(world);
 }
 
+Test(participant, a_write_without_a_transaction_number_is_refused) {
+    struct world *world = world_with_table(1, 1);
+    struct world_write write = {.shard = 1, .kind = WRITE_PUT, .id = 1, .mode = COMMIT_AFTER};
+    struct message *message = world_write_message(world, &write);
+    message->write.txn_number = 0;
+    cr_assert_eq(world_ask(world, message)->written.status, STATUS_INVALID);
+    cr_assert_eq(world_read(world, 1, 1, 0), WORLD_ABSENT);
+    world_close(world);
+}
+
 Test(participant, a_snapshot_does_not_see_what_is_committed_later) {
     struct world *world = world_with_table(1, 1);
     cr_assert_eq(put_now(world, 1, 10), STATUS_OK);
