@@ -348,7 +348,8 @@ enum status table_read_head(struct slice bytes, struct table_head *head_out) {
     for (int skipped = format >= 2 ? 4 : 3; skipped > 0; skipped--) (void)reader_varint(&reader);
     head_out->database = reader_slice(&reader);
     head_out->name = reader_slice(&reader);
-    (void)reader_slice(&reader); /* skip the table's comment */
+    (void)reader_slice(&reader);                  /* skip the table's comment */
+    if (format >= 5) (void)reader_slice(&reader); /* and its storage options */
     (void)reader_varint(&reader);
     (void)reader_varint(&reader);
     head_out->options = (uint32_t)reader_varint(&reader);

@@ -66,6 +66,21 @@ Test(table, definitions_come_back_from_bytes) {
     fixture_close(&fixture);
 }
 
+Test(table, the_head_is_read_past_the_storage_options) {
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    struct table_definition *table = table_sample(arena);
+    struct buffer out = buffer_of(arena);
+    struct table_head head;
+    table->storage_options = SLICE_LITERAL(" STORAGE MEMORY");
+    table_encode(table, &out);
+    cr_assert_eq(table_read_head(buffer_slice(&out), &head), STATUS_OK);
+    cr_expect_eq(head.options, table->options);
+    cr_expect_eq(head.check_count, table->check_count);
+    cr_expect_eq(head.foreign_key_count, table->foreign_key_count);
+    fixture_close(&fixture);
+}
+
 Test(table, a_check_without_a_name_is_called_after_its_table) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
