@@ -165,9 +165,7 @@ void bind_need_unknown(struct binder *binder, const struct ast_expr *column) {
     }
 }
 
-/* A non-default div_precision_increment makes the bound statement depend on the session. */
 uint32_t bind_quotient_places(const struct binder *binder) {
-    if (binder->input->quotient_places_more != 0) binder->statement->is_deterministic = 0;
     return (uint32_t)(DECIMAL_DIV_INCREMENT + binder->input->quotient_places_more);
 }
 

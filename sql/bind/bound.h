@@ -540,8 +540,7 @@ struct bound_statement {
     uint32_t call_count, definer_view_count;
     const struct table **temporaries; /* temporary tables that the statement reads or writes */
     uint32_t temporary_count;
-    /* This is cleared if the statement uses a user or system variable, or depends on a non-default
-     * div_precision_increment. Functions such as RAND() do not clear it. */
+    /* This is cleared if the statement uses a user or system variable. Functions such as RAND() do not clear it. */
     uint8_t is_deterministic;
     uint8_t has_routine;  /* Stored functions or triggers run other statements inside this one. */
     uint8_t has_triggers; /* A changed table has triggers for the kind of change that is made. */

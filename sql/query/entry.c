@@ -3,7 +3,8 @@
  *   text --normalise--> key + literals --> kept plan ------------------------+--> entry
  *                                    \--> parse, bind, plan --> keep it -->--+
  *
- *   (QUERY-ENTRY-1) The key of a plan: normalised text, database, modes, collation, planner's rules
+ *   (QUERY-ENTRY-1) The key of a plan: normalised text, database, modes, collation,
+ *       div_precision_increment, planner's rules
  *       that are off, kinds of the parameters' values, types of a program's variables. The schema
  *       version is compared by the cache.
  *       The ranges that a plan reads may be of another size than those that it was made for: then
@@ -103,7 +104,7 @@ static struct slice key_of(const struct session *session, const struct query *qu
                            enum key_owner owner, struct arena *arena) {
     struct slice database = session->frame->database;
     uint32_t value_count = query->literal_count + query->parameter_count;
-    size_t size = query->key.size + database.size + 46 + 3 * (size_t)value_count;
+    size_t size = query->key.size + database.size + 47 + 3 * (size_t)value_count;
     if (query->parameter_types != NULL) size += TYPE_KEY_BYTES * (size_t)query->parameter_count;
     struct writer writer = writer_of(arena_alloc(arena, size), size);
     writer_bytes(&writer, query->key);
@@ -114,6 +115,7 @@ static struct slice key_of(const struct session *session, const struct query *qu
     writer_u8(&writer, (uint8_t)query->parse_mode);
     writer_u16(&writer, session->settings->connection_collation);
     writer_u8(&writer, session->settings->client_charset);
+    writer_u8(&writer, session->settings->division_scale);
     writer_u64(&writer, rules_off_of(session));
     writer_u8(&writer, session_id_asked_by_null(session) != 0);
     for (uint32_t i = 0; i < value_count; i++) {
