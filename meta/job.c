@@ -71,11 +71,10 @@ static void job_decode(struct slice bytes, struct arena *arena, struct job *job_
     job_out->next_index_id = reader_u32(&reader);
     job_out->current = arena_copy(arena, reader_slice(&reader));
     job_out->target = arena_copy(arena, reader_slice(&reader));
-    if (reader_left(&reader) > 0) { /* older builds wrote no more */
-        job_out->partition = reader_u16(&reader);
-        job_out->partitioned = arena_copy(arena, reader_slice(&reader));
-    }
-    if (reader_left(&reader) > 0) job_out->first_index_id = reader_u32(&reader);
+    job_out->partition = reader_u16(&reader);
+    job_out->partitioned = arena_copy(arena, reader_slice(&reader));
+    job_out->first_index_id = reader_u32(&reader);
+    /* A job that an older version stored ends here. */
     if (reader_left(&reader) > 0) job_out->holds_lock = reader_u8(&reader);
     CHECK(!reader.failed); /* we wrote it */
 }

@@ -115,7 +115,7 @@ static enum status apply_node(struct meta_state *state, uint64_t number, struct 
     node->nonce = reader_u64(reader);
     keep_text(state, &node->name, reader_slice(reader));
     keep_text(state, &node->address, reader_slice(reader));
-    keep_text(state, &node->host, reader_left(reader) > 0 ? reader_slice(reader) : SLICE_EMPTY);
+    keep_text(state, &node->host, reader_slice(reader));
     return read_end(reader);
 }
 

@@ -10,9 +10,9 @@
 #include "row/format/row_private.h"
 
 /* The newest format number. Format 5 added storage options, and a table without them is still
- * written in format 4. Format 4 added partitions, format 3 constraints, and format 2 born_version.
- */
-#define TABLE_FORMAT 5
+ * written in format 4. */
+#define TABLE_FORMAT        5
+#define TABLE_FORMAT_OLDEST 4
 /* This bit in the serialised partitioning flags says that a subpartitioning clause follows. Each
  * item then has a subpartition name, and only a partition's first item has the partition's name and
  * values. */
@@ -118,7 +118,7 @@ static void put_partitioning(struct buffer *out, const struct table_definition *
 }
 
 void table_encode(const struct table_definition *table, struct buffer *out) {
-    put_varint(out, table->storage_options.size > 0 ? TABLE_FORMAT : 4);
+    put_varint(out, table->storage_options.size > 0 ? TABLE_FORMAT : TABLE_FORMAT_OLDEST);
     put_varint(out, table->id);
     put_varint(out, table->schema_version);
     put_varint(out, table->born_version);
@@ -324,7 +324,7 @@ static void take_auto_id_cache(struct decoder *decoder, struct table_definition 
 static void take_head(struct decoder *decoder, struct table_definition *table, uint64_t format) {
     table->id = take_number(decoder, UINT64_MAX);
     table->schema_version = take_number(decoder, UINT64_MAX);
-    if (format >= 2) table->born_version = take_number(decoder, UINT64_MAX);
+    table->born_version = take_number(decoder, UINT64_MAX);
     table->bucket_map_version = take_number(decoder, UINT64_MAX);
     table->base_table_id = take_number(decoder, UINT64_MAX);
     table->database = take_text(decoder);
@@ -343,9 +343,10 @@ static void take_head(struct decoder *decoder, struct table_definition *table, u
 enum status table_read_head(struct slice bytes, struct table_head *head_out) {
     struct reader reader = reader_of(bytes);
     uint64_t format = reader_varint(&reader);
-    if (reader.failed || format == 0 || format > TABLE_FORMAT) return STATUS_CORRUPT;
+    if (reader.failed || format < TABLE_FORMAT_OLDEST || format > TABLE_FORMAT)
+        return STATUS_CORRUPT;
     head_out->id = reader_varint(&reader);
-    for (int skipped = format >= 2 ? 4 : 3; skipped > 0; skipped--) (void)reader_varint(&reader);
+    for (int skipped = 4; skipped > 0; skipped--) (void)reader_varint(&reader);
     head_out->database = reader_slice(&reader);
     head_out->name = reader_slice(&reader);
     (void)reader_slice(&reader);                  /* skip the table's comment */
@@ -354,8 +355,8 @@ enum status table_read_head(struct slice bytes, struct table_head *head_out) {
     (void)reader_varint(&reader);
     head_out->options = (uint32_t)reader_varint(&reader);
     for (int skipped = 3; skipped > 0; skipped--) (void)reader_varint(&reader);
-    head_out->check_count = format >= 3 ? (uint32_t)reader_varint(&reader) : 0;
-    head_out->foreign_key_count = format >= 3 ? (uint32_t)reader_varint(&reader) : 0;
+    head_out->check_count = (uint32_t)reader_varint(&reader);
+    head_out->foreign_key_count = (uint32_t)reader_varint(&reader);
     return reader.failed ? STATUS_CORRUPT : STATUS_OK;
 }
 
@@ -364,8 +365,9 @@ enum status table_read_constraints(struct slice bytes, struct arena *arena,
     struct decoder decoder = {reader_of(bytes), arena};
     *out = (struct table_definition){0};
     uint64_t format = take_number(&decoder, TABLE_FORMAT);
+    if (format < TABLE_FORMAT_OLDEST) return STATUS_CORRUPT;
     take_head(&decoder, out, format);
-    if (format >= 3) take_constraints(&decoder, out);
+    take_constraints(&decoder, out);
     return decoder.reader.failed ? STATUS_CORRUPT : STATUS_OK;
 }
 
@@ -374,9 +376,9 @@ enum status table_decode(struct slice bytes, struct arena *arena, struct table_d
     struct table_definition *table = arena_new(arena, struct table_definition);
     *out = NULL;
     uint64_t format = take_number(&decoder, UINT8_MAX);
-    if (format == 0 || format > TABLE_FORMAT) return STATUS_CORRUPT;
+    if (format < TABLE_FORMAT_OLDEST || format > TABLE_FORMAT) return STATUS_CORRUPT;
     take_head(&decoder, table, format);
-    if (format >= 3) take_constraints(&decoder, table);
+    take_constraints(&decoder, table);
     table->column_count = take_count(&decoder, TABLE_COLUMN_COUNT_MAX);
     struct column_definition *columns =
         arena_array(arena, struct column_definition, table->column_count);
@@ -396,8 +398,8 @@ enum status table_decode(struct slice bytes, struct arena *arena, struct table_d
     }
     table->indexes = indexes;
     table->spatial_keys = indexes + table->index_count;
-    if (format >= 4) take_partitioning(&decoder, table);
-    if (format >= 4) take_auto_id_cache(&decoder, table);
+    take_partitioning(&decoder, table);
+    take_auto_id_cache(&decoder, table);
     if (decoder.reader.failed || reader_left(&decoder.reader) > 0) return STATUS_CORRUPT;
     if (table_check(table) != STATUS_OK) return STATUS_CORRUPT;
     *out = table;

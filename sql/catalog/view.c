@@ -8,10 +8,7 @@
 #include "sql/common/quote.h"
 #include "sql/parse/parse.h"
 
-/* 1 had no list of columns and no options, 2 no collation: such a view is as it was. */
-#define VIEW_FORMAT           3
-#define VIEW_FORMAT_COLLATION 3
-#define VIEW_FORMAT_OPTIONS   2
+#define VIEW_FORMAT 3
 
 struct slice view_encode(const struct view *view, struct arena *arena) {
     size_t size =
@@ -58,11 +55,9 @@ bool view_find(struct session *session, struct slice database, struct slice name
     view_out->database = reader_slice(&reader);
     view_out->algorithm = reader_slice(&reader);
     view_out->text = reader_slice(&reader);
-    if (format >= VIEW_FORMAT_OPTIONS) decode_options(&reader, session->frame->arena, view_out);
-    view_out->collation = format >= VIEW_FORMAT_COLLATION ? reader_u16(&reader)
-                                                          : (uint16_t)COLLATION_UTF8MB4_0900_AI_CI;
-    bool is_known = format > 0 && format <= VIEW_FORMAT;
-    return is_known && !reader.failed && collation_find(view_out->collation) != NULL;
+    decode_options(&reader, session->frame->arena, view_out);
+    view_out->collation = reader_u16(&reader);
+    return format == VIEW_FORMAT && !reader.failed && collation_find(view_out->collation) != NULL;
 }
 
 /* `a``b` is a`b. */

@@ -233,28 +233,9 @@ Test(placement, on_one_host_neighbours_are_a_group) {
     meta_world_close(&world);
 }
 
-/* Value of a node as versions before hosts wrote it. */
-static void forget_host(const char *key) {
-    struct slice value = fake_store_value(&world.store, key);
-    cr_assert_eq(value.data[value.size - 1], 0); /* the empty host */
-    uint8_t old[64];
-    memcpy(old, value.data, value.size - 1);
-    struct config_store_pair pair = {slice_of_text(key), slice_of(old, value.size - 1), UINT64_MAX};
-    struct effect effect = {
-        .kind = EFFECT_STORE,
-        .config_store_op = {.kind = STORE_CHANGE, .pairs = &pair, .pair_count = 1}};
-    struct effects effects = {.list = &effect, .count = 1};
-    fake_store_take(&world.store, &effects);
-    fake_store_forget(&world.store);
-}
-
-Test(placement, a_cluster_from_before_hosts_is_read_and_stays_where_it_is) {
+Test(placement, groups_stay_as_they_are_when_nodes_move_to_other_hosts) {
     meta_world_open(&world, 4, 2, DURABILITY_SYNC);
     for (uint16_t i = 0; i < 4; i++) meta_world_register(&world, A + i, 101 + i, 0);
-    forget_host("node/00011");
-    forget_host("node/00012");
-    forget_host("node/00013");
-    forget_host("node/00014");
     meta_world_restart(&world);
     for (uint16_t i = 0; i < 4; i++) {
         world.host = i < 2 ? "a" : "b";
