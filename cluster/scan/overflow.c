@@ -133,7 +133,7 @@ static enum status overflow_run(struct overflow *overflow) {
     if (status != STATUS_OK || !accepts) return status == STATUS_OK ? STATUS_END : status;
     if (program_has_groups(home->program)) {
         status = program_collect_alone(run, overflow->row);
-        if (status == STATUS_OK) status = program_finish(run, FINISH_PARTIAL);
+        if (status == STATUS_OK) status = program_finish(run);
         return status == STATUS_OK ? program_next(run, &overflow->row) : status;
     }
     if (program_output_layout(home->program) == scan->spec.table->layout) return STATUS_OK;

@@ -165,7 +165,7 @@ static enum status stretch_collected(struct stretch *stretch) {
     uint32_t capacity = 0;
     struct slice row;
     stretch->rows = NULL;
-    enum status status = program_finish(stretch->run, FINISH_PARTIAL);
+    enum status status = program_finish(stretch->run);
     while (status == STATUS_OK && (status = program_next(stretch->run, &row)) == STATUS_OK) {
         stretch->rows =
             array_grow(arena, stretch->rows, stretch->count, &capacity, sizeof *stretch->rows);

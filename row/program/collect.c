@@ -12,8 +12,8 @@
  *   (PROGRAM-COLLECT-2) A row that replaces another in the heap reuses its memory if that is large
  *       enough, and so does the string of a MIN or MAX. A long scan with a small limit therefore
  *       needs little memory.
- *   (PROGRAM-COLLECT-3) A partial result is an ordinary output row. Counts, sums, minimums and
- *       maximums are merged column by column.
+ *   (PROGRAM-COLLECT-3) A partial result is an ordinary output row. The SQL daemon merges the
+ *       partial results of all shards.
  *   (PROGRAM-COLLECT-4) A row's strings are charged to the work budget before any state changes, so
  *       a row that exceeds the budget leaves no trace.
  */
@@ -317,35 +317,6 @@ static enum status collect_group(struct program_run *run, struct slice row) {
     return status;
 }
 
-/* Merges one column of a partial result into an accumulator (PROGRAM-COLLECT-3). Counts are added,
- * and any other partial result is treated like an input value. */
-static enum status merge_value(struct program_run *run, const struct program_aggregate *item,
-                               struct accumulator *a, const struct value *value) {
-    bool is_count = item->function == AGGREGATE_COUNT || item->function == AGGREGATE_COUNT_ROWS;
-    if (value->kind == VALUE_NULL) return STATUS_OK;
-    if (!is_count) return accumulate(run, item, a, value);
-    /* A count is a BIGINT, signed or unsigned, and must not be negative. */
-    uint64_t count = value->u;
-    if (value->kind == VALUE_INT && value->i < 0) return STATUS_CORRUPT;
-    a->count += count;
-    return STATUS_OK;
-}
-
-static enum status merge_group(struct program_run *run, struct slice row) {
-    const struct program *program = run->program;
-    for (uint32_t i = 0; i < program->group_count; i++) {
-        run->output_values[i] = row_value(program->output, row, i, run->scratch);
-    }
-    struct group *group = NULL;
-    enum status status = group_find(run, &group);
-    for (uint32_t i = 0; i < program->aggregate_count && status == STATUS_OK; i++) {
-        struct value value =
-            row_value(program->output, row, program->group_count + i, run->scratch);
-        status = merge_value(run, &program->aggregates[i], &group->accumulators[i], &value);
-    }
-    return status;
-}
-
 /* Computes the value of an aggregate in the type of its output column. */
 static enum status accumulator_result(struct program_run *run, const struct program_aggregate *item,
                                       struct accumulator *a, struct value *out) {
@@ -530,16 +501,7 @@ enum status program_collect_alone(struct program_run *run, struct slice row) {
     return collect_group(run, row);
 }
 
-enum status program_merge(struct program_run *run, struct slice output_row) {
-    CHECK(program_is_collected(run->program));
-    enum status status = row_verify(run->program->output, output_row);
-    if (status != STATUS_OK) return status;
-    if (program_has_groups(run->program)) return merge_group(run, output_row);
-    keep_row(run, output_row, run->limit);
-    return STATUS_OK;
-}
-
-static enum status keep_group(struct program_run *run, struct group *group, uint64_t limit) {
+static enum status keep_group(struct program_run *run, struct group *group) {
     const struct program *program = run->program;
     struct value *values = run->output_values;
     for (uint32_t i = 0; i < program->group_count; i++) values[i] = group->keys[i];
@@ -553,15 +515,14 @@ static enum status keep_group(struct program_run *run, struct group *group, uint
     run->collected->scratch_row.size = 0;
     enum status status = row_encode_yielding(program->output, values, run->work_budget.waiter,
                                              &run->collected->scratch_row, &row);
-    if (status == STATUS_OK) keep_row(run, row, limit);
+    if (status == STATUS_OK) keep_row(run, row, UINT64_MAX);
     return status;
 }
 
-enum status program_finish(struct program_run *run, enum program_finish_kind kind) {
+enum status program_finish(struct program_run *run) {
     struct collected *c = collected_of(run);
     const struct program *program = run->program;
     bool has_groups = program_has_groups(program);
-    uint64_t limit = kind == FINISH_FINAL ? run->limit : UINT64_MAX;
     if (has_groups && program->group_count == 0 && c->first == NULL) {
         /* Aggregates without GROUP BY give one row even for empty input. */
         struct group *all = NULL;
@@ -569,13 +530,11 @@ enum status program_finish(struct program_run *run, enum program_finish_kind kin
         if (status != STATUS_OK) return status;
     }
     for (struct group *group = c->first; group != NULL && has_groups; group = group->next) {
-        bool full = program->order == NULL && c->row_count == limit;
-        if (full) break;
-        enum status status = keep_group(run, group, limit);
+        enum status status = keep_group(run, group);
         if (status != STATUS_OK) return status;
     }
     c->next = 0;
-    if (program->order != NULL && (kind == FINISH_FINAL || !has_groups)) rows_sort(c, run->arena);
+    if (program->order != NULL && !has_groups) rows_sort(c, run->arena);
     return STATUS_OK;
 }
 

@@ -297,15 +297,11 @@ void program_count(struct program_run *run, uint64_t row_count);
 /* Works like program_collect for a run with groups that gets only this one row. No group key is
  * built, so the grouping values may have any length. */
 MUST_USE enum status program_collect_alone(struct program_run *run, struct slice row);
-/* Merges an output row from another run of the same program, combining partial aggregates. Returns
- * CORRUPT if the row is not valid in the output layout. */
-MUST_USE enum status program_merge(struct program_run *run, struct slice output_row);
 /* program_finish ends the collection. program_next then returns one result row per call, and END
  * after the last. A program with aggregates but no group keys gives one row even without input.
- * With FINISH_PARTIAL, groups are neither sorted nor limited, because more rows may be merged into
- * them later. Top-n rows are always sorted and limited. */
-enum program_finish_kind { FINISH_PARTIAL, FINISH_FINAL };
-MUST_USE enum status program_finish(struct program_run *run, enum program_finish_kind kind);
+ * Groups are neither sorted nor limited, because the SQL daemon must first merge them with those
+ * of other shards. Top-n rows are always sorted and limited. */
+MUST_USE enum status program_finish(struct program_run *run);
 MUST_USE enum status program_next(struct program_run *run, struct slice *row_out);
 
 #endif

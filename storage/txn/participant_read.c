@@ -249,7 +249,7 @@ static enum scan_stop read_accept_probe(struct position_scan *scan, struct slice
 /* Groups and top-n of what this request saw, as partial rows. */
 static enum status read_collected(struct position_scan *scan, struct read_answer *answer) {
     CHECK(scan->program_run != NULL && answer->is_collected);
-    enum status status = program_finish(scan->program_run, FINISH_PARTIAL);
+    enum status status = program_finish(scan->program_run);
     struct slice row;
     while (status == STATUS_OK) {
         status = program_next(scan->program_run, &row);

@@ -54,7 +54,7 @@ static void run(const struct program *program, const struct row_layout *layout,
         (void)status;
     }
     if (!program_is_collected(program)) return;
-    if (program_finish(run, FINISH_FINAL) != STATUS_OK) return;
+    if (program_finish(run) != STATUS_OK) return;
     while (program_next(run, &row) == STATUS_OK) {
         CHECK(row_verify(program_output_layout(program), row) == STATUS_OK);
     }

@@ -386,33 +386,10 @@ Test(program, groups_aggregate_by_collation) {
     build_groups(&b);
     bench_start(&b);
     collect_some(&b);
-    cr_assert_eq(program_finish(b.run, FINISH_FINAL), STATUS_OK);
-    cr_assert_str_eq(results(&b), "(NULL, 1, 1, NULL, 9, 9) ('ann', 2, 1, 2.51, -3, -3) "
-                                  "('bob', 1, 1, 1.50, 5, 5)");
+    cr_assert_eq(program_finish(b.run), STATUS_OK);
+    cr_assert_str_eq(results(&b), "('bob', 1, 1, 1.50, 5, 5) ('ann', 2, 1, 2.51, -3, -3) "
+                                  "(NULL, 1, 1, NULL, 9, 9)");
     bench_close(&b);
-}
-
-Test(program, partial_groups_merge_into_the_whole) {
-    struct bench b, whole;
-    bench_open(&b);
-    build_groups(&b);
-    bench_start(&b);
-    collect_some(&b);
-    cr_assert_eq(program_finish(b.run, FINISH_PARTIAL), STATUS_OK);
-    bench_open(&whole);
-    build_groups(&whole);
-    bench_start(&whole);
-    collect_some(&whole);
-    struct slice row;
-    while (program_next(b.run, &row) == STATUS_OK) {
-        cr_assert_eq(program_merge(whole.run, row), STATUS_OK);
-    }
-    cr_assert_eq(program_finish(whole.run, FINISH_FINAL), STATUS_OK);
-    cr_assert_str_eq(results(&whole), "(NULL, 2, 2, NULL, 9, 9) ('ann', 4, 2, 5.02, -3, -3) "
-                                      "('bob', 2, 2, 3.00, 5, 5)");
-    cr_assert_eq(program_merge(whole.run, SLICE_LITERAL("\x07")), STATUS_CORRUPT);
-    bench_close(&b);
-    bench_close(&whole);
 }
 
 Test(program, aggregates_of_nothing_are_one_row) {
@@ -423,7 +400,7 @@ Test(program, aggregates_of_nothing_are_one_row) {
     program_add_aggregate(&b.builder, AGGREGATE_COUNT_ROWS, OPERAND_NONE, &count);
     program_add_aggregate(&b.builder, AGGREGATE_SUM, operand_column(K), &sum);
     bench_start(&b);
-    cr_assert_eq(program_finish(b.run, FINISH_FINAL), STATUS_OK);
+    cr_assert_eq(program_finish(b.run), STATUS_OK);
     cr_assert_str_eq(results(&b), "(0, NULL)");
     bench_close(&b);
 }
@@ -439,7 +416,7 @@ Test(program, sums_survive_overflow_of_64_bits) {
     for (int i = 0; i < 5; i++) {
         cr_assert_eq(program_collect(b.run, bench_row(&b, 1, 1, NULL, 0)), STATUS_OK);
     }
-    cr_assert_eq(program_finish(b.run, FINISH_FINAL), STATUS_OK);
+    cr_assert_eq(program_finish(b.run), STATUS_OK);
     cr_assert_str_eq(results(&b), "(46116860184273879035)");
     bench_close(&b);
 }
@@ -461,7 +438,7 @@ Test(program, the_first_rows_of_an_order_are_kept) {
         struct slice row = bench_row(&b, i, (int64_t)(i * 7919 % 500), NULL, 0);
         cr_assert_eq(program_collect(b.run, row), STATUS_OK);
     }
-    cr_assert_eq(program_finish(b.run, FINISH_FINAL), STATUS_OK);
+    cr_assert_eq(program_finish(b.run), STATUS_OK);
     cr_assert_str_eq(results(&b), "(499, 321) (499, 821) (498, 142)");
     bench_close(&b);
 }
@@ -477,7 +454,7 @@ Test(program, an_order_without_limit_sorts_all) {
         int64_t k = (int64_t)random_below(&random, 100);
         cr_assert_eq(program_collect(b.run, bench_row(&b, i, k, NULL, 0)), STATUS_OK);
     }
-    cr_assert_eq(program_finish(b.run, FINISH_FINAL), STATUS_OK);
+    cr_assert_eq(program_finish(b.run), STATUS_OK);
     struct slice row;
     int64_t last = -1;
     uint64_t count = 0, last_id = 0;
@@ -581,7 +558,7 @@ static void run_all(struct bench *b, struct program *program, struct arena *aren
         if (status == STATUS_OK) cr_assert_eq(row_verify(b->layout, result.row), STATUS_OK);
         if (program_is_collected(program)) status = program_collect(run, row);
     }
-    if (program_is_collected(program) && program_finish(run, FINISH_FINAL) == STATUS_OK) {
+    if (program_is_collected(program) && program_finish(run) == STATUS_OK) {
         while (program_next(run, &out_row) == STATUS_OK) {
             cr_assert_eq(row_verify(program_output_layout(program), out_row), STATUS_OK);
         }
@@ -675,7 +652,7 @@ Test(program, nothing_is_collected_of_a_row_that_was_given_up) {
     cr_assert_eq(program_collect(b.run, bench_row(&b, 1, 5, "ann", 0)), STATUS_OK);
     work_budget->limit = 2 * work_budget->spent - 1;
     cr_assert_eq(program_collect(b.run, bench_row(&b, 2, 5, "bob", 0)), STATUS_BUSY);
-    cr_assert_eq(program_finish(b.run, FINISH_PARTIAL), STATUS_OK);
+    cr_assert_eq(program_finish(b.run), STATUS_OK);
     cr_assert_str_eq(results(&b), "(1, 'ANN')");
     bench_close(&b);
 }
