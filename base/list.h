@@ -54,9 +54,6 @@ static inline void list_push_first(struct list *list, struct list_link *link) {
 static inline void list_push_last(struct list *list, struct list_link *link) {
     list_insert_after(list->head.previous, link);
 }
-static inline void list_insert_before(struct list_link *place, struct list_link *link) {
-    list_insert_after(place->previous, link);
-}
 
 static inline void list_remove(struct list_link *link) {
     CHECK(list_holds(link));

@@ -25,12 +25,6 @@ void random_open(struct random *random, uint64_t seed) {
         random->state[i] = splitmix_next(&seed);
 }
 
-struct random random_split(struct random *random) {
-    struct random part;
-    random_open(&part, random_u64(random));
-    return part;
-}
-
 uint64_t random_u64(struct random *random) {
     uint64_t *s = random->state;
     CHECK((s[0] | s[1] | s[2] | s[3]) != 0);

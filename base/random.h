@@ -12,9 +12,6 @@ struct random {
 };
 
 void random_open(struct random *random, uint64_t seed);
-/* A generator of its own for a part, so that what one part draws does not move another's numbers.
- */
-struct random random_split(struct random *random);
 
 uint64_t random_u64(struct random *random);
 /* 0 to bound - 1, unbiased; bound > 0. */

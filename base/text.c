@@ -50,11 +50,6 @@ size_t text_format_i64(char out[static TEXT_I64_BYTES_MAX], int64_t value) {
     return sign + length;
 }
 
-void text_format_digits(char *out, unsigned width, uint64_t value) {
-    for (unsigned i = width; i > 0; value /= 10) out[--i] = (char)('0' + value % 10);
-    CHECK(value == 0);
-}
-
 /* A finite number above zero in decimal. */
 struct decimal_digits {
     char digits[20]; /* no zeros at the end */

@@ -18,8 +18,6 @@ enum {
 
 size_t text_format_u64(char out[static TEXT_U64_BYTES_MAX], uint64_t value);
 size_t text_format_i64(char out[static TEXT_I64_BYTES_MAX], int64_t value);
-/* Exactly `width` digits, with leading zeros; the value fits. For dates and times. */
-void text_format_digits(char *out, unsigned width, uint64_t value);
 
 /* The shortest text that reads back as the same number: 0.1, 100000000000000, 1e15, 1.5e-16, -0.
  * The value is finite. */

@@ -79,19 +79,3 @@ size_t utf8_length(struct slice text) {
     for (; at < text.size; at++) count += !is_continuation(text.data[at]);
     return count;
 }
-
-size_t utf8_prefix_size(struct slice text, size_t count) {
-    if (count >= text.size) return text.size;
-    size_t at = 0;
-    for (; text.size - at >= 8; at += 8) {
-        size_t starts = count_starts(load_le64(text.data + at));
-        if (starts > count) break; /* the next character's start ends the prefix */
-        count -= starts;
-    }
-    for (; at < text.size; at++) {
-        if (is_continuation(text.data[at])) continue;
-        if (count == 0) break;
-        count--;
-    }
-    return at;
-}

@@ -26,7 +26,5 @@ size_t utf8_valid_size(struct slice text);
 static inline bool utf8_is_valid(struct slice text) { return utf8_valid_size(text) == text.size; }
 /* Characters of valid text. */
 size_t utf8_length(struct slice text);
-/* Bytes of the first `count` characters of valid text, text.size when it has fewer. */
-size_t utf8_prefix_size(struct slice text, size_t count);
 
 #endif

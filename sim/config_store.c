@@ -22,8 +22,7 @@ struct entries {
 
 struct sim_config_store {
     struct sim *sim;
-    struct entries now, kept;
-    enum sim_reach reach;
+    struct entries now;
     struct config_store_pair *answer; /* of the last perform; borrows from entries and payloads */
 };
 
@@ -54,19 +53,6 @@ static void entries_clear(struct entries *entries) {
     *entries = (struct entries){0};
 }
 
-static void entries_copy(struct entries *to, const struct entries *from) {
-    entries_clear(to);
-    to->items = calloc(MAX(from->count, 1u), sizeof *to->items);
-    CHECK(to->items != NULL);
-    to->count = to->capacity = from->count;
-    to->revision = from->revision;
-    for (uint32_t i = 0; i < from->count; i++) {
-        to->items[i] = from->items[i];
-        to->items[i].key = bytes_copy(entry_key(&from->items[i]));
-        to->items[i].value = bytes_copy(slice_of(from->items[i].value, from->items[i].value_size));
-    }
-}
-
 struct sim_config_store *sim_config_store_open(struct sim *sim) {
     struct sim_config_store *store = calloc(1, sizeof *store);
     CHECK(store != NULL);
@@ -76,19 +62,8 @@ struct sim_config_store *sim_config_store_open(struct sim *sim) {
 
 void sim_config_store_close(struct sim_config_store *store) {
     entries_clear(&store->now);
-    entries_clear(&store->kept);
     free(store->answer);
     free(store);
-}
-
-void sim_config_store_reach(struct sim_config_store *store, enum sim_reach reach) {
-    store->reach = reach;
-}
-void sim_config_store_keep(struct sim_config_store *store) {
-    entries_copy(&store->kept, &store->now);
-}
-void sim_config_store_restore(struct sim_config_store *store) {
-    entries_copy(&store->now, &store->kept);
 }
 
 static uint32_t entries_place(const struct entries *entries, struct slice key) {
@@ -224,8 +199,7 @@ void sim_config_store_perform(struct sim_config_store *store, const struct sim_e
     const struct config_store_op *op = &payload->op;
     *done_out = (struct config_store_done){.tag = op->tag, .kind = op->kind, .status = STATUS_OK};
     bool is_lost = sim_chance(store->sim, sim_faults(store->sim)->lost_answer_chance);
-    bool takes_effect =
-        store->reach == SIM_REACHABLE && (!is_lost || random_chance(sim_random(store->sim), 0.5));
+    bool takes_effect = !is_lost || random_chance(sim_random(store->sim), 0.5);
     if (takes_effect) {
         if (op->kind == STORE_READ) perform_read(store, payload, done_out);
         if (op->kind == STORE_CHANGE) done_out->status = perform_change(store, payload);
@@ -240,7 +214,7 @@ void sim_config_store_perform(struct sim_config_store *store, const struct sim_e
 void sim_config_store_orphan(struct sim_config_store *store, const struct sim_event *event) {
     const struct payload *payload = event->payload;
     if (payload->op.kind != STORE_CHANGE) return;
-    if (store->reach != SIM_REACHABLE || random_chance(sim_random(store->sim), 0.5)) return;
+    if (random_chance(sim_random(store->sim), 0.5)) return;
     if (perform_change(store, payload) == STATUS_OK)
         sim_counts_mutable(store->sim)->orphan_changes++;
 }

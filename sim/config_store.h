@@ -1,4 +1,4 @@
-/* sim/config_store.h: a linearizable configuration store with delays, lost answers and old copies.
+/* sim/config_store.h: a linearizable configuration store with delays and lost answers.
  */
 #ifndef SIM_CONFIG_STORE_H
 #define SIM_CONFIG_STORE_H
@@ -14,11 +14,5 @@ void sim_config_store_perform(struct sim_config_store *store, const struct sim_e
                               struct config_store_done *done_out);
 /* Its node died meanwhile; a change may take effect all the same. */
 void sim_config_store_orphan(struct sim_config_store *store, const struct sim_event *event);
-/* Unreachable: every operation answers UNAVAILABLE or, for a change, UNKNOWN_OUTCOME. */
-enum sim_reach { SIM_REACHABLE, SIM_UNREACHABLE };
-void sim_config_store_reach(struct sim_config_store *store, enum sim_reach reach);
-/* A copy of now, and going back to it: a restored backup (R6). */
-void sim_config_store_keep(struct sim_config_store *store);
-void sim_config_store_restore(struct sim_config_store *store);
 
 #endif

@@ -35,12 +35,6 @@ struct node {
     struct sim_disk *disk;
 };
 
-struct client {
-    uint16_t node;
-    void (*receive)(void *context, const struct message *message);
-    void *context;
-};
-
 struct sim {
     struct random random;
     struct sim_faults faults;
@@ -50,8 +44,6 @@ struct sim {
     uint32_t heap_count, heap_capacity;
     struct node nodes[SIM_NODES_MAX];
     uint32_t node_count;
-    struct client clients[SIM_NODES_MAX];
-    uint32_t client_count;
     enum sim_state states[SIM_PROCESSES_MAX];
     bool is_cut[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX];
     /* Connection between two processes: frames of an earlier epoch are lost; a frame never
@@ -68,7 +60,7 @@ struct sim {
 
 struct frame {
     uint32_t epoch;
-    uint16_t from_process; /* SIM_PROCESSES_MAX: a client, never cut */
+    uint16_t from_process;
     uint16_t to_process;
     uint32_t size;
     uint8_t bytes[];
@@ -148,13 +140,6 @@ void *sim_machine_of(const struct sim *sim, uint16_t number) {
     return node == NULL ? NULL : node->state;
 }
 
-static const struct client *client_find(const struct sim *sim, uint16_t number) {
-    for (uint32_t i = 0; i < sim->client_count; i++) {
-        if (sim->clients[i].node == number) return &sim->clients[i];
-    }
-    return NULL;
-}
-
 /* ---- the network ---- */
 
 static struct sim_event frame_event(struct sim *sim, const struct message *message, uint32_t from) {
@@ -163,16 +148,15 @@ static struct sim_event frame_event(struct sim *sim, const struct message *messa
     CHECK(frame != NULL);
     const struct node *to = node_find(sim, message->header.to_node);
     frame->from_process = (uint16_t)from;
-    frame->to_process = to == NULL ? SIM_PROCESSES_MAX : (uint16_t)to->process;
-    bool is_link = from < SIM_PROCESSES_MAX && to != NULL;
-    frame->epoch = is_link ? sim->epochs[from][to->process] : 0;
+    frame->to_process = (uint16_t)to->process;
+    frame->epoch = sim->epochs[from][to->process];
     frame->size = (uint32_t)size;
     struct writer writer = writer_of(frame->bytes, size);
     message_encode(&writer, message);
     return (struct sim_event){.at_us = sim->now_us,
                               .kind = SIM_MESSAGE,
                               .node = message->header.to_node,
-                              .generation = to == NULL ? 0 : to->generation,
+                              .generation = to->generation,
                               .payload = frame,
                               .payload_size = sizeof *frame + size};
 }
@@ -283,13 +267,9 @@ static void send_message(struct sim *sim, struct node *from, const struct messag
         sim->counts.published_terms++;
     } else if (to != NULL && to->process != from->process) {
         send_between(sim, message, from->process, to->process);
-    } else if (to != NULL || client_find(sim, message->header.to_node) != NULL) {
-        sim_push(sim, frame_event(sim, message, to != NULL ? from->process : SIM_PROCESSES_MAX));
+    } else if (to != NULL) {
+        sim_push(sim, frame_event(sim, message, from->process));
     }
-}
-
-void sim_inject(struct sim *sim, const struct message *message) {
-    sim_push(sim, frame_event(sim, message, SIM_PROCESSES_MAX));
 }
 
 /* ---- stepping a node ---- */
@@ -388,12 +368,6 @@ void sim_add_node(struct sim *sim, uint16_t number, uint32_t process,
     arena_open(&node->arena, &node->effects_memory.source, 0);
     effects_open(&node->effects, &node->arena);
     node->disk = sim_disk_open(sim);
-}
-
-void sim_add_client(struct sim *sim, uint16_t node,
-                    void (*receive)(void *context, const struct message *message), void *context) {
-    CHECK(sim->client_count < SIM_NODES_MAX);
-    sim->clients[sim->client_count++] = (struct client){node, receive, context};
 }
 
 static void node_start(struct sim *sim, struct node *node) {
@@ -557,8 +531,6 @@ static void event_hold(struct sim *sim, const struct sim_event *event) {
 }
 
 static bool frame_arrives(const struct sim *sim, const struct frame *frame) {
-    if (frame->from_process >= SIM_PROCESSES_MAX || frame->to_process >= SIM_PROCESSES_MAX)
-        return true;
     if (frame->from_process == frame->to_process) return true;
     return !sim->is_cut[frame->from_process][frame->to_process] &&
            frame->epoch == sim->epochs[frame->from_process][frame->to_process];
@@ -571,10 +543,7 @@ static void deliver_message(struct sim *sim, struct node *node, const struct sim
     CHECK(message_decode(slice_of(frame->bytes, frame->size), &message) == STATUS_OK);
     sim->counts.messages++;
     struct event step = {.now_us = sim->now_us, .kind = EVENT_MESSAGE, .message = &message};
-    if (node != NULL)
-        node_step(sim, node, &step);
-    else
-        client_find(sim, event->node)->receive(client_find(sim, event->node)->context, &message);
+    node_step(sim, node, &step);
 }
 
 /* News of an opening that has been overtaken by a break is no news. */
@@ -663,22 +632,19 @@ bool sim_step(struct sim *sim, uint64_t until_us) {
     struct sim_event event = heap_pop(sim);
     sim->now_us = MAX(sim->now_us, event.at_us);
     struct node *node = node_find(sim, event.node);
-    if (node != NULL && (node->state == NULL || node->generation != event.generation)) {
+    if (node->state == NULL || node->generation != event.generation) {
         if (event.kind == SIM_STORE) sim_config_store_orphan(sim->store, &event);
         free(event.payload); /* SIM-2 */
         return true;
     }
-    if (node != NULL && sim->states[node->process] == SIM_PAUSED) {
+    if (sim->states[node->process] == SIM_PAUSED) {
         event_hold(sim, &event);
         return true;
     }
     sim->counts.events++;
     trace_event(sim, &event);
     print_message(sim, &event);
-    if (node != NULL)
-        deliver_node(sim, node, &event);
-    else
-        deliver_message(sim, NULL, &event);
+    deliver_node(sim, node, &event);
     free(event.payload);
     return true;
 }

@@ -108,12 +108,6 @@ uint64_t sim_trace_hash(const struct sim *sim);
 const struct sim_counts *sim_counts(const struct sim *sim);
 /* The machine of a running node, NULL when it is down: for checkers. */
 void *sim_machine_of(const struct sim *sim, uint16_t node);
-/* Steps the node with a message of one's own making (tests, direct workloads); slices are
- * copied. */
-void sim_inject(struct sim *sim, const struct message *message);
-/* Messages to this node number go to `receive` instead of a machine: a client made by a test. */
-void sim_add_client(struct sim *sim, uint16_t node,
-                    void (*receive)(void *context, const struct message *message), void *context);
 /* Called after every step of a node that lives, and after its opening. */
 void sim_observe(struct sim *sim, sim_observer *observer, void *context);
 /* Every event is also printed to stderr. */

@@ -224,10 +224,6 @@ MUST_USE enum status collation_like_step(struct like_search *search, bool *match
  * That happens if a long segment between two % contains _. A pattern above 64 KiB always counts as
  * slow. */
 bool collation_like_is_slow(uint16_t id, struct slice pattern, uint32_t escape);
-/* Returns the literal prefix of a LIKE pattern, up to its first wildcard. It is unescaped into
- * `arena`. */
-struct slice collation_like_prefix(uint16_t id, struct slice pattern, uint32_t escape,
-                                   struct arena *arena);
 
 /* --- substring search --- */
 

@@ -390,21 +390,3 @@ bool collation_like_is_slow(uint16_t id, struct slice pattern, uint32_t escape) 
     }
     return false;
 }
-
-struct slice collation_like_prefix(uint16_t id, struct slice pattern, uint32_t escape,
-                                   struct arena *arena) {
-    struct like like = like_of(id, escape);
-    struct buffer prefix = buffer_of(arena);
-    const uint8_t *p = pattern.data, *end = pattern.data + pattern.size;
-    while (p < end) {
-        struct pattern_item item = pattern_at(&like, p, end);
-        if (item.kind != PATTERN_LITERAL) break;
-        /* Copy the literal without its escape character. */
-        struct like_char first = like_char_at(&like, p, end);
-        bool is_escaped = first.size < item.size;
-        uint32_t skipped = is_escaped ? first.size : 0;
-        buffer_append(&prefix, slice_of(p + skipped, item.size - skipped));
-        p += item.size;
-    }
-    return buffer_slice(&prefix);
-}

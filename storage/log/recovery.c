@@ -3,7 +3,7 @@
  *   listing -> probing -> loading -> replaying -> searching -> finished
  *                            |           |            |
  *                            +-----------+------------+--> refusing
- *                            +-----------+------------+--> damaged -> finished (start over)
+ *                            +-----------+------------+--> damaged
  *
  *   - One read is under way at a time; a step handles one piece. Memory: a piece, an unpacked
  *     block.
@@ -32,7 +32,7 @@ static const struct machine_state states[] = {
                                              TO(RECOVERY_REFUSING) | TO(RECOVERY_DAMAGED)},
     [RECOVERY_FINISHED] = {"finished", 0},
     [RECOVERY_REFUSING] = {"refusing", 0},
-    [RECOVERY_DAMAGED] = {"damaged", TO(RECOVERY_FINISHED)},
+    [RECOVERY_DAMAGED] = {"damaged", 0},
 };
 
 struct recovery *recovery_open(struct arena *arena, const struct recovery_options *options,
@@ -155,7 +155,6 @@ static void on_probed(struct recovery *recovery, const struct disk_done *done,
             file->first = first;
             file->is_bad = false;
             recovery->epoch_max = MAX(recovery->epoch_max, first.epoch);
-            recovery->segment_max = MAX(recovery->segment_max, first.lsn / segment_bytes);
             drop_double(recovery, file);
         }
     }
@@ -270,23 +269,6 @@ void recovery_restart(struct recovery *recovery, struct effects *out) {
     recovery->options.sink.forget(recovery->options.sink.context);
     redo_recovered_forget(recovery->options.redo);
     recovery_load(recovery, out);
-}
-
-void recovery_start_over(struct recovery *recovery, uint64_t now_us, struct effects *out) {
-    struct redo *redo = recovery->options.redo;
-    CHECK(recovery->machine.state == RECOVERY_DAMAGED);
-    CHECK(now_us >= redo->now_us);
-    recovery->options.sink.forget(recovery->options.sink.context);
-    redo_recovered_forget(redo);
-    redo->map.file_number_next = log_file_number_max(recovery) + 1;
-    for (uint32_t i = 0; i < recovery->file_count; i++) {
-        checkpoint_adopt_useless(recovery->options.checkpoint, recovery->files[i].file);
-    }
-    /* Files without a readable header may hold segments above the largest that is known. */
-    uint64_t number = recovery->segment_max + recovery->file_count + 2;
-    checkpoint_adopt_log(recovery->options.checkpoint, number * redo->map.segment_bytes);
-    machine_move(&recovery->machine, RECOVERY_FINISHED);
-    redo_start(redo, number * redo->map.segment_bytes, recovery->epoch_max + 1, out);
 }
 
 /* ---- steps ---- */

@@ -25,7 +25,7 @@
 struct recovery_sink {
     void *context;
     /* Drop everything applied so far, of all shards: the checkpoint proved damaged, an older one is
-     * tried, or the store starts over. */
+     * tried. */
     void (*forget)(void *context);
     /* HEAD, FLOOR and TAIL are not given. Both: CORRUPT when it cannot be true; FULL, BUSY and
      * TOO_LARGE when there is no room for it here: the recovery ends as REFUSED, and the disk is
@@ -47,7 +47,7 @@ enum recovery_outcome {
     RECOVERY_DONE, /* the redo is started: append; last positions are redo_appended_position */
     /* nothing is damaged, but this store cannot take it: recovery_reason, which names the option */
     RECOVERY_REFUSED,
-    RECOVERY_CORRUPT, /* reason: recovery_reason; then only recovery_start_over goes on */
+    RECOVERY_CORRUPT, /* reason: recovery_reason */
 };
 
 struct recovery;
@@ -60,10 +60,6 @@ void recovery_close(struct recovery *recovery);
  * batch or block, if that is larger). */
 enum recovery_outcome recovery_step(struct recovery *recovery, const struct event *event,
                                     struct effects *out);
-/* After CORRUPT: the disk's content is given up, the log starts anew above all old lsns, and the
- * sink forgets. DONE comes as after a recovery of an empty disk; begin a checkpoint then: what was
- * there counts until it is published, so that a crash in between finds the damage again. */
-void recovery_start_over(struct recovery *recovery, uint64_t now_us, struct effects *out);
 /* What is damaged, with file and place, or what would help; a text for the operator. */
 const char *recovery_reason(const struct recovery *recovery);
 

@@ -58,7 +58,6 @@ struct recovery {
     bool is_first;      /* no batch was replayed yet */
     bool is_at_end;     /* the piece read last was the last one of its file */
     uint32_t epoch, epoch_max;
-    uint64_t segment_max; /* largest segment number seen */
     uint32_t search_file; /* index */
     const char *reason;
     struct recovery_totals totals;

@@ -56,6 +56,4 @@ Test(list, an_appended_list_is_emptied) {
     cr_assert(list_is_empty(&from));
     cr_assert_eq(number_of(list_pop_first(&to)), 3);
     cr_assert_eq(number_of(list_last(&to)), 2);
-    list_insert_before(list_last(&to), &c.link);
-    cr_assert_eq(number_of(list_next(&to, list_first(&to))), 3);
 }

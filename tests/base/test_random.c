@@ -19,9 +19,6 @@ Test(random, one_seed_is_one_sequence) {
     random_open(&c, 8);
     for (int i = 0; i < 100; i++) cr_assert_eq(random_u64(&a), random_u64(&b));
     cr_assert_neq(random_u64(&a), random_u64(&c));
-    struct random part = random_split(&a), other = random_split(&b);
-    cr_assert_neq(random_u64(&part), random_u64(&a));
-    cr_assert_neq(part.state[0], other.state[0]);
 }
 
 Test(random, numbers_stay_in_their_bounds_and_reach_them) {

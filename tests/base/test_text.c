@@ -34,8 +34,6 @@ Test(text, integers_are_written_as_printf_writes_them) {
     }
     out[text_format_i64(out, INT64_MIN)] = '\0';
     cr_assert_str_eq(out, "-9223372036854775808");
-    text_format_digits(out, 6, 42);
-    cr_assert_arr_eq(out, "000042", 6);
 }
 
 Test(text, doubles_are_written_as_mysql_writes_them) {

@@ -43,23 +43,18 @@ Test(utf8, invalid_bytes_are_found_where_they_are) {
         SLICE_LITERAL("a\0b \xf0\x9f\x98\x80 \xc3\xa4\xc3\xb6 \xe2\x82\xac.........")));
 }
 
-Test(utf8, characters_are_counted_and_cut_where_decoding_says) {
+Test(utf8, characters_are_counted_as_decoding_says) {
     uint8_t text[400];
     struct random random;
     random_open(&random, 4);
     for (int round = 0; round < 300; round++) {
         static const uint32_t kinds[] = {'a', 0xe4, 0x20ac, 0x1f600};
-        size_t size = 0, starts[101], count = random_below(&random, 100);
+        size_t size = 0, count = random_below(&random, 100);
         for (size_t i = 0; i < count; i++) {
-            starts[i] = size;
             size += utf8_encode(kinds[random_below(&random, round % 4 + 1)], text + size);
         }
-        starts[count] = size;
         struct slice slice = slice_of(text, size);
         cr_assert(utf8_is_valid(slice));
         cr_assert_eq(utf8_length(slice), count);
-        for (size_t i = 0; i <= count; i++) cr_assert_eq(utf8_prefix_size(slice, i), starts[i]);
-        cr_assert_eq(utf8_prefix_size(slice, count + 1), size);
-        cr_assert_eq(utf8_prefix_size(slice, SIZE_MAX), size);
     }
 }

@@ -47,16 +47,6 @@ Test(like, trailing_spaces_count_even_under_pad_space) {
     cr_assert(like(45, "a ", "a%"));
 }
 
-Test(like, the_literal_prefix_is_unescaped) {
-    struct fixture fixture;
-    struct arena *arena = fixture_open(&fixture);
-    struct slice prefix = collation_like_prefix(255, SLICE_LITERAL("a\\%b\u00e9_c%"), '\\', arena);
-    cr_assert(slice_equal(prefix, SLICE_LITERAL("a%b\u00e9")));
-    prefix = collation_like_prefix(255, SLICE_LITERAL("%c"), '\\', arena);
-    cr_assert_eq(prefix.size, 0);
-    fixture_close(&fixture);
-}
-
 Test(like, a_hostile_pattern_takes_bounded_time, .timeout = 5) {
     char text[4001], pattern[4001];
     memset(text, 'a', sizeof(text));

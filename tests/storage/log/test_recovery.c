@@ -189,58 +189,6 @@ Test(recovery, without_a_whole_checkpoint_nothing_is_believed) {
     world_close(world);
 }
 
-static void damage(struct world *world) {
-    for (uint64_t number = 1; number < 100; number++) {
-        struct fake_file *file = fake_disk_file(world->disk, DISK_LOG, number);
-        for (uint64_t at = 0; file != NULL && at < file->now_bytes; at += 2048) {
-            fake_disk_rot(file, at + 100);
-        }
-    }
-}
-
-static void start_over(struct world *world) {
-    cr_assert_eq(world_recover(world), RECOVERY_CORRUPT);
-    effects_open(&world->out, &world->turn_arena);
-    recovery_start_over(world->recovery, world->now_us, &world->out);
-    fake_disk_take(world->disk, &world->out);
-    struct event event = {.now_us = world->now_us, .kind = EVENT_DEADLINE};
-    cr_assert_eq(recovery_step(world->recovery, &event, &world->out), RECOVERY_DONE);
-    for (uint32_t i = 0; i < WORLD_SHARDS; i++) {
-        cr_assert_eq(redo_shard_add(world->redo, WORLD_SHARD(i)), STATUS_OK);
-        world->shards[i].history.count = world->shards[i].history.base_position = 0;
-        memset(world->shards[i].history.base_rows, 0, sizeof(world->shards[i].history.base_rows));
-        memset(world->shards[i].rows, 0, sizeof(world->shards[i].rows));
-        world->shards[i].applied = world->shards[i].synced = 0;
-        world->shards[i].is_whole = true;
-    }
-    cr_assert_eq(redo_shard_add(world->redo, 0), STATUS_OK);
-    world->revision = world->revision_position = world->revision_synced = 0;
-}
-
-Test(recovery, starting_over_counts_once_its_checkpoint_is_published) {
-    for (uint64_t seed = 1; seed <= 20; seed++) {
-        uint64_t appended[WORLD_SHARDS];
-        struct world *world = settled(seed + 9000, appended);
-        world_kill(world);
-        damage(world);
-        start_over(world);
-        for (int i = 0; i < 10; i++) world_append(world, 0, 200);
-        world_settle(world);
-        world_crash(world); /* before the checkpoint: the damage is found again */
-        start_over(world);
-        world_checkpoint(world);
-        for (int i = 0; i < 10; i++) world_append(world, 0, 200);
-        world_settle(world);
-        world_crash(world);
-        recover_whole(world, seed);
-        cr_assert_eq(redo_appended_position(world->redo, WORLD_SHARD(0)), 10);
-        run_turns(world, seed, 100);
-        world_crash(world);
-        recover_whole(world, seed);
-        world_close(world);
-    }
-}
-
 Test(recovery, a_truncated_log_file_in_the_middle_is_damage) {
     uint64_t appended[WORLD_SHARDS];
     struct world *world = settled(32, appended);
