@@ -103,6 +103,8 @@ static void need_sources(struct binder *binder, const struct bound_modify *modif
         for (uint32_t k = 0; k < modify->target_count; k++)
             is_target = is_target || modify->targets[k].named == table;
         if (!is_target) bind_need_rows(binder, table);
+        /* As in MySQL, only the first view may change tables on which its definer has no SELECT. */
+        if (is_target && i > 0) bind_need_inner_rows(binder, table);
     }
 }
 

@@ -217,6 +217,9 @@ void bind_need_column(struct binder *binder, const struct bound_table *table, ui
                       uint32_t privileges);
 /* Records SELECT on the table, and on its underlying tables if it is a merged view. */
 void bind_need_rows(struct binder *binder, const struct bound_table *named);
+/* Records that SELECT is needed on the tables of a merged view, but not on the view itself. Does
+ * nothing for any other table. */
+void bind_need_inner_rows(struct binder *binder, const struct bound_table *named);
 /* Records on the tables in scope that an unknown column was looked for, so that the privilege check
  * can choose the error. */
 void bind_need_unknown(struct binder *binder, const struct ast_expr *column);

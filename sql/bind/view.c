@@ -168,9 +168,13 @@ static void need_all(struct binder *binder, const struct merged_view *view) {
     binder->security = security;
 }
 
+void bind_need_inner_rows(struct binder *binder, const struct bound_table *named) {
+    if (named->kind == BOUND_VIEW) need_all(binder, named->view);
+}
+
 void bind_need_rows(struct binder *binder, const struct bound_table *named) {
     bind_need(binder, named, NEED_SELECT);
-    if (named->kind == BOUND_VIEW) need_all(binder, named->view);
+    bind_need_inner_rows(binder, named);
 }
 
 static enum status bind_view_query(struct binder *binder, const struct ast_query *ast,

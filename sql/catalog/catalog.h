@@ -38,6 +38,10 @@ struct slice view_show_create(struct session *session, const struct view *view, 
 /* Its columns, as of a table; in the statement's arena. */
 const struct table_definition *view_definition(struct session *session, struct slice database,
                                                struct slice name);
+/* Fails with ER_VIEW_INVALID (1356) if view_definition() found no columns, which happens when a
+ * table, column or function of the view is missing. */
+MUST_USE enum status view_check_definition(struct session *session,
+                                           const struct table_definition *definition);
 void catalog_open(struct catalog *catalog, struct session *session);
 /* Makes the binder refuse each name on which the principal lacks privileges, before its lookup. */
 void catalog_require_privileges(struct catalog *catalog);

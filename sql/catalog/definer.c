@@ -32,6 +32,7 @@ enum status definer_hide_error(struct session *session, const struct bound_secur
     struct diagnostics *diagnostics = session->frame->diagnostics;
     struct arena *arena = session->frame->arena;
     switch (status == STATUS_OK ? 0 : diagnostics->error.number) {
+    case ER_BAD_DB_ERROR:
     case ER_BAD_FIELD_ERROR:
     case ER_NO_SUCH_TABLE:
     case ER_SP_DOES_NOT_EXIST:
@@ -72,12 +73,43 @@ static enum status check_call(struct session *session, const struct bound_call *
     return definer_hide_error(session, call->security, status);
 }
 
-enum status definer_check_statement(struct session *session, const struct bound_statement *bound) {
+enum status definer_check_views(struct session *session, const struct bound_statement *bound) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < bound->definer_view_count && status == STATUS_OK; i++)
         status = check_view(session, bound->definer_views[i]);
+    return status;
+}
+
+enum status definer_check_statement(struct session *session, const struct bound_statement *bound) {
+    enum status status = definer_check_views(session, bound);
     for (uint32_t i = 0; i < bound->call_count && status == STATUS_OK; i++)
         status = check_call(session, &bound->calls[i]);
+    return status;
+}
+
+static enum status check_function_definer(struct session *session, const struct bound_call *call) {
+    const struct ast_name name = {.schema = call->schema, .object = call->name};
+    struct stored_routine stored;
+    struct principal definer;
+    if (!routine_find(session, AST_FUNCTION, &name, &stored, NULL) || stored.is_invoker)
+        return STATUS_OK;
+    enum status status = definer_check_exists(session, &stored.definer);
+    if (status != STATUS_OK) return status;
+    const struct bound_security as_definer = {.user = stored.definer.user,
+                                              .host = stored.definer.host};
+    definer_push_view(session, &as_definer, &definer);
+    status = check_execute(session, call);
+    frame_pop(session);
+    return status;
+}
+
+enum status definer_check_functions(struct session *session, const struct bound_statement *bound) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < bound->call_count && status == STATUS_OK; i++) {
+        const struct bound_call *call = &bound->calls[i];
+        status = check_function_definer(session, call);
+        if (call->security != NULL) status = definer_hide_error(session, call->security, status);
+    }
     return status;
 }
 

@@ -22,6 +22,13 @@ void definer_push_view(struct session *session, const struct bound_security *vie
 /* Replaces an error that would reveal names inside the view with ER_VIEW_INVALID (1356). */
 MUST_USE enum status definer_hide_error(struct session *session, const struct bound_security *view,
                                         enum status status);
+/* Checks that the definers of the statement's views exist. */
+MUST_USE enum status definer_check_views(struct session *session,
+                                         const struct bound_statement *bound);
+/* Checks that the definer of each stored function that the statement calls exists and holds EXECUTE
+ * on the function. A call checks this too, but CREATE VIEW makes no call. */
+MUST_USE enum status definer_check_functions(struct session *session,
+                                             const struct bound_statement *bound);
 /* Checks that the definers of the statement's views exist, and that each stored function may be
  * executed by the principal that calls it. The check does not wait for a row to make the call. */
 MUST_USE enum status definer_check_statement(struct session *session,

@@ -189,3 +189,12 @@ const struct table_definition *view_definition(struct session *session, struct s
                                             .columns = made};
     return definition;
 }
+
+enum status view_check_definition(struct session *session,
+                                  const struct table_definition *definition) {
+    struct arena *arena = session->frame->arena;
+    if (definition->column_count > 0) return STATUS_OK;
+    return diagnostics_error(session->frame->diagnostics, ER_VIEW_INVALID,
+                             arena_text(arena, definition->database),
+                             arena_text(arena, definition->name));
+}

@@ -187,6 +187,7 @@ static enum status check_columns(const struct grant *grant) {
         if (columns->count == 0) continue;
         if (table == NULL) return refuse_missing_table(grant);
         enum status status = check_view_definer(grant);
+        if (status == STATUS_OK) status = view_check_definition(grant->session, table);
         if (status != STATUS_OK) return status;
         for (uint32_t c = 0; c < columns->count; c++)
             if (table_find_column(table, columns->items[c]) < 0)

@@ -97,7 +97,7 @@ static enum status check_names(struct session *session, const struct ast_identif
 
 /* The query must be one now: names, privileges, as many columns as names, all of them different. */
 static enum status check_query(struct session *session, const struct view *view) {
-    const struct query query = {.text = view->text};
+    const struct query query = {.text = view->text, .purpose = QUERY_TO_DEFINE_VIEW};
     const struct result_column *columns;
     uint32_t count;
     enum status status = check_no_variable(session, view->text);

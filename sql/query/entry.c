@@ -243,7 +243,8 @@ static void note_triggers(struct session *session, struct bound_statement *bound
     }
 }
 
-static enum status check_privileges(struct session *session, const struct bound_statement *bound) {
+static enum status check_privileges(struct session *session, const struct bound_statement *bound,
+                                    enum query_purpose purpose) {
     if (bound->definer_view_count + bound->call_count == 0)
         return privilege_check_accesses(session, bound->accesses, bound->access_count);
     /* An account that may not read a view must not learn anything about its definer. */
@@ -251,7 +252,11 @@ static enum status check_privileges(struct session *session, const struct bound_
     for (uint32_t i = 0; i < bound->access_count && status == STATUS_OK; i++)
         if (bound->accesses[i].security == NULL)
             status = privilege_check_accesses(session, &bound->accesses[i], 1);
+    if (status == STATUS_OK && purpose == QUERY_TO_LOCK_VIEW)
+        return definer_check_views(session, bound);
     if (status == STATUS_OK) status = definer_check_statement(session, bound);
+    if (status == STATUS_OK && purpose == QUERY_TO_DEFINE_VIEW)
+        status = definer_check_functions(session, bound);
     for (uint32_t i = 0; i < bound->access_count && status == STATUS_OK; i++)
         if (bound->accesses[i].security != NULL)
             status = privilege_check_accesses(session, &bound->accesses[i], 1);
@@ -269,7 +274,7 @@ static enum status check_bound(struct session *session, const struct query *quer
     session->frame->diagnostics = input.diagnostics = &refusal;
     enum status status =
         bind_status == STATUS_OK ? STATUS_OK : bind_authorize_tables(&input, entry->ast);
-    if (status == STATUS_OK) status = check_privileges(session, bound);
+    if (status == STATUS_OK) status = check_privileges(session, bound, query->purpose);
     if (status == STATUS_OK && bind_status != STATUS_OK &&
         (query->is_explained | query->is_analyzed))
         status = privilege_check_explain(session, bound);
@@ -387,7 +392,7 @@ static enum status entry_check(struct session *session, const struct query *quer
     const struct bound_statement *bound = entry->bound;
     enum status status = STATUS_OK;
     if (principal_is_system(session_principal(session))) return STATUS_OK; /* PRINCIPAL-2 */
-    status = check_privileges(session, bound);
+    status = check_privileges(session, bound, QUERY_TO_RUN);
     if (status == STATUS_OK && (query->is_explained | query->is_analyzed))
         status = privilege_check_explain(session, bound);
     if (status != STATUS_OK || query->is_explained) return status;

@@ -13,6 +13,13 @@
 
 /* ---- query.c ---- */
 
+/* Why a statement is bound. The purpose decides which privileges are checked. */
+enum query_purpose {
+    QUERY_TO_RUN,
+    QUERY_TO_DEFINE_VIEW, /* The definers of the stored functions are checked too. */
+    QUERY_TO_LOCK_VIEW,   /* LOCK TABLES reads no row, and checks the view's tables itself. */
+};
+
 /* One statement to run through bind, plan and execution. */
 struct query {
     struct slice text; /* of the statement */
@@ -23,6 +30,7 @@ struct query {
     uint32_t literal_count, parameter_count;
     const struct column_type *parameter_types; /* as in struct bind_input */
     enum explain_format explain;
+    enum query_purpose purpose;
     uint8_t is_explained;  /* not run */
     uint8_t is_analyzed;   /* run, and explained instead of answered */
     uint8_t is_own;        /* of the server: limits that clients set are not for it */

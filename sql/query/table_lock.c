@@ -268,7 +268,7 @@ static enum status access_view(struct session *session, const struct ast_table_l
     quote_name(&text, database);
     buffer_append_byte(&text, '.');
     quote_name(&text, ast->table.object);
-    const struct query query = {.text = buffer_slice(&text)};
+    const struct query query = {.text = buffer_slice(&text), .purpose = QUERY_TO_LOCK_VIEW};
     enum status status = privilege_check_database(session, PRIVILEGE(LOCK_TABLES), database);
     if (status == STATUS_OK) status = query_accesses(session, &query, &accesses, &count);
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {

@@ -365,9 +365,13 @@ static enum status check_table(const struct show *show) {
                     catalog_find(session, database, name) != NULL ||
                     view_find(session, database, name, &view);
     struct arena *arena = session->frame->arena;
-    if (is_there) return STATUS_OK;
-    return diagnostics_error(session->frame->diagnostics, ER_NO_SUCH_TABLE,
-                             arena_text(arena, database), arena_text(arena, name));
+    if (!is_there)
+        return diagnostics_error(session->frame->diagnostics, ER_NO_SUCH_TABLE,
+                                 arena_text(arena, database), arena_text(arena, name));
+    if (show->ast->kind != AST_SHOW_COLUMNS || catalog_find(session, database, name) != NULL ||
+        !view_find(session, database, name, &view))
+        return STATUS_OK;
+    return view_check_definition(session, view_definition(session, database, name));
 }
 
 static enum status find_place(struct show *show) {
