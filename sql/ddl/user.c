@@ -183,6 +183,12 @@ static bool empties_password(const struct ast_user_spec *spec) {
     return spec->plugin.size > 0 && spec->password_kind == AST_PASSWORD_NONE;
 }
 
+static bool has_password_expire(const struct ast_user *ast) {
+    for (uint32_t i = 0; i < ast->options.count; i++)
+        if (ast->options.items[i].kind == AST_USER_PASSWORD_EXPIRE) return true;
+    return false;
+}
+
 /* A policy counts for the password that comes with it. */
 static enum status apply(struct session *session, struct account *account,
                          const struct ast_user *ast, const struct ast_user_spec *spec) {
@@ -199,10 +205,8 @@ static enum status apply(struct session *session, struct account *account,
         bool is_new = user_find(session, &spec->account) == NULL;
         return refuse_long_password(session, is_new ? "CREATE USER" : "ALTER USER", account);
     }
-    if (empties_password(spec) && user_find(session, &spec->account) != NULL)
-        account->is_expired = 1;
-    for (uint32_t i = 0; i < ast->options.count && status == STATUS_OK; i++)
-        if (ast->options.items[i].kind == AST_USER_PASSWORD_EXPIRE) account->is_expired = 1;
+    bool is_emptied = empties_password(spec) && user_find(session, &spec->account) != NULL;
+    if (is_emptied || has_password_expire(ast)) account->is_expired = 1;
     return status;
 }
 
@@ -323,8 +327,9 @@ static enum status alter_once(struct session *session, const struct ast_user *as
     bool is_changed = status == STATUS_OK && spec->password_kind != AST_PASSWORD_NONE &&
                       user_find(session, &spec->account) == user_find(session, &self);
     if (is_changed) session->must_change_password = 0;
-    if (status == STATUS_OK && empties_password(spec) &&
-        session_principal(session)->kind == PRINCIPAL_CLIENT &&
+    /* A session that expires the password of its own account is restricted at once. */
+    if (status == STATUS_OK && (empties_password(spec) || has_password_expire(ast)) &&
+        user_find(session, &spec->account) == role_client_account(session) &&
         user_find(session, &spec->account) == user_find(session, &self))
         session->must_change_password = 1;
     return status;

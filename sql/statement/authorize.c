@@ -68,7 +68,8 @@ static enum status on_some_column(struct session *session, uint64_t needed,
 
 /* ---- tables and views ---- */
 
-/* The parents' columns are checked when the keys are made. */
+/* Checks REFERENCES on the parent tables. A parent is always a stored table, even if a temporary
+ * table has the same name. The parents' columns are checked when the keys are made. */
 static enum status on_parents(struct session *session, const struct ast_create_table *create) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < create->elements.keys.count && status == STATUS_OK; i++) {
@@ -76,7 +77,9 @@ static enum status on_parents(struct session *session, const struct ast_create_t
         if (foreign_key == NULL) continue;
         struct ast_name parent = foreign_key->table;
         if (parent.schema.size == 0) parent.schema = create->table.schema;
-        status = on_some_column(session, PRIVILEGE(REFERENCES), &parent);
+        status = catalog_database(session, parent.schema, &parent.schema);
+        if (status == STATUS_OK)
+            status = privilege_check_columns(session, PRIVILEGE(REFERENCES), &parent, NULL, 0);
     }
     return status;
 }
