@@ -1,13 +1,13 @@
 """The statements of the generator, each with the privileges that should be enough for it.
 
-A line is "privileges | statement". The privileges are no expectation, because MySQL alone decides what is right. They only let
-the generator grant all of them or all but one, so that most statements run close to the border between allowed and denied.
+Each line has the form "privileges | statement". The test does not check the listed privileges, because MySQL alone decides which
+outcome is right. The generator grants all of them or all but one, so most statements are only just allowed or only just denied.
 
     {t}, {u}     a table or view, and another one         {d}          the database of {t}
     {n}          a table name that is probably free       {f}, {p}     a function, a procedure
     {account}    a user or a role                         {user}, {role}, {spare}    a user, a role, a name that is probably free
 
-A privilege names the placeholder of its object, or nothing if it is global. "{t.name}" is the name without the database.
+A privilege is followed by the placeholder of its object, unless it is global. "{t.name}" is the name without the database.
 """
 import re
 from typing import NamedTuple
@@ -15,8 +15,8 @@ from typing import NamedTuple
 
 class Need(NamedTuple):
     privilege: str
-    columns: str  # empty if the statement needs the whole table
-    target: str  # a placeholder; empty for a global privilege
+    columns: str  # This is empty if the statement needs the privilege on the whole table.
+    target: str  # The placeholder of the object. It is empty for a global privilege.
 
 
 class Action(NamedTuple):
@@ -30,7 +30,7 @@ def actions(text):
                  for needs, sql in lines)
 
 
-# Queries with the three columns of every table, which can be the body of a view.
+# These queries return the three columns that every table has, so they can be the body of a view.
 QUERIES = actions("""
 SELECT t | SELECT * FROM {t}
 SELECT(id,col_a,col_b) t | SELECT id, col_a, col_b FROM {t}
@@ -67,7 +67,7 @@ SELECT t, SHOW VIEW t | EXPLAIN SELECT id FROM {t}
 SELECT t, UPDATE t | EXPLAIN UPDATE {t} SET col_a = col_b
 """)
 
-# Statements that may also stand in functions and triggers.
+# These statements are also allowed in stored functions and triggers.
 WRITES = actions("""
 INSERT t | INSERT INTO {t} VALUES ({number}, 1, 2)
 INSERT(id,col_a) t | INSERT INTO {t} (id, col_a) VALUES ({number}, 1)
@@ -153,7 +153,7 @@ CREATE USER | ALTER USER {user} DEFAULT ROLE NONE
 CREATE USER | REVOKE ALL PRIVILEGES, GRANT OPTION FROM {account}
 """)
 
-# The settings keep their values, so that a case leaves nothing behind on a server.
+# These statements set global variables only to their current values, so that a case does not affect the next one.
 SESSION_AND_SERVER = actions("""
 | SET ROLE {role}
 | SET ROLE NONE

@@ -1,17 +1,19 @@
-"""The comparison: decides whether Tessera's outcomes of a case are acceptable, given MySQL's."""
+"""The comparison, which decides whether Tessera's outcomes of a case are acceptable, given MySQL's."""
 import dataclasses
+import functools
 
+import experiments
 from case import LOST, Case, is_error
 from rules import Difference, rule_for
 
 
 @dataclasses.dataclass
 class Verdict:
-    case: Case
+    case: Case  # It includes the retries that excused a difference, so its text can be replayed without MySQL.
     mysql: list
-    faults: list = dataclasses.field(default_factory=list)  # the differences that no rule excuses
-    rules: list = dataclasses.field(default_factory=list)  # the names of the rules that were met
-    compared_count: int = 0  # of steps
+    faults: list = dataclasses.field(default_factory=list)  # The differences that nothing excuses.
+    rules: list = dataclasses.field(default_factory=list)  # The name of the rule or experiment for each excused difference.
+    compared_count: int = 0  # The number of steps that were compared.
 
     @property
     def is_server_lost(self):
@@ -19,40 +21,61 @@ class Verdict:
 
 
 def report(difference):
-    """A file with this text can be replayed, because everything except the case is a comment."""
-    case = Case(difference.case.name, difference.case.steps[:difference.at + 1])
+    """Returns the case up to the difference, as text that can be replayed. The description of the difference is a comment in it."""
+    case = difference.case.first_steps(difference.at + 1)
     return (f"{case.text(difference.history)}# DIFFERENCE in the last step: {difference.kind}\n"
             f"#   MySQL:   {difference.mysql}\n#   Tessera: {difference.tessera}\n")
 
 
 def agree(mysql, tessera):
-    """The message of an error may reveal fewer names than MySQL's does, but no others."""
+    """Returns whether two outcomes count as equal. Tessera's error message may reveal fewer names than MySQL's, but no others."""
     return mysql == tessera or is_error(mysql) and is_error(tessera) and set(tessera.split()) <= set(mysql.split())
 
 
-def judge(case, mysql, tessera):
-    """Compares step by step, until a difference may have left the two servers in different states."""
+def recorded_retries(difference):
+    return [retry] if (retry := difference.case.retries.get(difference.at)) else []
+
+
+def excuse(difference, verdict, retries):
+    """Returns the name of the rule or experiment that excuses the difference, or None. A rule may also excuse what remains of
+    the difference under an experiment."""
+    if difference.tessera == LOST:
+        return None
+    if rule := rule_for(difference):
+        return rule
+    for retry in retries(difference):
+        if agree(retry.outcome, difference.tessera) or rule_for(difference.with_mysql(retry.outcome)):
+            verdict.case = dataclasses.replace(verdict.case, retries={**verdict.case.retries, difference.at: retry})
+            return retry.experiment
+    return None
+
+
+def judge(case, mysql, tessera, retries=recorded_retries):
+    """Compares two lists of outcomes step by step, until a difference may have left the two servers in different states.
+
+    retries(difference) yields MySQL's outcomes under the experiments. By default they are those that the case has recorded."""
     verdict = Verdict(case, mysql)
     for at, (expected, actual) in enumerate(zip(mysql, tessera)):
         verdict.compared_count += 1
         if agree(expected, actual):
             continue
-        difference = Difference(case, at, mysql, actual)
-        if actual != LOST and (rule := rule_for(difference)):
-            verdict.rules.append(rule)
+        difference = Difference(verdict.case, at, mysql, actual)
+        if name := excuse(difference, verdict, retries):
+            verdict.rules.append(name)
         else:
             verdict.faults.append(difference)
-        if difference.parts_histories:
+        if difference.states_may_differ:
             break
     return verdict
 
 
 def compare(mysql_server, tessera_server, case):
+    """Plays the case on both servers and returns the Verdict. Losing the connection to Tessera is a fault at any step."""
     mysql = mysql_server.play(case)
     if LOST in mysql:
         raise RuntimeError(f"MySQL was lost in this case:\n{case.text()}")
     tessera = tessera_server.play(case)
-    verdict = judge(case, mysql, tessera)
+    verdict = judge(case, mysql, tessera, functools.partial(experiments.retries, mysql_server))
     if LOST in tessera[verdict.compared_count:]:
         verdict.faults.append(Difference(case, len(tessera) - 1, mysql, LOST))
     return verdict

@@ -1,9 +1,11 @@
-"""The generator: makes a case from a seed.
+"""The generator, which makes a case from a seed.
 
 A case is a few episodes on the same accounts and objects, followed by an audit in which the administrator reads all tables and
-grants. An episode has the administrator grant roughly what a statement needs, runs the statement, disturbs the grants or the
-objects, and runs it again. The generator does not know which steps succeed. It assumes that objects exist once it has tried to
-create them, and a wrong assumption only tests another error.
+grants. In a typical episode, the administrator grants roughly the privileges that a statement needs, and a user runs the
+statement. The administrator then changes the grants or the objects, and the user runs the statement again.
+
+The generator does not know which steps succeed. It assumes that an object exists once a step has tried to create it. A wrong
+assumption is harmless, because the case then compares another error.
 """
 import random
 import re
@@ -18,7 +20,8 @@ ROUTINE_PRIVILEGES = ("EXECUTE", "ALTER ROUTINE")
 DATABASE_PRIVILEGES = (*TABLE_PRIVILEGES, *ROUTINE_PRIVILEGES, "CREATE ROUTINE", "CREATE TEMPORARY TABLES", "LOCK TABLES", "EVENT")
 GLOBAL_PRIVILEGES = ("CREATE USER", "CREATE ROLE", "DROP ROLE", "PROCESS", "RELOAD", "SUPER", "SHOW DATABASES", "SYSTEM_USER", "ROLE_ADMIN",
                      "SET_ANY_DEFINER", "ALLOW_NONEXISTENT_DEFINER", "SHOW_ROUTINE", "SYSTEM_VARIABLES_ADMIN")
-# The patterns of a database have their first wildcard in different places. MySQL's choice between equally specific ones is arbitrary.
+# The patterns that match one database have their first wildcard in different places, because MySQL chooses arbitrarily between
+# equally specific patterns.
 PATTERNS = {"app_1": ("app_1", r"app\_1", "ap%", r"app\_%"), "appx1": ("appx1", "app_1", "a%x1"), "bank": ("bank", "b_nk", "ba%")}
 PASSWORDS = ("", "", "", "", "other", "x" * 300)
 COLUMNS = "(id INT PRIMARY KEY, col_a INT, col_b INT)"
@@ -26,7 +29,7 @@ COLUMNS = "(id INT PRIMARY KEY, col_a INT, col_b INT)"
 
 class Name(NamedTuple):
     database: str
-    name: str  # its first letter gives the kind of object
+    name: str  # The first letter gives the kind of object.
 
     def __str__(self):
         return f"{self.database}.{self.name}"
@@ -47,8 +50,8 @@ class Generator:
         self.random = random.Random(f"privileges {seed}")
         self.steps, self.objects, self.grants, self.number = [], [], [], 100
         self.databases = self.random.sample(DATABASES, 2)
-        self.with_triggers = []  # tables
-        self.members = set()  # pairs of a role and an account
+        self.with_triggers = []  # The tables that have a trigger.
+        self.members = set()  # The pairs (role, user) that have been granted.
 
     def chance(self, probability):
         return self.random.random() < probability
@@ -59,7 +62,7 @@ class Generator:
     def add(self, account, sql):
         self.steps.append(Step(account, sql))
 
-    # Objects. The administrator creates a table or a routine when a statement first names it.
+    # The next methods choose objects. The administrator creates a table or a routine when a statement first names it.
 
     def known(self, kinds):
         return [name for name in self.objects if name.name[0] in kinds]
@@ -93,7 +96,7 @@ class Generator:
         return f"CREATE {definer}FUNCTION {name}() RETURNS INT {security}BEGIN {body}; RETURN ASCII(CURRENT_USER()); END"
 
     def bind(self, action, **given):
-        """Returns the text of the action, and its needs with objects in place of the placeholders."""
+        """Returns the action with objects in place of its placeholders. `given` fixes the objects of some placeholders."""
         makers = {
             "t": self.relation, "u": self.relation, "f": lambda: self.routine("f"), "p": lambda: self.routine("p"),
             "n": lambda: Name(self.pick(*self.databases), self.pick("t3", "t4")), "d": lambda: value_of("t").database,
@@ -115,10 +118,10 @@ class Generator:
     def action(self, *groups, **given):
         return self.bind(self.pick(*self.pick(*groups)), **given)
 
-    # Grants
+    # The next methods grant and revoke privileges.
 
     def level_for(self, need):
-        """Returns the privilege and a level on which it covers the need: a column, an object, a database pattern, or all."""
+        """Returns the privilege and a random level on which it covers the need: columns, an object, a database pattern or *.*."""
         privilege, columns, target = need
         if target is None or (privilege != "ALL" and self.chance(0.08)):
             return privilege, "*.*"
@@ -147,7 +150,7 @@ class Generator:
         return role
 
     def provide(self, account, needs, completeness=0.6, option=""):
-        """Grants all the needs with the given probability, and otherwise all but one."""
+        """Grants all the needed privileges with the probability `completeness`, and otherwise all but one."""
         needs = list(needs)
         if needs and not self.chance(completeness):
             needs.remove(self.pick(*needs))
@@ -182,14 +185,14 @@ class Generator:
                                  [f"RENAME USER {user} TO zoe"], [f"ALTER USER {user} ACCOUNT LOCK"]):
                 self.add(ADMIN, sql)
 
-    # Episodes
+    # The next methods generate episodes.
 
     def attempt(self, user, action):
         self.provide(user, action.needs)
         self.add(user, action.sql)
 
     def repeated_statement(self, user):
-        """The second run must notice the change, also if the server has kept a plan or a prepared statement."""
+        """Runs a statement before and after a change of privileges. A cached plan or a prepared statement must not hide the change."""
         needs, sql = self.action(READS, WRITES)
         self.provide(user, needs, 0.75)
         if ";" not in sql and not sql.startswith("EXPLAIN") and self.chance(0.3):
@@ -218,7 +221,7 @@ class Generator:
         self.add(other, "SELECT CURRENT_USER(), CURRENT_ROLE()")
 
     def delegation(self, user):
-        """The user passes on a privilege, on the level on which it is held or on another one."""
+        """The user grants one of its privileges to others, at the level at which it holds the privilege or at another level."""
         need = self.any_need()
         self.grant(user, need, self.pick(*[" WITH GRANT OPTION"] * 4, ""))
         for _ in range(2):
@@ -227,7 +230,7 @@ class Generator:
         self.revoke(self.pick(user, ADMIN))
 
     def temporary_table(self, user):
-        """The temporary table usually hides a table or a view, which the next statements name."""
+        """The user creates a temporary table and runs statements on it. It usually has the name of a stored table or view."""
         name = self.pick(self.relation(), *self.known("t")[-1:], *self.with_triggers[-1:] * 2, Name(self.pick(*self.databases), "t3"))
         self.provide(user, [Need("CREATE TEMPORARY TABLES", "", name.database)], 0.9)
         self.add(user, f"CREATE TEMPORARY TABLE {name} {COLUMNS}; INSERT INTO {name} VALUES (1, 7, 8)")
@@ -236,7 +239,7 @@ class Generator:
             self.attempt(user, Action(tuple(need for need in needs if need.target != name), sql))
 
     def stored_object(self, user):
-        """An author creates an object. The user, who needs other privileges, runs it before and after a disturbance."""
+        """One account creates a view, routine or trigger. The user runs it before and after a change of privileges or objects."""
         author = self.pick(*USERS, *USERS, ADMIN)
         definer = self.pick(*USERS) if self.chance(0.6 if author == ADMIN else 0.1) else author
         clause = f"DEFINER = {definer} " if definer != author else ""
@@ -253,7 +256,8 @@ class Generator:
                 self.add(self.pick(user, author) if ADMIN not in (user, author) else self.pick(*USERS), self.action(METADATA).sql)
                 self.disturb(self.pick(definer, definer, user))
 
-    # Each kind of stored object returns its creation, the needs of its body, and the actions that use it.
+    # The methods for views, routines and triggers return the action that creates the object, the privileges that its body needs,
+    # and the actions that use it.
 
     def view(self, definer):
         body, name = self.action(QUERIES), self.free_name("v")
@@ -274,8 +278,8 @@ class Generator:
         return self.stored_routine("f", definer, self.action(WRITES), "SELECT {}()")
 
     def procedure(self, definer):
-        """The player must see each change of global privileges and each dropped account, so no procedure hides one.
-        Statements that MySQL's parser may refuse are left out too, because Tessera refuses them only when they run."""
+        """A procedure never revokes global privileges or drops an account, because the player must see such a step to close the
+        stale sessions. It also has no statement that MySQL's parser may refuse, because Tessera refuses those only when they run."""
         accounts = [action for action in ACCOUNTS if not action.sql.startswith(("REVOKE ALL", "DROP", "RENAME"))]
         definitions = [action for action in DEFINITIONS if re.match(r"\w+ (TABLE|INDEX) (?!IF EXISTS|.*{f})", action.sql)]
         return self.stored_routine("p", definer, self.action(WRITES, WRITES, definitions, accounts), "CALL {}(); SELECT @result")
@@ -293,7 +297,7 @@ class Generator:
         return creation, body.needs + creation.needs * bool(definer), [use, Action((), "SELECT @result")]
 
     def event(self, user):
-        """The player waits until the event has run, and the audit shows what it did. The user gets EVENT globally, because
+        """The player waits for the event and compares the rows that it changed. The user gets EVENT globally, because
         MySQL never drops the event of a definer who holds that privilege only through a role of the session."""
         body, database = self.action(WRITES), self.pick(*self.databases)
         self.add(ADMIN, f"GRANT EVENT ON *.* TO {user}")
@@ -311,7 +315,7 @@ class Generator:
     def case_steps(self):
         self.add(ADMIN, f"CREATE USER {', '.join(USERS)}; CREATE ROLE {', '.join(ROLES)}; "
                  + "; ".join(f"CREATE DATABASE {name}" for name in self.databases))
-        if self.chance(0.5):  # a tenant
+        if self.chance(0.5):  # The first user owns a database, as an application account does.
             self.grant(USERS[0], Need("ALL", "", self.databases[0]))
         weights = {self.stored_object: 12, self.repeated_statement: 4, self.single_statements: 5, self.metadata: 4,
                    self.account_management: 3, self.delegation: 3, self.temporary_table: 3, self.event: 0.5}

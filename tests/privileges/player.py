@@ -1,13 +1,13 @@
-"""The player: sends the steps of a case to one server, each as its account, and records the outcomes."""
+"""The player, which sends the steps of a case to one server, each as its account, and records the outcomes."""
 import re
 import time
 
-from case import ADMIN, DATABASES, LOST, NO_SUCH_TABLE, OBJECT_NAME, OK, RECONNECT, ROLES, SPARE_ACCOUNTS, SPARE_DATABASE, USERS
+from case import ADMIN, DATABASES, LOST, NO_ROWS, NO_SUCH_TABLE, OBJECT_NAME, OK, RECONNECT, ROLES, SPARE_ACCOUNTS, SPARE_DATABASE, USERS
 from shared import Connection, SqlError
 
 EVENT_SECONDS_MAX = 60
 CHANGES_GLOBAL_PRIVILEGES = re.compile(r"(GRANT|REVOKE) .*(ON \*\.\*|GRANT OPTION FROM)")
-# Plans, checksums and the layout of definitions are no matter of privileges, so only these columns of such results count.
+# Query plans and the formatting of definitions do not depend on privileges, so only these columns of such results are compared.
 COLUMNS_COMPARED = {"EXPLAIN": (), "ANALYZE": (), "OPTIMIZE": (), "CHECK": (), "SHOW CREATE FUNCTION": (0, 2), "SHOW CREATE PROCEDURE": (0, 2),
                     "SHOW CREATE": (), "SHOW COLUMNS": (0,), "SHOW INDEX": (2, 4), "SHOW TRIGGERS": (0, 2), "SHOW EVENTS": (1, 2)}
 
@@ -17,18 +17,18 @@ def outcome_of_rows(rows, sql):
     if columns == ():
         return OK
     texts = ("|".join("NULL" if row[i] is None else " ".join(row[i].split()) for i in columns or range(len(row))) for row in rows)
-    return "rows " + " ; ".join(sorted(texts)) if rows else "no rows"
+    return "rows " + " ; ".join(sorted(texts)) if rows else NO_ROWS
 
 
 def outcome_of_error(error, sql):
-    """The name of a missing table is left out, because it reveals no object."""
+    """Returns the error number and the object names that the message reveals. The name of a missing table reveals no object."""
     revealed = set() if error.number == NO_SUCH_TABLE else set(OBJECT_NAME.findall(str(error))) - set(OBJECT_NAME.findall(sql))
     return " ".join([f"error {error.number}", *sorted(revealed)])
 
 
 class Server:
-    """The sessions of a case on one server. The administrator uses the first port, and the other accounts alternate, starting
-    with the last one. So most changes of privileges must reach another SQL daemon before the next step."""
+    """The sessions of a case on one server. The administrator connects to the first port, and the other accounts are spread over
+    all ports. Most changes of privileges must therefore reach another SQL daemon before the next step."""
 
     def __init__(self, ports):
         self.ports, self.sessions, self.case_name = ports, {}, None
@@ -75,26 +75,37 @@ class Server:
                 self.sessions[step.account] = Connection(self.ports[place], step.account)
         except SqlError as error:
             return f"login error {error.number}"
+        before = self.table_rows() if step.runs_event else None
         try:
             answer = self.sessions[step.account].query(step.sql)
         except SqlError as error:
             return outcome_of_error(error, step.sql)
         finally:
             self.disconnect(self.stale_sessions(step))
-        if "AT CURRENT_TIMESTAMP" in step.sql and not self.await_events():
-            return "the event never ends"
+        if step.runs_event:
+            if not self.await_events():
+                return "the event never ends"
+            answer = list(self.table_rows() ^ before)
         return outcome_of_rows(answer, step.sql) if isinstance(answer, list) else OK
 
     @staticmethod
     def stale_sessions(step):
-        """A session of MySQL keeps a copy of its global privileges and of those on its current database, while Tessera applies
-        each change at once (`privileges-at-once` in docs/reference/mysql-privileges.md). The player ends the sessions whose copy may be stale."""
+        """Returns the accounts whose sessions the player must close after the step.
+
+        A MySQL session keeps a copy of its global privileges and of those on its current database, while Tessera applies each
+        change at once (`privileges-at-once` in docs/reference/mysql-privileges.md). A new session has a fresh copy."""
         if CHANGES_GLOBAL_PRIVILEGES.match(step.sql):
             return re.findall(r"\w+", step.sql)
         return [step.account] if step.sql.startswith("USE") else []
 
+    def table_rows(self):
+        """Returns all rows of all tables. An event reports to no client, so its outcome is the rows that it removed or added."""
+        tables = self.root.query(f"SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES "
+                                 f"WHERE TABLE_SCHEMA IN {DATABASES} AND TABLE_TYPE = 'BASE TABLE'")
+        return {(table, *row) for table, in tables for row in self.root.query(f"SELECT * FROM {table}")}
+
     def await_events(self):
-        """An event that runs once is dropped after its run."""
+        """Waits until all one-time events have run, which the server shows by dropping them. Returns False after a timeout."""
         deadline = time.monotonic() + EVENT_SECONDS_MAX
         while self.root.query("SELECT 1 FROM information_schema.EVENTS WHERE EVENT_TYPE = 'ONE TIME'"):
             if time.monotonic() > deadline:
@@ -105,6 +116,8 @@ class Server:
 
 class MySQL(Server):
     def __init__(self, ports):
-        """With a binary log, MySQL would otherwise demand SUPER for functions and triggers. Tessera has no binary log."""
         super().__init__(ports)
+        # MySQL would otherwise demand SUPER to create a function or a trigger, because of its binary log. Tessera has no such log.
         self.root.query("SET GLOBAL log_bin_trust_function_creators = ON")
+        # With this optimization, MySQL skips the function in a view whose only row the query filters out. Tessera calls it.
+        self.root.query("SET GLOBAL optimizer_switch = 'derived_condition_pushdown=off'")

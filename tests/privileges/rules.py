@@ -1,62 +1,77 @@
-"""The deliberate differences from MySQL. Each rule has a line with its name in docs/reference/mysql-privileges.md.
+"""The rules that excuse a deliberate difference from MySQL by looking at the text of the case.
 
-Only the rules from `temporary-tables` on let Tessera allow or show more. In all but the first and the last of these, MySQL
-overlooks a grant that exists.
+Each rule has a row with its name in docs/reference/mysql-privileges.md. Only the last three rules excuse a statement that Tessera
+runs and MySQL refuses. Every other difference in which Tessera allows more needs an experiment (experiments.py).
 """
 import dataclasses
 import re
 
-from case import ADMIN, OK, Case, is_error
+from case import ADMIN, NO_ROWS, OK, Case, is_error
 
+# MySQL's error numbers.
 DATABASE_DENIED, ACCOUNT_DENIED, TABLE_DENIED, COLUMN_DENIED, NEEDS_PRIVILEGE, ROUTINE_DENIED = 1044, 1045, 1142, 1143, 1227, 1370
 DENIALS = (DATABASE_DENIED, ACCOUNT_DENIED, TABLE_DENIED, COLUMN_DENIED, NEEDS_PRIVILEGE, ROUTINE_DENIED)
 NO_SUCH_DATABASE, CANNOT_REOPEN, NOT_UPDATABLE, NO_SUCH_ROUTINE, NO_EXPLAIN, VIEW_INVALID = 1049, 1137, 1288, 1305, 1345, 1356
 NAMED_TWICE, NO_SUCH_GRANT, WRONG_OBJECT, ACCOUNT_FAULT = 1066, 1147, 1347, 1396
-UNWRITABLE = (NOT_UPDATABLE, 1348, 1393, 1394, 1395, 1471)  # the reasons why a view cannot be changed
+UNWRITABLE = (NOT_UPDATABLE, 1348, 1393, 1394, 1395, 1471)  # Each of these errors gives a reason why a view cannot be changed.
 
 
 @dataclasses.dataclass
 class Difference:
-    """A step with two outcomes."""
+    """A step on which the two servers gave different outcomes."""
     case: Case
-    at: int
-    history: list  # MySQL's outcomes of all steps
+    at: int  # The index of the step.
+    history: list  # MySQL's outcomes of all steps.
     tessera: str
 
     def __post_init__(self):
         self.step, self.mysql = self.case.steps[self.at], self.history[self.at]
 
-    def follows(self, pattern):
-        """Whether an earlier step that matches the pattern has succeeded."""
-        return any(re.search(pattern, step.sql) and outcome == OK for step, outcome in zip(self.case.steps[:self.at], self.history))
+    def with_mysql(self, outcome):
+        """Returns the difference that would remain if MySQL had given this outcome for the step."""
+        return Difference(self.case, self.at, [*self.history[:self.at], outcome], self.tessera)
+
+    def follows(self, pattern, account=None):
+        """Returns whether an earlier step that matches the pattern succeeded on MySQL. With `account`, only its steps count."""
+        return any(re.search(pattern, step.sql) and outcome == OK and account in (None, step.account)
+                   for step, outcome in zip(self.case.steps[:self.at], self.history))
 
     def runs(self, pattern):
-        """Whether the step matches the pattern, or may run a stored or prepared statement that does."""
+        """Returns whether the step matches the pattern, or may run a stored or prepared statement that does."""
         return bool(re.search(pattern, self.step.sql) or self.may_run_others and self.follows(rf"^(CREATE|PREPARE) .*({pattern})"))
+
+    def is_refused_with(self, *numbers):
+        """Returns whether Tessera failed with one of the errors. An event's error is unknown, so one that changed nothing counts."""
+        return number_of(self.tessera) in numbers or self.step.runs_event and self.tessera == NO_ROWS
 
     @property
     def may_run_others(self):
-        return bool(re.search(r"\b[fp]\d\(|^(EXECUTE|INSERT|REPLACE|UPDATE|DELETE)", self.step.sql))
+        """Whether the step may run a routine, a trigger, an event or a prepared statement."""
+        if re.search(r"\b[fp]\d\(|^(EXECUTE|INSERT|REPLACE|UPDATE|DELETE)", self.step.sql) or self.step.runs_event:
+            return True
+        return bool(re.search(r"\.v\d", self.step.sql)) and self.follows(r"VIEW .*\.f\d\(")
 
     @property
     def kind(self):
-        """The same fault has the same kind in most cases, so a run reports each kind once and the shrinker preserves it."""
+        """A summary of the statement and both outcomes. One bug usually has one kind, so a run reports each kind only once."""
         def summary(outcome):
             return " ".join(outcome.split()[:3 if outcome.startswith("login") else 2]) if is_error(outcome) else re.sub("^rows .*", "rows", outcome)
 
         view = re.search(r"information_schema\.\w+", self.step.sql)
-        statement = view[0] if view else re.match(r"(SHOW CREATE|SHOW|CREATE|ALTER|DROP|SET)? ?\w*", re.sub(r"(DEFINER|ALGORITHM) = \w+ |SQL SECURITY \w+ ", "", self.step.sql))[0]
+        plain = re.sub(r"(DEFINER|ALGORITHM) = \w+ |SQL SECURITY \w+ ", "", self.step.sql)
+        statement = view[0] if view else re.match(r"(SHOW CREATE|SHOW|CREATE|ALTER|DROP|SET)? ?\w*", plain)[0]
         return f"{statement}: {summary(self.mysql)} on MySQL, {summary(self.tessera)} on Tessera"
 
     @property
     def is_stricter(self):
-        """Whether Tessera has refused the statement, or has shown only a part of MySQL's rows."""
-        return is_error(self.tessera) or self.tessera == "no rows" or rows_of(self.tessera) < rows_of(self.mysql) and self.tessera != OK
+        """Whether Tessera refused the statement, counted no rows, or showed only some of MySQL's rows."""
+        shows_fewer = self.tessera != OK and rows_of(self.tessera) < rows_of(self.mysql)
+        return is_error(self.tessera) or self.tessera in (NO_ROWS, "rows 0") or shows_fewer
 
     @property
-    def parts_histories(self):
-        """Whether the servers may hold different data or grants from here on."""
-        return not self.step.is_read_only and is_error(self.mysql) != is_error(self.tessera)
+    def states_may_differ(self):
+        """Whether the servers may hold different data or grants after this step."""
+        return self.step.runs_event or not self.step.is_read_only and is_error(self.mysql) != is_error(self.tessera)
 
 
 def number_of(outcome):
@@ -64,7 +79,7 @@ def number_of(outcome):
 
 
 def names_of(error):
-    """Returns the objects that the message names and the statement does not."""
+    """Returns the objects that the error message names and the statement does not."""
     return set(error.split()[2:])
 
 
@@ -73,7 +88,7 @@ def rows_of(outcome):
 
 
 def dropped_account(difference):
-    """The step's account was dropped or renamed earlier in the case, and Tessera gives its session less than MySQL does."""
+    """The step's account was dropped or renamed earlier in the case, and Tessera allows its session less than MySQL does."""
     has_lost_roles = "CURRENT_ROLE" in difference.step.sql and difference.tessera == difference.mysql.split("|")[0] + "|NONE"
     return (difference.is_stricter or has_lost_roles) and difference.follows(rf"(DROP USER|DROP ROLE|RENAME USER) {difference.step.account}\b")
 
@@ -81,176 +96,113 @@ def dropped_account(difference):
 def both_refuse(difference):
     """The statement fails on both servers, and Tessera's error tells the account nothing that MySQL withholds.
 
-    Where MySQL denies access, this never excuses an error about the existence or the structure of an object."""
+    Where MySQL denies access, this rule never excuses an error about the existence or the structure of an object."""
     mysql, tessera = number_of(difference.mysql), number_of(difference.tessera)
     if mysql is None or tessera is None:
         return False
     names_no_more = names_of(difference.tessera) <= names_of(difference.mysql)
-    if mysql == VIEW_INVALID:  # It hides what the view contains, so Tessera may only deny access, or refuse to change the view.
+    if mysql == VIEW_INVALID:  # This error hides the view's contents, so Tessera may only deny access or refuse to change the view.
         return names_no_more and tessera in (*DENIALS, *UNWRITABLE)
     if mysql not in DENIALS:
         return names_no_more or tessera in (*DENIALS, VIEW_INVALID) or mysql in UNWRITABLE and tessera in UNWRITABLE
-    if tessera == VIEW_INVALID:  # It confirms the view, so MySQL must have looked into the view too.
+    if tessera == VIEW_INVALID:  # This error confirms that the view exists, so MySQL's error must confirm that too.
         return names_no_more and (mysql in (COLUMN_DENIED, ROUTINE_DENIED) or bool(names_of(difference.mysql)))
     return names_no_more and tessera in DENIALS
 
 
 def needs_select(difference):
-    """MySQL accepts a weaker privilege on a table that the statement reads."""
-    if (query := re.match(r"SELECT \* FROM (\S+)$", difference.step.sql)) and not is_error(difference.tessera):
-        return not is_error(difference.mysql) and difference.follows(rf"EVENT .* UPDATE {query[1]} x JOIN \S+ y SET")  # shows the event's effect
-    if number_of(difference.tessera) not in (TABLE_DENIED, COLUMN_DENIED, VIEW_INVALID, NO_EXPLAIN):
+    """Tessera demands SELECT on a table that the statement reads, and MySQL accepts a weaker privilege."""
+    if not difference.is_refused_with(TABLE_DENIED, COLUMN_DENIED, VIEW_INVALID, NO_EXPLAIN):
         return False
     if re.match(r"(CREATE|ALTER) .*VIEW", difference.step.sql):
         return difference.follows(r"GRANT (?!SELECT|CREATE VIEW|role)\w+ .*ON ")
-    if difference.runs(r"(CHECKSUM|ANALYZE|OPTIMIZE) TABLE|CREATE TABLE \S+ LIKE|NATURAL JOIN|USING \(id"):
-        return difference.follows(r"GRANT SELECT \(")
+    if difference.runs(r"(CHECKSUM|ANALYZE|OPTIMIZE) TABLE|CREATE TABLE \S+ LIKE|NATURAL JOIN|USING \(id") and difference.follows(r"GRANT SELECT \("):
+        return True
     return re.match(r"CHECK TABLE|HANDLER|EXPLAIN .*\.v\d", difference.step.sql) or difference.runs(r"JOIN \S+ y SET")
 
 
 def revoke_beyond_columns(difference):
+    """The account revokes a privilege on a whole table, but holds it only on columns."""
     revoke = re.match(r"REVOKE (\w+) ON (\S+) ", difference.step.sql)
-    return revoke and number_of(difference.tessera) == TABLE_DENIED and difference.follows(rf"GRANT {revoke[1]} \(\S+ ON {re.escape(revoke[2])} ")
+    return revoke and difference.is_refused_with(TABLE_DENIED) and difference.follows(rf"GRANT {revoke[1]} \(\S+ ON {re.escape(revoke[2])} ")
 
 
 def unread_view_columns(difference):
-    return (number_of(difference.tessera) == VIEW_INVALID and not is_error(difference.mysql) and difference.runs(r"FROM .*\.v\d")
-            and difference.follows(r"GRANT SELECT \(\S+ ON \w+\.t\d|VIEW .*\.f\d\(\) AS col_a"))
-
-
-def revoked_role(difference):
-    """The account has lost a role. MySQL still lists it, and may choose another one of two grants on patterns."""
-    account = difference.step.account
-    if not difference.follows(rf"REVOKE role\d FROM {account}|DROP ROLE role"):
-        return False
-    if re.search("CURRENT_ROLE|ENABLED_ROLES", difference.step.sql):
-        return difference.tessera.count("role") < difference.mysql.count("role")
-    granted = "\n".join(step.sql for step in difference.case.steps[:difference.at])
-    patterns = set(re.findall(rf"GRANT .* ON `(\S+)`\.\* TO {account}", granted))
-    overlap = len({pattern[0] for pattern in patterns}) < len(patterns)
-    is_denied = {number_of(difference.mysql), number_of(difference.tessera)} & {DATABASE_DENIED, TABLE_DENIED, ROUTINE_DENIED}
-    return overlap and is_denied and difference.follows(rf"GRANT role\d TO {account}")
-
-
-def trigger_rights_at_once(difference):
-    """The statement fires a trigger that has run before, and a privilege was revoked in between."""
-    is_repeated = any(step.sql == difference.step.sql for step in difference.case.steps[:difference.at])
-    return (number_of(difference.tessera) == COLUMN_DENIED and difference.runs(r"^(INSERT|REPLACE|UPDATE|DELETE)")
-            and difference.follows(r"TRIGGER .*(NEW|OLD)\.") and is_repeated and difference.follows(r"^(REVOKE|DROP ROLE)"))
-
-
-def own_definer_roles(difference):
-    """The account has activated roles, and runs a program of which it is the definer itself."""
-    account = difference.step.account
-    steps = difference.case.steps[:difference.at]
-    is_definer = any(re.match(rf"CREATE (DEFINER = {account} {'|' if step.account == account else ''})(TRIGGER|PROCEDURE|FUNCTION)", step.sql) for step in steps)
-    return (number_of(difference.tessera) in DENIALS and is_definer and difference.may_run_others
-            and any(step.account == account and re.match("SET ROLE (ALL|role)", step.sql) for step in steps))
+    """The step reads a view whose definer may lack the privilege for one of its columns, or for the function in one."""
+    return (difference.is_refused_with(VIEW_INVALID) and not is_error(difference.mysql) and difference.runs(r"FROM .*\.v\d")
+            and difference.follows(r"GRANT SELECT \(\S+ ON \w+\.[tv]\d|VIEW .*\.f\d\(\) AS col_a"))
 
 
 def password_in_procedure(difference):
+    """A procedure has set a password. MySQL may have set an empty one instead, or that of another account."""
+    if difference.is_refused_with(DATABASE_DENIED):
+        return difference.runs(r"CALL ") and difference.follows(r"PROCEDURE .* SET PASSWORD =") and difference.follows(r"^CREATE .* CALL ")
     return difference.tessera == f"login error {ACCOUNT_DENIED}" and difference.follows(r"CREATE .*PROCEDURE .*(PASSWORD|IDENTIFIED BY) .*'\w")
 
 
 def missing_account(difference):
-    return difference.mysql == OK and number_of(difference.tessera) == ACCOUNT_FAULT and difference.runs("DEFAULT ROLE NONE")
+    """MySQL accepts DEFAULT ROLE NONE for an account that does not exist."""
+    return not is_error(difference.mysql) and difference.is_refused_with(ACCOUNT_FAULT) and difference.runs("DEFAULT ROLE NONE")
 
 
 def dropped_routine(difference):
-    return number_of(difference.tessera) == NO_SUCH_ROUTINE and re.match("GRANT .* ON (FUNCTION|PROCEDURE)", difference.step.sql) and difference.follows("DROP DATABASE")
-
-
-def temporary_tables(difference):
-    """This is no matter of privileges: the statement names the session's own temporary table."""
-    if view := re.match(r"ALTER VIEW \w+\.t\d .* FROM (\S+)", difference.step.sql):
-        return number_of(difference.tessera) == WRONG_OBJECT and difference.follows(f"CREATE TEMPORARY TABLE {view[1]}")
-    if number_of(difference.mysql) == number_of(difference.tessera) == CANNOT_REOPEN:
-        return True
-    if shown := re.match(r"SHOW COLUMNS FROM (\S+)", difference.step.sql):
-        own = f"CREATE TEMPORARY TABLE {shown[1]} "
-        return not is_error(difference.mysql) and any(step.account == difference.step.account and step.sql.startswith(own) and outcome == OK
-                                                      for step, outcome in zip(difference.case.steps[:difference.at], difference.history))
-    table = re.match(r"(?:UPDATE|ALTER TABLE|CREATE TABLE) (\S+)", difference.step.sql)
-    is_refused = number_of(difference.mysql) in (CANNOT_REOPEN, NO_SUCH_DATABASE, NAMED_TWICE)
-    return is_refused and table and difference.follows(f"CREATE TEMPORARY TABLE {table[1]}")
-
-
-def grant_option_alone(difference):
-    return (number_of(difference.tessera) == DATABASE_DENIED and re.match("USE|SHOW", difference.step.sql) and difference.follows(r"GRANT role")
-            and difference.follows(r"\.\* TO \w+ WITH GRANT OPTION") and difference.follows(r"REVOKE .* ON \S+\.\* "))
+    """MySQL grants a privilege on a dropped routine, because the session still has the routine in its cache."""
+    grant = re.match(r"GRANT .* ON (?:FUNCTION|PROCEDURE) ((\w+)\.\w+)", difference.step.sql)
+    return grant and difference.is_refused_with(NO_SUCH_ROUTINE) and difference.follows(rf"^DROP (DATABASE {grant[2]}|.* {grant[1]})$")
 
 
 def update_semantics(difference):
-    """This is no matter of privileges, but the generator makes such statements."""
-    if number_of(difference.tessera) == NOT_UPDATABLE:
-        return difference.runs(r"UPDATE \S+\.v\d |, \S+\.v\d y SET") and difference.follows(r"VIEW .* FROM ((\S+) y\) AS col_b FROM \2|\S+\.v\d x JOIN|\S+ x JOIN \S+\.v\d)")
+    """The servers differ in which views an UPDATE can change, and in the order of its rows. Privileges play no part in this."""
+    if difference.is_refused_with(NOT_UPDATABLE):
+        reads_itself_or_view = r"VIEW .* FROM ((\S+) y\) AS col_b FROM \2|\S+\.v\d x JOIN|\S+ x JOIN \S+\.v\d)"
+        return difference.runs(r"UPDATE \S+\.v\d |, \S+\.v\d y SET") and difference.follows(reads_itself_or_view)
     return (difference.step.sql == "SELECT @result" and difference.follows(r"^UPDATE (\S+) x, \1 y")
             and difference.follows(r"TRIGGER .* SET @result = OLD"))
 
 
 def locks_through_views(difference):
-    return number_of(difference.tessera) == VIEW_INVALID and not is_error(difference.mysql) and difference.runs(r"\.v\d FOR UPDATE")
+    """Tessera refuses FOR UPDATE on a view whose definer may not lock the view's tables."""
+    return difference.is_refused_with(VIEW_INVALID) and not is_error(difference.mysql) and difference.runs(r"\.v\d FOR UPDATE")
 
 
 def nested_system_user(difference):
-    return (number_of(difference.tessera) == NEEDS_PRIVILEGE and difference.runs(r"DEFAULT ROLE role|GRANT \w+ TO|REVOKE \w+ FROM")
+    """Tessera demands SYSTEM_USER to grant or revoke a role that holds SYSTEM_USER only through another role."""
+    return (difference.is_refused_with(NEEDS_PRIVILEGE) and difference.runs(r"DEFAULT ROLE role|GRANT \w+ TO|REVOKE \w+ FROM")
             and difference.follows(r"GRANT SYSTEM_USER") and difference.follows(r"GRANT \w+ TO"))
 
 
-def mixed_levels(difference):
-    """MySQL does not look at the grants on a table if wider grants cover the change itself, and then finds no SELECT on a column."""
-    return (number_of(difference.mysql) == COLUMN_DENIED and difference.follows(r"GRANT (INSERT|UPDATE|DELETE) ON \S+\.\* ")
-            and difference.follows(r"GRANT (SELECT|UPDATE|ALL) (\S+ )?ON \w+\.\w+ "))
+def grant_with_update(difference):
+    """MySQL lets an account grant and revoke any dynamic privilege if it may update the grant tables."""
+    return (difference.is_refused_with(NEEDS_PRIVILEGE) and re.match(r"(GRANT|REVOKE) [A-Z]+_\w+ ON \*\.\*", difference.step.sql)
+            and difference.follows(rf"GRANT UPDATE ON \*\.\* TO ({difference.step.account}|role)"))
 
 
-def reader_hides_columns(difference):
-    """The reader of a view has a grant on a table of which the definer may read only some columns."""
-    tables = re.findall(r"GRANT SELECT \(\S+ ON (\S+)", "\n".join(step.sql for step in difference.case.steps[:difference.at]))
-    return number_of(difference.mysql) == VIEW_INVALID and any(difference.follows(rf"GRANT .* ON {table} TO {difference.step.account}") for table in tables)
+def temporary_tables(difference):
+    """The statement names a temporary table of its own session, on which no privilege is needed."""
+    mysql, tessera = number_of(difference.mysql), number_of(difference.tessera)
 
+    def is_on_own_table(pattern):
+        table = re.match(pattern, difference.step.sql)
+        return table and difference.follows(f"CREATE TEMPORARY TABLE {table[1]} ", difference.step.account)
 
-def reader_with_roles(difference):
-    """MySQL checks the columns in a condition of a definer's view against the reader, who has a role, instead of the definer."""
-    names_inner_table = number_of(difference.mysql) == COLUMN_DENIED and any(name[0] == "t" for name in names_of(difference.mysql))
-    condition = "JOIN" if names_inner_table else "WHERE" if number_of(difference.mysql) == VIEW_INVALID else None
-    return (condition and difference.follows(rf"GRANT role\d TO {difference.step.account}")
-            and difference.runs(r"\.v\d") and difference.follows(rf"^CREATE (?!.*INVOKER).*VIEW .* {condition} "))
-
-
-def patterns_in_programs(difference):
-    """A definer with default roles holds a grant on a pattern, and its routine or event lies in a database that may match."""
-    steps = difference.case.steps[:difference.at]
-    for step in steps:
-        program = re.match(r"CREATE (?:DEFINER = (\w+) )?(EVENT|PROCEDURE|FUNCTION) (\w+)\.(\w+)(?!.*INVOKER)", step.sql)
-        if not program:
-            continue
-        definer, kind, database, name = program[1] or step.account, *program.groups()[1:]
-        patterns = re.findall(rf"ON `(\S+)`\.\* TO (?:{definer}|role)", "\n".join(other.sql for other in steps))
-        if not difference.follows(f"DEFAULT ROLE ALL TO {definer}") or not any(one != database and one[0] == database[0] for one in patterns):
-            continue
-        if kind == "EVENT":  # Its effect shows only in a later query of a table that it names.
-            query = re.match(r"SELECT \* FROM (\S+)$", difference.step.sql)
-            if query and query[1] in step.sql and not is_error(difference.mysql) and not is_error(difference.tessera):
-                return True
-        elif number_of(difference.mysql) in DENIALS and f"{database}.{name}(" in difference.step.sql:
-            return True
-    return False
-
-
-def routines_with_roles(difference):
-    shows_routines_or_databases = r"information_schema\.(ROUTINES|PARAMETERS|SCHEMATA)|^(USE|SHOW (DATABASES|FULL TABLES|TRIGGERS|CREATE (DATABASE|FUNCTION|PROCEDURE)))"
-    shows_more = re.search(shows_routines_or_databases, difference.step.sql) and not difference.is_stricter
-    enters_database = number_of(difference.mysql) == DATABASE_DENIED and re.search(r"^(USE|SHOW)|\b[fp]\d\(", difference.step.sql)
-    return ((shows_more or enters_database) and difference.follows(r"GRANT role")
-            and difference.follows(rf"GRANT .* ON (FUNCTION|PROCEDURE) \S+ TO (role|{difference.step.account})|^CREATE (FUNCTION|PROCEDURE)"))
+    if mysql == tessera == CANNOT_REOPEN:
+        return True
+    return (tessera == WRONG_OBJECT and is_on_own_table(r"ALTER VIEW \w+\.t\d .* FROM (\S+)")
+            or mysql is None and is_on_own_table(r"SHOW COLUMNS FROM (\S+)")
+            or mysql == CANNOT_REOPEN and is_on_own_table(r"UPDATE (\S+) SET col_a = \S+\.f\d\(")
+            or mysql == NO_SUCH_DATABASE and is_on_own_table(r"ALTER TABLE (\S+)")
+            or mysql == NAMED_TWICE and is_on_own_table(r"CREATE TABLE (\S+) LIKE \1"))
 
 
 def revoke_references(difference):
-    revoke = re.match(r"REVOKE REFERENCES ON (\S+) ", difference.step.sql)
-    return revoke and number_of(difference.mysql) == NO_SUCH_GRANT and difference.follows(rf"GRANT REFERENCES \(\S+ ON {re.escape(revoke[1])} ")
+    """REVOKE REFERENCES names a table, and the grantee holds that privilege only on columns of the table."""
+    revoke = re.match(r"REVOKE REFERENCES ON (\S+) FROM (\w+)", difference.step.sql)
+    return (revoke and number_of(difference.mysql) == NO_SUCH_GRANT and difference.tessera == OK
+            and difference.follows(rf"GRANT REFERENCES \(\S+ ON {re.escape(revoke[1])} TO {revoke[2]}"))
 
 
 def grant_on_invalid_view(difference):
+    """GRANT names columns of a view whose definer may not read the view's tables. Such a grant allows nothing while that lasts."""
     mysql = number_of(difference.mysql)
     is_invalid = mysql == VIEW_INVALID or mysql == COLUMN_DENIED and difference.step.account == ADMIN
     return is_invalid and re.match(r"GRANT \w+ \(\S+ ON \w+\.v", difference.step.sql)
@@ -262,22 +214,14 @@ RULES = {
     "needs-select": needs_select,
     "revoke-beyond-columns": revoke_beyond_columns,
     "unread-view-columns": unread_view_columns,
-    "trigger-rights-at-once": trigger_rights_at_once,
-    "own-definer-roles": own_definer_roles,
     "password-in-procedure": password_in_procedure,
     "missing-account": missing_account,
     "dropped-routine": dropped_routine,
-    "grant-option-alone": grant_option_alone,
     "update-semantics": update_semantics,
     "locks-through-views": locks_through_views,
     "nested-system-user": nested_system_user,
+    "grant-with-update": grant_with_update,
     "temporary-tables": temporary_tables,
-    "revoked-role": revoked_role,
-    "mixed-levels": mixed_levels,
-    "reader-hides-columns": reader_hides_columns,
-    "reader-with-roles": reader_with_roles,
-    "patterns-in-programs": patterns_in_programs,
-    "routines-with-roles": routines_with_roles,
     "revoke-references": revoke_references,
     "grant-on-invalid-view": grant_on_invalid_view,
 }

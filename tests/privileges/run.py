@@ -24,7 +24,7 @@ def arguments():
     parser.add_argument("--tessera", action="append", metavar="DEPLOYMENT",
                         help=f"{', '.join(DEPLOYMENTS)} (both), or PORT,PORT of running SQL daemons; may be repeated")
     parser.add_argument("--mysql-port", type=int, help="a running MySQL 8.4 that holds nothing of value (a private one is started)")
-    parser.add_argument("--differences", type=int, default=5, help="leave a deployment after this many kinds of difference (5)")
+    parser.add_argument("--differences", type=int, default=5, help="stop testing a deployment after this many kinds of difference (5)")
     parser.add_argument("--no-shrink", action="store_true", help="print differences as they were found")
     return parser.parse_args()
 
@@ -42,7 +42,7 @@ def cases_for(options, seeds, seconds):
 
 
 def run_deployment(options, mysql, tessera, cases):
-    """Returns the counts of passed and failed cases, of compared steps, and of each rule. The loss of a daemon ends the run."""
+    """Returns the counts of passed cases, failed cases, compared steps and uses of each rule. Stops early if a daemon dies."""
     tally, kinds = collections.Counter(), set()
     for case in cases:
         if options.only and options.only not in case.text():

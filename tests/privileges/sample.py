@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""The recorded sample: cases with MySQL's outcomes in sample.txt, so that the default test run needs no MySQL.
+"""Records and loads sample.txt, which holds cases with MySQL's outcomes so that the default test run needs no MySQL.
 
-Run this file to record the sample anew, which is needed only to add what a changed generator makes.
+Run this file to record the sample again after you have added statements to the generator.
 """
 import argparse
 import contextlib
@@ -9,7 +9,7 @@ import itertools
 import os
 
 from case import parse
-from compare import judge
+from compare import compare, judge
 from generate import generate
 from player import MySQL, Server
 from shared import DEPLOYMENTS, launch
@@ -29,11 +29,11 @@ def check(tessera, case, recorded):
 
 
 def record(mysql, servers, byte_count):
-    """A case on which Tessera fails is printed and left out: the live test reports it until it is fixed."""
+    """Returns the text of a new sample. A case on which Tessera fails is reported and left out, because run.py still finds it."""
     text, seeds = HEADER, itertools.count()
     while len(text) < byte_count:
-        case = generate(next(seeds))
-        recorded = mysql.play(case)
+        verdict = compare(mysql, servers[0], generate(next(seeds)))
+        case, recorded = verdict.case, verdict.mysql
         if faults := [fault for server in servers for fault in check(server, case, recorded).faults]:
             print(f"left out {case.name}: {faults[0].kind}", flush=True)
         else:

@@ -1,10 +1,12 @@
-"""The shrinker: removes steps from a failing case for as long as its last step shows the same kind of difference."""
+"""The shrinker, which removes steps from a failing case for as long as its last step shows the same kind of difference."""
 from case import is_error
 
 
 def shrink(fault, verdict_of):
-    """Returns the difference in the smallest case that was found. This is delta debugging (Zeller and Hildebrandt, 2002),
-    after a first try without all the steps that cannot have had an effect, because each try costs plays on two servers."""
+    """Returns the difference in the smallest case that was found. verdict_of(case) plays and judges a smaller case.
+
+    The algorithm is a simple form of delta debugging (Zeller and Hildebrandt, 2002). Each try plays the case on two servers and is
+    slow, so the first try removes all queries and failed steps at once."""
     def without(numbers):
         case = fault.case.without_steps({*numbers, *range(fault.at + 1, len(fault.case.steps))})
         return next((other for other in verdict_of(case).faults if other.at == len(case.steps) - 1 and other.kind == fault.kind), None)
@@ -13,7 +15,7 @@ def shrink(fault, verdict_of):
     size = fault.at
     while size := size // 2:
         end = fault.at
-        while end > 1:  # the first step creates the accounts
+        while end > 1:  # The first step stays, because it creates the accounts.
             start = max(1, end - size)
             fault, end = without(range(start, end)) or fault, start
     return fault

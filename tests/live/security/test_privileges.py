@@ -9,6 +9,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 import sample  # noqa: E402
 from case import OK, parse  # noqa: E402
 from compare import judge, report  # noqa: E402
+from experiments import EXPERIMENTS  # noqa: E402
 from player import Server  # noqa: E402
 from rules import RULES  # noqa: E402
 from shared import DEPLOYMENTS, launch  # noqa: E402
@@ -48,6 +49,12 @@ def only_harmless_errors_are_excused():
         expect(bool(verdict.faults) == is_fault, f"error {tessera} where MySQL gives {mysql}")
 
 
+def an_experiment_excuses_only_its_own_outcome():
+    (case, recorded), = parse("case retried\nann: SELECT id FROM bank.v1\n= error 1356\n~ roles-as-grants rows 1")
+    expect(judge(case, recorded, ["rows 1"]).rules == ["roles-as-grants"], "the outcome of the experiment")
+    expect(judge(case, recorded, ["rows 1 ; 2"]).faults, "more rows than in the experiment")
+
+
 def the_shrinker_keeps_the_cause():
     def verdict_of(case):
         is_granted = any(step.sql.startswith("GRANT") for step in case.steps)
@@ -62,7 +69,7 @@ def the_shrinker_keeps_the_cause():
 def rules_are_documented():
     with open(os.path.join(launch.live.ROOT, "docs", "reference", "mysql-privileges.md")) as file:
         text = file.read()
-    expect(not (missing := [name for name in RULES if f"| `{name}` |" not in text]), f"docs/reference/mysql-privileges.md lacks {missing}")
+    expect(not (missing := [name for name in (*RULES, *EXPERIMENTS) if f"| `{name}` |" not in text]), f"docs/reference/mysql-privileges.md lacks {missing}")
 
 
 def main():
@@ -70,6 +77,7 @@ def main():
     cases.run("each rule has a line in the compatibility page", rules_are_documented)
     cases.run("wrong outcomes are faults", wrong_outcomes_are_faults)
     cases.run("only harmless errors are excused", only_harmless_errors_are_excused)
+    cases.run("an experiment excuses only its own outcome", an_experiment_excuses_only_its_own_outcome)
     cases.run("the shrinker keeps the cause", the_shrinker_keeps_the_cause)
     for deployment in DEPLOYMENTS:
         with launch.tessera(Server, deployment) as server:
