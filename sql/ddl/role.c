@@ -118,9 +118,8 @@ static enum status change_once(struct session *session, const struct ast_stateme
         struct slice user, host;
         user_name(session, &grant->privileges.items[i].role, &user, &host);
         struct account_role *role = account_role_of(account, user, host, arena);
-        /* As in MySQL, the latest GRANT of a role decides about its ADMIN OPTION. */
-        role->flags =
-            statement->kind == AST_GRANT ? (role->flags & ACCOUNT_ROLE_DEFAULT) | flags : 0;
+        /* GRANT only adds, so an ADMIN OPTION from an earlier GRANT of the role stays. */
+        role->flags = statement->kind == AST_GRANT ? role->flags | flags : 0;
     }
     return user_store(session, account, USER_IS_CHANGED);
 }
