@@ -157,8 +157,8 @@ MUST_USE enum status sql_account_find(struct sql_server *server, struct waiter *
  * next three functions work with those counters. */
 void sql_account_refresh(struct sql_server *server, struct waiter *waiter,
                          const struct sql_account *account);
-/* Returns whether one more wrong password would exceed the account's limit on failed logins. If so,
- * `refusal` is the error to send for a wrong password. */
+/* Returns whether failed logins have locked the account, or one more wrong password would lock it.
+ * If so, `refusal` is the error to send for a wrong password. */
 bool sql_account_denies(struct sql_server *server, const struct sql_account *account,
                         const struct sql_login *login, struct sql_refusal *refusal);
 /* Records a failed login of the account. */
@@ -178,15 +178,16 @@ struct result_column {
     struct column_type type; /* The wire type, length and decimals derive from this. */
     uint16_t flags; /* Bits of the protocol's enum column_flag, such as NOT_NULL and PRIMARY_KEY. */
 };
-enum result_status { /* These are MySQL's SERVER_* status bits. */
-                     RESULT_IN_TRANSACTION = 0x0001,
-                     RESULT_AUTOCOMMIT = 0x0002,
-                     RESULT_MORE_RESULTS = 0x0008,
-                     RESULT_CURSOR_EXISTS = 0x0040,
-                     RESULT_LAST_ROW_SENT = 0x0080,
-                     RESULT_NO_BACKSLASH_ESCAPES = 0x0200,
-                     RESULT_OUT_PARAMETERS = 0x1000,
-                     RESULT_IN_READ_ONLY_TRANSACTION = 0x2000,
+/* The status flags of a reply. The values are those of MySQL's SERVER_STATUS bits. */
+enum result_status {
+    RESULT_IN_TRANSACTION = 0x0001,
+    RESULT_AUTOCOMMIT = 0x0002,
+    RESULT_MORE_RESULTS = 0x0008,
+    RESULT_CURSOR_EXISTS = 0x0040,
+    RESULT_LAST_ROW_SENT = 0x0080,
+    RESULT_NO_BACKSLASH_ESCAPES = 0x0200,
+    RESULT_OUT_PARAMETERS = 0x1000,
+    RESULT_IN_READ_ONLY_TRANSACTION = 0x2000,
 };
 /* One change of session state that is reported to the client (MySQL's session tracking). */
 struct session_track {

@@ -1,4 +1,4 @@
-/* reference.c: resolves foreign keys to tables and indexes, and prints them as SQL. */
+/* foreign_key.c: resolves foreign keys to tables and indexes, and prints them as SQL. */
 #include "sql/common/foreign_key.h"
 
 #include "sql/common/quote.h"

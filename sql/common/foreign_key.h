@@ -1,4 +1,4 @@
-/* sql/common/reference.h: resolves foreign keys to tables and indexes, and prints them as SQL.
+/* sql/common/foreign_key.h: resolves foreign keys to tables and indexes, and prints them as SQL.
  *
  * A table's definition names the parent table and the parent columns of each foreign key. The names
  * must be resolved against one version of the dictionary before the constraint can be checked.
@@ -8,6 +8,7 @@
 
 #include "cluster/cluster.h"
 
+/* A foreign key whose names have been resolved to tables, columns and indexes. */
 struct resolved_foreign_key {
     const struct foreign_key_definition *foreign_key;
     /* The two tables. `parent` is NULL if the parent table does not exist. */

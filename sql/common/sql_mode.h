@@ -24,7 +24,7 @@ enum sql_mode {
     SQL_MODE_NO_ENGINE_SUBSTITUTION = 1 << 30,
 };
 /* These two modes are macros because their bits do not fit into an enum's int. */
-#define SQL_MODE_PAD_CHAR_TO_FULL_LENGTH  (1ull << 31) /* cannot be switched on */
+#define SQL_MODE_PAD_CHAR_TO_FULL_LENGTH  (1ull << 31) /* Tessera rejects this mode. */
 #define SQL_MODE_TIME_TRUNCATE_FRACTIONAL (1ull << 32)
 
 #endif

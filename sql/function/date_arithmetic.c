@@ -8,7 +8,7 @@
  *     DATETIME   DATETIME                    DATETIME
  *     other      a string, with a time of day only if the argument or the unit has one
  *
- *   (FUNCTION-SHIFTS-1) A result outside the range of its type is NULL, with the warning
+ *   (FUNCTION-DATE-ARITHMETIC-1) A result outside the range of its type is NULL, with the warning
  *       ER_DATETIME_FUNCTION_OVERFLOW (1441). A NULL argument gives NULL without a warning.
  */
 #include "sql/function/private.h"
@@ -62,7 +62,8 @@ static enum status resolve_shift(struct function_call *call) {
     }
 }
 
-/* DATE-ARITHMETIC-1 */
+/* Raises the warning ER_DATETIME_FUNCTION_OVERFLOW (1441) for a result that is out of range
+ * (FUNCTION-DATE-ARITHMETIC-1). */
 static enum status report_overflow(struct eval_context *context, const char *what) {
     return expr_warn_or_fail(context, ER_DATETIME_FUNCTION_OVERFLOW, what);
 }

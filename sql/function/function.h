@@ -21,8 +21,8 @@
  *
  *     call                               syntax
  *     DATE_ADD(date, amount, unit)       date + INTERVAL amount unit; likewise DATE_SUB
- *     ADDDATE(date, days)                the same; likewise SUBDATE
- *     TIMESTAMPADD(unit, amount, date)   the same; likewise TIMESTAMPDIFF(unit, from, to)
+ *     ADDDATE(date, days)                as written; likewise SUBDATE
+ *     TIMESTAMPADD(unit, amount, date)   as written; likewise TIMESTAMPDIFF(unit, from, to)
  *     EXTRACT(unit, date)                EXTRACT(unit FROM date)
  *     GET_FORMAT('DATE', name)           GET_FORMAT(DATE, name)
  *     TRIM(string, part), LTRIM, RTRIM   TRIM(BOTH part FROM string), LEADING, TRAILING

@@ -4,8 +4,8 @@
  * differ between executions. It must not be folded into a constant, because plans are cached and
  * shared.
  *
- *   (FUNCTION-FACTS-1) The session executes the functions that wait, such as SLEEP and GET_LOCK,
- *       through context->wait_call. This file only evaluates their arguments.
+ *   (FUNCTION-INFORMATION-1) The session executes the functions that wait, such as SLEEP and
+ *       GET_LOCK, through context->wait_call. This file only evaluates their arguments.
  */
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
@@ -150,7 +150,7 @@ static enum status resolve_coercibility(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* ---- functions that wait (FUNCTION-FACTS-1) ---- */
+/* ---- functions that wait (FUNCTION-INFORMATION-1) ---- */
 
 static enum status eval_waiting(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {

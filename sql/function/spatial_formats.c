@@ -1,4 +1,4 @@
-/* function/spatial_formats.c: the functions that read and write WKT, WKB and GeoJSON.
+/* spatial_formats.c: the functions that read and write WKT, WKB and GeoJSON.
  *
  * A geographic system declares the latitude as its first axis, but values store the longitude
  * first. WKT and WKB therefore swap the axes, unless the option axis-order says otherwise. GeoJSON

@@ -1,4 +1,4 @@
-/* function/spatial_parts.c: the functions that build a geometry from parts or take it apart.
+/* spatial_parts.c: the functions that build a geometry from parts or take it apart.
  *
  * As in MySQL, an accessor returns NULL for a type that does not have the part, except that the
  * accessors of coordinates raise an error.

@@ -194,6 +194,7 @@ struct ast_exprs *build_exprs(struct parser *p, struct ast_exprs *list, struct a
 /* Sets the expression's source text to run from `start` to the last shifted token, and returns
  * `expr`. */
 struct ast_expr *build_start_at(struct parser *p, struct ast_expr *expr, const uint8_t *start);
+/* Turns a predicate into its NOT form, such as NOT LIKE, and returns it. */
 struct ast_expr *build_not(struct ast_expr *expr);
 /* Returns `left op right`. If `left` already has this operator, `right` is appended to it, so that
  * a long chain stays shallow (AST-1). */

@@ -253,8 +253,7 @@ struct ast_json_value {
 struct ast_expr {
     uint8_t kind;    /* enum ast_expr_kind */
     bool is_negated; /* Set for the NOT forms, such as NOT IN, NOT LIKE and IS NOT NULL. */
-    /* The expression is in parentheses, which affects column names and positions such as GROUP BY
-     * (1). */
+    /* The expression was written in parentheses, which matters for column names and defaults. */
     bool is_parenthesised;
     uint8_t unit; /* The enum ast_interval_unit of interval arithmetic and EXTRACT. */
     uint16_t depth;

@@ -2,8 +2,9 @@
 
 Usage: keyword_hash.py keyword.def keyword_hash.h
 
-The hash of a word is keyword_hash_step of sql/parse/keyword.h over its bytes. Its low 8 bits choose a bucket, the
-bucket's shift moves the word to a slot of its own. Buckets are placed from the fullest to the emptiest.
+The method is "hash and displace" (see keyword.c). word_hash must match keyword_hash_step in
+sql/parse/keyword.h. The low 8 bits of a word's hash choose its bucket. For each bucket, from the
+fullest to the emptiest, this script searches for a shift that moves all its words to unused slots.
 """
 import re
 import sys

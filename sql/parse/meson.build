@@ -44,9 +44,9 @@ grammar_text = custom_target('grammar_text',
     command: [find_program('cat'), '@INPUT@'],
     capture: true)
 
-# Lemon writes grammar.c and grammar.h (the token numbers) into the build directory; both are included as
-# "sql/parse/grammar.h". The generated C is not ours to warn about; our actions in it only call functions that
-# are checked where they are defined.
+# Lemon writes grammar.c and grammar.h, which has the token numbers, into the build directory.
+# Warnings are off for the generated C. The actions in it mostly call functions of ast_build.h,
+# which are compiled with warnings.
 grammar = custom_target('grammar',
     input: grammar_text,
     output: ['grammar.c', 'grammar.h'],
