@@ -3,6 +3,7 @@
 
 #include "meta/state.h"
 #include "tests/base/chunks.h"
+#include "tests/base/cpu_limit.h"
 
 static struct chunks chunks;
 static struct meta_state state;
@@ -41,7 +42,8 @@ Test(decision, a_key_that_is_put_twice_has_the_later_value) {
 }
 
 /* Looking at each of the others took a minute. */
-Test(decision, a_database_of_many_partitions_goes_at_once, .timeout = 10) {
+Test(decision, a_database_of_many_partitions_goes_at_once) {
+    limit_cpu_seconds(10);
     enum { PARTITIONS = 300000 };
     open_decision();
     for (uint32_t id = 1; id <= PARTITIONS; id++) decision_put_drop(&decision, id, NULL, 0);

@@ -1,3 +1,4 @@
+#include "tests/base/cpu_limit.h"
 #include "tests/row/fixture.h"
 
 static bool like(uint16_t id, const char *text, const char *pattern) {
@@ -47,7 +48,8 @@ Test(like, trailing_spaces_count_even_under_pad_space) {
     cr_assert(like(45, "a ", "a%"));
 }
 
-Test(like, a_hostile_pattern_takes_bounded_time, .timeout = 5) {
+Test(like, a_hostile_pattern_takes_bounded_time) {
+    limit_cpu_seconds(5);
     char text[4001], pattern[4001];
     memset(text, 'a', sizeof(text));
     for (size_t i = 0; i < sizeof(pattern); i++) pattern[i] = i % 2 == 0 ? '%' : 'a';

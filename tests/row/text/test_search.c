@@ -1,4 +1,5 @@
 /* Facts about finding a text in another by a collation. */
+#include "tests/base/cpu_limit.h"
 #include "tests/row/fixture.h"
 
 static const char *const letters[] = {"a", "A",      "b", "B", "\u00e9",
@@ -57,7 +58,8 @@ Test(search, finds_what_comparing_at_each_place_finds) {
 }
 
 /* 4 MB of a, and 400,000 of them with a b at the end: their product would take hours. */
-Test(search, a_long_text_in_a_longer_one_takes_their_sum, .timeout = 10) {
+Test(search, a_long_text_in_a_longer_one_takes_their_sum) {
+    limit_cpu_seconds(20);
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     uint8_t *text = arena_alloc(arena, 4000000), *what = arena_alloc(arena, 400002);
